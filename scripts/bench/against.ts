@@ -11,8 +11,8 @@ import { buildOf } from "../stage/build.ts";
 import { autocannonTool } from "../stage/load/autocannon.ts";
 import { connections } from "../stage/load/scenario.ts";
 import { findWrk } from "../stage/load/wrk.ts";
-import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
-import { narrated, type Say } from "../stage/narrator.ts";
+import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
+import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
 import { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import type { AgainstOptions } from "./options.ts";
@@ -25,19 +25,19 @@ const root = fileURLToPath(new URL("../../../", import.meta.url));
 export async function benchAgainst(options: AgainstOptions): Promise<boolean> {
   process.stderr.write(`${await describeMachine()}\n`);
   const load = new MachineLoad();
-  const { text, holds } = await narrated((say) => measureAgainst(options, say));
-  const doubt = doubtAfter(load.othersShare());
-  process.stdout.write(doubt === "" ? text : `${text}  ${doubt}\n`);
+  const { text, holds } = await withProgressLog((log) => measureAgainst(options, log));
+  const warning = busyWarning(load.othersShare());
+  process.stdout.write(warning === "" ? text : `${text}  ${warning}\n`);
   return holds;
 }
 
-async function measureAgainst({ against, all, pairs, atLeast }: AgainstOptions, say: Say): Promise<Comparison> {
-  const stage = new Stage(undefined, say);
+async function measureAgainst({ against, all, pairs, atLeast }: AgainstOptions, log: LogProgress): Promise<Comparison> {
+  const stage = new Stage(undefined, log);
   const stages = [stage];
   try {
-    say(`building ${against}, unless it is a directory`);
+    log(`building ${against}, unless it is a directory`);
     const build = await buildOf(against, { root, directory: join(stage.directory, "build") });
-    const otherStage = new Stage(build.binary, say);
+    const otherStage = new Stage(build.binary, log);
     stages.push(otherStage);
     const sides = { ours: await openSide(stage), theirs: await openSide(otherStage) };
     const tool = (await findWrk(stage.directory)) ?? autocannonTool;
@@ -45,7 +45,7 @@ async function measureAgainst({ against, all, pairs, atLeast }: AgainstOptions, 
       `this build against ${build.name}\n${tool.name}, ${connections} connections, ${valueBytes} bytes, ${cpus().length} cores, ` +
         `Node ${process.version}, ${pairs} pairs of slices of ${sliceSeconds} s\n`,
     );
-    return renderComparison(await compare(tool, sides, { all, pairs }, say), atLeast);
+    return renderComparison(await compare(tool, sides, { all, pairs }, log), atLeast);
   } finally {
     for (const each of stages) await each.close();
   }

@@ -8,12 +8,12 @@
 import { readFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { join } from "node:path";
-import { startHello } from "../stage/hello.ts";
+import { startBareServer } from "../stage/hello.ts";
 import { autocannonTool } from "../stage/load/autocannon.ts";
 import { connections, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
 import { findWrk } from "../stage/load/wrk.ts";
-import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
-import { narrated, type Say } from "../stage/narrator.ts";
+import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
+import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
 import { leaderOf, Stage, type StagedNode } from "../stage/stage.ts";
 import { formatCount, median, renderTable } from "../stage/table.ts";
 import { startEtcd } from "./etcd.ts";
@@ -31,7 +31,7 @@ import {
 
 const rounds = 4;
 const seconds = 1;
-const helloName = "bare node:http";
+const bareServerName = "bare node:http";
 const etcdName = "etcd, JSON gateway: put, new keys";
 
 interface Targets {
@@ -42,28 +42,28 @@ interface Targets {
 
 /** One measurement, with the throughput of the baselines right before and after it. */
 interface Compared extends Measurement {
-  readonly helloPerSecond: number;
+  readonly barePerSecond: number;
   /** Measured only for puts, and only if etcd is installed. */
   readonly etcdPerSecond: number | null;
 }
 
-export async function benchBeside(): Promise<void> {
+export async function benchBaselines(): Promise<void> {
   process.stderr.write(`${await describeMachine()}\n`);
   const load = new MachineLoad();
-  const text = await narrated(measureBeside);
-  const doubt = doubtAfter(load.othersShare());
-  process.stdout.write(doubt === "" ? text : `${text}  ${doubt}\n`);
+  const text = await withProgressLog(measureBaselines);
+  const warning = busyWarning(load.othersShare());
+  process.stdout.write(warning === "" ? text : `${text}  ${warning}\n`);
 }
 
 /** Returns the report after all its processes have exited. */
-async function measureBeside(say: Say): Promise<string> {
-  const stage = new Stage(undefined, say);
-  const hello = await startHello();
+async function measureBaselines(log: LogProgress): Promise<string> {
+  const stage = new Stage(undefined, log);
+  const hello = await startBareServer();
   try {
     const nodes = await stage.cluster(3);
     const leader = await leaderOf(nodes);
     const follower = nodes.find((node) => node !== leader) ?? leader;
-    say("filling the store");
+    log("filling the store");
     await prefill(leader.url);
     const etcd = await startEtcd(join(stage.directory, "etcd"));
     try {
@@ -73,7 +73,7 @@ async function measureBeside(say: Say): Promise<string> {
           `${rounds} rounds of ${seconds} s each after ${warmUpSeconds} s of warming up, puts ${putWarmUpSeconds} s${etcd === null ? ", no etcd on the path" : `, etcd ${etcd.version}`}\n`,
       );
       const targets = targetsOf(hello.origin, leader.url, follower.url, etcd?.leader);
-      return report(targets.ours, await measureAll(tool, targets, say), memoryOf(nodes));
+      return report(targets.ours, await measureAll(tool, targets, log), memoryOf(nodes));
     } finally {
       await etcd?.stop();
     }
@@ -101,11 +101,11 @@ function targetsOf(hello: string, leader: string, follower: string, etcd: string
 async function measureAll(
   tool: LoadTool,
   { hello, etcd, ours }: Targets,
-  say: Say,
+  log: LogProgress,
 ): Promise<ReadonlyMap<string, readonly Compared[]>> {
   const results = new Map<string, Compared[]>(ours.map(({ name }) => [name, []]));
   for (const { name, scenario } of ours) {
-    say(`warming up: ${name}, ${warmUpOf(scenario)} s`);
+    log(`warming up: ${name}, ${warmUpOf(scenario)} s`);
     await tool.measure(scenario, 0, warmUpOf(scenario));
   }
   if (etcd !== null) await tool.measure(etcd, 0, warmUpSeconds);
@@ -114,12 +114,12 @@ async function measureAll(
   const perSecond = async (scenario: Scenario): Promise<number> =>
     (await tool.measure(scenario, ++run, seconds)).perSecond;
   for (let round = 0; round < rounds; round++) {
-    say(`measuring: round ${round + 1} of ${rounds}`);
+    log(`measuring: round ${round + 1} of ${rounds}`);
     for (const { name, scenario } of ours) {
-      const helloPerSecond = await perSecond(hello);
+      const barePerSecond = await perSecond(hello);
       const measured = await tool.measure(scenario, ++run, seconds);
       const etcdPerSecond = etcd === null || !isPut(scenario) ? null : await perSecond(etcd);
-      results.get(name)?.push({ ...measured, helloPerSecond, etcdPerSecond });
+      results.get(name)?.push({ ...measured, barePerSecond, etcdPerSecond });
     }
   }
   return results;
@@ -129,19 +129,19 @@ function report(targets: readonly Target[], results: ReadonlyMap<string, readonl
   const rows = [["", "per second", "p50 ms", "p99 ms", "failed", "× node:http", "good", "× etcd"]];
   const short: string[] = [];
   const all = [...results.values()].flat();
-  const yardstick = (name: string, rates: readonly number[]): void => {
+  const addBaseline = (name: string, rates: readonly number[]): void => {
     if (rates.length > 0) rows.push([name, formatCount(median(rates)), "", "", "", "", "", ""]);
   };
-  yardstick(
-    helloName,
-    all.map((one) => one.helloPerSecond),
+  addBaseline(
+    bareServerName,
+    all.map((one) => one.barePerSecond),
   );
-  yardstick(
+  addBaseline(
     etcdName,
     all.flatMap((one) => one.etcdPerSecond ?? []),
   );
   for (const [name, measured] of results) {
-    const toHello = spreadOf(measured.map((one) => one.perSecond / one.helloPerSecond));
+    const toBare = spreadOf(measured.map((one) => one.perSecond / one.barePerSecond));
     const besideEtcd = measured.flatMap((one) => (one.etcdPerSecond === null ? [] : one.perSecond / one.etcdPerSecond));
     const toEtcd = besideEtcd.length === 0 ? "" : spreadOf(besideEtcd);
     rows.push([
@@ -150,11 +150,11 @@ function report(targets: readonly Target[], results: ReadonlyMap<string, readonl
       median(measured.map((one) => one.p50Ms)).toFixed(2),
       median(measured.map((one) => one.p99Ms)).toFixed(2),
       String(measured.reduce((sum, one) => sum + one.failed, 0)),
-      toHello,
+      toBare,
       `from ${targets.find((target) => target.name === name)?.good ?? "?"}`,
       toEtcd,
     ]);
-    short.push(`${name} ${toHello}${toEtcd === "" ? "" : `, ${toEtcd} etcd`}`);
+    short.push(`${name} ${toBare}${toEtcd === "" ? "" : `, ${toEtcd} etcd`}`);
   }
   const notes = [
     `  resident memory of the nodes afterwards: ${memory}`,

@@ -3,11 +3,11 @@
  * `npm run bench -- --closed`: what TLS on both ports and tokens cost, against the same cluster without them.
  */
 
-import { DoorsCluster } from "../stage/auth-cluster.ts";
+import { AuthCluster } from "../stage/auth-cluster.ts";
 import { autocannonTool } from "../stage/load/autocannon.ts";
 import { findWrk } from "../stage/load/wrk.ts";
-import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
-import { narrated, type Say } from "../stage/narrator.ts";
+import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
+import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
 import { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import { compare, openSide, type Side, sideOf } from "./slices.ts";
@@ -19,26 +19,28 @@ const sliceSeconds = 5;
 export async function benchClosed(pairs: number): Promise<boolean> {
   process.stderr.write(`${await describeMachine()}\n`);
   const load = new MachineLoad();
-  const { text, holds } = await narrated((say) => measureClosed(pairs, say));
-  const doubt = doubtAfter(load.othersShare());
-  process.stdout.write(`this: with TLS and tokens; the other: without\n${text}${doubt === "" ? "" : `  ${doubt}\n`}`);
+  const { text, holds } = await withProgressLog((log) => measureClosed(pairs, log));
+  const warning = busyWarning(load.othersShare());
+  process.stdout.write(
+    `this: with TLS and tokens; the other: without\n${text}${warning === "" ? "" : `  ${warning}\n`}`,
+  );
   return holds;
 }
 
-async function measureClosed(pairs: number, say: Say): Promise<Comparison> {
-  const stage = new Stage(undefined, say);
+async function measureClosed(pairs: number, log: LogProgress): Promise<Comparison> {
+  const stage = new Stage(undefined, log);
   try {
     const tool = (await findWrk(stage.directory)) ?? autocannonTool;
-    const sides = { ours: await closedSide(stage), theirs: await openSide(stage) };
-    return renderComparison(await compare(tool, sides, { all: true, pairs, seconds: sliceSeconds }, say), undefined);
+    const sides = { ours: await securedSide(stage), theirs: await openSide(stage) };
+    return renderComparison(await compare(tool, sides, { all: true, pairs, seconds: sliceSeconds }, log), undefined);
   } finally {
     await stage.close();
   }
 }
 
 /** The secured cluster. Its nodes also accept plain HTTP, which the script uses to inspect them. */
-async function closedSide(stage: Stage): Promise<Side> {
-  const cluster = await DoorsCluster.place(stage, "closed");
+async function securedSide(stage: Stage): Promise<Side> {
+  const cluster = await AuthCluster.create(stage, "closed");
   await cluster.startAll("both", "accepted");
   await cluster.settle(cluster.client(false));
   await cluster.createToken("root", ["--admin"]);

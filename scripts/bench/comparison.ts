@@ -56,8 +56,8 @@ export function renderComparison(compared: readonly ComparedSlices[], atLeast: n
     "  a ratio is this build to the other: median of the pairs (where it surely lies)\n" +
     "  good: a ratio of rates from 1.00, one of times up to 1.00; an interval that holds 1.00 shows no difference\n";
   const verdict = atLeast === undefined ? "" : `  ${verdictOf(tooLow, atLeast)}\n`;
-  const doubt = failed === 0 ? "" : `  ${failed} requests failed: the figures say nothing\n`;
-  const text = `${renderTable(rates)}\n${renderTable(times)}\n${explained}${doubt}${verdict}`;
+  const warning = failed === 0 ? "" : `  ${failed} requests failed: the figures say nothing\n`;
+  const text = `${renderTable(rates)}\n${renderTable(times)}\n${explained}${warning}${verdict}`;
   return { text, holds: tooLow.length === 0 && failed === 0 };
 }
 
@@ -76,9 +76,9 @@ function timeCells(slices: readonly Slice[]): readonly string[] {
 
 /** CPU time per response, for each node and in total. */
 function microseconds(slices: readonly Slice[]): { readonly nodes: readonly number[]; readonly all: number } {
-  const answered = slices.reduce((sum, slice) => sum + slice.answered, 0);
+  const succeeded = slices.reduce((sum, slice) => sum + slice.succeeded, 0);
   const nodes = (slices[0]?.processorMs ?? []).map(
-    (_, at) => (slices.reduce((sum, slice) => sum + (slice.processorMs[at] ?? Number.NaN), 0) * 1_000) / answered,
+    (_, at) => (slices.reduce((sum, slice) => sum + (slice.processorMs[at] ?? Number.NaN), 0) * 1_000) / succeeded,
   );
   return { nodes, all: nodes.reduce((sum, node) => sum + node, 0) };
 }

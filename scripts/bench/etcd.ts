@@ -49,7 +49,7 @@ export async function startEtcd(directory: string): Promise<EtcdCluster | null> 
   process.once("exit", killAll);
   const stop = async (): Promise<void> => {
     killAll();
-    await Promise.all(children.map(endOf));
+    await Promise.all(children.map(waitForExit));
     process.off("exit", killAll);
   };
   const leader = await until(healthyMsMax, () => leaderOf(nodes.map(({ client }) => client)));
@@ -63,15 +63,15 @@ export async function startEtcd(directory: string): Promise<EtcdCluster | null> 
 
 async function leaderOf(urls: readonly string[]): Promise<string | undefined> {
   for (const url of urls) {
-    const answer = await fetch(`${url}/v3/maintenance/status`, { method: "POST", body: "{}" }).catch(() => null);
-    if (answer?.status !== 200) continue;
-    const { header, leader } = (await answer.json()) as { header?: { member_id?: string }; leader?: string };
+    const response = await fetch(`${url}/v3/maintenance/status`, { method: "POST", body: "{}" }).catch(() => null);
+    if (response?.status !== 200) continue;
+    const { header, leader } = (await response.json()) as { header?: { member_id?: string }; leader?: string };
     if (leader !== undefined && header?.member_id === leader) return url;
   }
   return undefined;
 }
 
-function endOf(child: ChildProcess): Promise<void> {
+function waitForExit(child: ChildProcess): Promise<void> {
   if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve();
   return new Promise((resolve) => {
     child.once("exit", () => resolve());

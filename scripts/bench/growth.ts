@@ -7,8 +7,8 @@ import { autocannonTool } from "../stage/load/autocannon.ts";
 import { cycleKeys, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
 import { WatchCrowd } from "../stage/load/watch-crowd.ts";
 import { findWrk } from "../stage/load/wrk.ts";
-import { describeMachine, doubtAfter, MachineLoad, processorMs } from "../stage/machine-load.ts";
-import { narrated, type Say } from "../stage/narrator.ts";
+import { busyWarning, describeMachine, MachineLoad, processorMs } from "../stage/machine-load.ts";
+import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
 import { leaderOf, Stage, type StagedNode } from "../stage/stage.ts";
 import { formatCount, formatMs, renderTable } from "../stage/table.ts";
 import { prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.ts";
@@ -16,7 +16,7 @@ import { prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.t
 const measuredSeconds = 5;
 
 /** The conditions under which puts are measured. */
-interface Setting {
+interface Conditions {
   readonly nodes: number;
   readonly keys: number;
   readonly watches: number;
@@ -24,10 +24,10 @@ interface Setting {
   readonly bytes: number;
 }
 
-const usual: Setting = { nodes: 3, keys: cycleKeys, watches: 0, connections: 64, bytes: valueBytes };
+const usual: Conditions = { nodes: 3, keys: cycleKeys, watches: 0, connections: 64, bytes: valueBytes };
 
 /** Each value replaces the usual one for one measurement. That runs on a new cluster, unless only the load differs. */
-const more: Readonly<Record<keyof Setting, readonly number[]>> = {
+const variations: Readonly<Record<keyof Conditions, readonly number[]>> = {
   bytes: [4_096, 65_536],
   connections: [1, 16, 256],
   nodes: [1, 5],
@@ -35,7 +35,7 @@ const more: Readonly<Record<keyof Setting, readonly number[]>> = {
   watches: [1_000, 5_000],
 };
 
-const names: Readonly<Record<keyof Setting, string>> = {
+const names: Readonly<Record<keyof Conditions, string>> = {
   bytes: "bytes a value",
   connections: "connections",
   nodes: "nodes",
@@ -52,31 +52,31 @@ interface Cost extends Measurement {
 export async function benchGrowth(): Promise<boolean> {
   process.stderr.write(`${await describeMachine()}\n`);
   const load = new MachineLoad();
-  const { rows, holds } = await narrated((say) => measureAll(say));
-  const doubt = doubtAfter(load.othersShare());
-  process.stdout.write(renderTable(rows) + (doubt === "" ? "" : `  ${doubt}\n`));
+  const { rows, holds } = await withProgressLog((log) => measureAll(log));
+  const warning = busyWarning(load.othersShare());
+  process.stdout.write(renderTable(rows) + (warning === "" ? "" : `  ${warning}\n`));
   return holds;
 }
 
-async function measureAll(say: Say): Promise<{ readonly rows: string[][]; readonly holds: boolean }> {
-  const stage = new Stage(undefined, say);
+async function measureAll(log: LogProgress): Promise<{ readonly rows: string[][]; readonly holds: boolean }> {
+  const stage = new Stage(undefined, log);
   try {
     const tool = (await findWrk(stage.directory)) ?? autocannonTool;
-    const cluster = await Loaded.begin(stage, tool, usual);
+    const cluster = await LoadedCluster.start(stage, tool, usual);
     const base = await cluster.measure(usual);
     const costs: (readonly [string, Cost])[] = [["as usual", base]];
     for (const factor of ["bytes", "connections"] as const) {
-      for (const value of more[factor]) {
+      for (const value of variations[factor]) {
         costs.push([nameOf(factor, value), await cluster.measure({ ...usual, [factor]: value })]);
       }
     }
-    await cluster.end();
+    await cluster.stop();
     for (const factor of ["nodes", "keys", "watches"] as const) {
-      for (const value of more[factor]) {
-        const setting = { ...usual, [factor]: value };
-        const other = await Loaded.begin(stage, tool, setting);
-        costs.push([nameOf(factor, value), await other.measure(setting)]);
-        await other.end();
+      for (const value of variations[factor]) {
+        const conditions = { ...usual, [factor]: value };
+        const other = await LoadedCluster.start(stage, tool, conditions);
+        costs.push([nameOf(factor, value), await other.measure(conditions)]);
+        await other.stop();
       }
     }
     const head = ["", "puts a second", "ratio", "p99", "processor time a put", "ratio"];
@@ -90,7 +90,7 @@ async function measureAll(say: Say): Promise<{ readonly rows: string[][]; readon
 }
 
 /** A cluster with the keys and watches that the conditions specify. */
-class Loaded {
+class LoadedCluster {
   readonly #nodes: readonly StagedNode[];
   readonly #tool: LoadTool;
   readonly #crowd: WatchCrowd | undefined;
@@ -102,31 +102,35 @@ class Loaded {
     this.#crowd = crowd;
   }
 
-  static async begin(stage: Stage, tool: LoadTool, { nodes: count, keys, watches }: Setting): Promise<Loaded> {
+  static async start(
+    stage: Stage,
+    tool: LoadTool,
+    { nodes: count, keys, watches }: Conditions,
+  ): Promise<LoadedCluster> {
     const nodes = await stage.cluster(count);
     const leader = await leaderOf(nodes);
-    stage.say(`filling the store with ${formatCount(keys)} keys`);
+    stage.log(`filling the store with ${formatCount(keys)} keys`);
     await prefill(leader.url, keys);
     const crowd = watches === 0 ? undefined : await WatchCrowd.open({ url: leader.url, watches });
-    const loaded = new Loaded([leader, ...nodes.filter((node) => node !== leader)], tool, crowd);
+    const loaded = new LoadedCluster([leader, ...nodes.filter((node) => node !== leader)], tool, crowd);
     await tool.measure(loaded.#putsOf(usual), 0, putWarmUpSeconds);
     return loaded;
   }
 
-  async measure(setting: Setting): Promise<Cost> {
-    const scenario = this.#putsOf(setting);
+  async measure(conditions: Conditions): Promise<Cost> {
+    const scenario = this.#putsOf(conditions);
     await this.#tool.measure(scenario, ++this.#runs, warmUpSeconds);
     const before = this.#processorMs();
     const measured = await this.#tool.measure(scenario, ++this.#runs, measuredSeconds);
-    return { ...measured, processorUs: ((this.#processorMs() - before) * 1_000) / measured.answered };
+    return { ...measured, processorUs: ((this.#processorMs() - before) * 1_000) / measured.succeeded };
   }
 
-  async end(): Promise<void> {
+  async stop(): Promise<void> {
     await this.#crowd?.kill();
     await Promise.all(this.#nodes.map((node) => node.kill()));
   }
 
-  #putsOf({ connections, bytes }: Setting): Scenario {
+  #putsOf({ connections, bytes }: Conditions): Scenario {
     const [leader] = this.#nodes;
     const body = "v".repeat(bytes);
     return { origin: leader?.url ?? "", method: "PUT", path: "/key/new-", query: "", keys: "new", connections, body };
@@ -137,7 +141,7 @@ class Loaded {
   }
 }
 
-function nameOf(factor: keyof Setting, value: number): string {
+function nameOf(factor: keyof Conditions, value: number): string {
   const name = names[factor];
   return `${formatCount(value)} ${value === 1 ? name.replace(/s$/, "") : name}`;
 }

@@ -5,7 +5,7 @@
 
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { benchAgainst } from "./against.ts";
-import { benchBeside } from "./beside.ts";
+import { benchBaselines } from "./beside.ts";
 import { benchClosed } from "./closed.ts";
 import { benchGrowth } from "./growth.ts";
 import { parseOptions, usage } from "./options.ts";
@@ -26,7 +26,7 @@ async function bench(args: readonly string[]): Promise<number> {
   if (options === "growth") return (await benchGrowth()) ? 0 : 1;
   if (options !== "beside" && "closed" in options) return (await benchClosed(options.pairs)) ? 0 : 1;
   if (options !== "beside") return (await benchAgainst(options)) ? 0 : 1;
-  await benchBeside();
+  await benchBaselines();
   return 0;
 }
 

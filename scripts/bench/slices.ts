@@ -6,7 +6,7 @@
 import { sleep } from "../../src/base/async/timer.ts";
 import type { LoadTool } from "../stage/load/scenario.ts";
 import { processorMs } from "../stage/machine-load.ts";
-import type { Say } from "../stage/narrator.ts";
+import type { LogProgress } from "../stage/narrator.ts";
 import { leaderOf, type Stage, type StagedNode } from "../stage/stage.ts";
 import type { ComparedSlices, Slice } from "./comparison.ts";
 import { isPut, prefill, type Target, targetsAt, warmUpOf } from "./target.ts";
@@ -16,7 +16,7 @@ export const sliceSeconds = 1;
 const settleMs = 200;
 const settleMsMax = 3_000;
 const quietShareMax = 0.3;
-const saidEveryPairs = 8;
+const logEveryPairs = 8;
 
 /** Three nodes, the leader first. */
 export interface Side {
@@ -46,27 +46,27 @@ export async function compare(
   tool: LoadTool,
   sides: Sides,
   { all, pairs, seconds = sliceSeconds }: { readonly all: boolean; readonly pairs: number; readonly seconds?: number },
-  say: Say,
+  log: LogProgress,
 ): Promise<readonly ComparedSlices[]> {
-  const comparing = new Comparing(tool, sides, seconds, say);
+  const runner = new PairRunner(tool, sides, seconds, log);
   const compared: ComparedSlices[] = [];
   for (const [at, { name, scenario }] of sides.ours.targets.entries()) {
-    if (all || isPut(scenario)) compared.push({ name, pairs: await comparing.measure(at, pairs) });
+    if (all || isPut(scenario)) compared.push({ name, pairs: await runner.measure(at, pairs) });
   }
   return compared;
 }
 
-class Comparing {
+class PairRunner {
   readonly #tool: LoadTool;
   readonly #ours: Side;
   readonly #theirs: Side;
 
   readonly #seconds: number;
-  readonly #say: Say;
+  readonly #log: LogProgress;
 
-  constructor(tool: LoadTool, { ours, theirs }: Sides, seconds: number, say: Say) {
+  constructor(tool: LoadTool, { ours, theirs }: Sides, seconds: number, log: LogProgress) {
     this.#seconds = seconds;
-    this.#say = say;
+    this.#log = log;
     this.#tool = tool;
     this.#ours = ours;
     this.#theirs = theirs;
@@ -78,7 +78,7 @@ class Comparing {
    */
   async measure(target: number, count: number): Promise<readonly (readonly [Slice, Slice])[]> {
     const { name = "" } = this.#ours.targets[target] ?? {};
-    this.#say(`warming up: ${name}`);
+    this.#log(`warming up: ${name}`);
     for (const { targets } of [this.#ours, this.#theirs]) {
       const scenario = targets[target]?.scenario;
       if (scenario !== undefined) await this.#tool.measure(scenario, 0, warmUpOf(scenario));
@@ -86,7 +86,7 @@ class Comparing {
     await this.#settle();
     const pairs: (readonly [Slice, Slice])[] = [];
     for (let pair = 1; pair <= count; pair++) {
-      if (pair % saidEveryPairs === 1) this.#say(`measuring: ${name}, pair ${pair} of ${count}`);
+      if (pair % logEveryPairs === 1) this.#log(`measuring: ${name}, pair ${pair} of ${count}`);
       // Alternate the order, so that neither build always runs right after the other.
       const isOursFirst = pair % 2 === 1;
       const [first, second] = isOursFirst ? [this.#ours, this.#theirs] : [this.#theirs, this.#ours];

@@ -65,7 +65,7 @@ export async function prefill(url: string, count: number = cycleKeys): Promise<v
     );
     const headers = { "content-type": "application/json" };
     const body = JSON.stringify(Object.fromEntries(keys));
-    const answer = await fetch(`${url}/key`, { method: "POST", headers, body });
-    if (answer.status !== 200) throw new Error(`filling the store: ${answer.status} ${await answer.text()}`);
+    const response = await fetch(`${url}/key`, { method: "POST", headers, body });
+    if (response.status !== 200) throw new Error(`filling the store: ${response.status} ${await response.text()}`);
   }
 }

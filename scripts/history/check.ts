@@ -6,7 +6,7 @@
 
 import { byKey, type History, isUnknown, type Operation } from "./operation.ts";
 import { Search } from "./search.ts";
-import { type Stretch, stretchOf } from "./stretch.ts";
+import { type Counterexample, counterexampleOf } from "./stretch.ts";
 
 export type Verdict = "linearizable" | "not linearizable" | "undecided";
 
@@ -25,7 +25,7 @@ export interface Report {
 
 export interface Violation {
   readonly key: string;
-  readonly stretch: Stretch;
+  readonly counterexample: Counterexample;
 }
 
 export interface CheckOptions {
@@ -39,23 +39,23 @@ const growth = 10;
 export function checkHistory(history: History, options: CheckOptions = {}): Report {
   const configurationsMax = options.configurationsMax ?? 3_000_000;
   const keys = byKey(history.operations);
-  const racing = new Map<string, Search>();
-  for (const [key, operations] of keys) racing.set(key, new Search(operations, history.initial));
+  const searches = new Map<string, Search>();
+  for (const [key, operations] of keys) searches.set(key, new Search(operations, history.initial));
   let violatedKey: string | null = null;
   let configurations = 0;
-  for (let budget = firstBudget; racing.size > 0 && violatedKey === null; budget *= growth) {
-    for (const [key, search] of racing) {
+  for (let budget = firstBudget; searches.size > 0 && violatedKey === null; budget *= growth) {
+    for (const [key, search] of searches) {
       const before = search.configurations;
       const finding = search.advance(Math.min(budget, configurationsMax));
       configurations += search.configurations - before;
-      if (finding === "order") racing.delete(key);
+      if (finding === "order") searches.delete(key);
       if (finding !== "no order") continue;
       violatedKey = key;
       break;
     }
     if (budget >= configurationsMax) break;
   }
-  const undecidedKeys = violatedKey === null ? [...racing.keys()] : [];
+  const undecidedKeys = violatedKey === null ? [...searches.keys()] : [];
   return {
     verdict: verdictOf(violatedKey, undecidedKeys),
     operations: history.operations.length,
@@ -73,5 +73,5 @@ function verdictOf(violatedKey: string | null, undecidedKeys: readonly string[])
 }
 
 function violationOf(key: string, operations: readonly Operation[], { initial }: History): Violation {
-  return { key, stretch: stretchOf(operations, initial) };
+  return { key, counterexample: counterexampleOf(operations, initial) };
 }

@@ -22,8 +22,8 @@ export function explain(report: Report): string {
   return first + undecided.join("");
 }
 
-export function explainViolation({ key, stretch }: Violation): string {
-  const { operations, optional, fromBeginning, longestOrder } = stretch;
+export function explainViolation({ key, counterexample }: Violation): string {
+  const { operations, optional, fromBeginning, longestOrder } = counterexample;
   const origin = Math.min(...operations.map(({ from }) => from));
   const before = fromBeginning ? "" : ", whatever the key held before them";
   const lines = [`  key ${JSON.stringify(key)}: these ${operations.length} cannot all be true${before}:\n`];

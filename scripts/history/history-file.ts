@@ -12,13 +12,13 @@ import type { History } from "./operation.ts";
 import { looksLikePorcupineKv, readPorcupineKv } from "./porcupine-kv.ts";
 import { HistoryError } from "./text-lines.ts";
 
-interface Form {
+interface Format {
   readonly name: string;
   recognises(text: string): boolean;
   read(text: string): History;
 }
 
-const forms: readonly Form[] = [
+const formats: readonly Format[] = [
   { name: "Jepsen's log of etcd", recognises: looksLikeJepsenLog, read: readJepsenLog },
   { name: "Porcupine's key-value history", recognises: looksLikePorcupineKv, read: readPorcupineKv },
   { name: "JSON lines", recognises: looksLikeJsonLines, read: readJsonLines },
@@ -26,14 +26,14 @@ const forms: readonly Form[] = [
 
 /** Whether the text starts like a supported format. */
 export function isHistory(text: string): boolean {
-  return forms.some((form) => form.recognises(text));
+  return formats.some((format) => format.recognises(text));
 }
 
 /** Throws a HistoryError if the format is unknown or a line is malformed. */
 export function readHistory(text: string): History {
-  const form = forms.find((candidate) => candidate.recognises(text));
-  if (form !== undefined) return form.read(text);
-  const known = forms.map(({ name }) => name).join(", ");
+  const format = formats.find((candidate) => candidate.recognises(text));
+  if (format !== undefined) return format.read(text);
+  const known = formats.map(({ name }) => name).join(", ");
   throw new HistoryError(text.trim() === "" ? 0 : 1, `this begins as no history that is known (${known})`);
 }
 

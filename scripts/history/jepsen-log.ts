@@ -11,12 +11,12 @@
  */
 
 import type { Action, History, Operation, Value } from "./operation.ts";
-import { type Begun, HistoryError, linesOf, operationOf, Pairing } from "./text-lines.ts";
+import { HistoryError, type Invoked, linesOf, operationOf, Pairing } from "./text-lines.ts";
 
 const pattern = /^INFO\s+jepsen\.util\s+-\s+(\S+)\s+:(invoke|ok|fail|info)\s+:(read|write|cas)\s+(.+)$/;
 const key = "register";
 
-interface Asked {
+interface Invocation {
   readonly kind: string;
   readonly value: string;
 }
@@ -27,7 +27,7 @@ export function looksLikeJepsenLog(text: string): boolean {
 
 /** Throws a HistoryError. */
 export function readJepsenLog(text: string): History {
-  const pairing = new Pairing<Asked>();
+  const pairing = new Pairing<Invocation>();
   const operations: Operation[] = [];
   for (const { text: words, number: line } of linesOf(text)) {
     const [, process = "", phase = "", kind = "", value = ""] = pattern.exec(words) ?? [];
@@ -37,22 +37,22 @@ export function readJepsenLog(text: string): History {
         `${JSON.stringify(words.slice(0, 80))} is no line of a Jepsen log of reads, writes and cas`,
       );
     }
-    if (phase === "invoke") pairing.begin({ process, asked: { kind, value }, line });
+    if (phase === "invoke") pairing.begin({ process, request: { kind, value }, line });
     else {
-      const begun = pairing.end(process, line);
-      if (begun.asked.kind !== kind) {
+      const invoked = pairing.end(process, line);
+      if (invoked.request.kind !== kind) {
         throw new HistoryError(
           line,
-          `process ${process} ends a ${kind}, but began a ${begun.asked.kind} on line ${begun.line}`,
+          `process ${process} ends a ${kind}, but began a ${invoked.request.kind} on line ${invoked.line}`,
         );
       }
-      const ended = endOf(begun, { phase, value, line });
+      const ended = endOf(invoked, { phase, value, line });
       if (ended !== null) operations.push(ended);
     }
   }
-  for (const begun of pairing.unfinished()) {
-    const left = endOf(begun, { phase: "info", value: "", line: begun.line });
-    if (left !== null) operations.push(left);
+  for (const invoked of pairing.unfinished()) {
+    const incomplete = endOf(invoked, { phase: "info", value: "", line: invoked.line });
+    if (incomplete !== null) operations.push(incomplete);
   }
   return { operations: operations.sort((a, b) => a.from - b.from), initial: null };
 }
@@ -64,26 +64,26 @@ interface End {
 }
 
 /** Null for an operation that does not constrain the history. */
-function endOf(begun: Begun<Asked>, { phase, value, line }: End): Operation | null {
-  const { kind } = begun.asked;
+function endOf(invoked: Invoked<Invocation>, { phase, value, line }: End): Operation | null {
+  const { kind } = invoked.request;
   const unknown = phase === "info" || value === ":timed-out";
   if (kind === "read") {
-    return phase === "ok" ? operationOf(begun, key, { kind: "get", value: valueOf(value, line) }, line) : null;
+    return phase === "ok" ? operationOf(invoked, key, { kind: "get", value: valueOf(value, line) }, line) : null;
   }
   if (phase === "fail" && kind === "write" && !unknown) return null;
   const applied = unknown ? null : phase === "ok";
-  return operationOf(begun, key, changeOf(begun, applied), unknown ? Number.POSITIVE_INFINITY : line);
+  return operationOf(invoked, key, changeOf(invoked, applied), unknown ? Number.POSITIVE_INFINITY : line);
 }
 
-function changeOf({ asked, line }: Begun<Asked>, applied: boolean | null): Action {
-  if (asked.kind === "write") {
-    const value = valueOf(asked.value, line);
+function changeOf({ request, line }: Invoked<Invocation>, applied: boolean | null): Action {
+  if (request.kind === "write") {
+    const value = valueOf(request.value, line);
     if (value === null) throw new HistoryError(line, "a write needs a value, not nil");
     return { kind: "put", value };
   }
-  const [, from, to] = /^\[(\S+) (\S+)\]$/.exec(asked.value) ?? [];
+  const [, from, to] = /^\[(\S+) (\S+)\]$/.exec(request.value) ?? [];
   if (from === undefined || to === undefined) {
-    throw new HistoryError(line, `${asked.value} is not [expected new], as a cas needs`);
+    throw new HistoryError(line, `${request.value} is not [expected new], as a cas needs`);
   }
   return { kind: "compareAndSet", expected: from === "nil" ? null : from, value: to, applied };
 }

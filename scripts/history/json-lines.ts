@@ -111,12 +111,12 @@ class Fields {
 
   oneOf<T extends string>(name: string, words: readonly T[]): T {
     const found = words.find((word) => word === this.#fields[name]);
-    return found ?? this.#refuse(name, `one of ${words.join(", ")}`);
+    return found ?? this.#reject(name, `one of ${words.join(", ")}`);
   }
 
   text(name: string): string {
     const text = this.#fields[name];
-    return typeof text === "string" ? text : this.#refuse(name, "a text");
+    return typeof text === "string" ? text : this.#reject(name, "a text");
   }
 
   value(name: string): Value {
@@ -125,15 +125,15 @@ class Fields {
 
   time(name: string): number {
     const time = this.#fields[name];
-    return typeof time === "number" ? time : this.#refuse(name, "a number");
+    return typeof time === "number" ? time : this.#reject(name, "a number");
   }
 
   answer(): boolean | null {
     const answer = this.#fields["answer"] ?? null;
-    return typeof answer === "boolean" || answer === null ? answer : this.#refuse("answer", "true or false");
+    return typeof answer === "boolean" || answer === null ? answer : this.#reject("answer", "true or false");
   }
 
-  #refuse(name: string, wanted: string): never {
+  #reject(name: string, wanted: string): never {
     const given = this.#fields[name];
     const got = given === undefined ? "is missing" : `is ${JSON.stringify(given)}`;
     throw new HistoryError(this.#line, `"${name}" ${got}; it has to be ${wanted}`);

@@ -49,7 +49,7 @@ export function isUnknown({ to }: Operation): boolean {
 }
 
 /** Whether the action certainly changed nothing. */
-export function looksOnly(action: Action): boolean {
+export function isReadOnly(action: Action): boolean {
   if (action.kind === "delete") return action.deleted === false;
   if (action.kind === "compareAndSet") return action.applied === false;
   return action.kind === "get";
@@ -75,10 +75,10 @@ export function describeAction(action: Action): string {
     case "append":
       return `${action.kind} ${describeValue(action.value)}`;
     case "delete":
-      return `delete${describeAnswer(action.deleted, "was there", "was not there")}`;
+      return `delete${describeResult(action.deleted, "was there", "was not there")}`;
     case "compareAndSet": {
       const change = `${describeValue(action.expected)} to ${describeValue(action.value)}`;
-      return `compareAndSet ${change}${describeAnswer(action.applied, "applied", "refused")}`;
+      return `compareAndSet ${change}${describeResult(action.applied, "applied", "refused")}`;
     }
   }
 }
@@ -89,7 +89,7 @@ export function describeValue(value: Value): string {
   return text.length <= 64 ? text : `${text.slice(0, 30)}…${text.slice(-30)}`;
 }
 
-function describeAnswer(answer: boolean | null, yes: string, no: string): string {
-  if (answer === null) return "";
-  return ` -> ${answer ? yes : no}`;
+function describeResult(result: boolean | null, yes: string, no: string): string {
+  if (result === null) return "";
+  return ` -> ${result ? yes : no}`;
 }

@@ -8,12 +8,12 @@
  */
 
 import type { Action, History, Operation } from "./operation.ts";
-import { type Begun, HistoryError, linesOf, operationOf, Pairing } from "./text-lines.ts";
+import { HistoryError, type Invoked, linesOf, operationOf, Pairing } from "./text-lines.ts";
 
 const pattern =
   /^\{:process (\d+), :type :(invoke|ok|info|fail), :f :(get|put|append), :key ("(?:[^"\\]|\\.)*"), :value (nil|"(?:[^"\\]|\\.)*")\}$/;
 
-interface Asked {
+interface Invocation {
   readonly kind: string;
   readonly key: string;
   readonly value: string | null;
@@ -25,7 +25,7 @@ export function looksLikePorcupineKv(text: string): boolean {
 
 /** Throws a HistoryError. */
 export function readPorcupineKv(text: string): History {
-  const pairing = new Pairing<Asked>();
+  const pairing = new Pairing<Invocation>();
   const operations: Operation[] = [];
   for (const { text: words, number: line } of linesOf(text)) {
     const [, process = "", type = "", kind = "", key = "", value = ""] = pattern.exec(words) ?? [];
@@ -35,30 +35,30 @@ export function readPorcupineKv(text: string): History {
         `${JSON.stringify(words.slice(0, 80))} is no {:process … :type … :f … :key … :value …}`,
       );
     }
-    const said: Asked = { kind, key: textOf(key, line), value: value === "nil" ? null : textOf(value, line) };
+    const parsed: Invocation = { kind, key: textOf(key, line), value: value === "nil" ? null : textOf(value, line) };
     if (type === "invoke") {
-      pairing.begin({ process, asked: said, line });
+      pairing.begin({ process, request: parsed, line });
       continue;
     }
-    const begun = pairing.end(process, line);
-    if (begun.asked.kind !== kind || begun.asked.key !== said.key) {
-      throw new HistoryError(line, `process ${process} ends another operation than it began on line ${begun.line}`);
+    const invoked = pairing.end(process, line);
+    if (invoked.request.kind !== kind || invoked.request.key !== parsed.key) {
+      throw new HistoryError(line, `process ${process} ends another operation than it began on line ${invoked.line}`);
     }
-    if (type === "ok") operations.push(operationOf(begun, said.key, actionOf(begun, said), line));
-    else if (type === "info" && kind !== "get") operations.push(unfinished(begun));
+    if (type === "ok") operations.push(operationOf(invoked, parsed.key, actionOf(invoked, parsed), line));
+    else if (type === "info" && kind !== "get") operations.push(unfinished(invoked));
   }
-  for (const begun of pairing.unfinished()) if (begun.asked.kind !== "get") operations.push(unfinished(begun));
+  for (const invoked of pairing.unfinished()) if (invoked.request.kind !== "get") operations.push(unfinished(invoked));
   return { operations: operations.sort((a, b) => a.from - b.from), initial: "" };
 }
 
-function unfinished(begun: Begun<Asked>): Operation {
-  return operationOf(begun, begun.asked.key, actionOf(begun, begun.asked), Number.POSITIVE_INFINITY);
+function unfinished(invoked: Invoked<Invocation>): Operation {
+  return operationOf(invoked, invoked.request.key, actionOf(invoked, invoked.request), Number.POSITIVE_INFINITY);
 }
 
-function actionOf({ asked, line }: Begun<Asked>, answered: Asked): Action {
-  if (asked.kind === "get") return { kind: "get", value: answered.value ?? "" };
-  if (asked.value === null) throw new HistoryError(line, `a ${asked.kind} needs a value, not nil`);
-  return { kind: asked.kind === "put" ? "put" : "append", value: asked.value };
+function actionOf({ request, line }: Invoked<Invocation>, completion: Invocation): Action {
+  if (request.kind === "get") return { kind: "get", value: completion.value ?? "" };
+  if (request.value === null) throw new HistoryError(line, `a ${request.kind} needs a value, not nil`);
+  return { kind: request.kind === "put" ? "put" : "append", value: request.value };
 }
 
 function textOf(quoted: string, line: number): string {

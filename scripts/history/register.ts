@@ -3,7 +3,7 @@
  * The sequential model for histories: one key as an atomic register.
  */
 
-import { type Action, looksOnly, type Value } from "./operation.ts";
+import { type Action, isReadOnly, type Value } from "./operation.ts";
 
 /** A value interned as a number, so that states compare quickly. */
 export type State = number;
@@ -18,7 +18,7 @@ export interface Compiled {
   /** The result of a delete or compareAndSet; null if unknown. */
   readonly answer: boolean | null;
   /** The action changes nothing, so linearizing it early never blocks another one. */
-  readonly looksOnly: boolean;
+  readonly isReadOnly: boolean;
 }
 
 /** An unknown initial value, which matches whatever is read first. */
@@ -50,8 +50,8 @@ export class Register {
     const { kind } = action;
     const value = kind === "delete" ? nothing : this.#stateOf(action.value);
     const expected = kind === "compareAndSet" ? this.#stateOf(action.expected) : nothing;
-    const answer = answerOf(action);
-    return { kind, value, expected, answer, looksOnly: looksOnly(action) };
+    const answer = resultOf(action);
+    return { kind, value, expected, answer, isReadOnly: isReadOnly(action) };
   }
 
   /** The state after the action; `impossible` if the action would have had another result in this state. */
@@ -92,7 +92,7 @@ function seenBy(action: Action): Value {
   return action.kind === "compareAndSet" ? action.expected : null;
 }
 
-function answerOf(action: Action): boolean | null {
+function resultOf(action: Action): boolean | null {
   if (action.kind === "delete") return action.deleted;
   return action.kind === "compareAndSet" ? action.applied : null;
 }

@@ -7,44 +7,44 @@
 import type { Recorded } from "./json-lines.ts";
 
 /** One message per violation. Skips operations without a revision. */
-export function revisionBreaches(recorded: readonly Recorded[]): readonly string[] {
-  const answered = recorded.filter(({ outcome, revision }) => outcome === "ok" && revision !== undefined);
-  return [...backward(answered), ...ambiguous(answered)];
+export function revisionViolations(recorded: readonly Recorded[]): readonly string[] {
+  const completed = recorded.filter(({ outcome, revision }) => outcome === "ok" && revision !== undefined);
+  return [...backward(completed), ...ambiguous(completed)];
 }
 
 /** Finds operations whose revision is below that of an operation which completed before they started. */
-function backward(answered: readonly Recorded[]): readonly string[] {
-  const breaches: string[] = [];
-  const byEnd = [...answered].sort((a, b) => endOf(a) - endOf(b));
+function backward(completed: readonly Recorded[]): readonly string[] {
+  const violations: string[] = [];
+  const byEnd = [...completed].sort((a, b) => endOf(a) - endOf(b));
   let ended = 0;
-  let floor = 0;
-  for (const operation of [...answered].sort((a, b) => a.from - b.from)) {
+  let revisionMin = 0;
+  for (const operation of [...completed].sort((a, b) => a.from - b.from)) {
     for (let next = byEnd[ended]; next !== undefined && endOf(next) < operation.from; next = byEnd[ended]) {
-      floor = Math.max(floor, next.revision ?? 0);
+      revisionMin = Math.max(revisionMin, next.revision ?? 0);
       ended += 1;
     }
     const revision = operation.revision ?? 0;
-    if (revision < floor || (isWrite(operation) && (operation.modRevision ?? revision) <= floor)) {
-      breaches.push(`${nameOf(operation)} is at revision ${revision}, after ${floor} was answered`);
+    if (revision < revisionMin || (isWrite(operation) && (operation.modRevision ?? revision) <= revisionMin)) {
+      violations.push(`${nameOf(operation)} is at revision ${revision}, after ${revisionMin} was answered`);
     }
   }
-  return breaches;
+  return violations;
 }
 
 /** Every value is written once, so all operations must report the same revision for it. */
-function ambiguous(answered: readonly Recorded[]): readonly string[] {
-  const breaches: string[] = [];
+function ambiguous(completed: readonly Recorded[]): readonly string[] {
+  const violations: string[] = [];
   const known = new Map<string, number>();
-  for (const operation of answered) {
+  for (const operation of completed) {
     const { key, value, modRevision } = operation;
     if (modRevision === undefined || value === undefined || value === null || operation.answer === false) continue;
     const name = `${key} ${value}`;
     const first = known.get(name) ?? modRevision;
     known.set(name, first);
     if (first !== modRevision)
-      breaches.push(`${nameOf(operation)} gives the value revision ${modRevision}, others ${first}`);
+      violations.push(`${nameOf(operation)} gives the value revision ${modRevision}, others ${first}`);
   }
-  return breaches;
+  return violations;
 }
 
 function isWrite(operation: Recorded): boolean {

@@ -34,7 +34,7 @@ interface Frame {
   readonly state: State;
   readonly before: Frame | undefined;
   /** The operations linearized since the previous frame. */
-  readonly taken: readonly Operation[];
+  readonly linearized: readonly Operation[];
   /** Positions of completed operations. Those of unknown outcome are numbered after them. */
   readonly candidates: readonly number[];
   next: number;
@@ -44,7 +44,7 @@ interface Frame {
 export class Search {
   readonly #register: Register;
   /** Completed operations. Sorted by start time, like `#unknown`. */
-  readonly #known: readonly Step[];
+  readonly #completed: readonly Step[];
   readonly #unknown: readonly Step[];
   /** For each unknown operation, the position of the latest equal one that started before it; -1 if there is none. */
   readonly #equalBefore: readonly number[];
@@ -63,12 +63,12 @@ export class Search {
     this.#register = register;
     const steps = operations.map((operation) => ({ operation, compiled: register.compile(operation.action) }));
     steps.sort((a, b) => a.operation.from - b.operation.from);
-    this.#known = steps.filter(({ operation }) => !isUnknown(operation));
+    this.#completed = steps.filter(({ operation }) => !isUnknown(operation));
     // A read-only operation of unknown outcome constrains nothing.
-    this.#unknown = steps.filter(({ operation, compiled }) => isUnknown(operation) && !compiled.looksOnly);
+    this.#unknown = steps.filter(({ operation, compiled }) => isUnknown(operation) && !compiled.isReadOnly);
     const names = this.#unknown.map(({ compiled }) => `${compiled.kind} ${compiled.expected} ${compiled.value}`);
     this.#equalBefore = names.map((name, at) => names.slice(0, at).lastIndexOf(name));
-    this.#enter(undefined, { done: DoneSet.empty, used: 0n, state: register.initial, taken: [] });
+    this.#enter(undefined, { done: DoneSet.empty, used: 0n, state: register.initial, linearized: [] });
   }
 
   get finding(): Finding {
@@ -82,9 +82,9 @@ export class Search {
 
   /** The longest partial linearization, counted in completed operations. It is complete once the search succeeds. */
   get longestOrder(): readonly Operation[] {
-    const turns: (readonly Operation[])[] = [];
-    for (let frame = this.#deepest; frame !== undefined; frame = frame.before) turns.push(frame.taken);
-    return turns.reverse().flat();
+    const segments: (readonly Operation[])[] = [];
+    for (let frame = this.#deepest; frame !== undefined; frame = frame.before) segments.push(frame.linearized);
+    return segments.reverse().flat();
   }
 
   /** Continues until there is a result, or until `configurationsMax` configurations have been explored in total. */
@@ -104,45 +104,45 @@ export class Search {
       return;
     }
     frame.next += 1;
-    const step = this.#known[candidate] ?? this.#unknown[candidate - this.#known.length];
+    const step = this.#completed[candidate] ?? this.#unknown[candidate - this.#completed.length];
     if (step === undefined) return;
     const state = this.#register.step(frame.state, step.compiled);
     if (state === impossible) return;
-    const taken = [step.operation];
-    if (candidate < this.#known.length) {
-      this.#enter(frame, { done: frame.done.with([candidate]), used: frame.used, state, taken });
+    const linearized = [step.operation];
+    if (candidate < this.#completed.length) {
+      this.#enter(frame, { done: frame.done.with([candidate]), used: frame.used, state, linearized });
     } else if (state !== frame.state) {
-      const used = frame.used | (1n << BigInt(candidate - this.#known.length));
-      this.#enter(frame, { done: frame.done, used, state, taken });
+      const used = frame.used | (1n << BigInt(candidate - this.#completed.length));
+      this.#enter(frame, { done: frame.done, used, state, linearized });
     }
   }
 
   /** Linearizes all reads that match, then pushes the configuration unless it or a better one was already seen. */
-  #enter(before: Frame | undefined, reached: Pick<Frame, "done" | "used" | "state" | "taken">): void {
+  #enter(before: Frame | undefined, reached: Pick<Frame, "done" | "used" | "state" | "linearized">): void {
     const { used, state } = reached;
-    const taken = [...reached.taken];
+    const linearized = [...reached.linearized];
     let done = reached.done;
     for (;;) {
-      const looking = this.#window(done).filter((at) => this.#mayLook(at, state));
-      if (looking.length === 0) break;
-      done = done.with(looking);
-      taken.push(...looking.map((at) => this.#stepAt(at).operation));
+      const reads = this.#window(done).filter((at) => this.#isMatchingRead(at, state));
+      if (reads.length === 0) break;
+      done = done.with(reads);
+      linearized.push(...reads.map((at) => this.#stepAt(at).operation));
     }
     if (!this.#isNew(`${state} ${done.key}`, used)) return;
     this.#configurations += 1;
-    const doneCount = (before?.doneCount ?? 0) + taken.filter((operation) => !isUnknown(operation)).length;
+    const doneCount = (before?.doneCount ?? 0) + linearized.filter((operation) => !isUnknown(operation)).length;
     const candidates = this.#candidates(done, used);
-    const frame: Frame = { done, doneCount, used, state, before, taken, candidates, next: 0 };
+    const frame: Frame = { done, doneCount, used, state, before, linearized, candidates, next: 0 };
     this.#path.push(frame);
     if (this.#deepest === undefined || doneCount > this.#deepest.doneCount) this.#deepest = frame;
-    if (doneCount === this.#known.length) this.#finding = "order";
+    if (doneCount === this.#completed.length) this.#finding = "order";
   }
 
   /** The completed operations that may come next: not linearized, and started before any other such operation ended. */
   #window(done: DoneSet): readonly number[] {
     const window: number[] = [];
     let endsFirst = Number.POSITIVE_INFINITY;
-    for (let at = done.first; at < this.#known.length; at++) {
+    for (let at = done.first; at < this.#completed.length; at++) {
       if (done.has(at)) continue;
       const { operation } = this.#stepAt(at);
       if (operation.from > endsFirst) break;
@@ -159,19 +159,19 @@ export class Search {
     window.sort((a, b) => this.#stepAt(a).operation.to - this.#stepAt(b).operation.to);
     for (const [at, { operation }] of this.#unknown.entries()) {
       if (operation.from > endsFirst) break;
-      if (!isUsed(used, at) && this.#hasTurn(at, used)) window.push(this.#known.length + at);
+      if (!isUsed(used, at) && this.#isNextOfEquals(at, used)) window.push(this.#completed.length + at);
     }
     return window;
   }
 
-  #hasTurn(at: number, used: bigint): boolean {
+  #isNextOfEquals(at: number, used: bigint): boolean {
     const before = this.#equalBefore[at] ?? -1;
     return before === -1 || isUsed(used, before);
   }
 
-  #mayLook(at: number, state: State): boolean {
+  #isMatchingRead(at: number, state: State): boolean {
     const { compiled } = this.#stepAt(at);
-    return compiled.looksOnly && this.#register.step(state, compiled) === state;
+    return compiled.isReadOnly && this.#register.step(state, compiled) === state;
   }
 
   #isNew(key: string, used: bigint): boolean {
@@ -188,8 +188,8 @@ export class Search {
   }
 
   #stepAt(at: number): Step {
-    const step = this.#known[at];
-    if (step === undefined) throw new RangeError(`there is no operation ${at} of ${this.#known.length}`);
+    const step = this.#completed[at];
+    if (step === undefined) throw new RangeError(`there is no operation ${at} of ${this.#completed.length}`);
     return step;
   }
 }

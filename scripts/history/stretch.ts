@@ -5,11 +5,11 @@
  * Each reduction only makes a linearization easier to find. So if the rest has none, the full history has none.
  */
 
-import { isUnknown, looksOnly, type Operation, type Value } from "./operation.ts";
+import { isReadOnly, isUnknown, type Operation, type Value } from "./operation.ts";
 import { anyValue, type Initial } from "./register.ts";
 import { Search } from "./search.ts";
 
-export interface Stretch {
+export interface Counterexample {
   /** The operations that contradict each other, sorted by start time. */
   readonly operations: readonly Operation[];
   /** Concurrent operations that may or may not have taken effect. There is no linearization either way. */
@@ -24,13 +24,13 @@ export interface Stretch {
 const configurationsMax = 50_000;
 
 /** `operations` belong to one key, and have no linearization that starts from `initial`. */
-export function stretchOf(operations: readonly Operation[], initial: Value): Stretch {
+export function counterexampleOf(operations: readonly Operation[], initial: Value): Counterexample {
   const end = earliestEnd(operations, initial);
   const cut = endedAt(operations, end);
   const start = latestStart(cut);
   const begun = start === null ? cut : startedAt(cut, start);
   const before = start === null ? initial : anyValue;
-  const needed = withoutNeedless(begun, before);
+  const needed = minimize(begun, before);
   const search = searchIn(needed, before);
   return {
     operations: needed.filter((operation) => !isUnknown(operation)).sort((a, b) => a.from - b.from),
@@ -43,14 +43,16 @@ export function stretchOf(operations: readonly Operation[], initial: Value): Str
 /** The earliest end time at which the history is no longer linearizable. */
 function earliestEnd(operations: readonly Operation[], initial: Value): number {
   const ends = operations.flatMap((operation) => (isUnknown(operation) ? [] : [operation.to])).sort((a, b) => a - b);
-  const at = firstThat(ends.length, (position) => hasNoOrder(endedAt(operations, ends[position] ?? 0), initial));
+  const at = binarySearch(ends.length, (position) => hasNoOrder(endedAt(operations, ends[position] ?? 0), initial));
   return ends[at] ?? Number.POSITIVE_INFINITY;
 }
 
 /** The latest start time from which the history is not linearizable for any initial value; null if there is none. */
 function latestStart(operations: readonly Operation[]): number | null {
   const starts = operations.map((operation) => operation.from).sort((a, b) => b - a);
-  const at = firstThat(starts.length, (position) => hasNoOrder(startedAt(operations, starts[position] ?? 0), anyValue));
+  const at = binarySearch(starts.length, (position) =>
+    hasNoOrder(startedAt(operations, starts[position] ?? 0), anyValue),
+  );
   return starts[at] ?? null;
 }
 
@@ -71,7 +73,7 @@ function startedAt(operations: readonly Operation[], start: number): readonly Op
 /** The operation as if its response had never arrived. A read-only operation is dropped. */
 function unfinished(operation: Operation): readonly Operation[] {
   const { action } = operation;
-  if (looksOnly(action)) return [];
+  if (isReadOnly(action)) return [];
   const to = Number.POSITIVE_INFINITY;
   if (action.kind === "delete") return [{ ...operation, to, action: { ...action, deleted: null } }];
   if (action.kind === "compareAndSet") return [{ ...operation, to, action: { ...action, applied: null } }];
@@ -79,14 +81,14 @@ function unfinished(operation: Operation): readonly Operation[] {
 }
 
 /** Removes each operation's response in turn, if the history stays non-linearizable without it. */
-function withoutNeedless(operations: readonly Operation[], initial: Initial): readonly Operation[] {
-  let left = operations;
+function minimize(operations: readonly Operation[], initial: Initial): readonly Operation[] {
+  let remaining = operations;
   for (const operation of operations) {
     if (isUnknown(operation)) continue;
-    const fewer = left.flatMap((other) => (other === operation ? unfinished(other) : [other]));
-    if (hasNoOrder(fewer, initial)) left = fewer;
+    const fewer = remaining.flatMap((other) => (other === operation ? unfinished(other) : [other]));
+    if (hasNoOrder(fewer, initial)) remaining = fewer;
   }
-  return left;
+  return remaining;
 }
 
 function hasNoOrder(operations: readonly Operation[], initial: Initial): boolean {
@@ -100,7 +102,7 @@ function searchIn(operations: readonly Operation[], initial: Initial): Search {
 }
 
 /** The first position below `count` at which `holds` is true, or `count`. `holds` must be monotonic. */
-function firstThat(count: number, holds: (position: number) => boolean): number {
+function binarySearch(count: number, holds: (position: number) => boolean): number {
   let [low, high] = [0, count];
   while (low < high) {
     const middle = (low + high) >> 1;

@@ -28,39 +28,39 @@ export function linesOf(text: string): readonly Line[] {
 }
 
 /** A process's invocation, and its line. */
-export interface Begun<T> {
+export interface Invoked<T> {
   readonly process: string;
-  readonly asked: T;
+  readonly request: T;
   readonly line: number;
 }
 
 /** Pairs invocations with completions. A process has one operation in flight at a time. */
 export class Pairing<T> {
-  readonly #begun = new Map<string, Begun<T>>();
+  readonly #inFlight = new Map<string, Invoked<T>>();
 
-  begin(begun: Begun<T>): void {
-    const { process, line } = begun;
-    const other = this.#begun.get(process);
+  begin(invoked: Invoked<T>): void {
+    const { process, line } = invoked;
+    const other = this.#inFlight.get(process);
     if (other !== undefined) {
       throw new HistoryError(line, `process ${process} begins, but what it began on line ${other.line} has no end`);
     }
-    this.#begun.set(process, begun);
+    this.#inFlight.set(process, invoked);
   }
 
-  end(process: string, line: number): Begun<T> {
-    const begun = this.#begun.get(process);
-    if (begun === undefined) throw new HistoryError(line, `process ${process} ends something that it has not begun`);
-    this.#begun.delete(process);
-    return begun;
+  end(process: string, line: number): Invoked<T> {
+    const invoked = this.#inFlight.get(process);
+    if (invoked === undefined) throw new HistoryError(line, `process ${process} ends something that it has not begun`);
+    this.#inFlight.delete(process);
+    return invoked;
   }
 
   /** Invocations without a completion. */
-  unfinished(): readonly Begun<T>[] {
-    return [...this.#begun.values()];
+  unfinished(): readonly Invoked<T>[] {
+    return [...this.#inFlight.values()];
   }
 }
 
 /** Line numbers serve as timestamps. */
-export function operationOf({ process, line }: Begun<unknown>, key: string, action: Action, to: number): Operation {
+export function operationOf({ process, line }: Invoked<unknown>, key: string, action: Action, to: number): Operation {
   return { key, process, action, from: line, to, line };
 }

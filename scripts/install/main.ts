@@ -9,29 +9,29 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors/caught.ts";
-import { checkTypes, Skipped, tryWay } from "./project.ts";
+import { checkTypes, Skipped, tryInstall } from "./project.ts";
 import { cloneTo, packClone } from "./source.ts";
-import { ways } from "./ways.ts";
+import { installMethods } from "./ways.ts";
 
 type Outcome = "passed" | "failed" | "skipped";
 
 async function report(name: string, work: () => Promise<void>): Promise<Outcome> {
   const startedMs = performance.now();
-  const say = (outcome: Outcome, why = ""): Outcome => {
+  const log = (outcome: Outcome, why = ""): Outcome => {
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(0);
     process.stdout.write(`${outcome.padEnd(7)} ${name.padEnd(16)} ${seconds.padStart(4)} s${why && `  ${why}`}\n`);
     return outcome;
   };
   try {
     await work();
-    return say("passed");
+    return log("passed");
   } catch (cause) {
-    return say(cause instanceof Skipped ? "skipped" : "failed", messageOf(cause));
+    return log(cause instanceof Skipped ? "skipped" : "failed", messageOf(cause));
   }
 }
 
 async function main(chosen: readonly string[]): Promise<number> {
-  const names = [...ways.map(({ name }) => name), "types"];
+  const names = [...installMethods.map(({ name }) => name), "types"];
   const unknown = chosen.filter((name) => !names.includes(name));
   if (unknown.length > 0) {
     process.stderr.write(`unknown: ${unknown.join(", ")}. There are: ${names.join(", ")}\n`);
@@ -43,8 +43,8 @@ async function main(chosen: readonly string[]): Promise<number> {
     const source = await cloneTo(directory);
     const counts = { passed: 0, failed: 0, skipped: 0 };
     counts[await report("npm-pack", () => packClone(source))]++;
-    for (const way of ways.filter(({ name }) => isChosen(name))) {
-      counts[await report(way.name, () => tryWay(way, source))]++;
+    for (const method of installMethods.filter(({ name }) => isChosen(name))) {
+      counts[await report(method.name, () => tryInstall(method, source))]++;
     }
     if (isChosen("types")) counts[await report("types", () => checkTypes(source))]++;
     process.stdout.write(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped\n`);

@@ -9,7 +9,7 @@ import { messageOf } from "../../src/base/errors/caught.ts";
 import { runCommand } from "./command.ts";
 import { commonProgram, typedProgram } from "./program.ts";
 import type { Source } from "./source.ts";
-import type { Way } from "./ways.ts";
+import type { InstallMethod } from "./ways.ts";
 
 const installMsMax = 600_000;
 const programMsMax = 60_000;
@@ -30,17 +30,17 @@ async function install(command: readonly string[], cwd: string): Promise<void> {
 }
 
 /** Installs the package and runs the test programs. Rejects if a step fails. */
-export async function tryWay(way: Way, source: Source): Promise<void> {
-  const { needsNode } = way;
+export async function tryInstall(method: InstallMethod, source: Source): Promise<void> {
+  const { needsNode } = method;
   if (needsNode !== undefined && Number(process.versions.node.split(".")[0]) < needsNode.release) {
     throw new Skipped(needsNode.why);
   }
-  const tool = await toolOf(way, source);
-  const files = Object.entries(way.files ?? {}).map(([name, text]) => [name, text.replace("<git>", source.gitUrl)]);
-  const cwd = await makeProject(join(source.directory, way.name), "module", Object.fromEntries(files));
-  const what = way.from === "git" ? source.gitUrl : source.tarball;
-  await install([...tool, ...way.add, way.named === true ? `balsa@${what}` : what], cwd);
-  await writeFile(join(cwd, "program.js"), way.program);
+  const tool = await toolOf(method, source);
+  const files = Object.entries(method.files ?? {}).map(([name, text]) => [name, text.replace("<git>", source.gitUrl)]);
+  const cwd = await makeProject(join(source.directory, method.name), "module", Object.fromEntries(files));
+  const what = method.from === "git" ? source.gitUrl : source.tarball;
+  await install([...tool, ...method.add, method.named === true ? `balsa@${what}` : what], cwd);
+  await writeFile(join(cwd, "program.js"), method.program);
   await writeFile(join(cwd, "program.cjs"), commonProgram);
   for (const program of ["program.js", "program.cjs"]) {
     await runCommand([process.execPath, program], { cwd, msMax: programMsMax });
@@ -76,7 +76,7 @@ async function writeManifest(directory: string, type: "module" | "commonjs"): Pr
 }
 
 /** Fetches the package manager once. */
-async function toolOf({ tool }: Way, { directory }: Source): Promise<readonly string[]> {
+async function toolOf({ tool }: InstallMethod, { directory }: Source): Promise<readonly string[]> {
   if (tool === undefined) return ["npm"];
   const cwd = join(directory, `tool-${tool.spec.replaceAll(/\W/g, "-")}`);
   await mkdir(cwd, { recursive: true });

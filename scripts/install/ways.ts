@@ -5,7 +5,7 @@
 
 import { clientProgram, nodeProgram } from "./program.ts";
 
-export interface Way {
+export interface InstallMethod {
   /** Selects this method on the command line. */
   readonly name: string;
   /** What `npx` would run: a package, its version, and the file of its command. Undefined: the npm on the PATH. */
@@ -28,12 +28,12 @@ const yarn1 = { spec: "yarn@1", command: "yarn/bin/yarn.js" };
 const yarn4 = { spec: "@yarnpkg/cli-dist@4", command: "@yarnpkg/cli-dist/bin/yarn.js" };
 
 /** pnpm 12 fails until each install script is allowed or denied. None is needed: the binaries are in the packages. */
-const refused = "allowBuilds:\n  classic-level: false\n  cbor-extract: false\n";
-const allowed = `${refused}  "balsa@<git>": true\n`;
+const buildsDenied = "allowBuilds:\n  classic-level: false\n  cbor-extract: false\n";
+const gitBuildAllowed = `${buildsDenied}  "balsa@<git>": true\n`;
 /** Plug'n'Play, Yarn's default, has no fsync. The empty lock file makes the directory a project of its own. */
 const yarnFiles = { "yarn.lock": "", ".yarnrc.yml": "nodeLinker: node-modules\n" };
 
-export const withoutScripts: Way = {
+export const withoutScripts: InstallMethod = {
   name: "npm-no-scripts",
   from: "tarball",
   add: ["install", "--omit=dev", "--ignore-scripts"],
@@ -41,7 +41,7 @@ export const withoutScripts: Way = {
 };
 
 /** Yarn 4 rejects `git+file:` URLs, so it has no git method. */
-export const ways: readonly Way[] = [
+export const installMethods: readonly InstallMethod[] = [
   { name: "npm-tarball", from: "tarball", add: ["install"], program: nodeProgram },
   withoutScripts,
   { name: "npm-client-only", from: "tarball", add: ["install", "--omit=optional"], program: clientProgram },
@@ -51,7 +51,7 @@ export const ways: readonly Way[] = [
     tool: pnpm10,
     from: "tarball",
     add: ["add"],
-    files: { "pnpm-workspace.yaml": refused },
+    files: { "pnpm-workspace.yaml": buildsDenied },
     program: nodeProgram,
   },
   {
@@ -59,7 +59,7 @@ export const ways: readonly Way[] = [
     tool: pnpm10,
     from: "git",
     add: ["add"],
-    files: { "pnpm-workspace.yaml": allowed },
+    files: { "pnpm-workspace.yaml": gitBuildAllowed },
     program: nodeProgram,
   },
   {
@@ -67,7 +67,7 @@ export const ways: readonly Way[] = [
     tool: pnpm12,
     from: "tarball",
     add: ["add"],
-    files: { "pnpm-workspace.yaml": refused },
+    files: { "pnpm-workspace.yaml": buildsDenied },
     program: nodeProgram,
   },
   {
@@ -75,7 +75,7 @@ export const ways: readonly Way[] = [
     tool: pnpm12,
     from: "git",
     add: ["add"],
-    files: { "pnpm-workspace.yaml": allowed },
+    files: { "pnpm-workspace.yaml": gitBuildAllowed },
     program: nodeProgram,
   },
   { name: "yarn1-tarball", tool: yarn1, from: "tarball", add: ["add"], program: nodeProgram },

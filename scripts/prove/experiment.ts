@@ -3,7 +3,7 @@
  * An experiment tests one claim of docs/guarantees.md on real processes.
  */
 
-import type { Verdict } from "../stage/load/load-protocol.ts";
+import type { VerifyResult } from "../stage/load/load-protocol.ts";
 import type { Stage } from "../stage/stage.ts";
 import { formatCount, formatMs } from "../stage/table.ts";
 
@@ -42,7 +42,7 @@ export function withinMs(what: string, msMax: number, measuredMs: number): Check
 }
 
 /** Nothing acknowledged may be missing, on any node. */
-export function lossChecks(verdicts: readonly Verdict[], names: readonly string[]): readonly Check[] {
+export function lossChecks(verdicts: readonly VerifyResult[], names: readonly string[]): readonly Check[] {
   return verdicts.map((verdict, at) => ({
     what: `acknowledged writes wrong or missing on ${names[at] ?? verdict.url}`,
     wanted: "0",

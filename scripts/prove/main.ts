@@ -5,8 +5,8 @@
 
 import { pathToFileURL } from "node:url";
 import { messageOf } from "../../src/base/errors/caught.ts";
-import { describeMachine, doubtAfter, MachineLoad } from "../stage/machine-load.ts";
-import { narrated, type Say } from "../stage/narrator.ts";
+import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
+import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
 import { Stage } from "../stage/stage.ts";
 import { formatMs, renderTable } from "../stage/table.ts";
 import { doors } from "./auth/auth.ts";
@@ -104,19 +104,19 @@ async function show(experiment: Experiment, options: RunOptions): Promise<boolea
   process.stdout.write(`${experiment.name}\n  claim: ${experiment.claim}\n  done:  ${experiment.does}\n`);
   const startedAt = performance.now();
   const load = new MachineLoad();
-  const checks = await narrated((say) => run(experiment, options, say));
+  const checks = await withProgressLog((log) => run(experiment, options, log));
   const rows = checks.map((check) => [check.what, check.wanted, check.measured, check.holds ? "" : "<- no"]);
   process.stdout.write(renderTable([["", "wanted", "measured"], ...rows]));
   const holds = checks.length > 0 && checks.every((check) => check.holds);
-  const doubt = doubtAfter(load.othersShare());
-  if (doubt !== "") process.stdout.write(`  ${doubt}\n`);
+  const warning = busyWarning(load.othersShare());
+  if (warning !== "") process.stdout.write(`  ${warning}\n`);
   process.stdout.write(`  ${holds ? "HOLDS" : "DOES NOT HOLD"} (${formatMs(performance.now() - startedAt)})\n\n`);
   return holds;
 }
 
 /** Returns the experiment's checks, or one failed check if it throws. */
-async function run(experiment: Experiment, options: RunOptions, say: Say): Promise<readonly Check[]> {
-  const stage = new Stage(undefined, say);
+async function run(experiment: Experiment, options: RunOptions, log: LogProgress): Promise<readonly Check[]> {
+  const stage = new Stage(undefined, log);
   try {
     return await experiment.run(stage, options);
   } catch (cause) {

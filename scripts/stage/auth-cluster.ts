@@ -13,7 +13,7 @@ export type Mode = "off" | "both" | "required";
 
 const ids = ["n1", "n2", "n3"] as const;
 
-export class DoorsCluster {
+export class AuthCluster {
   readonly nodes: readonly StagedNode[];
   /** `127.0.0.1:port`, for clients. */
   readonly hosts: readonly string[];
@@ -30,15 +30,15 @@ export class DoorsCluster {
   }
 
   /** Creates a CA and a certificate for each node. Starts no node. */
-  static async place(stage: Stage, name: string): Promise<DoorsCluster> {
+  static async create(stage: Stage, name: string): Promise<AuthCluster> {
     const ports = await freePorts(ids.length * 2);
     const hosts = ids.map((_, at) => `127.0.0.1:${ports[at * 2]}`);
     const sites = ids.map((id, at) => ({
       ...{ id, http: hosts[at] ?? "", raft: `127.0.0.1:${ports[at * 2 + 1]}`, args: [], within: [] },
       data: join(stage.directory, name, id),
     }));
-    const cluster = new DoorsCluster(stage.placesAt(sites), hosts, join(stage.directory, name, "certs"));
-    stage.say("balsa cert init; balsa cert node n1, n2, n3");
+    const cluster = new AuthCluster(stage.createNodesAt(sites), hosts, join(stage.directory, name, "certs"));
+    stage.log("balsa cert init; balsa cert node n1, n2, n3");
     await cluster.#run(["cert", "init"]);
     for (const id of ids) await cluster.renew(id);
     return cluster;
@@ -54,9 +54,9 @@ export class DoorsCluster {
     node: StagedNode,
     mode: Mode,
     tokens: "off" | "accepted" | "required",
-    begin: readonly string[] = [],
+    extraArgs: readonly string[] = [],
   ): Promise<void> {
-    await node.start([...this.#tlsOf(node.id, mode), "--tokens", tokens, ...begin]);
+    await node.start([...this.#tlsOf(node.id, mode), "--tokens", tokens, ...extraArgs]);
   }
 
   /** The first node bootstraps the cluster, and the others join it. */
@@ -64,16 +64,16 @@ export class DoorsCluster {
     const [first, ...others] = this.nodes;
     if (first === undefined) return;
     await this.start(first, mode, tokens, ["--bootstrap"]);
-    const door = `${mode === "off" ? "http" : "https"}://${this.hosts[0]}`;
-    await Promise.all(others.map((node) => this.start(node, mode, tokens, ["--join", door])));
+    const joinUrl = `${mode === "off" ? "http" : "https"}://${this.hosts[0]}`;
+    await Promise.all(others.map((node) => this.start(node, mode, tokens, ["--join", joinUrl])));
   }
 
   /**
    * The first token must be the admin's. It is created through a node's data directory, and then authorizes the others.
    */
-  async createToken(name: string, rights: readonly string[]): Promise<void> {
+  async createToken(name: string, permissions: readonly string[]): Promise<void> {
     const local = this.tokens.size === 0 ? ["--data", this.nodes[0]?.data ?? ""] : [];
-    const { stdout } = await this.balsa(["token", "create", name, ...rights, ...local]);
+    const { stdout } = await this.balsa(["token", "create", name, ...permissions, ...local]);
     this.tokens.set(name, stdout.trim());
   }
 

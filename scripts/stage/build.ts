@@ -14,7 +14,7 @@ export interface Build {
   readonly binary: string;
 }
 
-export interface BuildPlace {
+export interface BuildPaths {
   /** The repository under test. Its `node_modules` is reused if the other build has the same lock file. */
   readonly root: string;
   /** Where to build. It must not exist yet, and the caller removes it. */
@@ -22,7 +22,7 @@ export interface BuildPlace {
 }
 
 /** `against` is a git revision, or else a directory whose build is used as it is. Throws if it is neither. */
-export async function buildOf(against: string, { root, directory }: BuildPlace): Promise<Build> {
+export async function buildOf(against: string, { root, directory }: BuildPaths): Promise<Build> {
   const commit = await commitOf(root, against);
   if (commit !== undefined) return await buildRevision(commit, { root, directory });
   if (!existsSync(join(against, "package.json")))
@@ -39,7 +39,7 @@ async function commitOf(root: string, revision: string): Promise<string | undefi
   return output === "" ? undefined : output.trim();
 }
 
-async function buildRevision(commit: string, { root, directory }: BuildPlace): Promise<Build> {
+async function buildRevision(commit: string, { root, directory }: BuildPaths): Promise<Build> {
   // Unlike a worktree, a clone leaves no trace in the repository if it is not cleaned up.
   await runInGroup("git", ["clone", "--quiet", "--shared", "--no-checkout", root, directory]);
   await runInGroup("git", ["-C", directory, "checkout", "--quiet", "--detach", commit]);

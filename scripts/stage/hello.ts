@@ -5,13 +5,13 @@
 
 import { Worker } from "node:worker_threads";
 
-export interface Hello {
+export interface BareServer {
   /** `http://host:port`. */
   readonly origin: string;
   stop(): Promise<void>;
 }
 
-export async function startHello(): Promise<Hello> {
+export async function startBareServer(): Promise<BareServer> {
   const worker = new Worker(new URL("./hello-thread.js", import.meta.url));
   const port = await new Promise<number>((resolve, reject) => {
     worker.once("message", resolve);

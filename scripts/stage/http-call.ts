@@ -5,7 +5,7 @@
 
 import { type Agent, type IncomingHttpHeaders, request as startRequest } from "node:http";
 
-export interface CallAnswer {
+export interface CallResponse {
   readonly status: number;
   readonly body: string;
   readonly headers: IncomingHttpHeaders;
@@ -21,11 +21,18 @@ export interface Call {
 }
 
 /** Why there was no response. After a refused connection, the request was certainly not sent. */
-export type NoAnswer = "refused" | "broken";
+export type CallFailure = "refused" | "broken";
 
-export function call({ agent, method, url, body, headers: asked, timeoutMs }: Call): Promise<CallAnswer | NoAnswer> {
+export function call({
+  agent,
+  method,
+  url,
+  body,
+  headers: extraHeaders,
+  timeoutMs,
+}: Call): Promise<CallResponse | CallFailure> {
   return new Promise((resolve) => {
-    const headers = { ...asked, ...(body === undefined ? {} : { "content-length": Buffer.byteLength(body) }) };
+    const headers = { ...extraHeaders, ...(body === undefined ? {} : { "content-length": Buffer.byteLength(body) }) };
     const request = startRequest(url, { agent, method, headers, timeout: timeoutMs }, (response) => {
       let text = "";
       response.setEncoding("utf8");

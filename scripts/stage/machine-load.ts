@@ -9,7 +9,7 @@ import { sleep } from "../../src/base/async/timer.ts";
 
 /** The share of CPU that other programs may use without a warning. */
 const quietShareMax = 0.1;
-const lookMs = 1_000;
+const sampleMs = 1_000;
 /** The unit of CPU time in /proc. */
 const msPerTick = 10;
 
@@ -38,20 +38,20 @@ export class MachineLoad {
 /** Samples the load for a second. Call it before starting anything. */
 export async function describeMachine(): Promise<string> {
   const load = new MachineLoad();
-  await sleep(lookMs);
+  await sleep(sampleMs);
   const share = load.othersShare();
   const busy = Number.isNaN(share) ? "load not known on this system" : `${percent(share)} busy with other programs`;
-  return `machine: ${availableParallelism()} processors, Node.js ${process.version}, ${busy}${doubt(share)}`;
+  return `machine: ${availableParallelism()} processors, Node.js ${process.version}, ${busy}${warningSuffix(share)}`;
 }
 
 /** A warning if the machine was busy; empty if it was quiet or the load is unknown. */
-export function doubtAfter(share: number): string {
+export function busyWarning(share: number): string {
   return share > quietShareMax
-    ? `other programs took ${percent(share)} of the processors meanwhile${doubt(share)}`
+    ? `other programs took ${percent(share)} of the processors meanwhile${warningSuffix(share)}`
     : "";
 }
 
-function doubt(share: number): string {
+function warningSuffix(share: number): string {
   return share > quietShareMax ? ": times and rates say little, measure again when it is quiet" : "";
 }
 

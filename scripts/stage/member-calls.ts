@@ -17,23 +17,23 @@ export interface MemberView {
 
 /** Empty if the request fails. */
 export async function listMembers(url: string): Promise<readonly MemberView[]> {
-  const answer = await fetch(`${url}/cluster/members`, { signal: AbortSignal.timeout(callMsMax) }).catch(() => null);
-  if (answer?.status !== 200) return [];
-  const { members } = (await answer.json()) as { readonly members: readonly MemberView[] };
+  const response = await fetch(`${url}/cluster/members`, { signal: AbortSignal.timeout(callMsMax) }).catch(() => null);
+  if (response?.status !== 200) return [];
+  const { members } = (await response.json()) as { readonly members: readonly MemberView[] };
   return members;
 }
 
 /** Returns the status, followed by the error code if there is one. */
 export async function post(url: string, body: object, timeout?: string): Promise<string> {
   const headers: Record<string, string> = timeout === undefined ? {} : { "balsa-timeout": timeout };
-  const answer = await fetch(url, {
+  const response = await fetch(url, {
     method: "POST",
     headers,
     body: JSON.stringify(body),
     signal: AbortSignal.timeout(callMsMax),
   });
-  const { code } = (await answer.json()) as { readonly code?: string };
-  return code === undefined ? `${answer.status}` : `${answer.status} ${code}`;
+  const { code } = (await response.json()) as { readonly code?: string };
+  return code === undefined ? `${response.status}` : `${response.status} ${code}`;
 }
 
 /** Runs the command line to its end. `env` is added to this process's own variables. */

@@ -9,7 +9,7 @@ import type { StagedNode } from "./stage.ts";
 const sampleMs = 50;
 
 /** A node's peak anonymous memory, and the phase in which it occurred. */
-export interface Held {
+export interface Peak {
   readonly mebibytes: number;
   readonly phase: string;
 }
@@ -25,8 +25,8 @@ const none: Memory = { own: 0, mapped: 0 };
 
 export class MemoryWatch {
   readonly #first = new Map<StagedNode, Memory>();
-  readonly #most = new Map<StagedNode, Held>();
-  readonly #mostMapped = new Map<StagedNode, number>();
+  readonly #peak = new Map<StagedNode, Peak>();
+  readonly #peakMapped = new Map<StagedNode, number>();
   readonly #timer: NodeJS.Timeout;
 
   /** The current phase of the experiment. */
@@ -40,20 +40,20 @@ export class MemoryWatch {
     this.#timer = setInterval(sample, sampleMs).unref();
   }
 
-  most(node: StagedNode): Held {
-    return this.#most.get(node) ?? { mebibytes: 0, phase: this.phase };
+  peak(node: StagedNode): Peak {
+    return this.#peak.get(node) ?? { mebibytes: 0, phase: this.phase };
   }
 
   /** The node's current anonymous memory, in MiB. */
-  held(node: StagedNode): number {
+  currentMiB(node: StagedNode): number {
     return memoryOf(node.process.pid).own;
   }
 
   /** Peak memory minus the first sample. */
   grownMiB(node: StagedNode): Memory {
     const first = this.#first.get(node) ?? none;
-    const mapped = (this.#mostMapped.get(node) ?? 0) - first.mapped;
-    return { own: this.most(node).mebibytes - first.own, mapped };
+    const mapped = (this.#peakMapped.get(node) ?? 0) - first.mapped;
+    return { own: this.peak(node).mebibytes - first.own, mapped };
   }
 
   stop(): void {
@@ -63,8 +63,8 @@ export class MemoryWatch {
   #sample(node: StagedNode): void {
     const memory = memoryOf(node.process.pid);
     if (!this.#first.has(node)) this.#first.set(node, memory);
-    if (memory.own > this.most(node).mebibytes) this.#most.set(node, { mebibytes: memory.own, phase: this.phase });
-    this.#mostMapped.set(node, Math.max(this.#mostMapped.get(node) ?? 0, memory.mapped));
+    if (memory.own > this.peak(node).mebibytes) this.#peak.set(node, { mebibytes: memory.own, phase: this.phase });
+    this.#peakMapped.set(node, Math.max(this.#peakMapped.get(node) ?? 0, memory.mapped));
   }
 }
 

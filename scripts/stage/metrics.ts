@@ -18,9 +18,9 @@ export async function readNumber(url: string, name: string): Promise<number> {
 }
 
 async function metricsOf(url: string): Promise<string> {
-  const answer = await fetch(`${url}/metrics`);
-  if (answer.status !== 200) throw new Error(`${url}/metrics returned ${answer.status}`);
-  return await answer.text();
+  const response = await fetch(`${url}/metrics`);
+  if (response.status !== 200) throw new Error(`${url}/metrics returned ${response.status}`);
+  return await response.text();
 }
 
 export function parseHistogram(text: string, name: string): Histogram {

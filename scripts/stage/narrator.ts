@@ -5,12 +5,12 @@
 
 import { withProgress } from "../../src/cluster/launch/progress.ts";
 
-export type Say = (what: string) => void;
+export type LogProgress = (what: string) => void;
 
 const silenceMsMax = 20_000;
 
 /** Runs `work`, and logs each of its messages with the elapsed time. Repeats the last message after a long silence. */
-export async function narrated<T>(work: (say: Say) => Promise<T>): Promise<T> {
+export async function withProgressLog<T>(work: (log: LogProgress) => Promise<T>): Promise<T> {
   const startedAt = performance.now();
   let last = "starting";
   let silence: NodeJS.Timeout | undefined;
@@ -21,14 +21,14 @@ export async function narrated<T>(work: (say: Say) => Promise<T>): Promise<T> {
     // On a terminal, the last line already shows the time.
     if (!process.stderr.isTTY) silence = setTimeout(() => write(`still: ${last}`), silenceMsMax).unref();
   };
-  const say: Say = (what) => {
+  const log: LogProgress = (what) => {
     last = what;
     write(what);
   };
   try {
     return await withProgress(
       () => `        ${last}`,
-      () => work(say),
+      () => work(log),
     );
   } finally {
     clearTimeout(silence);

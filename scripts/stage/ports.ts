@@ -21,7 +21,7 @@ export async function freePorts(count: number): Promise<readonly number[]> {
 }
 
 /** The first of `count` consecutive free ports. */
-export async function freePortRow(count: number): Promise<number> {
+export async function freePortRange(count: number): Promise<number> {
   for (let attempt = 0; attempt < 50; attempt++) {
     const [first = 0] = await freePorts(1);
     if (first + count > 65_535) continue;

@@ -36,7 +36,7 @@ export class Random {
 }
 
 /** Picks names at random, but each equally often. */
-export class Turns {
+export class FairPicker {
   readonly #times = new Map<string, number>();
 
   /** One of the names that have been picked least often. */

@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { sleep } from "../../src/base/async/timer.ts";
 import { NodeProcess, type NodeProcessOptions } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
-import type { Say } from "./narrator.ts";
+import type { LogProgress } from "./narrator.ts";
 import { freePorts } from "./ports.ts";
 
 export interface StatusView {
@@ -24,7 +24,7 @@ export interface StatusView {
 }
 
 /** Puts a proxy in front of a node's raft port, and returns the port that peers must dial. */
-export type Between = (id: string, raftPort: number) => Promise<number>;
+export type ProxyFactory = (id: string, raftPort: number) => Promise<number>;
 
 interface Ports {
   readonly http: number;
@@ -35,7 +35,7 @@ interface Ports {
 const readyMsMax = 30_000;
 const stopMsMax = 10_000;
 
-interface Place {
+interface NodeSetup {
   readonly url: string;
   readonly data: string;
   readonly args: readonly string[];
@@ -45,7 +45,7 @@ interface Place {
 }
 
 /** Describes a node: its addresses as `host:port`, extra arguments for `serve`, and a wrapper command. */
-export interface Site {
+export interface NodeSpec {
   readonly id: string;
   readonly http: string;
   readonly raft: string;
@@ -68,14 +68,14 @@ export class StagedNode {
   readonly #onLog: (line: string) => void;
   #process: NodeProcess | undefined;
 
-  constructor(stage: Stage, id: string, place: Place) {
+  constructor(stage: Stage, id: string, setup: NodeSetup) {
     this.id = id;
-    this.url = place.url;
-    this.data = place.data;
+    this.url = setup.url;
+    this.data = setup.data;
     this.#stage = stage;
-    this.#args = place.args;
-    this.#within = place.within ?? [];
-    this.#onLog = place.onLog ?? (() => undefined);
+    this.#args = setup.args;
+    this.#within = setup.within ?? [];
+    this.#onLog = setup.onLog ?? (() => undefined);
   }
 
   get process(): NodeProcess {
@@ -87,9 +87,9 @@ export class StagedNode {
    * Resolves when the node is ready. Only an empty directory needs `--bootstrap` or `--join`. `binary` selects another
    * build.
    */
-  async start(begin: readonly string[] = [], binary?: string): Promise<void> {
-    if (this.#process !== undefined) this.say(`${this.id} starts again`);
-    const args = [...this.#args, ...begin];
+  async start(extraArgs: readonly string[] = [], binary?: string): Promise<void> {
+    if (this.#process !== undefined) this.log(`${this.id} starts again`);
+    const args = [...this.#args, ...extraArgs];
     const env = { BALSA_FAULTS: "ipc" };
     const build = binary === undefined ? {} : { binary };
     this.#process = this.#stage.spawn({
@@ -106,27 +106,27 @@ export class StagedNode {
 
   /** `kill -9`; resolves when the process is gone. */
   async kill(): Promise<void> {
-    this.say(`kill -9 of ${this.id}`);
+    this.log(`kill -9 of ${this.id}`);
     this.process.signal("SIGKILL");
     await this.process.ended;
   }
 
   /** SIGTERM; resolves when the process is gone. */
   async stop(): Promise<void> {
-    this.say(`SIGTERM to ${this.id}`);
+    this.log(`SIGTERM to ${this.id}`);
     await this.process.stop(stopMsMax);
   }
 
   /** Logs a progress message. */
-  say(what: string): void {
-    this.#stage.say(what);
+  log(what: string): void {
+    this.#stage.log(what);
   }
 
   /** Null if the node does not respond within a second. */
   async status(): Promise<StatusView | null> {
-    const answer = await fetch(`${this.url}/status`, { signal: AbortSignal.timeout(1_000) }).catch(() => null);
-    if (answer?.status !== 200) return null;
-    return parseStatus(await answer.json());
+    const response = await fetch(`${this.url}/status`, { signal: AbortSignal.timeout(1_000) }).catch(() => null);
+    if (response?.status !== 200) return null;
+    return parseStatus(await response.json());
   }
 }
 
@@ -139,12 +139,12 @@ export class Stage {
   readonly #onSignal = (): void => process.exit(130);
 
   /** Logs a progress message. */
-  readonly say: Say;
+  readonly log: LogProgress;
 
   /** `binary` is the compiled command line that its nodes run. */
-  constructor(binary: string = binaryPath(), say: Say = () => undefined) {
+  constructor(binary: string = binaryPath(), log: LogProgress = () => undefined) {
     this.#binary = binary;
-    this.say = say;
+    this.log = log;
     process.on("exit", this.#onExit);
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, this.#onSignal);
   }
@@ -156,34 +156,34 @@ export class Stage {
   }
 
   /** Creates `count` nodes for one cluster without starting them. With `proxy`, their peers connect through it. */
-  async places(count: number, between?: Between): Promise<readonly StagedNode[]> {
+  async createNodes(count: number, proxy?: ProxyFactory): Promise<readonly StagedNode[]> {
     const ports = await freePorts(count * 2);
     const directory = join(this.directory, `cluster-${++this.#clusters}`);
     const nodes: StagedNode[] = [];
     for (let at = 0; at < count; at++) {
       const [id, http, raft] = [`n${at + 1}`, ports[at * 2] ?? 0, ports[at * 2 + 1] ?? 0];
-      const advertised = await between?.(id, raft);
-      nodes.push(this.#place(directory, id, { http, raft, advertised }));
+      const advertised = await proxy?.(id, raft);
+      nodes.push(this.#createNode(directory, id, { http, raft, advertised }));
     }
     return nodes;
   }
 
   /** Starts a cluster of `count` nodes, and resolves when all are ready. */
-  async cluster(count: number, between?: Between): Promise<readonly StagedNode[]> {
-    this.say(`starting ${count === 1 ? "a node" : `${count} nodes`}`);
-    return await startAll(await this.places(count, between));
+  async cluster(count: number, proxy?: ProxyFactory): Promise<readonly StagedNode[]> {
+    this.log(`starting ${count === 1 ? "a node" : `${count} nodes`}`);
+    return await startAll(await this.createNodes(count, proxy));
   }
 
   /** Like `cluster`, with one node per spec. */
-  async clusterAt(sites: readonly Site[]): Promise<readonly StagedNode[]> {
-    this.say(`starting ${sites.length} nodes`);
-    return await startAll(this.placesAt(sites));
+  async clusterAt(specs: readonly NodeSpec[]): Promise<readonly StagedNode[]> {
+    this.log(`starting ${specs.length} nodes`);
+    return await startAll(this.createNodesAt(specs));
   }
 
   /** Creates one node per spec without starting it. */
-  placesAt(sites: readonly Site[]): readonly StagedNode[] {
+  createNodesAt(specs: readonly NodeSpec[]): readonly StagedNode[] {
     const directory = join(this.directory, `cluster-${++this.#clusters}`);
-    return sites.map(({ id, http, raft, args, within, data = join(directory, id), onLog = () => undefined }) => {
+    return specs.map(({ id, http, raft, args, within, data = join(directory, id), onLog = () => undefined }) => {
       const all = ["--id", id, "--data", data, "--log-level", "warn", "--http", http, "--raft", raft, ...args];
       return new StagedNode(this, id, { url: `http://${http}`, data, args: all, within, onLog });
     });
@@ -198,7 +198,7 @@ export class Stage {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.off(signal, this.#onSignal);
   }
 
-  #place(directory: string, id: string, { http, raft, advertised }: Ports): StagedNode {
+  #createNode(directory: string, id: string, { http, raft, advertised }: Ports): StagedNode {
     const addresses = ["--http", `127.0.0.1:${http}`, "--raft", `127.0.0.1:${raft}`];
     if (advertised !== undefined) addresses.push("--advertise-raft", `127.0.0.1:${advertised}`);
     const data = join(directory, id);
@@ -226,9 +226,9 @@ export async function leaderOf(nodes: readonly StagedNode[], withinMs = 15_000):
   const found = await until(withinMs, async () => {
     const views = await Promise.all(nodes.map((node) => node.status()));
     const newest = Math.max(0, ...views.map((view) => view?.term ?? 0));
-    const heard = views.filter((view) => view?.term === newest && view.leaderId !== null);
+    const withLeader = views.filter((view) => view?.term === newest && view.leaderId !== null);
     const leading = views.find((view) => view?.term === newest && view.role === "leader");
-    return heard.length * 2 > nodes.length ? nodes.find((node) => node.id === leading?.id) : undefined;
+    return withLeader.length * 2 > nodes.length ? nodes.find((node) => node.id === leading?.id) : undefined;
   });
   if (found === undefined) throw new Error(`no leader within ${withinMs} ms`);
   return found;
@@ -241,11 +241,11 @@ export async function newestTerm(nodes: readonly StagedNode[]): Promise<number> 
 }
 
 /** Polls every 10 ms until `probe` returns a value. Undefined on timeout. */
-export async function until<T>(withinMs: number, ask: () => Promise<T | undefined>): Promise<T | undefined> {
+export async function until<T>(withinMs: number, probe: () => Promise<T | undefined>): Promise<T | undefined> {
   const deadline = performance.now() + withinMs;
   while (performance.now() < deadline) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
+    const response = await probe();
+    if (response !== undefined) return response;
     await sleep(10);
   }
   return undefined;

@@ -55,13 +55,13 @@ const importStart = /^(?:import|export)\b(?<type> type)?/;
 const target = /(?:\bfrom|\bimport\(|^import) ?"(?<path>[^"]+)"/;
 
 /** Tests may import what they test, and production never imports tests. */
-export function layerBreaches(
+export function layerViolations(
   file: string,
   lines: readonly string[],
 ): { readonly line: number; readonly why: string }[] {
   if (file.startsWith("test/")) return [];
   const from = layerOf(file);
-  const breaches: { line: number; why: string }[] = [];
+  const violations: { line: number; why: string }[] = [];
   let typeOnly = false;
   for (const [at, line] of lines.entries()) {
     const start = importStart.exec(line);
@@ -69,15 +69,15 @@ export function layerBreaches(
     const path = target.exec(line)?.groups?.["path"];
     if (path === undefined) continue;
     const layer = layers[from];
-    if (layer?.except?.test(path) === true) breaches.push({ line: at + 1, why: `${from} may not import ${path}` });
+    if (layer?.except?.test(path) === true) violations.push({ line: at + 1, why: `${from} may not import ${path}` });
     if (!path.startsWith(".")) continue;
     const to = layerOf(posix.join(posix.dirname(file), path));
     if (to === from) continue;
     const allowed = [...(layer?.code ?? []), ...(typeOnly ? (layer?.types ?? []) : [])].some((name) => isIn(to, name));
     if (!allowed)
-      breaches.push({ line: at + 1, why: `${from} may not import ${typeOnly ? "types" : "code"} of ${to}` });
+      violations.push({ line: at + 1, why: `${from} may not import ${typeOnly ? "types" : "code"} of ${to}` });
   }
-  return breaches;
+  return violations;
 }
 
 /** `src/actors/raft/state.ts` is in `actors/raft`, `src/raft/log/log.ts` in `raft`, `workers/log.ts` in `workers`. */

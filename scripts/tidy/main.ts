@@ -9,7 +9,7 @@ import { join, normalize, posix } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { dynamicImportCycles } from "./cycles.ts";
 import { flawsOfCitations, flawsOfDocument } from "./documents.ts";
-import { layerBreaches } from "./layers.ts";
+import { layerViolations } from "./layers.ts";
 
 const linesMax = 400;
 const functionLinesMax = 70;
@@ -72,7 +72,7 @@ export function complaintsOf(file: string, text: string): readonly Complaint[] {
   for (const { line, length } of longFunctions(lines)) {
     complain(line, `a function of ${length} lines; at most ${functionLinesMax}`);
   }
-  for (const { line, why } of layerBreaches(file, lines)) complain(line, why);
+  for (const { line, why } of layerViolations(file, lines)) complain(line, why);
   return complaints;
 }
 
@@ -90,7 +90,7 @@ export function crowdedFolders(files: readonly string[]): readonly Complaint[] {
  * signature.
  */
 const opening =
-  /^(\s*)(?!.*\b(?:describe|describeEachWay|it|before|after)\()(?:.*\bfunction\b.*|.*=>|[#\w].*\(.*\)[^=]*|\)[^=;]*) \{$/;
+  /^(\s*)(?!.*\b(?:describe|describeEachMode|it|before|after)\()(?:.*\bfunction\b.*|.*=>|[#\w].*\(.*\)[^=]*|\)[^=;]*) \{$/;
 const control = /^\s*(?:\} )?(?:if|for|while|switch|else|do|try|catch|finally|class|interface|return)\b/;
 
 /** Relies on the formatter: a function's last line is the first `}` at the indentation of its first. */

@@ -8,7 +8,7 @@ import { Load, verifyOn } from "../stage/load/load.ts";
 import { type Stage, until } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { cutPowerOf } from "./disk-damages.ts";
-import { placeNodes } from "./placed-nodes.ts";
+import { createSupervisedNodes } from "./placed-nodes.ts";
 
 const loadMs = 1_000;
 const readyMsMax = 30_000;
@@ -19,7 +19,7 @@ export interface Control {
 }
 
 export async function cutWithoutSyncs(stage: Stage, abilities: Abilities): Promise<Control> {
-  const nodes = await placeNodes(stage, abilities, { count: 1, name: "control" });
+  const nodes = await createSupervisedNodes(stage, abilities, { count: 1, name: "control" });
   const isReady = (): Promise<unknown> =>
     until(readyMsMax, async () => (nodes.every(({ wasReady }) => wasReady) ? true : undefined));
   const urls = nodes.map(({ staged }) => staged.url);

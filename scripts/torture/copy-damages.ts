@@ -7,7 +7,7 @@ import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { sleep } from "../../src/base/async/timer.ts";
 import { freePorts } from "../stage/ports.ts";
-import type { KeptNode } from "./kept-node.ts";
+import type { SupervisedNode } from "./kept-node.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
 
 /** The age of the older copy. Writes continue during this time. */
@@ -31,7 +31,7 @@ export function olderCopy(part: "." | "log" | "state"): Damage["inflict"] {
     const copy = await copyOf(scene, node);
     await sleep(olderByMs);
     await node.staged.kill();
-    putBack(copy, node, part);
+    restoreCopy(copy, node, part);
     node.start();
     return { what: `${olderByMs / 1_000} s old`, hit: [node] };
   };
@@ -47,19 +47,19 @@ export function olderCopyAmongLaggards(others: "know more" | "know less"): Damag
     const node = scene.node === leader ? (scene.others[0] ?? leader) : scene.node;
     const rest = scene.nodes.filter((other) => other !== leader && other !== node);
     const behind = rest.slice(0, Math.floor(scene.nodes.length / 2));
-    const away = [leader, ...rest.filter((other) => !behind.includes(other))];
+    const stopped = [leader, ...rest.filter((other) => !behind.includes(other))];
     const fallBehind = (): Promise<unknown> => Promise.all(behind.map(({ staged }) => staged.kill()));
     if (others === "know less") await fallBehind();
-    const copy = await copyOf(scene, node, away);
+    const copy = await copyOf(scene, node, stopped);
     await sleep(olderByMs);
     if (others === "know more") await fallBehind();
     await sleep(olderByMs);
-    await Promise.all([node, ...away].map(({ staged }) => staged.kill()));
-    putBack(copy, node, ".");
+    await Promise.all([node, ...stopped].map(({ staged }) => staged.kill()));
+    restoreCopy(copy, node, ".");
     for (const one of [node, ...behind]) one.start();
     await scene.keepFor(aloneMs, [node, ...behind]);
-    for (const one of away) one.start();
-    return { what: `${leader.id} away for ${aloneMs / 1_000} s`, hit: [node, ...behind, ...away] };
+    for (const one of stopped) one.start();
+    return { what: `${leader.id} away for ${aloneMs / 1_000} s`, hit: [node, ...behind, ...stopped] };
   };
 }
 
@@ -72,11 +72,11 @@ export async function directoryOfAnotherNode(scene: Scene): Promise<Inflicted> {
 
 /** Uses the directory of a node with the same id from a stopped cluster of the same size. */
 export async function directoryOfAnotherCluster({ stage, node, nodes }: Scene): Promise<Inflicted> {
-  const strangers = await stage.cluster(nodes.length);
-  const stranger = strangers.find(({ id }) => id === node.id) ?? strangers[0];
-  await Promise.all(strangers.map((one) => one.kill()));
+  const foreignNodes = await stage.cluster(nodes.length);
+  const foreignNode = foreignNodes.find(({ id }) => id === node.id) ?? foreignNodes[0];
+  await Promise.all(foreignNodes.map((one) => one.kill()));
   const copy = `${node.staged.data}.copy`;
-  cpSync(stranger?.data ?? "", copy, { recursive: true });
+  cpSync(foreignNode?.data ?? "", copy, { recursive: true });
   return await swap(node, copy, "of a cluster that does not run");
 }
 
@@ -114,34 +114,34 @@ export async function crashWhileHealing(scene: Scene): Promise<Inflicted> {
 }
 
 /** Stops the node and copies its directory. Resolves when the node has restarted and is a voter again. */
-async function copyOf(scene: Scene, node: KeptNode, heardBy?: readonly KeptNode[]): Promise<string> {
+async function copyOf(scene: Scene, node: SupervisedNode, observers?: readonly SupervisedNode[]): Promise<string> {
   const copy = `${node.staged.data}.copy`;
   await node.staged.kill();
   cpSync(node.staged.data, copy, { recursive: true });
   node.start();
-  await scene.awaitVote(node, heardBy);
+  await scene.awaitVote(node, observers);
   return copy;
 }
 
-function putBack(copy: string, { staged }: KeptNode, part: string): void {
+function restoreCopy(copy: string, { staged }: SupervisedNode, part: string): void {
   rmSync(join(staged.data, part === "." ? "" : part), { recursive: true });
   renameSync(part === "." ? copy : join(copy, part), join(staged.data, part === "." ? "" : part));
   rmSync(copy, { recursive: true, force: true });
 }
 
 /** Swaps in a wrong directory. The correct one is saved for the repair. */
-async function swap(node: KeptNode, wrong: string, what: string): Promise<Inflicted> {
+async function swap(node: SupervisedNode, wrong: string, what: string): Promise<Inflicted> {
   const { data } = node.staged;
-  const right = `${data}.right`;
+  const original = `${data}.right`;
   await node.staged.kill();
-  renameSync(data, right);
+  renameSync(data, original);
   cpSync(wrong, data, { recursive: true });
   rmSync(wrong, { recursive: true });
   node.start();
   const repair = (): void => {
-    if (!existsSync(right)) return;
+    if (!existsSync(original)) return;
     rmSync(data, { recursive: true, force: true });
-    renameSync(right, data);
+    renameSync(original, data);
   };
-  return { what, hit: [node], repair, calledBy: /wrongCluster/ };
+  return { what, hit: [node], repair, repairTrigger: /wrongCluster/ };
 }

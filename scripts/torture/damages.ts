@@ -5,30 +5,30 @@
 
 import * as copies from "./copy-damages.ts";
 import * as disks from "./disk-damages.ts";
-import { type FileHarm, fileHarmNames, harmFile, removeFolders, takeBack } from "./file-damages.ts";
+import { type FileHarm, fileHarmNames, harmFile, removeFolders, restoreOwner } from "./file-damages.ts";
 import type { Damage, Scene } from "./scene.ts";
 
 export const damages: readonly Damage[] = [
   // The baseline: shows how long a plain restart takes, and that it is not mistaken for damage.
-  { name: "none: kill -9 alone", target: "nothing", needs: [], inflict: atRest(() => "nothing") },
+  { name: "none: kill -9 alone", target: "nothing", needs: [], inflict: whileStopped(() => "nothing") },
   ...fileHarmNames.map(fileDamage),
   {
     name: "a folder missing",
     target: "files",
     needs: [],
-    inflict: atRest(({ node, random, turns }) => removeFolders(1, node.staged.data, random, turns)),
+    inflict: whileStopped(({ node, random, picker }) => removeFolders(1, node.staged.data, random, picker)),
   },
   {
     name: "two folders missing",
     target: "files",
     needs: [],
-    inflict: atRest(({ node, random, turns }) => removeFolders(2, node.staged.data, random, turns)),
+    inflict: whileStopped(({ node, random, picker }) => removeFolders(2, node.staged.data, random, picker)),
   },
   {
     name: "everything missing",
     target: "files",
     needs: [],
-    inflict: atRest(({ node }) => copies.removeAll(node.staged.data)),
+    inflict: whileStopped(({ node }) => copies.removeAll(node.staged.data)),
   },
   { name: "an older copy of everything", target: "directory", needs: [], inflict: copies.olderCopy(".") },
   { name: "an older copy of the log", target: "directory", needs: [], inflict: copies.olderCopy("log") },
@@ -43,7 +43,7 @@ export const damages: readonly Damage[] = [
     name: "an older copy, and no running node knows more",
     target: "directory",
     needs: [],
-    isUnnoticeable: true,
+    isUndetectable: true,
     inflict: copies.olderCopyAmongLaggards("know less"),
   },
   { name: "another node's directory", target: "directory", needs: [], inflict: copies.directoryOfAnotherNode },
@@ -86,14 +86,16 @@ function fileDamage(harm: FileHarm): Damage {
     target: "files",
     needs: isOwner ? ["owners"] : [],
     inflict: async (scene) => {
-      const harmed = await atRest(({ node, random, turns }) => harmFile(harm, node.staged.data, random, turns))(scene);
-      return isOwner ? { ...harmed, repair: () => takeBack(scene.node.staged.data) } : harmed;
+      const harmed = await whileStopped(({ node, random, picker }) => harmFile(harm, node.staged.data, random, picker))(
+        scene,
+      );
+      return isOwner ? { ...harmed, repair: () => restoreOwner(scene.node.staged.data) } : harmed;
     },
   };
 }
 
 /** Applies the damage between a kill -9 and the next start. */
-function atRest(harm: (scene: Scene) => string): Damage["inflict"] {
+function whileStopped(harm: (scene: Scene) => string): Damage["inflict"] {
   return async (scene) => {
     const { node } = scene;
     await node.staged.kill();

@@ -7,7 +7,7 @@ import { readdirSync } from "node:fs";
 import { sleep } from "../../src/base/async/timer.ts";
 import { runSync } from "../stage/child.ts";
 import type { Faults } from "./disk-faults.ts";
-import type { KeptNode } from "./kept-node.ts";
+import type { SupervisedNode } from "./kept-node.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
 
 const lastsMs = 5_000;
@@ -20,7 +20,7 @@ export async function fullDisks(scene: Scene): Promise<Inflicted> {
   return await fill(scene, scene.nodes);
 }
 
-async function fill(scene: Scene, nodes: readonly KeptNode[]): Promise<Inflicted> {
+async function fill(scene: Scene, nodes: readonly SupervisedNode[]): Promise<Inflicted> {
   for (const { disk } of nodes) disk?.fill();
   await scene.keepFor(lastsMs, nodes);
   for (const { disk } of nodes) disk?.free();
@@ -75,7 +75,7 @@ export function powerCut(of: "one" | "all"): Damage["inflict"] {
 }
 
 /** Cuts the power of all `nodes` at once, then restarts them from what was on their disks. */
-export async function cutPowerOf(nodes: readonly KeptNode[]): Promise<void> {
+export async function cutPowerOf(nodes: readonly SupervisedNode[]): Promise<void> {
   for (const { staged } of nodes) staged.process.signal("SIGSTOP");
   await sleep(50); // Let system calls in progress finish.
   const restores = nodes.map(({ disk }) => disk?.cutPower());

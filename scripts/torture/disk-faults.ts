@@ -36,8 +36,8 @@ export class DiskFaults {
     const fields = Int32Array.of(delayMs, syncs, writes, ignoresSyncs ? 1 : 0);
     const file = openSync(this.#file, "a+");
     closeSync(file);
-    const place = openSync(this.#file, "r+");
-    writeSync(place, new Uint8Array(fields.buffer), 0, fields.byteLength, 0);
-    closeSync(place);
+    const descriptor = openSync(this.#file, "r+");
+    writeSync(descriptor, new Uint8Array(fields.buffer), 0, fields.byteLength, 0);
+    closeSync(descriptor);
   }
 }

@@ -14,7 +14,7 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join } from "node:path";
-import type { Random, Turns } from "../stage/random.ts";
+import type { FairPicker, Random } from "../stage/random.ts";
 
 const cutBytes = 10 * 1024;
 const nobody = 65_534;
@@ -45,22 +45,22 @@ const harms: Readonly<Record<FileHarm, (path: string, random: Random) => void>> 
  * Damages a file of the kind that has been picked least, and returns its name. A kind is a path with `#` for numbers:
  * `state/#/#.ldb`.
  */
-export function harmFile(harm: FileHarm, directory: string, random: Random, turns: Turns): string {
+export function harmFile(harm: FileHarm, directory: string, random: Random, picker: FairPicker): string {
   const isPossible = ({ isDirectory, bytes }: Content): boolean => !isDirectory && (bytes > 0 || harm === "missing");
   const files = contentsOf(directory).filter(isPossible);
-  const kind = turns.next([...new Set(files.map(({ name }) => `${harm} ${kindOf(name)}`))], random);
+  const kind = picker.next([...new Set(files.map(({ name }) => `${harm} ${kindOf(name)}`))], random);
   const { name } = random.pick(files.filter((file) => `${harm} ${kindOf(file.name)}` === kind));
   harms[harm](join(directory, name), random);
   return name;
 }
 
 /** Removes `count` folders and returns their names. */
-export function removeFolders(count: number, directory: string, random: Random, turns: Turns): string {
+export function removeFolders(count: number, directory: string, random: Random, picker: FairPicker): string {
   const removed: string[] = [];
   while (removed.length < count) {
     const folders = contentsOf(directory).filter(({ isDirectory }) => isDirectory);
     if (folders.length === 0) break;
-    const kind = turns.next([...new Set(folders.map(({ name }) => `folder ${kindOf(name)}`))], random);
+    const kind = picker.next([...new Set(folders.map(({ name }) => `folder ${kindOf(name)}`))], random);
     const { name } = random.pick(folders.filter((folder) => `folder ${kindOf(folder.name)}` === kind));
     rmSync(join(directory, name), { recursive: true });
     removed.push(name);
@@ -69,7 +69,7 @@ export function removeFolders(count: number, directory: string, random: Random, 
 }
 
 /** Undoes the damage `owned by somebody else`. */
-export function takeBack(directory: string): void {
+export function restoreOwner(directory: string): void {
   const { uid, gid } = statSync(directory);
   for (const { name } of contentsOf(directory)) chownSync(join(directory, name), uid, gid);
 }

@@ -10,7 +10,7 @@ import type { StagedNode } from "../stage/stage.ts";
 import type { DiskFaults } from "./disk-faults.ts";
 import type { LoopDisk } from "./loop-disk.ts";
 
-export interface Keeping {
+export interface SupervisedNodeConfig {
   readonly staged: StagedNode;
   /** The arguments of its unit file other than addresses: `--bootstrap` or `--join`, and its peers. */
   readonly args: readonly string[];
@@ -21,7 +21,7 @@ export interface Keeping {
   readonly faults: DiskFaults | undefined;
 }
 
-export class KeptNode implements Keeping {
+export class SupervisedNode implements SupervisedNodeConfig {
   readonly staged: StagedNode;
   readonly args: readonly string[];
   readonly lines: readonly string[];
@@ -29,7 +29,7 @@ export class KeptNode implements Keeping {
   readonly faults: DiskFaults | undefined;
   #wasReady = false;
 
-  constructor({ staged, args, lines, disk, faults }: Keeping) {
+  constructor({ staged, args, lines, disk, faults }: SupervisedNodeConfig) {
     this.staged = staged;
     this.args = args;
     this.lines = lines;
@@ -71,7 +71,7 @@ export class KeptNode implements Keeping {
   }
 
   /** Whether one of `others` lists this node as a healthy voter. */
-  async votes(others: readonly KeptNode[]): Promise<boolean> {
+  async votes(others: readonly SupervisedNode[]): Promise<boolean> {
     if (!this.#wasReady) return false;
     const status = await this.staged.status();
     if (status === null || status.leaderId === null) return false;

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { describeMachine } from "../stage/machine-load.ts";
-import { narrated } from "../stage/narrator.ts";
+import { withProgressLog } from "../stage/narrator.ts";
 import { Stage } from "../stage/stage.ts";
 import { probe } from "./abilities.ts";
 import { cutWithoutSyncs } from "./control.ts";
@@ -72,7 +72,7 @@ async function runInside(): Promise<number> {
 /** Returns the exit code: 1 if an acknowledged write was lost, or a node neither recovered nor gave advice. */
 async function torture(options: Options): Promise<number> {
   process.stderr.write(`${await describeMachine()}\nseed ${options.seed}\n`);
-  const findings = await narrated((say) => run(options, new Stage(undefined, say)));
+  const findings = await withProgressLog((log) => run(options, new Stage(undefined, log)));
   process.stdout.write(`${renderFindings(findings)}seed ${options.seed}\n`);
   return isSound(findings) ? 0 : 1;
 }
@@ -94,7 +94,7 @@ async function run({ minutes, seed, nodes, only }: Options, stage: Stage): Promi
       const outcome = await torture.next();
       outcomes.push(outcome);
       const fault = faultOf(outcome);
-      if (fault !== null) stage.say(`FAULT: ${fault}`);
+      if (fault !== null) stage.log(`FAULT: ${fault}`);
     }
     const lostInTheEnd = await torture.lostInTheEnd();
     const hasCut = outcomes.some(({ damage }) => damage.target === "machine");

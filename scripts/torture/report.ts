@@ -31,11 +31,11 @@ export function isNoticed({ lines }: Outcome): boolean {
 
 /** Why the outcome is a bug in Balsa; null if it is not. */
 export function faultOf(outcome: Outcome): string | null {
-  const { damage, failure, lost, acknowledged, said, example } = outcome;
+  const { damage, failure, lost, acknowledged, lastLogLine, example } = outcome;
   if (failure !== null) return failure;
-  if (lost > 0 && damage.isUnnoticeable !== true)
+  if (lost > 0 && damage.isUndetectable !== true)
     return `${lost} of ${acknowledged} acknowledged writes lost: ${example}`;
-  if (said !== "" && !advice.test(said)) return `a node ended without saying what to do: ${said}`;
+  if (lastLogLine !== "" && !advice.test(lastLogLine)) return `a node ended without saying what to do: ${lastLogLine}`;
   return null;
 }
 
@@ -48,8 +48,8 @@ export function renderFindings({ outcomes, skipped, lostInTheEnd, control, end }
   if (end === null) lines.push(`read once more at the end: ${lostInTheEnd} lost`);
   else lines.push(`ended early: ${end}`);
   if (control !== null) {
-    const doubt = control.lost === 0 ? ": so the power cuts were none" : ", as it has to be";
-    lines.push(`control, a power cut without syncs: ${control.lost} of ${control.acknowledged} lost${doubt}`);
+    const warning = control.lost === 0 ? ": so the power cuts were none" : ", as it has to be";
+    lines.push(`control, a power cut without syncs: ${control.lost} of ${control.acknowledged} lost${warning}`);
   }
   return `${renderReport(outcomes)}${lines.map((line) => `${line}\n`).join("")}`;
 }
@@ -64,12 +64,12 @@ export function renderReport(outcomes: readonly Outcome[]): string {
     const times = those.map(({ votesMs }) => votesMs);
     const lost = sum((one) => one.lost);
     const unread = those.filter(({ failure }) => failure !== null).length;
-    const note = those[0]?.damage.isUnnoticeable === true ? ", which is undetectable" : "";
+    const note = those[0]?.damage.isUndetectable === true ? ", which is undetectable" : "";
     return [
       name,
       `${those.length}`,
       count(isNoticed),
-      count(({ said, failure }) => said === "" && failure === null),
+      count(({ lastLogLine, failure }) => lastLogLine === "" && failure === null),
       formatMs(median(times)),
       formatMs(Math.max(...times)),
       formatCount(sum((one) => one.acknowledged)),
@@ -80,9 +80,9 @@ export function renderReport(outcomes: readonly Outcome[]): string {
     const fault = faultOf(outcome);
     return fault === null ? [] : [describeFault(outcome, at + 1, fault)];
   });
-  const helped = outcomes.filter((outcome) => outcome.said !== "" && faultOf(outcome) === null);
+  const helped = outcomes.filter((outcome) => outcome.lastLogLine !== "" && faultOf(outcome) === null);
   const words = helped.map(
-    ({ damage, what, said }) => `\n${damage.name}: ${what}\n  needed an operator, and logged: ${said}\n`,
+    ({ damage, what, lastLogLine }) => `\n${damage.name}: ${what}\n  needed an operator, and logged: ${lastLogLine}\n`,
   );
   return `${renderTable([heading, ...names.map(rowOf)])}${[...words, ...faults].join("")}\n`;
 }

@@ -4,48 +4,48 @@
  */
 
 import { sleep } from "../../src/base/async/timer.ts";
-import type { Random, Turns } from "../stage/random.ts";
+import type { FairPicker, Random } from "../stage/random.ts";
 import { leaderOf, type Stage, until } from "../stage/stage.ts";
 import type { Ability } from "./abilities.ts";
-import type { KeptNode } from "./kept-node.ts";
+import type { SupervisedNode } from "./kept-node.ts";
 
 const votesMsMax = 90_000;
 
 export class Scene {
   readonly stage: Stage;
-  readonly nodes: readonly KeptNode[];
+  readonly nodes: readonly SupervisedNode[];
   /** The target of this damage. */
-  readonly node: KeptNode;
+  readonly node: SupervisedNode;
   readonly random: Random;
-  readonly turns: Turns;
+  readonly picker: FairPicker;
 
-  constructor({ stage, nodes, node, random, turns }: Omit<Scene, "leader" | "keepFor" | "awaitVote" | "others">) {
+  constructor({ stage, nodes, node, random, picker }: Omit<Scene, "leader" | "keepFor" | "awaitVote" | "others">) {
     this.stage = stage;
     this.nodes = nodes;
     this.node = node;
     this.random = random;
-    this.turns = turns;
+    this.picker = picker;
   }
 
-  get others(): readonly KeptNode[] {
+  get others(): readonly SupervisedNode[] {
     return this.nodes.filter((other) => other !== this.node);
   }
 
-  async leader(): Promise<KeptNode> {
+  async leader(): Promise<SupervisedNode> {
     const leader = await leaderOf(this.nodes.map(({ staged }) => staged));
     return this.nodes.find(({ staged }) => staged === leader) ?? this.node;
   }
 
   /** Lets the nodes run for this time. Restarts any that exits, as a service manager would. */
-  async keepFor(milliseconds: number, nodes: readonly KeptNode[] = [this.node]): Promise<void> {
+  async keepFor(milliseconds: number, nodes: readonly SupervisedNode[] = [this.node]): Promise<void> {
     for (const endAt = performance.now() + milliseconds; performance.now() < endAt; await sleep(100)) {
       for (const node of nodes) if (!node.isRunning) node.start();
     }
   }
 
   /** Waits until one of `observers`, which must be running, lists the node as a healthy voter. */
-  async awaitVote(node: KeptNode, heardBy: readonly KeptNode[] = this.nodes): Promise<void> {
-    const others = heardBy.filter((other) => other !== node);
+  async awaitVote(node: SupervisedNode, observers: readonly SupervisedNode[] = this.nodes): Promise<void> {
+    const others = observers.filter((other) => other !== node);
     const votes = await until(votesMsMax, async () => ((await node.votes(others)) ? true : undefined));
     if (votes === undefined) throw new Error(`${node.id} has no vote after ${votesMsMax / 1_000} s`);
   }
@@ -55,11 +55,11 @@ export class Scene {
 export interface Inflicted {
   /** A description, such as the file or the timing. */
   readonly what: string;
-  readonly hit: readonly KeptNode[];
+  readonly hit: readonly SupervisedNode[];
   /** The operator's repair if the node cannot recover by itself. Default: replace the member. */
   readonly repair?: () => void;
   /** The log line with which a running node asks for that repair. */
-  readonly calledBy?: RegExp;
+  readonly repairTrigger?: RegExp;
 }
 
 export interface Damage {
@@ -68,6 +68,6 @@ export interface Damage {
   readonly target: "nothing" | "files" | "directory" | "disk" | "machine" | "healing";
   readonly needs: readonly Ability[];
   /** No running node can detect the loss, so lost writes are counted separately. */
-  readonly isUnnoticeable?: true;
+  readonly isUndetectable?: true;
   readonly inflict: (scene: Scene) => Promise<Inflicted>;
 }

@@ -8,12 +8,12 @@ import { messageOf } from "../../src/base/errors/caught.ts";
 import { Load, verifyOn } from "../stage/load/load.ts";
 import type { LoadReport } from "../stage/load/load-protocol.ts";
 import { balsa } from "../stage/member-calls.ts";
-import { Random, Turns } from "../stage/random.ts";
+import { FairPicker, Random } from "../stage/random.ts";
 import { type Stage, type StagedNode, until } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { removeAll } from "./copy-damages.ts";
-import type { KeptNode } from "./kept-node.ts";
-import { placeNodes } from "./placed-nodes.ts";
+import type { SupervisedNode } from "./kept-node.ts";
+import { createSupervisedNodes } from "./placed-nodes.ts";
 import { type Damage, type Inflicted, Scene } from "./scene.ts";
 
 /** More than a leader keeps below a snapshot for followers that lag. */
@@ -21,8 +21,8 @@ const entriesFirst = 12_000;
 const writers = 8;
 const writePauseMs = 20;
 const loadMs = 500;
-const comeBackMsMax = 90_000;
-const keeperMs = 500;
+const recoveryMsMax = 90_000;
+const restartPollMs = 500;
 /** After this many starts without becoming ready, a node needs an operator's repair. */
 const startsMax = 3;
 
@@ -36,7 +36,7 @@ export interface Outcome {
   /** Time until all damaged nodes were voters again. */
   readonly votesMs: number;
   /** The last log line of a node that could not recover by itself; empty if all did. */
-  readonly said: string;
+  readonly lastLogLine: string;
   readonly acknowledged: number;
   /** Lost writes on the node that lacks the most. */
   readonly lost: number;
@@ -53,15 +53,15 @@ export interface TortureOptions {
   readonly damages: readonly Damage[];
 }
 
-type Help = Pick<Inflicted, "repair" | "calledBy">;
+type Repair = Pick<Inflicted, "repair" | "repairTrigger">;
 
 export class Torture {
   readonly #stage: Stage;
   readonly #options: TortureOptions;
   /** Used only to order the damages, so that the order does not depend on their outcomes. */
   readonly #order: Random;
-  readonly #turns = new Turns();
-  #nodes: readonly KeptNode[] = [];
+  readonly #picker = new FairPicker();
+  #nodes: readonly SupervisedNode[] = [];
   #clusters = 0;
   #round = 0;
   /** The load reports of the current cluster, which are verified again at the end. */
@@ -77,16 +77,16 @@ export class Torture {
 
   /** Inflicts the damage that has run least often. If the cluster does not recover, the next call starts a new one. */
   async next(): Promise<Outcome> {
-    if (this.#nodes.length === 0) await this.#begin();
+    if (this.#nodes.length === 0) await this.#startCluster();
     const { damages } = this.#options;
-    const name = this.#turns.next(
+    const name = this.#picker.next(
       damages.map((damage) => damage.name),
       this.#order,
     );
     const damage = damages.find((one) => one.name === name);
     if (damage === undefined) throw new RangeError("nothing to do");
     const outcome = await this.#inflict(damage);
-    if (outcome.failure !== null) await this.#end();
+    if (outcome.failure !== null) await this.#stopCluster();
     return outcome;
   }
 
@@ -96,14 +96,14 @@ export class Torture {
     if (first === undefined) return 0;
     let lost = 0;
     for (const { prefix, report } of this.#reports) {
-      const verdicts = await this.#whileKept(() => verifyOn([first.staged], prefix, report));
-      for (const { wrong } of verdicts) lost += wrong;
+      const results = await this.#withRestarts(() => verifyOn([first.staged], prefix, report));
+      for (const { wrong } of results) lost += wrong;
     }
     return lost;
   }
 
   async close(): Promise<void> {
-    await this.#end();
+    await this.#stopCluster();
     process.off("exit", this.#unmount);
   }
 
@@ -111,12 +111,12 @@ export class Torture {
     for (const { disk } of this.#nodes) disk?.close();
   };
 
-  async #begin(): Promise<void> {
+  async #startCluster(): Promise<void> {
     const { nodeCount: count, abilities } = this.#options;
-    this.#nodes = await placeNodes(this.#stage, abilities, { count, name: `${++this.#clusters}` });
-    this.#stage.say(`starting ${this.#nodes.length} nodes`);
+    this.#nodes = await createSupervisedNodes(this.#stage, abilities, { count, name: `${++this.#clusters}` });
+    this.#stage.log(`starting ${this.#nodes.length} nodes`);
     for (const node of this.#nodes) node.start();
-    await this.#returned(this.#nodes, {});
+    await this.#awaitRecovery(this.#nodes, {});
     await this.#fill();
   }
 
@@ -138,37 +138,37 @@ export class Torture {
   }
 
   async #inflict(damage: Damage): Promise<Outcome> {
-    const [stage, turns, nodes] = [this.#stage, this.#turns, this.#nodes];
+    const [stage, picker, nodes] = [this.#stage, this.#picker, this.#nodes];
     const round = ++this.#round;
     const random = new Random(this.#options.seed + round);
-    const node = nodes[(round - 1) % nodes.length] as KeptNode;
+    const node = nodes[(round - 1) % nodes.length] as SupervisedNode;
     const before = nodes.map(({ lines }) => lines.length);
-    const linesOf = (hit: readonly KeptNode[]): readonly string[] =>
-      nodes.flatMap(({ lines }, at) => (hit.includes(nodes[at] as KeptNode) ? lines.slice(before[at]) : []));
-    stage.say(`${round}: ${node.id}: ${damage.name}`);
+    const linesOf = (hit: readonly SupervisedNode[]): readonly string[] =>
+      nodes.flatMap(({ lines }, at) => (hit.includes(nodes[at] as SupervisedNode) ? lines.slice(before[at]) : []));
+    stage.log(`${round}: ${node.id}: ${damage.name}`);
     const load = this.#load(`round${round}`, { writers, writePauseMs });
     const basis = { damage, node: node.id, acknowledged: 0, lost: 0, example: null, votesMs: Number.POSITIVE_INFINITY };
     let done: Inflicted | undefined;
     try {
       await sleep(loadMs);
-      done = await damage.inflict(new Scene({ stage, nodes, node, random, turns }));
-      stage.say(`${round}: ${done.what}`);
+      done = await damage.inflict(new Scene({ stage, nodes, node, random, picker }));
+      stage.log(`${round}: ${done.what}`);
       const startedAt = performance.now();
-      const said = await this.#returned(done.hit, done);
+      const lastLogLine = await this.#awaitRecovery(done.hit, done);
       const votesMs = performance.now() - startedAt;
       const report = await load.stop();
-      const verdicts = await this.#whileKept(() => verifyOn(this.#staged, load.prefix, report));
-      const [first, ...others] = verdicts.sort((a, b) => b.wrong - a.wrong);
+      const results = await this.#withRestarts(() => verifyOn(this.#staged, load.prefix, report));
+      const [first, ...others] = results.sort((a, b) => b.wrong - a.wrong);
       const lost = first?.wrong ?? 0;
       if (lost === 0) this.#reports.push({ prefix: load.prefix, report });
       const acknowledged = report.writer.length;
       const example =
         lost === 0 ? null : `${first?.example}; the others lack ${others.map(({ wrong }) => wrong).join(", ")}`;
       const { what, hit } = done;
-      return { ...basis, what, lines: linesOf(hit), votesMs, said, acknowledged, lost, example, failure: null };
+      return { ...basis, what, lines: linesOf(hit), votesMs, lastLogLine, acknowledged, lost, example, failure: null };
     } catch (cause) {
       const lines = linesOf(nodes);
-      return { ...basis, what: done?.what ?? "", lines, said: "", failure: messageOf(cause) };
+      return { ...basis, what: done?.what ?? "", lines, lastLogLine: "", failure: messageOf(cause) };
     } finally {
       await load.terminate();
     }
@@ -179,38 +179,38 @@ export class Torture {
   }
 
   /** Runs `work`, and restarts any node that exits meanwhile. */
-  async #whileKept<T>(work: () => Promise<T>): Promise<T> {
-    const keeper = setInterval(() => {
+  async #withRestarts<T>(work: () => Promise<T>): Promise<T> {
+    const restartTimer = setInterval(() => {
       for (const node of this.#nodes) if (!node.isRunning) node.start();
-    }, keeperMs);
+    }, restartPollMs);
     try {
       return await work();
     } finally {
-      clearInterval(keeper);
+      clearInterval(restartTimer);
     }
   }
 
   /** Resolves when all of `hit` are voters, with the last log line of one that needed a repair; empty if none did. */
-  async #returned(hit: readonly KeptNode[], help: Help): Promise<string> {
-    const said = await Promise.all(hit.map((node) => this.#returnedOne(node, help)));
-    return said.find((words) => words !== "") ?? "";
+  async #awaitRecovery(hit: readonly SupervisedNode[], help: Repair): Promise<string> {
+    const lastLogLine = await Promise.all(hit.map((node) => this.#awaitNodeRecovery(node, help)));
+    return lastLogLine.find((words) => words !== "") ?? "";
   }
 
-  async #returnedOne(node: KeptNode, { repair, calledBy }: Help): Promise<string> {
+  async #awaitNodeRecovery(node: SupervisedNode, { repair, repairTrigger }: Repair): Promise<string> {
     let starts = 1;
-    let said = "";
+    let lastLogLine = "";
     const before = node.lines.length;
     const others = this.#nodes.filter((other) => other !== node);
-    for (const endAt = performance.now() + comeBackMsMax; performance.now() < endAt; await sleep(100)) {
-      if (await node.votes(others)) return said;
-      const call = said === "" ? node.lines.slice(before).find((line) => calledBy?.test(line)) : undefined;
+    for (const endAt = performance.now() + recoveryMsMax; performance.now() < endAt; await sleep(100)) {
+      if (await node.votes(others)) return lastLogLine;
+      const call = lastLogLine === "" ? node.lines.slice(before).find((line) => repairTrigger?.test(line)) : undefined;
       if (call !== undefined) {
-        said = call;
+        lastLogLine = call;
         await node.staged.kill();
         repair?.();
       } else if (node.isRunning) continue;
       if (!node.wasReady && starts++ >= startsMax) {
-        said = node.staged.process.lastLog;
+        lastLogLine = node.staged.process.lastLog;
         if (repair === undefined) await this.#replace(node, others);
         else repair();
         starts = 0;
@@ -218,16 +218,17 @@ export class Torture {
       node.start();
     }
     const last = node.lines.at(-1) ?? "";
-    throw new Error(`${node.id} does not vote after ${comeBackMsMax / 1_000} s; it said last: ${last}`);
+    throw new Error(`${node.id} does not vote after ${recoveryMsMax / 1_000} s; it said last: ${last}`);
   }
 
   /** Replaces the member, which is what most unrecoverable errors advise. */
-  async #replace(node: KeptNode, [door]: readonly KeptNode[]): Promise<void> {
+  async #replace(node: SupervisedNode, [contactNode]: readonly SupervisedNode[]): Promise<void> {
     removeAll(node.staged.data);
-    if (door !== undefined) await balsa(["member", "replace", node.id, "--yes", "--endpoints", door.staged.url]);
+    if (contactNode !== undefined)
+      await balsa(["member", "replace", node.id, "--yes", "--endpoints", contactNode.staged.url]);
   }
 
-  async #end(): Promise<void> {
+  async #stopCluster(): Promise<void> {
     for (const { staged } of this.#nodes) staged.process.signal("SIGKILL");
     await Promise.all(this.#nodes.map(({ staged }) => staged.process.ended));
     this.#unmount();

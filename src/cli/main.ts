@@ -11,18 +11,18 @@
 process.env["UV_THREADPOOL_SIZE"] ??= "16";
 
 interface Program {
-  run(words: readonly string[]): Promise<void>;
+  run(args: readonly string[]): Promise<void>;
 }
 
 /** Loads the bundled program, unless the compiler has run since it was built. `threadEntry` follows the same rule. */
 async function loadProgram(): Promise<Program> {
   const bundle = `${__dirname}/../../threads/main.cjs`;
-  const bundledMs = writtenMs(bundle);
-  const isCurrent = bundledMs !== undefined && bundledMs >= (writtenMs(`${__dirname}/tsconfig.tsbuildinfo`) ?? 0);
+  const bundledMs = modifiedAtMs(bundle);
+  const isCurrent = bundledMs !== undefined && bundledMs >= (modifiedAtMs(`${__dirname}/tsconfig.tsbuildinfo`) ?? 0);
   return isCurrent ? (require(bundle) as Program) : await import("./command/program.ts");
 }
 
-function writtenMs(path: string): number | undefined {
+function modifiedAtMs(path: string): number | undefined {
   return process.getBuiltinModule("node:fs").statSync(path, { throwIfNoEntry: false })?.mtimeMs;
 }
 

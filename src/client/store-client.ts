@@ -11,7 +11,7 @@ import type { Change } from "./api/change.ts";
 import { type Item, itemOf, type KeyHead, numberIn } from "./api/item.ts";
 import { Leases } from "./api/leases.ts";
 import { Listings, type Page } from "./api/listing.ts";
-import { type AskCluster, Members } from "./api/members.ts";
+import { Members, type SendRequest } from "./api/members.ts";
 import { type DeleteOptions, deleteHeaders, type PutOptions, putCall } from "./api/put.ts";
 import { openSnapshot, type Snapshot, type SnapshotOptions } from "./api/snapshot.ts";
 import { Tokens } from "./api/tokens.ts";
@@ -25,7 +25,7 @@ import {
 import { type Watch, type Watched, watch } from "./api/watch.ts";
 import { type CallOptions, once, read, type WriteOptions } from "./call/call.ts";
 import { Caller } from "./call/caller.ts";
-import { ClusterLink, expectStatus, jsonAt, jsonBody, storeRevisionOf } from "./call/cluster-link.ts";
+import { ClusterLink, expectJson, expectStatus, jsonBody, storeRevisionOf } from "./call/cluster-link.ts";
 import { type KeyRange, levelPairs, queryOf, type ReadOptions, rangePairs } from "./call/range.ts";
 import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./call/response.ts";
 import {
@@ -37,7 +37,7 @@ import {
   checkReadOptions,
   checkSnapshotOptions,
   checkTransactionOptions,
-  checkTransactionReading,
+  checkTransactionReadValues,
   checkWriteOptions,
   type ElectionOptions,
   type ListOptions,
@@ -53,9 +53,9 @@ import { checkBytes, checkKey, checkName, checkPairs, checkRevision } from "./ch
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
 import { bytesOf, type KeyLike, keyPath, textOf } from "./support/bytes.ts";
-import { about, shown } from "./support/refusal.ts";
+import { formatValue, runCall } from "./support/refusal.ts";
 import { Endpoints } from "./transport/endpoints.ts";
-import type { Answer } from "./transport/exchange.ts";
+import type { BufferedResponse } from "./transport/exchange.ts";
 import type { Transport } from "./transport/transport.ts";
 
 export interface KeyValue {
@@ -108,14 +108,14 @@ export class StoreClient implements AsyncDisposable {
     this.#listings = new Listings(this.#link);
     this.leases = new Leases(this.#link);
     this.caches = new Caches(this.#link);
-    const askCluster: AskCluster = (method, path, body) => {
+    const sendRequest: SendRequest = (method, path, body) => {
       const bytes = body === undefined ? {} : { body: jsonBody(body) };
       const isRead = method === "GET";
       // A membership change waits until a node has caught up.
-      return this.#link.call({ method, path, ...bytes, repetition: isRead ? read : once, waits: !isRead });
+      return this.#link.call({ method, path, ...bytes, retryPolicy: isRead ? read : once, waits: !isRead });
     };
-    this.members = new Members(askCluster);
-    this.tokens = new Tokens(askCluster);
+    this.members = new Members(sendRequest);
+    this.tokens = new Tokens(sendRequest);
   }
 
   /**
@@ -135,12 +135,12 @@ export class StoreClient implements AsyncDisposable {
    * const bytes = (await client.get("greeting"))?.value;
    */
   async get(key: KeyLike, options: ReadOptions = {}): Promise<KeyValue | undefined> {
-    return await about("get", key, async () => {
+    return await runCall("get", key, async () => {
       checkKey(key);
       checkReadOptions("get", options);
-      const answer = await this.#link.read(keyPath(key), [], options);
-      if (answer.status !== 200) return undefinedIfMissing(errorOf(answer));
-      return { value: answer.body, modRevision: revisionIn(answer, "etag"), revision: storeRevisionOf(answer) };
+      const response = await this.#link.read(keyPath(key), [], options);
+      if (response.status !== 200) return undefinedIfMissing(errorOf(response));
+      return { value: response.body, modRevision: revisionIn(response, "etag"), revision: storeRevisionOf(response) };
     });
   }
 
@@ -155,7 +155,7 @@ export class StoreClient implements AsyncDisposable {
     try {
       return found === undefined ? undefined : textOf(found.value);
     } catch (cause) {
-      throw new TypeError(`getText(${shown(key)}): the value is not UTF-8`, { cause });
+      throw new TypeError(`getText(${formatValue(key)}): the value is not UTF-8`, { cause });
     }
   }
 
@@ -166,11 +166,11 @@ export class StoreClient implements AsyncDisposable {
    * const version = (await client.getItem("greeting"))?.version;
    */
   async getItem(key: KeyLike, options: ReadOptions = {}): Promise<Item | undefined> {
-    return await about("getItem", key, async () => {
+    return await runCall("getItem", key, async () => {
       checkKey(key);
       checkReadOptions("getItem", options);
-      const answer = await this.#link.read(keyPath(key), [], options, { headers: { accept: "application/json" } });
-      return answer.status === 200 ? itemOf(jsonObjectOf(answer)) : undefinedIfMissing(errorOf(answer));
+      const response = await this.#link.read(keyPath(key), [], options, { headers: { accept: "application/json" } });
+      return response.status === 200 ? itemOf(jsonObjectOf(response)) : undefinedIfMissing(errorOf(response));
     });
   }
 
@@ -181,13 +181,13 @@ export class StoreClient implements AsyncDisposable {
    * await client.put("greeting", "hello", { ttl: "30s", condition: "absent" });
    */
   async put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
-    return await about("put", key, async () => {
+    return await runCall("put", key, async () => {
       checkKey(key);
       checkBytes("the value", value);
       checkPutOptions(options);
-      const answer = expectStatus(await this.#link.write(putCall(key, value, options), options), 204);
-      const lease = answer.headers.get("balsa-lease");
-      const result = { modRevision: revisionIn(answer, "etag"), revision: storeRevisionOf(answer) };
+      const response = expectStatus(await this.#link.write(putCall(key, value, options), options), 204);
+      const lease = response.headers.get("balsa-lease");
+      const result = { modRevision: revisionIn(response, "etag"), revision: storeRevisionOf(response) };
       return lease === undefined ? result : { ...result, lease };
     });
   }
@@ -199,12 +199,12 @@ export class StoreClient implements AsyncDisposable {
    * const { deleted } = await client.delete("greeting");
    */
   async delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
-    return await about("delete", key, async () => {
+    return await runCall("delete", key, async () => {
       checkKey(key);
       checkDeleteOptions(options);
       const call = { method: "DELETE", path: keyPath(key), headers: deleteHeaders(options) } as const;
-      const answer = expectStatus(await this.#link.write(call, options), 204);
-      return { deleted: revisionIn(answer, "balsa-deleted"), revision: storeRevisionOf(answer) };
+      const response = expectStatus(await this.#link.write(call, options), 204);
+      return { deleted: revisionIn(response, "balsa-deleted"), revision: storeRevisionOf(response) };
     });
   }
 
@@ -215,10 +215,12 @@ export class StoreClient implements AsyncDisposable {
    * await client.putAll({ "users/1": "Ada", "users/2": "Grace" });
    */
   async putAll(pairs: Readonly<Record<string, string>>, options: WriteOptions = {}): Promise<{ revision: number }> {
-    return await about("putAll", undefined, async () => {
+    return await runCall("putAll", undefined, async () => {
       checkPairs(pairs);
       checkPutAllOptions(options);
-      const fields = jsonAt(await this.#link.write({ method: "POST", path: "/key", body: jsonBody(pairs) }, options));
+      const fields = expectJson(
+        await this.#link.write({ method: "POST", path: "/key", body: jsonBody(pairs) }, options),
+      );
       return { revision: numberIn(fields, "revision") };
     });
   }
@@ -230,11 +232,11 @@ export class StoreClient implements AsyncDisposable {
    * const { deleted } = await client.deleteRange({ prefix: "users/" });
    */
   async deleteRange(range: KeyRange, options: WriteOptions = {}): Promise<DeleteResult> {
-    return await about("deleteRange", range, async () => {
+    return await runCall("deleteRange", range, async () => {
       checkRange("deleteRange", range, { deletes: true });
       checkDeleteRangeOptions(options);
       const call = { method: "DELETE", path: queryOf("/keys", rangePairs(range)) } as const;
-      const fields = jsonAt(await this.#link.write(call, options));
+      const fields = expectJson(await this.#link.write(call, options));
       return { deleted: numberIn(fields, "deleted"), revision: numberIn(fields, "revision") };
     });
   }
@@ -287,13 +289,13 @@ export class StoreClient implements AsyncDisposable {
    * const { succeeded } = await client.txn({ if: [isNew], then: [{ put: { key: "a", value: "1" } }] });
    */
   async txn(transaction: Transaction, options: TransactionOptions = {}): Promise<TransactionResult> {
-    return await about("txn", undefined, async () => {
+    return await runCall("txn", undefined, async () => {
       checkTransaction(transaction);
       checkTransactionOptions(options);
       const body = jsonBody(transactionToWire(transaction));
       const call = { method: "POST", path: "/txn", body } as const;
-      const answer = isReadOnly(transaction) ? this.#readTxn(body, options) : this.#link.write(call, options);
-      return transactionResultOf(jsonAt(await answer));
+      const response = isReadOnly(transaction) ? this.#readTxn(body, options) : this.#link.write(call, options);
+      return transactionResultOf(expectJson(await response));
     });
   }
 
@@ -304,10 +306,10 @@ export class StoreClient implements AsyncDisposable {
    * const result = await client.txnJson('{"then":[{"put":{"key":"a","value":"1"}}]}');
    */
   async txnJson(transaction: string, options: WriteOptions = {}): Promise<JsonObject> {
-    return await about("txnJson", undefined, async () => {
+    return await runCall("txnJson", undefined, async () => {
       checkBytes("the transaction", transaction);
       checkTransactionOptions(options);
-      return jsonAt(await this.#link.write({ method: "POST", path: "/txn", body: bytesOf(transaction) }, options));
+      return expectJson(await this.#link.write({ method: "POST", path: "/txn", body: bytesOf(transaction) }, options));
     });
   }
 
@@ -318,11 +320,11 @@ export class StoreClient implements AsyncDisposable {
    * await client.compact(client.revision);
    */
   async compact(revision: number, options: WriteOptions = {}): Promise<{ compactedRevision: number }> {
-    return await about("compact", revision, async () => {
+    return await runCall("compact", revision, async () => {
       checkRevision(revision);
       checkWriteOptions("compact", options);
       const call = { method: "POST", path: "/compact", body: jsonBody({ revision: Number(revision) }) } as const;
-      const fields = jsonAt(await this.#link.write(call, options));
+      const fields = expectJson(await this.#link.write(call, options));
       return { compactedRevision: numberIn(fields, "compactedRevision") };
     });
   }
@@ -386,7 +388,7 @@ export class StoreClient implements AsyncDisposable {
    * const leader = await client.leaderOf("scheduler");
    */
   async leaderOf(name: string): Promise<Leader | undefined> {
-    return await about("leaderOf", name, () => leaderOf(this, name));
+    return await runCall("leaderOf", name, () => leaderOf(this, name));
   }
 
   /**
@@ -396,7 +398,7 @@ export class StoreClient implements AsyncDisposable {
    * await pipeline(await client.snapshot(), createWriteStream("balsa.backup"));
    */
   async snapshot(options: SnapshotOptions = {}): Promise<Snapshot> {
-    return await about("snapshot", undefined, async () => {
+    return await runCall("snapshot", undefined, async () => {
       checkSnapshotOptions(options);
       return await openSnapshot(this.#link, options);
     });
@@ -411,8 +413,8 @@ export class StoreClient implements AsyncDisposable {
   async status(endpoint: URL, options: CallOptions = {}): Promise<JsonObject> {
     checkCallOptions("status", options);
     const { signal, timeoutMs } = options;
-    const call = { method: "GET", path: "/status", repetition: read, signal, timeoutMs } as const;
-    return jsonAt(await this.#caller.callAt(new URL(endpoint), call));
+    const call = { method: "GET", path: "/status", retryPolicy: read, signal, timeoutMs } as const;
+    return expectJson(await this.#caller.callAt(new URL(endpoint), call));
   }
 
   /**
@@ -430,11 +432,18 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /** Runs a transaction that has no writes in any branch. */
-  async #readTxn(body: Uint8Array, options: TransactionOptions): Promise<Answer> {
-    checkTransactionReading(options);
+  async #readTxn(body: Uint8Array, options: TransactionOptions): Promise<BufferedResponse> {
+    checkTransactionReadValues(options);
     const { signal, timeoutMs, level, maxAgeMs } = options;
     const path = queryOf("/txn", levelPairs({ level, maxAgeMs }));
-    return await this.#link.ask({ method: "POST", path, body, ...this.#link.freshness(options), signal, timeoutMs });
+    return await this.#link.sendRead({
+      method: "POST",
+      path,
+      body,
+      ...this.#link.freshness(options),
+      signal,
+      timeoutMs,
+    });
   }
 }
 

@@ -13,7 +13,7 @@ import type {
 } from "../actors/protocol/config.ts";
 import type { ActorName } from "../actors/runtime/context.ts";
 import { originUrl } from "../base/cache/group-rules.ts";
-import type { Beginning, DataDirectory } from "../storage/directory/data-directory.ts";
+import type { DataDirectory, NodeOrigin } from "../storage/directory/data-directory.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
 import type { ConnectionBounds } from "./host/open-files.ts";
 import type { NodeCalls } from "./join/node-calls.ts";
@@ -22,12 +22,12 @@ import type { NodeOptions } from "./options/options.ts";
 import { programCachesOf } from "./options/program-caches.ts";
 import { packageVersion, threadEntry } from "./package-files.ts";
 
-export interface NodeMakings {
+export interface NodeConfig {
   readonly options: NodeOptions;
   readonly addresses: Addresses;
   readonly directory: DataDirectory;
   readonly identity: Identity;
-  readonly begin: Beginning;
+  readonly begin: NodeOrigin;
   readonly origin: number;
   readonly seed: number;
   readonly localTokenHash: Uint8Array;
@@ -38,21 +38,21 @@ export interface NodeMakings {
   readonly credentials: NodeCredentials;
 }
 
-export function actorsOf(makings: NodeMakings): Record<ActorName, { readonly entry: URL; readonly config: unknown }> {
+export function actorSpecsOf(config: NodeConfig): Record<ActorName, { readonly entry: URL; readonly config: unknown }> {
   return {
-    log: { entry: threadEntry("log"), config: logConfig(makings) },
-    store: { entry: threadEntry("store"), config: storeConfig(makings) },
-    raft: { entry: threadEntry("raft"), config: raftConfig(makings) },
-    ingress: { entry: threadEntry("ingress"), config: ingressConfig(makings) },
+    log: { entry: threadEntry("log"), config: logConfig(config) },
+    store: { entry: threadEntry("store"), config: storeConfig(config) },
+    raft: { entry: threadEntry("raft"), config: raftConfig(config) },
+    ingress: { entry: threadEntry("ingress"), config: ingressConfig(config) },
   };
 }
 
-function logConfig({ identity, directory }: NodeMakings): LogConfig {
+function logConfig({ identity, directory }: NodeConfig): LogConfig {
   const { path: dataDirectory, logDirectory, watermarkFile } = directory;
   return { identity, dataDirectory, directory: logDirectory, watermarkFile };
 }
 
-function storeConfig({ identity, directory, origin, options }: NodeMakings): StoreConfig {
+function storeConfig({ identity, directory, origin, options }: NodeConfig): StoreConfig {
   return {
     identity,
     stateDirectory: directory.stateDirectory,
@@ -64,7 +64,7 @@ function storeConfig({ identity, directory, origin, options }: NodeMakings): Sto
   };
 }
 
-function raftConfig({ identity, begin, addresses, options, seed, connections, credentials }: NodeMakings): RaftConfig {
+function raftConfig({ identity, begin, addresses, options, seed, connections, credentials }: NodeConfig): RaftConfig {
   const { snapshotLogBytes = defaults.snapshotLogBytes } = options;
   return {
     identity,
@@ -77,12 +77,12 @@ function raftConfig({ identity, begin, addresses, options, seed, connections, cr
     peerQueueBytesMax: nodeLimits.peerQueueBytesMax,
     frameBytesMax: nodeLimits.frameBytesMax,
     peerConnectionsMax: connections.peerConnectionsMax,
-    peerStrangersMax: connections.peerStrangersMax,
+    unidentifiedConnectionsMax: connections.unidentifiedConnectionsMax,
   };
 }
 
-function ingressConfig(makings: NodeMakings): IngressConfig {
-  const { identity, begin, addresses, options, origin, connections, credentials } = makings;
+function ingressConfig(config: NodeConfig): IngressConfig {
+  const { identity, begin, addresses, options, origin, connections, credentials } = config;
   return {
     identity,
     addresses,
@@ -96,7 +96,7 @@ function ingressConfig(makings: NodeMakings): IngressConfig {
     bodyBytesMax: Math.max(options.valueBytesMax, defaults.valueBytesMax) * 2,
     headerBytesMax: nodeLimits.headerBytesMax,
     connectionsMax: connections.connectionsMax,
-    refusedConnectionsMax: connections.refusedConnectionsMax,
+    refusedConnectionsMax: connections.overflowConnectionsMax,
     watchesMax: connections.watchesMax,
     pendingRequestsMax: nodeLimits.pendingRequestsMax,
     proposalsInFlightMax: nodeLimits.proposalsInFlightMax,
@@ -105,10 +105,10 @@ function ingressConfig(makings: NodeMakings): IngressConfig {
     tokens: options.tokens ?? "off",
     cacheOrigins: (options.cacheOrigins ?? []).map((url) => originUrl(url) ?? url),
     programCaches: programCachesOf(options.caches ?? {}),
-    localTokenHash: makings.localTokenHash,
-    hasProgram: makings.hasProgram,
+    localTokenHash: config.localTokenHash,
+    hasProgram: config.hasProgram,
     ...(options.nodeToken === undefined ? {} : { nodeToken: options.nodeToken }),
-    nodeTokenFile: makings.nodeTokenFile,
+    nodeTokenFile: config.nodeTokenFile,
     cacheConnectionsMax: connections.cacheConnectionsMax,
     stateAgeMsMax: stateAgeMsMax(options),
     defaultTimeoutMs: nodeLimits.defaultTimeoutMs,

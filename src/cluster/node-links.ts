@@ -33,14 +33,14 @@ export class NodeLinks {
   }
 
   cutsOf(id: string, others: readonly string[]): LinkCuts {
-    const apart = others.filter((other) => this.#areApart(id, other));
+    const partitioned = others.filter((other) => this.#arePartitioned(id, other));
     return {
-      to: [...apart, ...this.#oneWay.filter(([from]) => from === id).map(([, to]) => to)],
-      from: [...apart, ...this.#oneWay.filter(([, to]) => to === id).map(([from]) => from)],
+      to: [...partitioned, ...this.#oneWay.filter(([from]) => from === id).map(([, to]) => to)],
+      from: [...partitioned, ...this.#oneWay.filter(([, to]) => to === id).map(([from]) => from)],
     };
   }
 
-  #areApart(one: string, other: string): boolean {
+  #arePartitioned(one: string, other: string): boolean {
     if (this.#groups === null || one === other) return false;
     return this.#groups.get(one) !== this.#groups.get(other);
   }

@@ -12,8 +12,8 @@ import { StartError } from "../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../base/errors/caught.ts";
 
 /** Undefined in a CommonJS bundle. Bundlers also replace it by the path on the machine that built the bundle. */
-const here: string | undefined = import.meta.url;
-const extension = here?.endsWith(".ts") === true ? ".ts" : ".js";
+const moduleUrl: string | undefined = import.meta.url;
+const extension = moduleUrl?.endsWith(".ts") === true ? ".ts" : ".js";
 
 /**
  * Returns the entry point of an actor or a job thread. Throws a StartError if a bundler has omitted it.
@@ -26,7 +26,7 @@ export function threadEntry(name: ActorName | "job"): URL {
   const module = fileAt(`../../workers/${name}${extension}`);
   // The compiler rewrites this file whenever a thread's imports change. Published packages do not include it.
   const compiled = fileAt("../../workers/tsconfig.tsbuildinfo");
-  const isOutdated = bundle !== null && compiled !== null && writtenMs(bundle) < writtenMs(compiled);
+  const isOutdated = bundle !== null && compiled !== null && modifiedAtMs(bundle) < modifiedAtMs(compiled);
   const entry = isOutdated ? module : (bundle ?? module);
   if (entry !== null) return entry;
   throw new StartError(
@@ -47,12 +47,12 @@ export function loadLevel(): typeof LevelClass {
     return (load("level") as { readonly Level: typeof LevelClass }).Level;
   } catch (cause) {
     const isMissing = isError(cause) && "code" in cause && cause.code === "MODULE_NOT_FOUND";
-    const [why = ""] = messageOf(cause).split("\n");
+    const [reason = ""] = messageOf(cause).split("\n");
     throw new StartError(
       isMissing
         ? "a node keeps its data in LevelDB, and the package `level` is not installed. It is optional: package managers " +
             "leave it out when they are told to, or when its installation fails. Run: npm install level"
-        : `a node keeps its data in LevelDB, which cannot be loaded: ${why}. To compile it here, which takes Python and ` +
+        : `a node keeps its data in LevelDB, which cannot be loaded: ${reason}. To compile it here, which takes Python and ` +
             "a C++ compiler, run: npm rebuild classic-level",
       { cause },
     );
@@ -61,12 +61,12 @@ export function loadLevel(): typeof LevelClass {
 
 /** The compiled `balsa` command. */
 export function binaryPath(): string {
-  return fileURLToPath(new URL("../cli/main.js", here));
+  return fileURLToPath(new URL("../cli/main.js", moduleUrl));
 }
 
 export function packageVersion(): string {
   const root = extension === ".ts" ? "../../" : "../../../";
-  const manifest: unknown = JSON.parse(readFileSync(new URL(`${root}package.json`, here), "utf8"));
+  const manifest: unknown = JSON.parse(readFileSync(new URL(`${root}package.json`, moduleUrl), "utf8"));
   return typeof manifest === "object" && manifest !== null && "version" in manifest
     ? String(manifest.version)
     : "unknown";
@@ -74,11 +74,11 @@ export function packageVersion(): string {
 
 /** Resolves a path relative to this module. Null if the file does not exist. */
 function fileAt(path: string): URL | null {
-  if (here === undefined) return null;
-  const file = new URL(path, here);
+  if (moduleUrl === undefined) return null;
+  const file = new URL(path, moduleUrl);
   return file.protocol === "file:" && existsSync(fileURLToPath(file)) ? file : null;
 }
 
-function writtenMs(file: URL): number {
+function modifiedAtMs(file: URL): number {
   return statSync(fileURLToPath(file)).mtimeMs;
 }

@@ -10,14 +10,14 @@ import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { isErrorCode } from "../base/errors/codes.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
-import { makeOwnClient, newLocalToken } from "./host/local-access.ts";
+import { makeLocalClient, newLocalToken } from "./host/local-access.ts";
 import { removeDirectory, temporaryDirectory } from "./host/temporary-directory.ts";
 import { NodeLinks } from "./node-links.ts";
 import { checkGroups, checkId, checkLink } from "./options/check-arguments.ts";
 import { checkClusterOptions } from "./options/check-options.ts";
 import type { Cluster, ClusterOptions } from "./options/cluster-options.ts";
-import { shown } from "./options/expectation.ts";
-import { programWords } from "./options/option-names.ts";
+import { describeValue } from "./options/expectation.ts";
+import { programSyntax } from "./options/option-names.ts";
 import type { BalsaNode, StartOptions } from "./options/options.ts";
 import type { RunningNode } from "./running-node.ts";
 import { startNodeIn } from "./start-node-in.ts";
@@ -38,7 +38,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<Cluste
   checkClusterOptions(options);
   const { nodes: count = 3, log, signal, ...shared } = options;
   if (!(Number.isInteger(count) && count >= 1 && count <= 9)) {
-    throw new RangeError(`a cluster has 1 to 9 nodes, not ${shown(count)}`);
+    throw new RangeError(`a cluster has 1 to 9 nodes, not ${describeValue(count)}`);
   }
   signal?.throwIfAborted();
   const cluster = new RunningCluster(shared, log, await temporaryDirectory(), count);
@@ -68,7 +68,7 @@ class RunningCluster implements Cluster {
   readonly #nodes = new Map<string, RunningNode>();
   readonly #links = new NodeLinks();
   /** Stopped instances, whose status is frozen. */
-  readonly #ended = new WeakSet<RunningNode>();
+  readonly #stopped = new WeakSet<RunningNode>();
   readonly #starting = new Set<Promise<RunningNode>>();
   /**
    * The local token of all nodes. They join each other with it, and it grants the program's clients every permission.
@@ -79,7 +79,7 @@ class RunningCluster implements Cluster {
   #added = 0;
   #clients: BalsaClient[] = [];
   /** The endpoints of the newest client, joined by commas. */
-  #clientNodes = "";
+  #clientEndpoints = "";
 
   constructor(shared: StartOptions, log: ClusterOptions["log"], directory: string, size: number) {
     this.#shared = shared;
@@ -101,9 +101,9 @@ class RunningCluster implements Cluster {
   get client(): BalsaClient {
     const endpoints = this.nodes.map((node) => node.httpUrl);
     const newest = this.#clients.at(-1);
-    if (newest !== undefined && this.#clientNodes === endpoints.join()) return newest;
-    const client = makeOwnClient({ endpoints, token: this.#token });
-    this.#clientNodes = endpoints.join();
+    if (newest !== undefined && this.#clientEndpoints === endpoints.join()) return newest;
+    const client = makeLocalClient({ endpoints, token: this.#token });
+    this.#clientEndpoints = endpoints.join();
     this.#clients.push(client);
     return client;
   }
@@ -117,11 +117,11 @@ class RunningCluster implements Cluster {
   }
 
   async leader(): Promise<RunningNode> {
-    const giveUpAt = performance.now() + leaderWaitMsMax;
-    while (performance.now() < giveUpAt) {
+    const deadlineMs = performance.now() + leaderWaitMsMax;
+    while (performance.now() < deadlineMs) {
       this.#closed.signal.throwIfAborted();
-      const newest = Math.max(0, ...this.#living.map((node) => node.standing.term));
-      const inNewest = this.#living.filter((node) => node.standing.term === newest);
+      const newest = Math.max(0, ...this.#running.map((node) => node.standing.term));
+      const inNewest = this.#running.filter((node) => node.standing.term === newest);
       const leader = inNewest.find((node) => node.standing.role === "leader");
       if (leader !== undefined && inNewest.length * 2 > this.#nodes.size) return leader;
       await sleep(leaderPollMs);
@@ -131,7 +131,7 @@ class RunningCluster implements Cluster {
 
   async add(): Promise<BalsaNode> {
     const id = `n${++this.#added}`;
-    const member = this.#living.find((node) => node.standing.role === "leader") ?? this.#living[0] ?? this.nodes[0];
+    const member = this.#running.find((node) => node.standing.role === "leader") ?? this.#running[0] ?? this.nodes[0];
     const begin: StartOptions["begin"] =
       member === undefined ? { kind: "bootstrap" } : { kind: "join", url: member.httpUrl, learner: false };
     const node = await this.#start(id, { begin });
@@ -141,14 +141,14 @@ class RunningCluster implements Cluster {
 
   async remove(id: string): Promise<void> {
     const node = this.node(id);
-    await this.#change("/remove", { id });
+    await this.#requestChange("/remove", { id });
     this.#nodes.delete(id);
     await node.close();
     await removeDirectory(node.data);
   }
 
   async transfer(id: string): Promise<void> {
-    await this.#change("/cluster/transfer", { to: this.node(id).id });
+    await this.#requestChange("/cluster/transfer", { to: this.node(id).id });
   }
 
   async restart(id: string): Promise<BalsaNode> {
@@ -194,15 +194,15 @@ class RunningCluster implements Cluster {
     await this.close();
   }
 
-  async #start(id: string, how: StartOptions): Promise<RunningNode> {
-    const say = this.#log;
+  async #start(id: string, overrides: StartOptions): Promise<RunningNode> {
+    const logMessage = this.#log;
     const cuts = this.#links.cutsOf(id, [...this.#nodes.keys()]);
     const starting = startNodeIn(
-      { cuts, nodesHere: this.#size, words: programWords, hasProgram: true, localToken: this.#token },
+      { cuts, nodesInProcess: this.#size, syntax: programSyntax, hasProgram: true, localToken: this.#token },
       {
         ...this.#shared,
-        ...(say === undefined ? {} : { log: (line) => say(id, line) }),
-        ...how,
+        ...(logMessage === undefined ? {} : { log: (line) => logMessage(id, line) }),
+        ...overrides,
         id,
         data: join(this.#directory, id),
         nodeToken: this.#token,
@@ -214,15 +214,15 @@ class RunningCluster implements Cluster {
     });
     this.#starting.add(starting);
     const node = await starting.finally(() => this.#starting.delete(starting));
-    const end = (): void => void this.#ended.add(node);
+    const end = (): void => void this.#stopped.add(node);
     node.closed.then(end, end);
     // Applies cuts that involve the new id, or that were made during its startup.
     await this.#applyLinks();
     return node;
   }
 
-  get #living(): readonly RunningNode[] {
-    return this.nodes.filter((node) => !this.#ended.has(node));
+  get #running(): readonly RunningNode[] {
+    return this.nodes.filter((node) => !this.#stopped.has(node));
   }
 
   /** Applies the cuts to every running node. */
@@ -236,13 +236,13 @@ class RunningCluster implements Cluster {
   }
 
   /** Sends a request to the leader, and throws its error response. */
-  async #change(path: string, body: object): Promise<void> {
+  async #requestChange(path: string, body: object): Promise<void> {
     const leader = await this.leader();
-    const answer = await leader.ask("POST", path, body, { timeoutMs: memberChangeMsMax });
-    if (answer.status < 300) return;
-    const { code, detail } = answer.body;
-    const words = typeof detail === "string" ? detail : `${leader.id} responded with ${answer.status}`;
-    if (isErrorCode(code)) throw new BalsaError(code, words);
-    throw new StartError(words);
+    const response = await leader.request("POST", path, body, { timeoutMs: memberChangeMsMax });
+    if (response.status < 300) return;
+    const { code, detail } = response.body;
+    const message = typeof detail === "string" ? detail : `${leader.id} responded with ${response.status}`;
+    if (isErrorCode(code)) throw new BalsaError(code, message);
+    throw new StartError(message);
   }
 }

@@ -12,11 +12,11 @@ import { type DataDirectory, makeDataDirectory, openDataDirectory } from "../sto
 import { requireReadable } from "../storage/directory/readable.ts";
 import { openModeWarning } from "../storage/disk/files.ts";
 import { scheduleBackups } from "./backup/backup-schedule.ts";
-import { heal, whileHealing } from "./heal/heal.ts";
+import { heal, withResyncLock } from "./heal/heal.ts";
 import { healIdentity } from "./heal/lost-identity.ts";
 import { readRecord } from "./heal/record.ts";
 import { removeSetAside } from "./heal/set-aside.ts";
-import { showingRepair } from "./heal/show-repair.ts";
+import { withRepairStatus } from "./heal/show-repair.ts";
 import { claimDirectory } from "./host/directory-claim.ts";
 import { newLocalToken } from "./host/local-access.ts";
 import { NodeCredentials } from "./host/node-credentials.ts";
@@ -28,19 +28,19 @@ import { identify } from "./join/identify.ts";
 import { NodeCalls } from "./join/node-calls.ts";
 import { addressesOf } from "./options/addresses.ts";
 import { healSilenceMs, voteHoldMs } from "./options/defaults.ts";
-import { programWords, type Words } from "./options/option-names.ts";
+import { type OptionSyntax, programSyntax } from "./options/option-names.ts";
 import type { LogLine, NodeOptions, StartOptions } from "./options/options.ts";
 import { completeOptions } from "./options/start-options.ts";
 import { loadLevel } from "./package-files.ts";
 import { RunningNode } from "./running-node.ts";
 
 /** The environment in which a node starts. */
-export interface Place {
+export interface NodeEnvironment {
   /** The links that are cut from the start. */
   readonly cuts: LinkCuts;
   /** The number of nodes that share this process and its file descriptor limit. */
-  readonly nodesHere: number;
-  readonly words: Words;
+  readonly nodesInProcess: number;
+  readonly syntax: OptionSyntax;
   /** Whether an embedding program has the node's client. If so, it retains access while the cluster has no tokens. */
   readonly hasProgram: boolean;
   /** The local token. Default: a new random one. */
@@ -49,20 +49,25 @@ export interface Place {
   readonly nodeTokenFile?: string | undefined;
 }
 
-export const alone: Place = { cuts: { to: [], from: [] }, nodesHere: 1, words: programWords, hasProgram: true };
+export const singleNodeEnvironment: NodeEnvironment = {
+  cuts: { to: [], from: [] },
+  nodesInProcess: 1,
+  syntax: programSyntax,
+  hasProgram: true,
+};
 
 /** The caller has validated the options. */
-export async function startNodeIn(place: Place, asked: StartOptions): Promise<RunningNode> {
-  const { signal } = asked;
+export async function startNodeIn(environment: NodeEnvironment, startOptions: StartOptions): Promise<RunningNode> {
+  const { signal } = startOptions;
   signal?.throwIfAborted();
   requireNodeJs();
-  refuseInActorThread();
+  requireNotActorThread();
   loadLevel(); // Throws before anything is created if the files or the database are missing.
-  const { options, temporary } = await completeOptions(asked);
+  const { options, temporary } = await completeOptions(startOptions);
   try {
     const credentials = await NodeCredentials.read(options);
-    const calls = new NodeCalls(credentials, options.nodeToken, place.nodeTokenFile);
-    return await startLocked({ options, place, credentials, calls, temporary });
+    const calls = new NodeCalls(credentials, options.nodeToken, environment.nodeTokenFile);
+    return await startLocked({ options, environment, credentials, calls, temporary });
   } catch (cause) {
     if (temporary) await removeDirectory(options.data);
     signal?.throwIfAborted();
@@ -70,9 +75,9 @@ export async function startNodeIn(place: Place, asked: StartOptions): Promise<Ru
   }
 }
 
-interface Start {
+interface StartContext {
   readonly options: NodeOptions;
-  readonly place: Place;
+  readonly environment: NodeEnvironment;
   readonly credentials: NodeCredentials;
   readonly calls: NodeCalls;
   /** Whether the directory is removed when the node stops. */
@@ -80,12 +85,12 @@ interface Start {
 }
 
 /** Holds the directory's lock from before the first read until the node has stopped. */
-async function startLocked(start: Start): Promise<RunningNode> {
+async function startLocked(start: StartContext): Promise<RunningNode> {
   const { id, data, log } = start.options;
   const root = await makeDataDirectory(data);
   const openMode = openModeWarning(`the data directory ${root}`, await stat(root));
   const { weakness, release } = await claimDirectory(root, id);
-  const node = await startOn(start).catch((cause: unknown) => {
+  const node = await startWithResync(start).catch((cause: unknown) => {
     release();
     throw cause;
   });
@@ -99,68 +104,75 @@ async function startLocked(start: Start): Promise<RunningNode> {
 }
 
 /** Resyncs a directory that has lost data: before startup if the loss is recorded, or when startup detects it. */
-async function startOn(start: Start): Promise<RunningNode> {
+async function startWithResync(start: StartContext): Promise<RunningNode> {
   const { options, credentials, calls } = start;
-  const isEmptied = await showingRepair(options, credentials, (shown) => healIdentity(shown, calls));
+  const isEmptied = await withRepairStatus(options, credentials, (repairOptions) => healIdentity(repairOptions, calls));
   const directory = await openDataDirectory(options.data, { nodeId: options.id });
   const { loss, divergence } = await readRecord(directory.path);
   if (divergence !== undefined) throw new StartError(divergence);
   try {
     if (loss !== null && options.heal) throw new LostDataError(loss);
-    const node = await startIn(directory, start);
+    const node = await startActors(directory, start);
     if (isEmptied) removeWhenReady(node, directory);
     return node;
   } catch (cause) {
     requireReadable(directory.path); // Files that belong to another user are unreadable, not lost.
     if (!(cause instanceof LostDataError)) throw cause;
-    await showingRepair(options, credentials, (shown) => refill(directory, cause, { ...start, options: shown }));
+    await withRepairStatus(options, credentials, (repairOptions) =>
+      resync(directory, cause, { ...start, options: repairOptions }),
+    );
   }
   const emptied = await openDataDirectory(options.data, { nodeId: options.id });
-  const node = await startIn(emptied, start);
+  const node = await startActors(emptied, start);
   removeWhenReady(node, emptied);
   return node;
 }
 
 /** Removes the damaged files once the node is ready. They remain if it stops first. */
 function removeWhenReady(node: RunningNode, directory: DataDirectory): void {
-  node.showResync();
+  node.publishResync();
   node
     .ready()
     .then(() => removeSetAside(directory))
     .catch(() => undefined);
 }
 
-async function refill(directory: DataDirectory, { message }: LostDataError, { options, calls }: Start): Promise<void> {
+async function resync(
+  directory: DataDirectory,
+  { message }: LostDataError,
+  { options, calls }: StartContext,
+): Promise<void> {
   const { heal: mayHeal, peers = [], signal, log } = options;
   if (!mayHeal) throw new StartError(`${message}. Without --no-heal (heal: false) its cluster would resync it`);
-  const say = (level: LogLine["level"], text: string): void => log({ level, actor: "main", message: text, fields: {} });
-  await whileHealing(directory, () =>
-    heal(directory, message, { calls, peers, say, signal, silenceMs: healSilenceMs(options) }),
+  const logMessage = (level: LogLine["level"], text: string): void =>
+    log({ level, actor: "main", message: text, fields: {} });
+  await withResyncLock(directory, () =>
+    heal(directory, message, { calls, peers, logMessage, signal, silenceMs: healSilenceMs(options) }),
   );
 }
 
-async function startIn(
+async function startActors(
   directory: DataDirectory,
-  { options, place, credentials, calls, temporary }: Start,
+  { options, environment, credentials, calls, temporary }: StartContext,
 ): Promise<RunningNode> {
   const { signal } = options;
   const addresses = addressesOf(options);
-  const { begin, ...identity } = await identify(directory, options, place.words, calls);
+  const { begin, ...identity } = await identify(directory, options, environment.syntax, calls);
   await renewVoteHold(directory.voteHoldFile, voteHoldMs(options));
   signal?.throwIfAborted();
-  const connections = chooseBounds(place.nodesHere, options.log);
-  const { hasProgram, nodeTokenFile } = place;
+  const connections = chooseBounds(environment.nodesInProcess, options.log);
+  const { hasProgram, nodeTokenFile } = environment;
   const node = new RunningNode(
     { options, addresses, directory, identity, begin, connections, credentials, calls, hasProgram, nodeTokenFile },
-    { isTemporary: temporary, localToken: place.localToken ?? newLocalToken() },
+    { isTemporary: temporary, localToken: environment.localToken ?? newLocalToken() },
   );
-  await node.start(place.cuts, signal);
+  await node.start(environment.cuts, signal);
   if (options.backups !== undefined) scheduleBackups(node, options.backups, options.log);
   return node;
 }
 
 /** Node.js loads `--import` and `--require` modules on every thread, so a node started there would recurse forever. */
-function refuseInActorThread(): void {
+function requireNotActorThread(): void {
   if (!isActorThread()) return;
   throw new StartError(
     "a module that node was given with --import or --require starts a Balsa node, and is loaded on that node's threads " +

@@ -4,9 +4,9 @@
  */
 
 import { checkNodeOptions } from "./options/check-options.ts";
-import { flagWords } from "./options/option-names.ts";
+import { flagSyntax } from "./options/option-names.ts";
 import type { BalsaNode, NodeOptions, StartOptions } from "./options/options.ts";
-import { alone, startNodeIn } from "./start-node-in.ts";
+import { singleNodeEnvironment, startNodeIn } from "./start-node-in.ts";
 
 /**
  * Starts a node in this process. It listens when this resolves, and serves requests once `ready()` resolves.
@@ -21,7 +21,7 @@ import { alone, startNodeIn } from "./start-node-in.ts";
  */
 export async function startNode(options: StartOptions = {}): Promise<BalsaNode> {
   checkNodeOptions(options);
-  const node = await startNodeIn(alone, options);
+  const node = await startNodeIn(singleNodeEnvironment, options);
   if (options.signal !== undefined) node.closeOn(options.signal);
   return node;
 }
@@ -30,5 +30,5 @@ export async function startNode(options: StartOptions = {}): Promise<BalsaNode> 
  * Like `startNode`, for the CLI: errors name flags instead of options. `nodeTokenFile` is the source of `nodeToken`.
  */
 export async function startNodeOfFlags(options: NodeOptions, nodeTokenFile?: string): Promise<BalsaNode> {
-  return await startNodeIn({ ...alone, words: flagWords, hasProgram: false, nodeTokenFile }, options);
+  return await startNodeIn({ ...singleNodeEnvironment, syntax: flagSyntax, hasProgram: false, nodeTokenFile }, options);
 }

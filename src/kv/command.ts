@@ -6,7 +6,7 @@
  */
 
 import type { KeyRange } from "./rows/keys.ts";
-import type { SettingChange } from "./setting.ts";
+import type { MetadataChange } from "./setting.ts";
 import type { Transaction } from "./transaction.ts";
 
 /** The condition that the key must meet for the command to change anything. */
@@ -60,12 +60,12 @@ export type Operation =
   /** Opens a write session. The id is random, so that no cluster issues it twice. */
   | { readonly kind: "sessionOpen"; readonly sessionId: Uint8Array }
   /** Changes cluster metadata: a token or a cache group. Since cluster version 4. */
-  | ({ readonly kind: "setting" } & SettingChange)
+  | ({ readonly kind: "metadata" } & MetadataChange)
   /** Makes the revisions before `revision` unreadable. */
   | { readonly kind: "compact"; readonly revision: number };
 
 /** A command's position in its client's write session. */
-export interface SessionPlace {
+export interface SessionPosition {
   /** The write's number, unique in the session, from 1. */
   readonly number: number;
   /**
@@ -82,7 +82,7 @@ export interface Idempotency {
   /** The hash of the request as the client sent it: `requestHashBytes` bytes. */
   readonly requestHash: Uint8Array;
   /** Present for writes in a write session. */
-  readonly place?: SessionPlace;
+  readonly position?: SessionPosition;
 }
 
 /** The token that a write was sent with. */

@@ -22,8 +22,8 @@ export const keepAliveLeasesMax = 1000;
 /** Leases that one command expires. */
 export const expiredLeasesMax = 4096;
 /** The name of a token or cache group, and its stored document. */
-export const settingNameBytesMax = 256;
-export const settingValueBytesMax: number = 16 * 1024;
+export const metadataNameBytesMax = 256;
+export const metadataValueBytesMax: number = 16 * 1024;
 export const idempotencyKeyBytesMax = 128;
 export const requestHashBytes = 16;
 export const sessionIdBytes = 16;
@@ -47,10 +47,10 @@ export interface MachineLimits {
   readonly expiredKeysMax: number;
   readonly expiredBytesMax: number;
   /** The number and size of the metadata items in one space. Every node holds them in memory. */
-  readonly settingsMax: number;
-  readonly settingsBytesMax: number;
+  readonly metadataItemsMax: number;
+  readonly metadataBytesMax: number;
   /** The total size of the rows of idempotency records. */
-  readonly sessionBytesMax: number;
+  readonly idempotencyBytesMax: number;
   /** The minimum lifetime of an idempotency record or an idle write session, in milliseconds of cluster time. */
   readonly sessionAgeMin: number;
   /** The size of one saved result. A larger one is saved without the results of its operations. */
@@ -74,9 +74,9 @@ export const machineLimits: MachineLimits = {
   leaseBytesMax: 64 * 1024 * 1024,
   expiredKeysMax: 4096,
   expiredBytesMax: 4 * 1024 * 1024,
-  settingsMax: 4096,
-  settingsBytesMax: 4 * 1024 * 1024,
-  sessionBytesMax: 64 * 1024 * 1024,
+  metadataItemsMax: 4096,
+  metadataBytesMax: 4 * 1024 * 1024,
+  idempotencyBytesMax: 64 * 1024 * 1024,
   sessionAgeMin: 10 * 60 * 1000,
   sessionResultBytesMax: 4096,
   writeSessionsBytesMax: 64 * 1024 * 1024,

@@ -19,7 +19,7 @@ import {
   type TransactionOperation,
 } from "./transaction.ts";
 
-export interface Rights {
+export interface Permissions {
   /** The prefixes of the keys that may be read. The empty prefix matches every key. */
   readonly read: readonly Uint8Array[];
   readonly write: readonly Uint8Array[];
@@ -29,7 +29,7 @@ export interface Rights {
   readonly admin: boolean;
 }
 
-export type Asked =
+export type AccessRequest =
   | { readonly kind: "observe" }
   | { readonly kind: "admin" }
   /** A list, watch or read at any revision, with or without values. */
@@ -39,19 +39,19 @@ export type Asked =
   | { readonly kind: "operation"; readonly operation: Operation };
 
 /** Whether the entire request is allowed, apart from the leases that an operation uses (`leasesUsed`). */
-export function isAllowed(asked: Asked, rights: Rights): boolean {
-  if (rights.admin) return true;
-  switch (asked.kind) {
+export function isAllowed(request: AccessRequest, permissions: Permissions): boolean {
+  if (permissions.admin) return true;
+  switch (request.kind) {
     case "observe":
-      return rights.observe;
+      return permissions.observe;
     case "admin":
       return false;
     case "read":
-      return covers(rights.read, asked.range);
+      return covers(permissions.read, request.range);
     case "readKeys":
-      return asked.keys.every((key) => isCovered(rights.read, key));
+      return request.keys.every((key) => isCovered(permissions.read, key));
     case "operation":
-      return mayOperate(asked.operation, rights);
+      return mayOperate(request.operation, permissions);
   }
 }
 
@@ -83,7 +83,7 @@ export function leasesUsed(operation: Operation): readonly LeaseUse[] {
     case "leaseExpire":
     case "leasesExpire":
     case "sessionOpen":
-    case "setting":
+    case "metadata":
     case "compact":
       return [];
   }
@@ -107,8 +107,8 @@ function leasesOfPart(operation: TransactionOperation): readonly LeaseUse[] {
   }
 }
 
-function mayOperate(operation: Operation, rights: Rights): boolean {
-  const { write } = rights;
+function mayOperate(operation: Operation, permissions: Permissions): boolean {
+  const { write } = permissions;
   switch (operation.kind) {
     case "put":
     case "delete":
@@ -118,7 +118,7 @@ function mayOperate(operation: Operation, rights: Rights): boolean {
     case "deleteRange":
       return covers(write, operation.range);
     case "txn":
-      return mayTransact(operation.transaction, rights);
+      return mayTransact(operation.transaction, permissions);
     case "leaseGrant":
     case "leaseKeepAlive":
     case "leaseRevoke":
@@ -126,44 +126,44 @@ function mayOperate(operation: Operation, rights: Rights): boolean {
       return write.length > 0;
     case "leaseExpire":
     case "leasesExpire":
-    case "setting":
+    case "metadata":
     case "compact":
       return false;
   }
 }
 
 /** Checks both branches, whichever is taken. */
-function mayTransact({ compares, success, failure }: Transaction, rights: Rights): boolean {
+function mayTransact({ compares, success, failure }: Transaction, permissions: Permissions): boolean {
   return (
-    compares.every((compare) => mayCompare(compare, rights)) &&
-    [...success, ...failure].every((operation) => mayDo(operation, rights))
+    compares.every((compare) => mayCompare(compare, permissions)) &&
+    [...success, ...failure].every((operation) => mayRunPart(operation, permissions))
   );
 }
 
-function mayCompare({ key, target }: Compare, { read, write }: Rights): boolean {
+function mayCompare({ key, target }: Compare, { read, write }: Permissions): boolean {
   return isCovered(read, key) || (target !== "value" && isCovered(write, key));
 }
 
-function mayDo(operation: TransactionOperation, rights: Rights): boolean {
+function mayRunPart(operation: TransactionOperation, permissions: Permissions): boolean {
   switch (operation.kind) {
     case "put":
     case "delete":
-      return isCovered(rights.write, operation.key);
+      return isCovered(permissions.write, operation.key);
     case "deleteRange":
-      return covers(rights.write, operation.range);
+      return covers(permissions.write, operation.range);
     case "get":
-      return isCovered(rights.read, operation.key);
+      return isCovered(permissions.read, operation.key);
     case "range":
-      return covers(rights.read, operation.range) || tellsAsConditions(operation, rights);
+      return covers(permissions.read, operation.range) || isConditionRead(operation, permissions);
     case "txn":
-      return mayTransact(operation.transaction, rights);
+      return mayTransact(operation.transaction, permissions);
   }
 }
 
 /** A read of one key without its value needs only write permission. `If-Match` with several tags uses it. */
-function tellsAsConditions(
+function isConditionRead(
   { range, values }: Extract<TransactionOperation, { kind: "range" }>,
-  { write }: Rights,
+  { write }: Permissions,
 ): boolean {
   const { from, to } = rangeOfKey(range.from);
   return !values && range.to !== null && to !== null && compareBytes(range.to, to) === 0 && isCovered(write, from);
@@ -175,7 +175,7 @@ export function rangeOfKey(key: Uint8Array): KeyRange {
 }
 
 /** The ranges of the keys that have none of the prefixes, in order. */
-export function outside(prefixes: readonly Uint8Array[]): readonly KeyRange[] {
+export function rangesOutside(prefixes: readonly Uint8Array[]): readonly KeyRange[] {
   const ranges = prefixes.map(rangeOfPrefix).sort((one, other) => compareBytes(one.from, other.from));
   const gaps: KeyRange[] = [];
   let from: Uint8Array = new Uint8Array(0);
@@ -201,9 +201,9 @@ function covers(prefixes: readonly Uint8Array[], range: KeyRange): boolean {
   let from = range.from;
   for (;;) {
     const at = from;
-    const around = ranges.find((each) => isInRange(at, each));
-    if (around === undefined) return false;
-    const { to } = around;
+    const containing = ranges.find((each) => isInRange(at, each));
+    if (containing === undefined) return false;
+    const { to } = containing;
     if (to === null || (range.to !== null && compareBytes(range.to, to) <= 0)) return true;
     from = to;
   }

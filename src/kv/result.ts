@@ -16,7 +16,7 @@ export type TransactionResult =
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly TransactionResult[] };
 
 /** `ttlMs` 0: there is no such lease. */
-export interface KeptLease {
+export interface RenewedLease {
   readonly leaseId: number;
   readonly ttlMs: number;
 }
@@ -31,17 +31,17 @@ export type Result =
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly TransactionResult[] | null }
   | { readonly kind: "leaseGranted"; readonly leaseId: number; readonly ttlMs: number }
   /** In request order. */
-  | { readonly kind: "leasesKept"; readonly leases: readonly KeptLease[] }
+  | { readonly kind: "leasesRenewed"; readonly leases: readonly RenewedLease[] }
   /** The lease was revoked or expired. `deleted` is the number of its keys. */
   | { readonly kind: "leaseEnded"; readonly deleted: number }
   | { readonly kind: "compacted"; readonly compactedRevision: number }
   | { readonly kind: "sessionOpened"; readonly sessionId: Uint8Array }
   /** `existed`: whether the metadata item existed before. */
-  | { readonly kind: "settingChanged"; readonly existed: boolean }
-  | Refusal;
+  | { readonly kind: "metadataItemChanged"; readonly existed: boolean }
+  | Rejection;
 
 /** The results of commands that changed nothing. */
-export type Refusal =
+export type Rejection =
   /** The key's current `modRevision`; 0 if it does not exist. */
   | { readonly kind: "conditionFailed"; readonly modRevision: number }
   | { readonly kind: "leaseNotFound"; readonly leaseId: number }
@@ -61,29 +61,32 @@ export type Refusal =
   /** The write session is unknown, or no longer awaits this number. The write may be a repeat. */
   | { readonly kind: "sessionForgotten" }
   /** The metadata item's existence differs from what was expected, or there is no capacity for it. */
-  | { readonly kind: "settingRefused"; readonly reason: SettingRefusal }
+  | { readonly kind: "metadataRejected"; readonly reason: MetadataRejection }
   /** The command's token has been revoked. This result is not saved. */
   | { readonly kind: "tokenRevoked" }
   /** The token lacks permission for part of the command. This result is not saved. */
   | { readonly kind: "forbidden" };
 
-export type SettingRefusal = "present" | "absent" | "full";
+export type MetadataRejection = "present" | "absent" | "full";
 
-const settingRefusals: readonly SettingRefusal[] = ["present", "absent", "full"];
+const metadataRejections: readonly MetadataRejection[] = ["present", "absent", "full"];
 
-interface ResultForm<Of = Result> {
+interface ResultFormat<Value = Result> {
   /** Saved results are stored with this code, so it must never be reused. */
   readonly code: number;
-  toWire(code: number, result: Of): unknown[];
-  fromWire(wire: readonly unknown[]): Of;
+  toWire(code: number, result: Value): unknown[];
+  fromWire(wire: readonly unknown[]): Value;
 }
 
 /** The format of a result that has no field but its kind. */
-function bare<Kind extends Result["kind"]>(kind: Kind, code: number): ResultForm<{ readonly kind: Kind }> {
+function formatWithoutFields<Kind extends Result["kind"]>(
+  kind: Kind,
+  code: number,
+): ResultFormat<{ readonly kind: Kind }> {
   return { code, toWire: () => [code], fromWire: () => ({ kind }) };
 }
 
-const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { readonly kind: Kind }>> } = {
+const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result, { readonly kind: Kind }>> } = {
   put: {
     code: 1,
     toWire: (code, { modRevision, leaseId }) =>
@@ -100,7 +103,7 @@ const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { r
     toWire: (code, { deleted }) => [code, deleted],
     fromWire: (wire) => ({ kind: "deleted", deleted: numberAt(wire, 1) }),
   },
-  putAll: bare("putAll", 3),
+  putAll: formatWithoutFields("putAll", 3),
   conditionFailed: {
     code: 4,
     toWire: (code, { modRevision }) => [code, modRevision],
@@ -123,7 +126,7 @@ const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { r
   leasesRenewed: {
     code: 7,
     toWire: (code, { leases }) => [code, leases.flatMap(({ leaseId, ttlMs }) => [leaseId, ttlMs])],
-    fromWire: (wire) => ({ kind: "leasesKept", leases: keptLeasesFromWire(listAt(wire, 1)) }),
+    fromWire: (wire) => ({ kind: "leasesRenewed", leases: renewedLeasesFromWire(listAt(wire, 1)) }),
   },
   leaseEnded: {
     code: 8,
@@ -155,48 +158,48 @@ const forms: { readonly [Kind in Result["kind"]]: ResultForm<Extract<Result, { r
     toWire: (code, { revision }) => [code, revision],
     fromWire: (wire) => ({ kind: "wrongRevision", revision: numberAt(wire, 1) }),
   },
-  keyChangedTwice: bare("keyChangedTwice", 14),
+  keyChangedTwice: formatWithoutFields("keyChangedTwice", 14),
   tooLarge: {
     code: 15,
     toWire: (code, { what }) => [code, what],
     fromWire: (wire) => ({ kind: "tooLarge", what: wire[1] === "deletion" ? "deletion" : "answer" }),
   },
-  idempotencyMismatch: bare("idempotencyMismatch", 16),
-  sessionsFull: bare("sessionsFull", 17),
+  idempotencyMismatch: formatWithoutFields("idempotencyMismatch", 16),
+  sessionsFull: formatWithoutFields("sessionsFull", 17),
   sessionOpened: {
     code: 18,
     toWire: (code, { sessionId }) => [code, sessionId],
     fromWire: (wire) => ({ kind: "sessionOpened", sessionId: bytesAt(wire, 1) }),
   },
-  sessionForgotten: bare("sessionForgotten", 19),
+  sessionForgotten: formatWithoutFields("sessionForgotten", 19),
   metadataItemChanged: {
     code: 20,
     toWire: (code, { existed }) => [code, existed],
-    fromWire: (wire) => ({ kind: "settingChanged", existed: wire[1] === true }),
+    fromWire: (wire) => ({ kind: "metadataItemChanged", existed: wire[1] === true }),
   },
   metadataRejected: {
     code: 21,
-    toWire: (code, { reason }) => [code, settingRefusals.indexOf(reason)],
-    fromWire: (wire) => ({ kind: "settingRefused", reason: settingRefusals[numberAt(wire, 1)] ?? "full" }),
+    toWire: (code, { reason }) => [code, metadataRejections.indexOf(reason)],
+    fromWire: (wire) => ({ kind: "metadataRejected", reason: metadataRejections[numberAt(wire, 1)] ?? "full" }),
   },
-  tokenRevoked: bare("tokenRevoked", 22),
-  forbidden: bare("forbidden", 23),
+  tokenRevoked: formatWithoutFields("tokenRevoked", 22),
+  forbidden: formatWithoutFields("forbidden", 23),
 };
 
-const byCode = new Map<unknown, ResultForm>(Object.values(forms).map((form) => [form.code, form]));
-if (byCode.size !== Object.keys(forms).length) throw new RangeError("two kinds of results have one code");
+const byCode = new Map<unknown, ResultFormat>(Object.values(formats).map((format) => [format.code, format]));
+if (byCode.size !== Object.keys(formats).length) throw new RangeError("two kinds of results have one code");
 
 /** Encodes a result as a positional list: for a `WireResult` from store to ingress, and for saved results. */
 export function resultToWire(result: Result): unknown[] {
-  const form: ResultForm = forms[result.kind];
-  return form.toWire(form.code, result);
+  const format: ResultFormat = formats[result.kind];
+  return format.toWire(format.code, result);
 }
 
 /** The inverse of `resultToWire`. Throws a RangeError for anything else. */
 export function resultFromWire(wire: readonly unknown[]): Result {
-  const form = byCode.get(wire[0]);
-  if (form === undefined) throw new RangeError(`unknown result ${String(wire[0])}`);
-  return form.fromWire(wire);
+  const format = byCode.get(wire[0]);
+  if (format === undefined) throw new RangeError(`unknown result ${String(wire[0])}`);
+  return format.fromWire(wire);
 }
 
 const transactionCodes = { put: 1, get: 2, range: 3, delete: 4, txn: 5 } as const;
@@ -254,8 +257,8 @@ function itemFromWire(wire: unknown): KeyItem {
   };
 }
 
-function keptLeasesFromWire(flat: readonly unknown[]): readonly KeptLease[] {
-  const leases: KeptLease[] = [];
+function renewedLeasesFromWire(flat: readonly unknown[]): readonly RenewedLease[] {
+  const leases: RenewedLease[] = [];
   for (let at = 0; at < flat.length; at += 2)
     leases.push({ leaseId: numberAt(flat, at), ttlMs: numberAt(flat, at + 1) });
   return leases;

@@ -7,7 +7,7 @@ import type { Result } from "./result.ts";
 import type { ChangePosition, KeyRange } from "./rows/keys.ts";
 import type { KeyItem, KeyRecord } from "./rows/record.ts";
 import type { Order } from "./rows/row.ts";
-import type { Setting } from "./setting.ts";
+import type { MetadataItem } from "./setting.ts";
 import type { Transaction } from "./transaction.ts";
 
 export interface KeyRead {
@@ -25,7 +25,7 @@ export interface StateView {
   /**
    * Opens a consistent view of the current state, for responses that need several reads. Synchronous; close it soon.
    */
-  moment(): StateMoment;
+  readView(): ReadView;
   /** Later reads from its read views reject with `ReadViewClosedError`. */
   close(): Promise<void>;
 }
@@ -33,10 +33,10 @@ export interface StateView {
 /**
  * The state was replaced or closed during a read. The read can be retried, but its revision may be compacted by then.
  */
-export class MomentClosedError extends Error {
+export class ReadViewClosedError extends Error {
   constructor() {
     super("the state that was being read has been replaced by a newer one");
-    this.name = "MomentClosedError";
+    this.name = "ReadViewClosedError";
   }
 }
 
@@ -46,7 +46,7 @@ export class MomentClosedError extends Error {
 export type RevisionAvailability = "compacted" | "readable" | "future";
 
 /** A fixed view of the state at one revision. It pins disk space, so hold it for minutes at most. */
-export interface StateMoment {
+export interface ReadView {
   /** The exact revision of this view. */
   readonly revision: number;
   /** The oldest readable revision; 0 if nothing was compacted yet. The same on every node. */
@@ -63,16 +63,16 @@ export interface StateMoment {
   getAt(key: Uint8Array, revision: number, isWanted: () => boolean): Promise<KeyRecord | undefined>;
   /** Lists keys. The caller must close the cursor before the view. */
   range(query: RangeQuery): RangeCursor;
-  changes(ask: ChangesAsk): Promise<ChangesRead>;
+  changes(query: ChangesQuery): Promise<ChangesRead>;
   /** Runs a read-only transaction (`isReadOnly`). The result is `txn` or `tooLarge`. */
   transact(transaction: Transaction): Promise<Result>;
   lease(leaseId: number): Lease | undefined;
   /** At most `limit` leases with ids above `after`, ascending. */
-  leases(ask: { readonly after: number; readonly limit: number }): Promise<readonly Lease[]>;
+  leases(query: { readonly after: number; readonly limit: number }): Promise<readonly Lease[]>;
   /** At most `limit` keys of the lease above `after` (null: from the first), in order. */
-  leaseKeys(ask: LeaseKeysAsk): Promise<readonly Uint8Array[]>;
+  leaseKeys(query: LeaseKeysQuery): Promise<readonly Uint8Array[]>;
   /** All tokens and cache groups of the cluster. Synchronous. */
-  settings(): readonly Setting[];
+  metadata(): readonly MetadataItem[];
   close(): Promise<void>;
 }
 
@@ -103,7 +103,7 @@ export interface RangeCursor {
   close(): Promise<void>;
 }
 
-export interface ChangesAsk {
+export interface ChangesQuery {
   /** Changes above this position. `afterRevision(r)` is the end of revision r, which must not be below `historyFrom`. */
   readonly after: ChangePosition;
   /** Only changes of keys in one of these; null: all. */
@@ -151,7 +151,7 @@ export interface Lease {
   readonly implicit: boolean;
 }
 
-export interface LeaseKeysAsk {
+export interface LeaseKeysQuery {
   readonly leaseId: number;
   readonly after: Uint8Array | null;
   readonly limit: number;

@@ -6,21 +6,21 @@
  */
 
 import type { ResultCodec } from "./machine/idempotency.ts";
-import type { Rights } from "./permission.ts";
+import type { Permissions } from "./permission.ts";
 import { isBytes } from "./rows/bytes.ts";
 
 export interface Token {
   readonly hash: Uint8Array;
   /** The expiry in Unix milliseconds, which each node compares with its own clock; 0: never expires. */
   readonly endsAtMs: number;
-  readonly rights: Rights;
+  readonly permissions: Permissions;
 }
 
 const version = 1;
 export const tokenHashBytes = 32;
 
-export function tokenToWire({ hash, endsAtMs, rights }: Token): unknown[] {
-  const { read, write, observe, admin } = rights;
+export function tokenToWire({ hash, endsAtMs, permissions }: Token): unknown[] {
+  const { read, write, observe, admin } = permissions;
   return [version, hash, endsAtMs, observe, admin, read, write];
 }
 
@@ -39,7 +39,7 @@ function tokenFromWire(wire: unknown): Token | undefined {
   if (found !== version || !isBytes(hash) || hash.length !== tokenHashBytes || typeof endsAtMs !== "number")
     return undefined;
   if (!arePrefixes(read) || !arePrefixes(write)) return undefined;
-  return { hash, endsAtMs, rights: { read, write, observe: observe === true, admin: admin === true } };
+  return { hash, endsAtMs, permissions: { read, write, observe: observe === true, admin: admin === true } };
 }
 
 function arePrefixes(value: unknown): value is readonly Uint8Array[] {

@@ -95,7 +95,7 @@ export function changesKeyTwice(transaction: Transaction): boolean {
 
 /** The ranges that any path may change; null if one path changes a key twice. */
 function changesOf({ success, failure }: Transaction): readonly KeyRange[] | null {
-  const ways: KeyRange[] = [];
+  const all: KeyRange[] = [];
   for (const branch of [success, failure]) {
     const changed: KeyRange[] = [];
     for (const operation of branch) {
@@ -104,9 +104,9 @@ function changesOf({ success, failure }: Transaction): readonly KeyRange[] | nul
       if (changes.some((one) => changed.some((other) => overlap(one, other)))) return null;
       changed.push(...changes);
     }
-    ways.push(...changed);
+    all.push(...changed);
   }
-  return ways;
+  return all;
 }
 
 function rangesOf(operation: TransactionOperation): readonly KeyRange[] | null {

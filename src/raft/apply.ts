@@ -7,17 +7,17 @@ import { assert, itemAt } from "./assert.ts";
 import { appliableIndex, bytesOf, sliceLog } from "./log/log.ts";
 import { termAt } from "./log/term-runs.ts";
 import { onConfigurationApplied } from "./members/membership.ts";
-import { askEntries } from "./outbox.ts";
-import { remember } from "./rollback/witness.ts";
+import { requestEntries } from "./outbox.ts";
+import { savePeerRecords } from "./rollback/witness.ts";
 import type { RaftState } from "./state.ts";
 import type { Entry, LogIndex } from "./types.ts";
 
 const nothing: readonly Entry[] = [];
 
 /** A deferrable apply waits for more entries while fewer than this many are ready. */
-const patientEntriesMax = 128;
+const deferredEntriesMax = 128;
 /** The same limit during a log write: on a shared processor, the write that a leader waits for has priority. */
-const patientWhileWritingMax = 512;
+const deferredWhileWritingMax = 512;
 
 /**
  * Returns the next entries to apply: committed, durable on this node, and within the limit on bytes in flight.
@@ -30,17 +30,17 @@ const patientWhileWritingMax = 512;
  * If the next commit does not come, the caller must call again without `deferrable`. No commit comes without a leader,
  * and a campaign may have to wait until the committed entries are applied.
  */
-export function takeApply(state: RaftState, patient: boolean): readonly Entry[] {
+export function takeApply(state: RaftState, deferrable: boolean): readonly Entry[] {
   const { log, applying, options } = state;
-  const end = endOfRemembered(state, appliableIndex(log) + 1);
+  const end = applyEndForChanges(state, appliableIndex(log) + 1);
   const from = log.emittedIndex + 1;
   if (state.installing !== null || from >= end || applying.bytes >= options.applyingBytesMax) return nothing;
   const isCommitDue = end <= log.lastIndex && state.leaderId !== null;
-  const heldMax = state.writes.pending.length > 0 ? patientWhileWritingMax : patientEntriesMax;
+  const heldMax = state.writes.pending.length > 0 ? deferredWhileWritingMax : deferredEntriesMax;
   // If deferred any longer, entries would drop out of the tail and have to be read back from disk.
   const isTailFull = from <= log.tailFirst && log.tailBytes > options.tailBytesMax / 2;
   const isAwaited = from <= state.reads.grantedIndex;
-  if (patient && !isAwaited && isCommitDue && !isTailFull && end - from < heldMax) return nothing;
+  if (deferrable && !isAwaited && isCommitDue && !isTailFull && end - from < heldMax) return nothing;
   const entries = readyEntries(state, from, end);
   if (entries.length === 0) return nothing;
 
@@ -57,7 +57,7 @@ export function takeApply(state: RaftState, patient: boolean): readonly Entry[] 
  * Returns the end of the range that may be applied now. A membership change is applied only after this node has durably
  * recorded that it is committed. So a node that uses the new configuration can still tell the others after a restart.
  */
-function endOfRemembered(state: RaftState, end: LogIndex): LogIndex {
+function applyEndForChanges(state: RaftState, end: LogIndex): LogIndex {
   const { log, bootScan, start } = state;
   // The usual case is that no change is pending. Start number 0 means that this node stores no peer records.
   if (start.number === 0 || (bootScan === null && (log.changes.at(-1)?.index ?? 0) <= log.emittedIndex)) return end;
@@ -67,7 +67,7 @@ function endOfRemembered(state: RaftState, end: LogIndex): LogIndex {
   if (first === undefined || last === undefined) return knownEnd;
   if (last.index > (state.committedChange?.index ?? 0)) {
     state.committedChange = { term: last.term, index: last.index };
-    state.changeRecordId = remember(state);
+    state.changeRecordId = savePeerRecords(state);
   }
   return state.changeRecordId > 0 ? first.index : knownEnd;
 }
@@ -81,7 +81,7 @@ export function hasMoreToApply({ log }: RaftState): boolean {
 }
 
 /** Accepts entries that were read back from disk, if they are the next to apply. */
-export function takeReadForApply(state: RaftState, from: LogIndex, entries: readonly Entry[]): void {
+export function onReadForApply(state: RaftState, from: LogIndex, entries: readonly Entry[]): void {
   const { log, applying } = state;
   if (applying.awaitedFrom !== from) return;
   applying.awaitedFrom = 0;
@@ -110,7 +110,7 @@ export function onApplied(state: RaftState, index: LogIndex): void {
 }
 
 /** Discards the entries that were emitted or read back, because a snapshot has replaced them. */
-export function forgetApplying(state: RaftState): void {
+export function resetApplying(state: RaftState): void {
   Object.assign(state.applying, { chunks: [], bytes: 0, changes: [], awaitedFrom: 0, read: [] });
 }
 
@@ -128,7 +128,7 @@ function readyEntries(state: RaftState, from: LogIndex, end: LogIndex): readonly
   }
   if (applying.awaitedFrom !== from) {
     applying.awaitedFrom = from;
-    askEntries(state, from, Math.min(log.tailFirst, end));
+    requestEntries(state, from, Math.min(log.tailFirst, end));
   }
   return nothing;
 }

@@ -11,16 +11,16 @@ import { appliableIndex, trimTail } from "./log/log.ts";
 import { takeAppend, takeMessages } from "./log/writes.ts";
 import { leaveWhenDone } from "./members/membership.ts";
 import { beginReadRound } from "./reads/read-index.ts";
-import { notePace } from "./replication/commit-notice.ts";
+import { countAppend } from "./replication/commit-notice.ts";
 import { sendDueRound } from "./replication/heartbeat-request.ts";
 import { replicatedIndex, sendDueAppends } from "./replication/replication.ts";
 import { announceHistory } from "./rollback/contradiction.ts";
-import { continueInquiry } from "./rollback/inquiry.ts";
+import { continueRollbackCheck } from "./rollback/inquiry.ts";
 import type { RaftState } from "./state.ts";
 
 export interface CollectOptions {
   /** No request waits for the state machine, so committed entries may be applied a little later, in a larger batch. */
-  readonly patient: boolean;
+  readonly deferrable: boolean;
   /**
    * Allows deferring messages to followers that the quorum does not need. If any are deferred (`hasDeferred`), the
    * caller must soon collect without this option.
@@ -28,13 +28,13 @@ export interface CollectOptions {
   readonly thrifty?: boolean;
 }
 
-const impatient: CollectOptions = { patient: false };
+const immediate: CollectOptions = { deferrable: false };
 
 /**
  * Returns every effect once. Call it after any number of steps; the more steps, the fewer messages and writes. It
  * yields one append, one read round, and as few AppendEntries per follower as the limits allow.
  */
-export function collect(state: RaftState, { patient, thrifty = false }: CollectOptions = impatient): Effects {
+export function collect(state: RaftState, { deferrable, thrifty = false }: CollectOptions = immediate): Effects {
   if (state.role === "leader") {
     beginReadRound(state);
     sendDueRound(state, thrifty);
@@ -43,18 +43,18 @@ export function collect(state: RaftState, { patient, thrifty = false }: CollectO
     leaveWhenDone(state);
   }
   continueBootScan(state);
-  continueInquiry(state);
+  continueRollbackCheck(state);
   const append = takeAppend(state);
-  if (append !== null && append.entries.length > 0) notePace(state);
+  if (append !== null && append.entries.length > 0) countAppend(state);
   const messages = takeMessages(state);
-  const apply = takeApply(state, patient);
+  const apply = takeApply(state, deferrable);
   trimTail(state.log, state.options.tailBytesMax, replicatedIndex(state));
 
   const { outbox, configurationChanged } = state;
-  const { installSnapshot, compactTo, remember } = outbox;
+  const { installSnapshot, compactTo, savePeerRecords } = outbox;
   outbox.installSnapshot = null;
   outbox.compactTo = null;
-  outbox.remember = null;
+  outbox.savePeerRecords = null;
   state.configurationChanged = false;
   checkInvariants(state);
   return {
@@ -65,11 +65,11 @@ export function collect(state: RaftState, { patient, thrifty = false }: CollectO
     sendSnapshots: drain(outbox.sendSnapshots),
     installSnapshot,
     compactTo,
-    remember,
+    savePeerRecords,
     readsGranted: drain(outbox.readsGranted),
-    readsRefused: drain(outbox.readsRefused),
+    readsRejected: drain(outbox.readsRejected),
     proposalsAccepted: drain(outbox.proposalsAccepted),
-    proposalsRefused: drain(outbox.proposalsRefused),
+    proposalsRejected: drain(outbox.proposalsRejected),
     notes: drain(outbox.notes),
     configurationChanged,
   };
@@ -95,7 +95,10 @@ export function checkInvariants(state: RaftState): void {
   assert(writes.durableTerm <= state.currentTerm, "the disk is never ahead of memory");
   assert(state.role !== "leader" || writes.durableTerm === state.currentTerm, "a leader's term is durable");
   assert(state.role === "leader" || state.progress.length === 0, "only a leader keeps progress");
-  assert((state.leaderId === state.id) === (state.role === "leader"), "leaderId is the node's own id exactly when it leads");
+  assert(
+    (state.leaderId === state.id) === (state.role === "leader"),
+    "leaderId is the node's own id exactly when it leads",
+  );
   assert(state.reads.local.length <= options.pendingReadsMax, "pending reads are bounded");
   for (const { nextIndex, matchIndex } of state.progress) {
     assert(matchIndex <= log.lastIndex && matchIndex < nextIndex, "matchIndex is in the log and below nextIndex");

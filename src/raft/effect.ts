@@ -3,8 +3,8 @@
  * The outputs of the core, which `collect` returns after any number of steps.
  */
 
-import type { Message, ProposalRefusal } from "./message.ts";
-import type { WitnessRecord } from "./rollback/record.ts";
+import type { Message, ProposalRejection } from "./message.ts";
+import type { PeerRecords } from "./rollback/record.ts";
 import type {
   Configuration,
   Entry,
@@ -58,10 +58,10 @@ export interface ReadGrant {
   readonly readIndex: LogIndex;
 }
 
-export interface Remember {
+export interface PeerRecordsWrite {
   /** Increases with each write. */
   readonly id: number;
-  readonly record: WitnessRecord;
+  readonly record: PeerRecords;
 }
 
 export interface Effects {
@@ -84,16 +84,16 @@ export interface Effects {
   /** Entries up to this index are covered by a durable snapshot and no longer needed. Null: no change. */
   readonly compactTo: LogIndex | null;
   /** Durably replace the stored peer records, then step `peerRecordsSaved`. Null: no change. */
-  readonly remember: Remember | null;
+  readonly savePeerRecords: PeerRecordsWrite | null;
   readonly readsGranted: readonly ReadGrant[];
   /** Reads that will never be confirmed. Retry with a new id. */
-  readonly readsRefused: readonly number[];
+  readonly readsRejected: readonly number[];
   /**
    * Appended or forwarded in `term`. Such a proposal is certainly lost if an entry of a later term is applied before
    * it.
    */
   readonly proposalsAccepted: readonly { readonly proposalId: number; readonly term: Term }[];
-  readonly proposalsRefused: readonly { readonly proposalId: number; readonly reason: ProposalRefusal }[];
+  readonly proposalsRejected: readonly { readonly proposalId: number; readonly reason: ProposalRejection }[];
   /** Debug log lines that explain the core's decisions. */
   readonly notes: readonly string[];
   /** The applied configuration has changed since the last collect. */

@@ -4,7 +4,7 @@
  */
 
 import type { Message, Proposal } from "./message.ts";
-import type { Entry, LogIndex, NodeId, Room, SnapshotMetadata, Term, WriteId } from "./types.ts";
+import type { Entry, FreeSpace, LogIndex, NodeId, SnapshotMetadata, Term, WriteId } from "./types.ts";
 
 export type Input =
   /** One tick of the caller's monotonic clock has passed. */
@@ -14,7 +14,7 @@ export type Input =
       readonly kind: "receive";
       readonly message: Message;
       readonly incarnation?: string;
-      readonly levelMax?: number;
+      readonly clusterVersionMax?: number;
     }
   /** Results in `proposalAccepted` or `proposalRejected` with the same id, at once or after forwarding. */
   | { readonly kind: "propose"; readonly proposalId: number; readonly proposal: Proposal }
@@ -42,12 +42,12 @@ export type Input =
   /** The snapshot in flight to `to` has arrived (including `installSnapshotRequest`) or was abandoned. */
   | { readonly kind: "snapshotSent"; readonly to: NodeId; readonly delivered: boolean }
   /** The `savePeerRecords` with that id, or a later one, is durable. */
-  | { readonly kind: "remembered"; readonly id: number }
+  | { readonly kind: "peerRecordsSaved"; readonly id: number }
   /** Messages to that peer are being lost. */
   | { readonly kind: "peerUnreachable"; readonly peer: NodeId }
   /** That peer's connection was reset. If it is the leader, it is probably dead, so campaign early. */
   | { readonly kind: "peerDisconnected"; readonly peer: NodeId }
   /** The free space on this node's disk has changed. */
-  | { readonly kind: "room"; readonly room: Room }
+  | { readonly kind: "freeSpace"; readonly freeSpace: FreeSpace }
   /** Campaign now, as if the election timeout had passed. */
   | { readonly kind: "campaign" };

@@ -8,55 +8,55 @@ import type { CampaignMessage, LeaderMessage, Message } from "./message.ts";
 
 interface MessageTraits {
   /** Only the leader of the message's term sends it. */
-  readonly isOfLeader?: true;
-  readonly isOfCampaign?: true;
+  readonly isFromLeader?: true;
+  readonly isCampaignMessage?: true;
   /** The sender assumes that it is a member, so a removed sender must be notified. */
-  readonly asksAsMember?: true;
+  readonly assumesMembership?: true;
   /**
    * Addressed to any node, not specifically to the leader, so it does not tell a leader which process acts for a
    * member.
    */
-  readonly isForAnybody?: true;
+  readonly isForAnyNode?: true;
 }
 
 const traits: Readonly<Record<Message["kind"], MessageTraits>> = {
-  appendEntriesRequest: { isOfLeader: true, isForAnybody: true },
+  appendEntriesRequest: { isFromLeader: true, isForAnyNode: true },
   appendEntriesMatched: {},
   appendEntriesRejected: {},
-  heartbeatRequest: { isOfLeader: true, isForAnybody: true },
+  heartbeatRequest: { isFromLeader: true, isForAnyNode: true },
   heartbeatResponse: {},
-  installSnapshotRequest: { isOfLeader: true, isForAnybody: true },
-  preVoteRequest: { isOfCampaign: true, asksAsMember: true, isForAnybody: true },
-  preVoteResponse: { isOfCampaign: true },
-  requestVoteRequest: { isOfCampaign: true, asksAsMember: true, isForAnybody: true },
-  requestVoteResponse: { isOfCampaign: true },
-  timeoutNowRequest: { isForAnybody: true },
+  installSnapshotRequest: { isFromLeader: true, isForAnyNode: true },
+  preVoteRequest: { isCampaignMessage: true, assumesMembership: true, isForAnyNode: true },
+  preVoteResponse: { isCampaignMessage: true },
+  requestVoteRequest: { isCampaignMessage: true, assumesMembership: true, isForAnyNode: true },
+  requestVoteResponse: { isCampaignMessage: true },
+  timeoutNowRequest: { isForAnyNode: true },
   transferRequest: {},
   forwardedProposal: {},
   forwardedProposalRejected: {},
-  readIndexRequest: { asksAsMember: true },
+  readIndexRequest: { assumesMembership: true },
   leaseReadRequest: {},
   readIndexResponse: {},
   removalNotice: {},
-  rollbackCheckRequest: { asksAsMember: true, isForAnybody: true },
-  rollbackCheckResponse: { isForAnybody: true },
-  peerRecordsNotice: { isForAnybody: true },
+  rollbackCheckRequest: { assumesMembership: true, isForAnyNode: true },
+  rollbackCheckResponse: { isForAnyNode: true },
+  peerRecordsNotice: { isForAnyNode: true },
 };
 
-export function isOfLeader(message: Message): message is LeaderMessage {
-  return traitsOf(message).isOfLeader === true;
+export function isFromLeader(message: Message): message is LeaderMessage {
+  return traitsOf(message).isFromLeader === true;
 }
 
-export function isOfCampaign(message: Message): message is CampaignMessage {
-  return traitsOf(message).isOfCampaign === true;
+export function isCampaignMessage(message: Message): message is CampaignMessage {
+  return traitsOf(message).isCampaignMessage === true;
 }
 
-export function asksAsMember(message: Message): boolean {
-  return traitsOf(message).asksAsMember === true;
+export function assumesMembership(message: Message): boolean {
+  return traitsOf(message).assumesMembership === true;
 }
 
-export function isForAnybody(message: Message): boolean {
-  return traitsOf(message).isForAnybody === true;
+export function isForAnyNode(message: Message): boolean {
+  return traitsOf(message).isForAnyNode === true;
 }
 
 function traitsOf(message: Message): MessageTraits {

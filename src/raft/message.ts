@@ -6,7 +6,7 @@
  * to a follower that is still being probed costs nothing.
  */
 
-import type { History, Reach, Start } from "./rollback/record.ts";
+import type { DurablePosition, History, ProcessStart } from "./rollback/record.ts";
 import type { ConfigurationChange, Entry, EntryId, LogIndex, NodeId, SnapshotMetadata, Term } from "./types.ts";
 
 interface Envelope {
@@ -60,22 +60,22 @@ export interface HeartbeatResponse extends Envelope {
  * Every campaign message carries the last entry that the sender knows to be committed, whatever the terms of sender and
  * receiver. A log that has this entry has all committed entries up to it.
  */
-interface OfCampaign extends Envelope {
+interface CampaignEnvelope extends Envelope {
   readonly committed: EntryId;
 }
 
-export interface PreVoteRequest extends OfCampaign {
+export interface PreVoteRequest extends CampaignEnvelope {
   readonly kind: "preVoteRequest";
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
 }
 
-export interface PreVoteResponse extends OfCampaign {
+export interface PreVoteResponse extends CampaignEnvelope {
   readonly kind: "preVoteResponse";
   readonly voteGranted: boolean;
 }
 
-export interface RequestVoteRequest extends OfCampaign {
+export interface RequestVoteRequest extends CampaignEnvelope {
   readonly kind: "requestVoteRequest";
   readonly lastLogIndex: LogIndex;
   readonly lastLogTerm: Term;
@@ -83,7 +83,7 @@ export interface RequestVoteRequest extends OfCampaign {
   readonly leadershipTransfer: boolean;
 }
 
-export interface RequestVoteResponse extends OfCampaign {
+export interface RequestVoteResponse extends CampaignEnvelope {
   readonly kind: "requestVoteResponse";
   readonly voteGranted: boolean;
 }
@@ -125,10 +125,10 @@ export interface RemovalNotice extends Envelope {
 }
 
 /** The proposal was not appended, and will not be. */
-export interface ForwardedProposalRefused extends Envelope {
-  readonly kind: "forwardedProposalRefused";
+export interface ForwardedProposalRejected extends Envelope {
+  readonly kind: "forwardedProposalRejected";
   readonly proposalId: number;
-  readonly reason: ProposalRefusal;
+  readonly reason: ProposalRejection;
 }
 
 export interface ReadIndexRequest extends Envelope {
@@ -152,26 +152,26 @@ export interface ReadIndexResponse extends Envelope {
  * A starting node asks whether its disk was rolled back (`rollback-check.ts`). `term` is the term on its disk. The
  * three rollback messages never change the receiver's term.
  */
-export interface WitnessRequest extends Envelope {
-  readonly kind: "witnessRequest";
+export interface RollbackCheckRequest extends Envelope {
+  readonly kind: "rollbackCheckRequest";
   readonly lastIndex: LogIndex;
-  readonly start: Start;
+  readonly start: ProcessStart;
   /** The earlier starts that its disk has recorded, oldest first. */
-  readonly startsBefore: readonly Start[];
+  readonly startsBefore: readonly ProcessStart[];
   /** Whether the sender already knows that it was rolled back. */
-  readonly isSetBack: boolean;
+  readonly isRolledBack: boolean;
 }
 
-export interface WitnessResponse extends Envelope {
-  readonly kind: "witnessResponse";
+export interface RollbackCheckResponse extends Envelope {
+  readonly kind: "rollbackCheckResponse";
   /** The start token from the request. */
   readonly token: number;
   /** Whether the sender's peer record shows more on the requester's disk than the request reports. */
-  readonly holdsLess: boolean;
+  readonly hasLostData: boolean;
   /** The requester's position according to that record. */
-  readonly reach: Reach;
+  readonly durablePosition: DurablePosition;
   /** The requester's last recorded start, unless it is the current one; otherwise null. */
-  readonly startKnown: Start | null;
+  readonly recordedStart: ProcessStart | null;
   /** The last entry of the sender's log. */
   readonly last: EntryId;
   /** The last entry that the sender knows to be committed, capped at the end of the requester's log. */
@@ -188,14 +188,14 @@ export interface Voter {
 }
 
 /** The durable end of each member's log, as known to the leader of `term`. */
-export interface WitnessNotice extends Envelope {
-  readonly kind: "witnessNotice";
-  readonly reaches: readonly WitnessedReach[];
+export interface PeerRecordsNotice extends Envelope {
+  readonly kind: "peerRecordsNotice";
+  readonly durablePositions: readonly MemberPosition[];
   /** Since cluster version 5. */
   readonly history?: History;
 }
 
-export interface WitnessedReach {
+export interface MemberPosition {
   readonly nodeId: NodeId;
   readonly incarnation: string;
   readonly index: LogIndex;
@@ -208,7 +208,7 @@ export type LeaderMessage = AppendEntriesRequest | HeartbeatRequest | InstallSna
 export type CampaignMessage = PreVoteRequest | PreVoteResponse | RequestVoteRequest | RequestVoteResponse;
 
 /** Messages that serve to detect rollbacks. */
-export type WitnessMessage = WitnessRequest | WitnessResponse | WitnessNotice;
+export type RollbackMessage = RollbackCheckRequest | RollbackCheckResponse | PeerRecordsNotice;
 
 export type Message =
   | AppendEntriesRequest
@@ -221,12 +221,12 @@ export type Message =
   | TransferRequest
   | InstallSnapshotRequest
   | ForwardedProposal
-  | ForwardedProposalRefused
+  | ForwardedProposalRejected
   | ReadIndexRequest
   | LeaseReadRequest
   | ReadIndexResponse
   | RemovalNotice
-  | WitnessMessage;
+  | RollbackMessage;
 
 /** A request to append entries: a batch of commands, or one membership change. */
 export type Proposal =
@@ -234,7 +234,7 @@ export type Proposal =
   | { readonly kind: "configuration"; readonly change: ConfigurationChange };
 
 /** Why a proposal was certainly not appended. */
-export type ProposalRefusal =
+export type ProposalRejection =
   /** No leader is known, or it is not this node in this term. */
   | "noLeader"
   /** Leadership is being transferred, or the leader is no longer a voter. */

@@ -3,7 +3,7 @@
  * The arguments for creating a core: its limits, and the contents of its disk.
  */
 
-import type { WitnessRecord } from "./rollback/record.ts";
+import type { PeerRecords } from "./rollback/record.ts";
 import type { Configuration, HardState, LogIndex, NodeId, SnapshotMetadata, TermRun } from "./types.ts";
 
 export interface RaftOptions {
@@ -63,9 +63,9 @@ export interface RaftOptions {
    * How a leader confirms its leadership before it grants another node's read. `round`: a quorum responds to
    * heartbeats. `requester`: the round is skipped if the leader and the requesting voter form a quorum.
    */
-  readonly readConfirmation: "round" | "asker";
+  readonly readConfirmation: "round" | "requester";
   /** The highest cluster version whose entries, messages and snapshots this build reads (`cluster-version.ts`). */
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
 }
 
 /** The contents of log and state at startup; all zero and empty on a new node. */
@@ -86,8 +86,8 @@ export interface RaftBoot {
   /** As of `appliedIndex`. */
   readonly configuration: Configuration;
   /** The saved peer records, with this process's start. If omitted, nothing is saved and no rollback check runs. */
-  readonly witness?: BootWitness;
+  readonly peerRecords?: BootPeerRecords;
 }
 
 /** Empty `startsBefore` means that this is the first start, or that the records were lost. */
-export type BootWitness = WitnessRecord;
+export type BootPeerRecords = PeerRecords;

@@ -33,9 +33,9 @@ function supersedes(message: Message, previous: Message): boolean {
 }
 
 /** Requests entries in [from, to), as many as fit in one append. The response is `entriesRead` with the same `from`. */
-export function askEntries(state: RaftState, from: LogIndex, to: LogIndex): void {
-  const asked = state.outbox.readEntries.some((ask) => ask.from === from);
-  if (!asked) state.outbox.readEntries.push({ from, to, bytesMax: state.options.appendBytesMax });
+export function requestEntries(state: RaftState, from: LogIndex, to: LogIndex): void {
+  const isRequested = state.outbox.readEntries.some((request) => request.from === from);
+  if (!isRequested) state.outbox.readEntries.push({ from, to, bytesMax: state.options.appendBytesMax });
 }
 
 /** Adds a debug log line. No logic depends on its text. */
@@ -43,6 +43,6 @@ export function note(state: RaftState, text: string): void {
   state.outbox.notes.push(text);
 }
 
-export function endOf({ index, term }: EntryId): string {
+export function formatEntryId({ index, term }: EntryId): string {
   return `${index} of term ${term}`;
 }

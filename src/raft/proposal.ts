@@ -7,12 +7,12 @@
  * later term is applied is certainly lost.
  */
 
-import { changeRefusal } from "./members/membership.ts";
-import type { ForwardedProposal, ForwardedProposalRefused, Proposal, ProposalRefusal } from "./message.ts";
+import { changeRejection } from "./members/membership.ts";
+import type { ForwardedProposal, ForwardedProposalRejected, Proposal, ProposalRejection } from "./message.ts";
 import { send } from "./outbox.ts";
 import { appendCommands, appendConfiguration } from "./replication/append-own.ts";
 import { expectCommit } from "./replication/commit-notice.ts";
-import { type RaftState, type TakenForwards, wireIdsOfSeries } from "./state.ts";
+import { type RaftState, type ReceivedForwards, wireIdsPerSeries } from "./state.ts";
 import type { NodeId } from "./types.ts";
 
 /** The number of recent forwards that are tracked. The rejection of an older one is ignored. */
@@ -31,7 +31,7 @@ export function onPropose(state: RaftState, proposalId: number, proposal: Propos
   }
   const reason = appendProposal(state, proposal);
   if (reason === null) outbox.proposalsAccepted.push({ proposalId, term });
-  else outbox.proposalsRefused.push({ proposalId, reason });
+  else outbox.proposalsRejected.push({ proposalId, reason });
 }
 
 /**
@@ -40,20 +40,20 @@ export function onPropose(state: RaftState, proposalId: number, proposal: Propos
  * end of the term decides the outcome.
  */
 export function onForwardedProposal(state: RaftState, message: ForwardedProposal): void {
-  if (message.term !== state.takenForwards.term || !takeOnce(state.takenForwards, message)) return;
+  if (message.term !== state.receivedForwards.term || !recordIfNew(state.receivedForwards, message)) return;
   const reason = message.term === state.currentTerm ? appendProposal(state, message.proposal) : "noLeader";
   const { id, currentTerm: term } = state;
   const { from, proposalId } = message;
   if (reason === null) return expectCommit(state, from, state.log.lastIndex);
-  send(state, { kind: "forwardedProposalRefused", from: id, to: from, term, proposalId, reason });
+  send(state, { kind: "forwardedProposalRejected", from: id, to: from, term, proposalId, reason });
 }
 
-export function onForwardedProposalRefused(state: RaftState, message: ForwardedProposalRefused): void {
+export function onForwardedProposalRejected(state: RaftState, message: ForwardedProposalRejected): void {
   const position = state.forwarded.findLastIndex(({ wireId }) => wireId === message.proposalId);
   const forwarded = state.forwarded[position];
   if (forwarded === undefined) return;
   state.forwarded.splice(position, 1);
-  state.outbox.proposalsRefused.push({ proposalId: forwarded.proposalId, reason: message.reason });
+  state.outbox.proposalsRejected.push({ proposalId: forwarded.proposalId, reason: message.reason });
 }
 
 /**
@@ -61,8 +61,8 @@ export function onForwardedProposalRefused(state: RaftState, message: ForwardedP
  * A process numbers its forwards in increasing order and a link preserves order, so the last id is enough to detect
  * one.
  */
-function takeOnce({ lastIds }: TakenForwards, { from, proposalId }: ForwardedProposal): boolean {
-  const series = `${from} ${Math.floor(proposalId / wireIdsOfSeries)}`;
+function recordIfNew({ lastIds }: ReceivedForwards, { from, proposalId }: ForwardedProposal): boolean {
+  const series = `${from} ${Math.floor(proposalId / wireIdsPerSeries)}`;
   if (proposalId <= (lastIds.get(series) ?? -1)) return false;
   lastIds.set(series, proposalId);
   if (lastIds.size > seriesMax) {
@@ -73,7 +73,7 @@ function takeOnce({ lastIds }: TakenForwards, { from, proposalId }: ForwardedPro
 }
 
 /** Appends the proposal and returns null, or returns the reason for rejecting it. */
-function appendProposal(state: RaftState, proposal: Proposal): ProposalRefusal | null {
+function appendProposal(state: RaftState, proposal: Proposal): ProposalRejection | null {
   if (state.role !== "leader") return "noLeader";
   if (state.transferee !== null || state.leavingIndex > 0) return "transferring";
   switch (proposal.kind) {
@@ -82,7 +82,7 @@ function appendProposal(state: RaftState, proposal: Proposal): ProposalRefusal |
       appendCommands(state, proposal.commands);
       return null;
     case "configuration": {
-      const reason = changeRefusal(state, proposal.change);
+      const reason = changeRejection(state, proposal.change);
       if (reason === null) appendConfiguration(state, proposal.change);
       return reason;
     }

@@ -8,7 +8,7 @@ import { lastEntryId } from "./log/log.ts";
 import { incarnationOf, isVoter, memberIds } from "./members/configuration.ts";
 import { drawBelow, drawElectionTimeout } from "./random.ts";
 import { dropLease } from "./reads/lease.ts";
-import { askLeaderAgain, dropConfirming, takeOverReads } from "./reads/read-index.ts";
+import { dropConfirming, resendReadRequests, takeOverReads } from "./reads/read-index.ts";
 import { noneAcknowledged } from "./replication/acknowledge.ts";
 import { appendNoop } from "./replication/append-own.ts";
 import { noPace } from "./replication/commit-notice.ts";
@@ -20,7 +20,7 @@ import type { NodeId, Term } from "./types.ts";
 const earlyTimeoutTicksMax = 3;
 
 /** After a split vote, a candidate waits between this fraction of an election timeout and twice that. */
-const splitVotePart = 0.3;
+const splitVoteFraction = 0.3;
 
 /** Becomes a follower of `leaderId`, or of no leader yet. The only way to enter a term that another node started. */
 export function becomeFollower(state: RaftState, term: Term, leaderId: NodeId | null): void {
@@ -37,7 +37,7 @@ export function followLeader(state: RaftState, leaderId: NodeId): void {
   state.leaderId = leaderId;
   state.earlyTimeoutsLeft = 0;
   state.randomizedTimeoutTicks = drawTimeout(state);
-  askLeaderAgain(state);
+  resendReadRequests(state);
 }
 
 /** Starts a pre-vote, which changes neither term nor vote (dissertation §9.6). */
@@ -67,13 +67,13 @@ export function becomeCandidate(state: RaftState): void {
  */
 export function expectSplitVote(state: RaftState): void {
   const { options, currentTerm, log, electionElapsedTicks } = state;
-  const ticksMin = Math.ceil(options.electionTimeoutTicks * splitVotePart) * (currentTerm - lastEntryId(log).term);
+  const ticksMin = Math.ceil(options.electionTimeoutTicks * splitVoteFraction) * (currentTerm - lastEntryId(log).term);
   const endTicks = 2 * electionElapsedTicks + ticksMin + drawBelow(state.random, ticksMin);
   state.randomizedTimeoutTicks = Math.min(state.randomizedTimeoutTicks, endTicks);
 }
 
 /** Ends a campaign without a leader. The next one starts when the current election timeout expires. */
-export function giveUp(state: RaftState): void {
+export function abandonCampaign(state: RaftState): void {
   assert(state.role === "preCandidate" || state.role === "candidate", "only a campaign can be abandoned");
   state.role = "follower";
 }
@@ -101,8 +101,8 @@ export function becomeLeader(state: RaftState): void {
   state.electedAt = log.lastTime;
   state.ticksSinceElected = 0;
   appendNoop(state);
-  state.takenForwards.term = state.currentTerm;
-  state.takenForwards.lastIds.clear();
+  state.receivedForwards.term = state.currentTerm;
+  state.receivedForwards.lastIds.clear();
   // A removed leader was re-elected only to finish leaving.
   if (!isVoter(state.configuration, state.id)) state.leavingIndex = log.lastIndex;
   takeOverReads(state);

@@ -6,14 +6,14 @@
 import { assert } from "./assert.ts";
 import { appendToLog, createLog } from "./log/log.ts";
 import { lastTermOf, termAt } from "./log/term-runs.ts";
-import type { BootWitness, RaftBoot, RaftOptions } from "./options.ts";
+import type { BootPeerRecords, RaftBoot, RaftOptions } from "./options.ts";
 import { createRandom, drawBelow, drawElectionTimeout } from "./random.ts";
 import { createLease } from "./reads/lease.ts";
 import { noneAcknowledged } from "./replication/acknowledge.ts";
 import { noPace } from "./replication/commit-notice.ts";
 import { becomeFollower } from "./role.ts";
-import { firstInquiry } from "./rollback/inquiry-state.ts";
-import { createOutbox, noStall, type RaftState, wireIdsOfSeries } from "./state.ts";
+import { firstRollbackCheck } from "./rollback/inquiry-state.ts";
+import { createOutbox, noStall, type RaftState, wireIdsPerSeries } from "./state.ts";
 import type { Member } from "./types.ts";
 
 /**
@@ -23,13 +23,13 @@ import type { Member } from "./types.ts";
 export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
   const { currentTerm, votedFor } = boot.hardState;
   const random = createRandom(options.seed);
-  const nextWireId = drawBelow(random, 2 ** 32) * wireIdsOfSeries + drawBelow(random, wireIdsOfSeries);
+  const nextWireId = drawBelow(random, 2 ** 32) * wireIdsPerSeries + drawBelow(random, wireIdsPerSeries);
   const log = createLog(boot);
   assert(lastTermOf(log) <= currentTerm, "a term is durable before its entries are");
   // Without members, the first entry is the bootstrap entry, which is always committed (bootstrap.ts).
-  const foundedOnly = boot.configuration.voters.length === 0 && log.startIndex === 0 && log.lastIndex > 0;
-  if (foundedOnly) log.commitIndex = Math.max(log.commitIndex, 1);
-  const change = boot.witness?.committedChange ?? null;
+  const hasUnappliedBootstrap = boot.configuration.voters.length === 0 && log.startIndex === 0 && log.lastIndex > 0;
+  if (hasUnappliedBootstrap) log.commitIndex = Math.max(log.commitIndex, 1);
+  const change = boot.peerRecords?.committedChange ?? null;
   if (change !== null && termAt(log, change.index) === change.term)
     log.commitIndex = Math.max(log.commitIndex, change.index);
   return {
@@ -46,7 +46,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     removalNoticeIndex: 0,
     log,
     snapshot: boot.snapshot,
-    room: "ample",
+    freeSpace: "ample",
     declinedTerm: 0,
     acknowledged: noneAcknowledged(),
     installing: null,
@@ -63,7 +63,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     transferee: null,
     pendingConfigurationIndex: 0,
     leavingIndex: 0,
-    farewellIndex: 0,
+    leaveNoopIndex: 0,
     uncommittedBytes: 0,
     electedAt: 0,
     ticksSinceElected: 0,
@@ -72,8 +72,8 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     throttle: null,
     lease: createLease(options, currentTerm),
     // An empty directory has no peers to ask.
-    inquiry: boot.witness === undefined || currentTerm === 0 ? null : firstInquiry(options.id, boot),
-    ...createWitness(boot.witness),
+    rollbackCheck: boot.peerRecords === undefined || currentTerm === 0 ? null : firstRollbackCheck(options.id, boot),
+    ...createRollbackState(boot.peerRecords),
     writes: {
       lastWriteId: 0,
       persistedWriteId: 0,
@@ -86,12 +86,12 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     applying: { chunks: [], bytes: 0, changes: [], awaitedFrom: 0, read: [] },
     reads: { local: [], confirming: [], round: 0, roundAtTick: 0, grantedIndex: 0, nextWireId },
     forwarded: [],
-    takenForwards: { term: 0, lastIds: new Map() },
+    receivedForwards: { term: 0, lastIds: new Map() },
     outbox: createOutbox(),
   };
 }
 
-type WitnessState = Pick<
+type RollbackState = Pick<
   RaftState,
   | "changeRecordId"
   | "committedChange"
@@ -110,22 +110,22 @@ type WitnessState = Pick<
 >;
 
 /** The initial rollback state, from the saved peer records if there are any. */
-export function createWitness(boot: BootWitness | undefined): WitnessState {
+export function createRollbackState(boot: BootPeerRecords | undefined): RollbackState {
   return {
     changeRecordId: 0,
     committedChange: boot?.committedChange ?? null,
     committedTerms: boot?.committedTerms ?? [],
-    rival: null,
-    loneLeaderId: null,
-    floor: boot?.floor ?? null,
+    ignoredLeader: null,
+    onlyVoterLeaderId: null,
+    voteFloor: boot?.voteFloor ?? null,
     start: boot?.start ?? { number: 0, token: 0 },
     startsBefore: boot?.startsBefore ?? [],
-    witnessed: new Map(boot?.witnessed.map((known) => [known.nodeId, known])),
-    isWitnessChanged: false,
+    peerRecords: new Map(boot?.peers.map((known) => [known.nodeId, known])),
+    arePeerRecordsDirty: false,
     lastRecordId: 0,
-    witnessTicks: 0,
-    hasWitnesses: false,
-    lateInquiry: null,
+    peerRecordTicks: 0,
+    supportsPeerRecords: false,
+    lateRollbackCheck: null,
   };
 }
 

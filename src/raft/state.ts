@@ -3,25 +3,25 @@
  * The state of a core: plain data that only `step` and `collect` modify, in place.
  */
 
-import type { ReadEntries, ReadGrant, Remember } from "./effect.ts";
+import type { PeerRecordsWrite, ReadEntries, ReadGrant } from "./effect.ts";
 import type { RaftLog } from "./log/log.ts";
-import type { Message, ProposalRefusal } from "./message.ts";
+import type { Message, ProposalRejection } from "./message.ts";
 import type { RaftOptions } from "./options.ts";
 import type { RandomState } from "./random.ts";
 import type { Progress } from "./replication/progress.ts";
-import type { Inquiry } from "./rollback/inquiry-state.ts";
-import type { CommittedTerm, Start, Witnessed } from "./rollback/record.ts";
+import type { RollbackCheck } from "./rollback/inquiry-state.ts";
+import type { CommittedTerm, PeerRecord, ProcessStart } from "./rollback/record.ts";
 import type {
   ClusterTime,
   Configuration,
   ConfigurationEntry,
   Entry,
   EntryId,
+  FreeSpace,
   HardState,
   LogIndex,
   NodeId,
   Role,
-  Room,
   SnapshotMetadata,
   Term,
   WriteId,
@@ -113,7 +113,7 @@ export interface ForwardedId {
 }
 
 /** Detects duplicates among the proposals forwarded to this node as leader. */
-export interface TakenForwards {
+export interface ReceivedForwards {
   /** The last term that this process led; 0: none. */
   term: Term;
   /** The last id received in each series of each sender, oldest series first. */
@@ -136,7 +136,7 @@ export interface BootScan {
 /** How far this log matches the current leader's, and how much of that was reported to the leader. */
 export interface Acknowledged {
   matchIndex: LogIndex;
-  toldIndex: LogIndex;
+  reportedIndex: LogIndex;
   /** The commit index in the leader's first append; null before it. */
   firstLeaderCommit: LogIndex | null;
   /** The leader has committed an entry of its own term without this node. */
@@ -146,8 +146,8 @@ export interface Acknowledged {
 /** A leader's recent append rate, which predicts whether more entries will follow soon. */
 export interface AppendPace {
   /** The number of appends with entries in this tick. */
-  turns: number;
-  turnsOfLastTick: number;
+  appends: number;
+  appendsLastTick: number;
 }
 
 /** The current window. Positions are offsets in the log, in bytes (`bytesUpTo`). */
@@ -196,13 +196,13 @@ export interface Lease {
   /** As of the last `clock`; null before the first. */
   nowMs: number | null;
   /** This node withholds its vote until then. Infinite until the first `clock` input sets it. */
-  boundUntilMs: number;
+  voteHeldUntilMs: number;
   /** A leader's rounds of heartbeats that may still carry a lease, ascending. */
   rounds: LeaseRound[];
   /**
    * A voter was told to campaign in this term, and vote holds do not stop it. There is no lease until the next term.
    */
-  isGivenAway: boolean;
+  isRevoked: boolean;
 }
 
 /** Effects that steps accumulate and the next collect returns. */
@@ -215,11 +215,11 @@ export interface Outbox {
   readonly sendSnapshots: { readonly to: NodeId; readonly message: Message }[];
   installSnapshot: SnapshotMetadata | null;
   compactTo: LogIndex | null;
-  remember: Remember | null;
+  savePeerRecords: PeerRecordsWrite | null;
   readonly readsGranted: ReadGrant[];
-  readonly readsRefused: number[];
+  readonly readsRejected: number[];
   readonly proposalsAccepted: { readonly proposalId: number; readonly term: Term }[];
-  readonly proposalsRefused: { readonly proposalId: number; readonly reason: ProposalRefusal }[];
+  readonly proposalsRejected: { readonly proposalId: number; readonly reason: ProposalRejection }[];
   readonly notes: string[];
 }
 
@@ -243,7 +243,7 @@ export interface RaftState {
   /** The newest durable snapshot. */
   snapshot: SnapshotMetadata;
   /** The free space on this node's disk. */
-  room: Room;
+  freeSpace: FreeSpace;
   /** The term in which entries were declined for lack of space; 0: none since `freeSpace` changed. */
   declinedTerm: Term;
   /** What this follower has acknowledged in the current term. */
@@ -270,7 +270,7 @@ export interface RaftState {
   /** On a leader that is no longer a voter: it steps down when this index is committed. Otherwise 0. */
   leavingIndex: LogIndex;
   /** The index of the last noop that a removed leader appended before leaving (`isLeaveNoop`); 0: none. */
-  farewellIndex: LogIndex;
+  leaveNoopIndex: LogIndex;
   /** Bytes of entries that this leader has appended and not applied. */
   uncommittedBytes: number;
   /** Cluster time when this leader was elected, and ticks since. */
@@ -284,43 +284,43 @@ export interface RaftState {
   readonly lease: Lease | null;
 
   /** The running rollback check, during which this node neither votes nor acknowledges; null: none. */
-  inquiry: Inquiry | null;
+  rollbackCheck: RollbackCheck | null;
   /** The check after a quorum has responded: the other voters are still asked until a leader is known. */
-  lateInquiry: Inquiry | null;
+  lateRollbackCheck: RollbackCheck | null;
   /** The last membership change known to be committed, and the id of the write that saves it (0: saved). */
   committedChange: EntryId | null;
   changeRecordId: number;
   /** The newest terms in which entries were committed, ascending (`history.ts`). */
   committedTerms: readonly CommittedTerm[];
   /** A leader that is ignored in that term: its history contradicts this node's and it has no quorum. */
-  rival: { readonly nodeId: NodeId; readonly term: Term } | null;
+  ignoredLeader: { readonly nodeId: NodeId; readonly term: Term } | null;
   /** The leader whose last history reported it as the only voter; null: none. */
-  loneLeaderId: NodeId | null;
+  onlyVoterLeaderId: NodeId | null;
   /** After a rollback: the end of the longest log. Only candidates at least that up to date get a vote. */
-  floor: EntryId | null;
+  voteFloor: EntryId | null;
   /** The start of this process, and the earlier starts on the same directory. */
-  start: Start;
-  startsBefore: readonly Start[];
+  start: ProcessStart;
+  startsBefore: readonly ProcessStart[];
   /** The records of the other members' disks, by id. */
-  readonly witnessed: Map<NodeId, Witnessed>;
+  readonly peerRecords: Map<NodeId, PeerRecord>;
   /** Whether the peer records have changed since they were last saved. */
-  isWitnessChanged: boolean;
+  arePeerRecordsDirty: boolean;
   lastRecordId: number;
   /** Ticks since the last periodic notice and save of the peer records. */
-  witnessTicks: number;
+  peerRecordTicks: number;
   /** The members are known to support cluster version 2, even if that is not applied here yet. */
-  hasWitnesses: boolean;
+  supportsPeerRecords: boolean;
 
   readonly writes: Writes;
   readonly applying: Applying;
   readonly reads: Reads;
   forwarded: ForwardedId[];
-  readonly takenForwards: TakenForwards;
+  readonly receivedForwards: ReceivedForwards;
   readonly outbox: Outbox;
 }
 
 /** The size of a series of wire ids. Each process of a node counts in a different series. */
-export const wireIdsOfSeries: number = 2 ** 20;
+export const wireIdsPerSeries: number = 2 ** 20;
 
 export function createOutbox(): Outbox {
   return {
@@ -330,11 +330,11 @@ export function createOutbox(): Outbox {
     sendSnapshots: [],
     installSnapshot: null,
     compactTo: null,
-    remember: null,
+    savePeerRecords: null,
     readsGranted: [],
-    readsRefused: [],
+    readsRejected: [],
     proposalsAccepted: [],
-    proposalsRefused: [],
+    proposalsRejected: [],
     notes: [],
   };
 }

@@ -15,17 +15,17 @@ import {
 import { learnCommitted, onPreVoteRequest, onRequestVoteRequest } from "./election/vote.ts";
 import type { Input } from "./input.ts";
 import { onEntriesRead } from "./log/entries-read.ts";
-import { onRoom } from "./log/no-room.ts";
-import { notePersisted } from "./log/writes.ts";
-import { isTakenFrom, learnServer, type Server } from "./members/incarnation.ts";
+import { onFreeSpace } from "./log/no-room.ts";
+import { recordPersisted } from "./log/writes.ts";
+import { acceptsFrom, learnServer, type Server } from "./members/incarnation.ts";
 import { canRead } from "./members/level.ts";
-import { changeByItself } from "./members/membership.ts";
-import { answerRemoved, onRemovalNotice } from "./members/removal.ts";
+import { appendAutomaticChange } from "./members/membership.ts";
+import { notifyIfRemoved, onRemovalNotice } from "./members/removal.ts";
 import { onTransferLeadership, onTransferRequest } from "./members/transfer.ts";
 import type { Message } from "./message.ts";
-import { isOfCampaign } from "./message-traits.ts";
+import { isCampaignMessage } from "./message-traits.ts";
 import { note } from "./outbox.ts";
-import { onForwardedProposal, onForwardedProposalRefused, onPropose } from "./proposal.ts";
+import { onForwardedProposal, onForwardedProposalRejected, onPropose } from "./proposal.ts";
 import { onClock } from "./reads/lease.ts";
 import {
   onLeaseRead,
@@ -34,11 +34,11 @@ import {
   onReadIndexRequest,
   onReadIndexResponse,
 } from "./reads/read-index.ts";
-import { acknowledgeRest } from "./replication/acknowledge.ts";
+import { acknowledgeWithheld } from "./replication/acknowledge.ts";
 import { onAppendEntriesMatched, onAppendEntriesRejected, onHeartbeatResponse } from "./replication/append-answer.ts";
 import { onAppendEntriesRequest, onHeartbeatRequest } from "./replication/append-entries.ts";
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
-import { hastenHeartbeat } from "./replication/heartbeat-request.ts";
+import { expediteHeartbeat } from "./replication/heartbeat-request.ts";
 import { advanceMatch, becomeProbe } from "./replication/progress.ts";
 import {
   onInstallSnapshotRequest,
@@ -46,11 +46,17 @@ import {
   onSnapshotSent,
   onSnapshotTaken,
 } from "./replication/snapshot.ts";
-import { isContradicted, isOfRival, isOutvoted } from "./rollback/contradiction.ts";
-import { dropFloor, isOfWitness, noticeContradiction, onRemembered, onWitnessMessage } from "./rollback/inquiry.ts";
+import { isContradicted, isFromIgnoredLeader, isOutvoted } from "./rollback/contradiction.ts";
+import {
+  clearVoteFloorIfReached,
+  isRollbackMessage,
+  onContradiction,
+  onPeerRecordsSaved,
+  onRollbackMessage,
+} from "./rollback/inquiry.ts";
 import type { RaftState } from "./state.ts";
-import { settleTerm } from "./term.ts";
-import { campaignIfAlone, onPeerDisconnected, onTick } from "./tick.ts";
+import { checkTerm } from "./term.ts";
+import { campaignIfOnlyVoter, onPeerDisconnected, onTick } from "./tick.ts";
 import type { NodeId } from "./types.ts";
 
 /** Processes one input, deterministically. Throws only when an invariant is broken. */
@@ -59,7 +65,10 @@ export function step(state: RaftState, input: Input): void {
     case "tick":
       return onTick(state);
     case "receive":
-      return receiveFrom(state, input.message, { incarnation: input.incarnation ?? "", levelMax: input.levelMax ?? 0 });
+      return receiveFrom(state, input.message, {
+        incarnation: input.incarnation ?? "",
+        clusterVersionMax: input.clusterVersionMax ?? 0,
+      });
     case "propose":
       return onPropose(state, input.proposalId, input.proposal);
     case "readIndex":
@@ -74,14 +83,14 @@ export function step(state: RaftState, input: Input): void {
       return onPersisted(state, input);
     case "applied":
       onApplied(state, input.index);
-      acknowledgeRest(state);
-      changeByItself(state);
-      return campaignIfAlone(state);
+      acknowledgeWithheld(state);
+      appendAutomaticChange(state);
+      return campaignIfOnlyVoter(state);
     case "applying":
       state.stall.isApplying = true;
       return;
-    case "remembered":
-      return onRemembered(state, input.id);
+    case "peerRecordsSaved":
+      return onPeerRecordsSaved(state, input.id);
     case "entriesRead":
       return onEntriesRead(state, input.from, input.entries);
     case "snapshotTaken":
@@ -94,8 +103,8 @@ export function step(state: RaftState, input: Input): void {
       return onPeerUnreachable(state, input.peer);
     case "peerDisconnected":
       return onPeerDisconnected(state, input.peer);
-    case "room":
-      return onRoom(state, input.room);
+    case "freeSpace":
+      return onFreeSpace(state, input.freeSpace);
     case "campaign":
       return campaign(state);
     default:
@@ -104,7 +113,7 @@ export function step(state: RaftState, input: Input): void {
 }
 
 function receiveFrom(state: RaftState, message: Message, server: Server): void {
-  if (!isTakenFrom(state, message, server.incarnation) || !canRead(state, message)) return;
+  if (!acceptsFrom(state, message, server.incarnation) || !canRead(state, message)) return;
   learnServer(state, message, server);
   receive(state, message, server);
 }
@@ -112,19 +121,19 @@ function receiveFrom(state: RaftState, message: Message, server: Server): void {
 function receive(state: RaftState, message: Message, { incarnation }: Server): void {
   if (message.to !== state.id) return;
   if (message.kind === "removalNotice") return onRemovalNotice(state, message);
-  answerRemoved(state, message);
+  notifyIfRemoved(state, message);
   // Even if the message is ignored below: a committed entry stays committed in every term.
-  if (isOfCampaign(message)) learnCommitted(state, message);
-  if (isOfWitness(message)) return onWitnessMessage(state, message, incarnation);
+  if (isCampaignMessage(message)) learnCommitted(state, message);
+  if (isRollbackMessage(message)) return onRollbackMessage(state, message, incarnation);
   // The node neither votes nor acknowledges until the rollback check is complete.
-  if (state.inquiry !== null) return;
-  if (isOfRival(state, message)) return;
+  if (state.rollbackCheck !== null) return;
+  if (isFromIgnoredLeader(state, message)) return;
   if (isContradicted(state, message)) {
-    if (isOutvoted(state, message.from)) state.rival = { nodeId: message.from, term: message.term };
-    else noticeContradiction(state, message.from);
+    if (isOutvoted(state, message.from)) state.ignoredLeader = { nodeId: message.from, term: message.term };
+    else onContradiction(state, message.from);
     return;
   }
-  if (!settleTerm(state, message)) return;
+  if (!checkTerm(state, message)) return;
   switch (message.kind) {
     case "appendEntriesRequest":
       return onAppendEntriesRequest(state, message);
@@ -152,8 +161,8 @@ function receive(state: RaftState, message: Message, { incarnation }: Server): v
       return onInstallSnapshotRequest(state, message);
     case "forwardedProposal":
       return onForwardedProposal(state, message);
-    case "forwardedProposalRefused":
-      return onForwardedProposalRefused(state, message);
+    case "forwardedProposalRejected":
+      return onForwardedProposalRejected(state, message);
     case "readIndexRequest":
       return onReadIndexRequest(state, message);
     case "leaseReadRequest":
@@ -167,8 +176,8 @@ function receive(state: RaftState, message: Message, { incarnation }: Server): v
 
 /** A node counts itself, in an election or a commit, only for what is durable on its disk. */
 function onPersisted(state: RaftState, input: Extract<Input, { kind: "persisted" }>): void {
-  notePersisted(state, input);
-  dropFloor(state);
+  recordPersisted(state, input);
+  clearVoteFloorIfReached(state);
   countOwnVote(state);
   if (state.role !== "leader") return;
   const own = progressOfMember(state, state.id);
@@ -177,7 +186,7 @@ function onPersisted(state: RaftState, input: Extract<Input, { kind: "persisted"
 
 /** Appends in flight may be lost, so the leader probes again from `matchIndex`. */
 function onPeerUnreachable(state: RaftState, peer: NodeId): void {
-  hastenHeartbeat(state);
+  expediteHeartbeat(state);
   const progress = progressOfMember(state, peer);
   if (progress?.kind !== "replicate") return;
   note(state, `probes the log of ${peer}: a message to it may be lost`);

@@ -4,23 +4,23 @@
  * belongs to no term.
  */
 
-import { noteRefusal } from "./election/vote.ts";
+import { noteRejection } from "./election/vote.ts";
 import { committedEntryId } from "./log/log.ts";
 import type { Message } from "./message.ts";
-import { isOfLeader } from "./message-traits.ts";
+import { isFromLeader } from "./message-traits.ts";
 import { note, sendAfterWrite } from "./outbox.ts";
 import { onForwardedProposal } from "./proposal.ts";
-import { isVoteBound } from "./reads/lease.ts";
+import { isVoteHeld } from "./reads/lease.ts";
 import { becomeFollower } from "./role.ts";
 import type { RaftState } from "./state.ts";
 import type { Term } from "./types.ts";
 
 /** Returns false if the message must be ignored, or has an old term and has been handled here. */
-export function settleTerm(state: RaftState, message: Message): boolean {
+export function checkTerm(state: RaftState, message: Message): boolean {
   if (isDisregarded(state, message)) return false;
-  if (message.term > state.currentTerm) return settleHigherTerm(state, message);
+  if (message.term > state.currentTerm) return onHigherTerm(state, message);
   if (message.term < state.currentTerm) {
-    answerLowerTerm(state, message);
+    respondToLowerTerm(state, message);
     return false;
   }
   return true;
@@ -32,18 +32,18 @@ export function settleTerm(state: RaftState, message: Message): boolean {
 function isDisregarded(state: RaftState, message: Message): boolean {
   if (message.kind !== "preVoteRequest" && message.kind !== "requestVoteRequest") return false;
   if (message.kind === "requestVoteRequest" && message.leadershipTransfer) return false;
-  const why = whyDisregarded(state, message.term);
-  if (why !== null) noteRefusal(state, message, why);
-  return why !== null;
+  const reason = disregardReason(state, message.term);
+  if (reason !== null) noteRejection(state, message, reason);
+  return reason !== null;
 }
 
-function whyDisregarded(state: RaftState, term: Term): string | null {
+function disregardReason(state: RaftState, term: Term): string | null {
   // During a vote hold, a node votes for no candidate, whatever the term.
-  if (term >= state.currentTerm && isVoteBound(state)) return "it holds its vote for a leader's lease";
-  return term > state.currentTerm && isLoyal(state) ? `it believes that ${state.leaderId} leads` : null;
+  if (term >= state.currentTerm && isVoteHeld(state)) return "it holds its vote for a leader's lease";
+  return term > state.currentTerm && hasLiveLeader(state) ? `it believes that ${state.leaderId} leads` : null;
 }
 
-function settleHigherTerm(state: RaftState, message: Message): boolean {
+function onHigherTerm(state: RaftState, message: Message): boolean {
   const { kind } = message;
   if (kind === "preVoteRequest") return true;
   // A grant carries the term that this node would start. A rejection carries a term that has really started.
@@ -52,7 +52,7 @@ function settleHigherTerm(state: RaftState, message: Message): boolean {
     const did = state.role === "leader" ? "steps down" : "stops campaigning";
     note(state, `${did}: ${message.from} is in term ${message.term}`);
   }
-  becomeFollower(state, message.term, isOfLeader(message) ? message.from : null);
+  becomeFollower(state, message.term, isFromLeader(message) ? message.from : null);
   return true;
 }
 
@@ -60,14 +60,14 @@ function settleHigherTerm(state: RaftState, message: Message): boolean {
  * Servers disregard vote requests while they believe that a leader exists (§6): a node that was cut off, or
  * removed, must not disturb the cluster.
  */
-function isLoyal(state: RaftState): boolean {
+function hasLiveLeader(state: RaftState): boolean {
   const { options, leaderId, electionElapsedTicks } = state;
   return options.checkQuorum && leaderId !== null && electionElapsedTicks < options.electionTimeoutTicks;
 }
 
-function answerLowerTerm(state: RaftState, message: Message): void {
+function respondToLowerTerm(state: RaftState, message: Message): void {
   const { id, currentTerm: term, options, log } = state;
-  const refusal = { from: id, to: message.from, term, voteGranted: false, committed: committedEntryId(log) } as const;
+  const rejection = { from: id, to: message.from, term, voteGranted: false, committed: committedEntryId(log) } as const;
   if (message.kind === "appendEntriesRequest" || message.kind === "heartbeatRequest") {
     // The response makes the leader step down (etcd-io/raft, Step). Without it, a node that campaigned while it was
     // partitioned would ignore that leader forever.
@@ -75,13 +75,13 @@ function answerLowerTerm(state: RaftState, message: Message): void {
       sendAfterWrite(state, { kind: "appendEntriesMatched", from: id, to: message.from, term, matchIndex: 0 });
     }
   } else if (message.kind === "preVoteRequest") {
-    noteRefusal(state, message, `it is in term ${term}`);
+    noteRejection(state, message, `it is in term ${term}`);
     // Without a response, a pre-candidate whose term is behind all others would retry forever.
-    sendAfterWrite(state, { kind: "preVoteResponse", ...refusal });
+    sendAfterWrite(state, { kind: "preVoteResponse", ...rejection });
   } else if (message.kind === "requestVoteRequest") {
-    noteRefusal(state, message, `it is in term ${term}`);
+    noteRejection(state, message, `it is in term ${term}`);
     // Figure 2, RequestVote RPC, receiver 1.
-    sendAfterWrite(state, { kind: "requestVoteResponse", ...refusal });
+    sendAfterWrite(state, { kind: "requestVoteResponse", ...rejection });
   } else if (message.kind === "forwardedProposal") {
     onForwardedProposal(state, message);
   }

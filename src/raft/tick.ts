@@ -3,22 +3,22 @@
  * Ticks: election timeouts, heartbeats and the quorum check (§5.2, dissertation §6.2).
  */
 
-import { campaign, whyNotCampaign } from "./election/election.ts";
+import { campaign, campaignBlocker } from "./election/election.ts";
 import { isOnlyVoter } from "./members/configuration.ts";
-import { changeByItself } from "./members/membership.ts";
+import { appendAutomaticChange } from "./members/membership.ts";
 import { quorumVote } from "./members/quorum.ts";
 import { note } from "./outbox.ts";
-import { beginLeaseRound, isVoteBound } from "./reads/lease.ts";
+import { beginLeaseRound, isVoteHeld } from "./reads/lease.ts";
 import { beginReadRound, tickReads } from "./reads/read-index.ts";
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { tickPace } from "./replication/commit-notice.ts";
-import { broadcastHeartbeat, hastenHeartbeat, isHeartbeatDue } from "./replication/heartbeat-request.ts";
+import { broadcastHeartbeat, expediteHeartbeat, isHeartbeatDue } from "./replication/heartbeat-request.ts";
 import { tickStall } from "./replication/stall.ts";
-import { forgetSpares } from "./replication/thrift.ts";
+import { clearSpares } from "./replication/thrift.ts";
 import { tickThrottle } from "./replication/throttle.ts";
 import { becomeFollower, expectNewLeader } from "./role.ts";
-import { continueInquiry, tickInquiry } from "./rollback/inquiry.ts";
-import { tickWitness } from "./rollback/witness.ts";
+import { continueRollbackCheck, tickRollbackCheck } from "./rollback/inquiry.ts";
+import { tickPeerRecords } from "./rollback/witness.ts";
 import type { RaftState } from "./state.ts";
 import type { NodeId } from "./types.ts";
 
@@ -26,14 +26,14 @@ export function onTick(state: RaftState): void {
   if (state.role === "leader") tickLeader(state);
   else tickFollower(state);
   tickReads(state);
-  tickWitness(state);
-  tickInquiry(state);
+  tickPeerRecords(state);
+  tickRollbackCheck(state);
 }
 
 /** If the leader's connection was reset, the leader is probably dead, so its followers campaign early. */
 export function onPeerDisconnected(state: RaftState, peer: NodeId): void {
-  hastenHeartbeat(state);
-  forgetSpares(state);
+  expediteHeartbeat(state);
+  clearSpares(state);
   const progress = progressOfMember(state, peer);
   if (progress !== undefined) progress.isDisconnected = true;
   // With leases, the other followers hold their votes and would ignore an early campaign.
@@ -42,23 +42,23 @@ export function onPeerDisconnected(state: RaftState, peer: NodeId): void {
 }
 
 /** The only voter does not wait for an election timeout. */
-export function campaignIfAlone(state: RaftState): void {
+export function campaignIfOnlyVoter(state: RaftState): void {
   if (state.role !== "follower" || state.leaderId !== null) return;
-  continueInquiry(state);
+  continueRollbackCheck(state);
   if (isOnlyVoter(state.configuration, state.id)) campaign(state);
 }
 
 function tickFollower(state: RaftState): void {
   state.electionElapsedTicks += 1;
-  campaignIfAlone(state);
+  campaignIfOnlyVoter(state);
   if (state.electionElapsedTicks < state.randomizedTimeoutTicks) return;
-  const why = whyNotCampaign(state) ?? (isVoteBound(state) ? "it holds its vote for a leader's lease" : null);
+  const reason = campaignBlocker(state) ?? (isVoteHeld(state) ? "it holds its vote for a leader's lease" : null);
   // A node that must not campaign keeps counting, so that it stops treating a silent leader as live.
-  if (why === null) {
+  if (reason === null) {
     state.electionElapsedTicks = 0;
     campaign(state);
   } else if (state.electionElapsedTicks === state.randomizedTimeoutTicks) {
-    note(state, `has no leader, and does not campaign: ${why}`);
+    note(state, `has no leader, and does not campaign: ${reason}`);
   }
 }
 
@@ -69,7 +69,7 @@ function tickLeader(state: RaftState): void {
   state.electionElapsedTicks += 1;
   tickPace(state);
   state.reads.roundAtTick = state.reads.round;
-  for (const progress of state.progress) if (progress.id !== state.id) progress.quietTicks += 1;
+  for (const progress of state.progress) if (progress.id !== state.id) progress.silentTicks += 1;
   const isTimeout = state.electionElapsedTicks >= options.electionTimeoutTicks;
   if (options.checkQuorum === "eachTick" || isTimeout) {
     const mayStay = options.checkQuorum === false || isQuorumActive(state);
@@ -77,7 +77,7 @@ function tickLeader(state: RaftState): void {
       note(state, `steps down: no quorum has responded for ${options.electionTimeoutTicks} ticks`);
       return becomeFollower(state, state.currentTerm, null);
     }
-    forgetSilent(state);
+    markSilentInactive(state);
   }
   if (isTimeout) {
     state.electionElapsedTicks = 0;
@@ -86,7 +86,7 @@ function tickLeader(state: RaftState): void {
   }
   if (tickThrottle(state)) advanceCommit(state);
   tickStall(state);
-  changeByItself(state);
+  appendAutomaticChange(state);
   if (state.progress.length === 0 || !isHeartbeatDue(state)) return;
   state.heartbeatElapsedTicks = 0;
   for (const progress of state.progress) progress.mayRetry = true;
@@ -99,16 +99,16 @@ function tickLeader(state: RaftState): void {
 function isQuorumActive({ progress, configuration, options }: RaftState): boolean {
   const isEachTick = options.checkQuorum === "eachTick";
   const heard = new Map<NodeId, boolean>();
-  for (const { id, recentActive, quietTicks } of progress) {
-    heard.set(id, isEachTick ? quietTicks < options.electionTimeoutTicks : recentActive);
+  for (const { id, recentActive, silentTicks } of progress) {
+    heard.set(id, isEachTick ? silentTicks < options.electionTimeoutTicks : recentActive);
   }
   return quorumVote(configuration, heard) === "won";
 }
 
 /** A response counts until the next check or, with `eachTick`, for an election timeout. */
-function forgetSilent({ id, progress, options }: RaftState): void {
-  const quietTicksMax = options.checkQuorum === "eachTick" ? options.electionTimeoutTicks : 0;
+function markSilentInactive({ id, progress, options }: RaftState): void {
+  const silentTicksMax = options.checkQuorum === "eachTick" ? options.electionTimeoutTicks : 0;
   for (const member of progress) {
-    if (member.id !== id && member.quietTicks >= quietTicksMax) member.recentActive = false;
+    if (member.id !== id && member.silentTicks >= silentTicksMax) member.recentActive = false;
   }
 }

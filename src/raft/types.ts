@@ -142,9 +142,9 @@ export const emptyConfiguration: Configuration = {
  * each snapshot. `none`: a follower accepts no more entries. It still votes and follows its leader, and catches up once
  * there is space.
  */
-export type Room = "ample" | "scarce" | "none";
+export type FreeSpace = "ample" | "scarce" | "none";
 
 export interface ShortOfSpace {
   readonly id: NodeId;
-  readonly room: Exclude<Room, "ample">;
+  readonly freeSpace: Exclude<FreeSpace, "ample">;
 }

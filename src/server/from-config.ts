@@ -34,7 +34,7 @@ export function httpOptionsOf(config: IngressConfig): HttpOptions {
     ...config,
     bodiesBytesMax: Math.max(httpDefaults.bodiesBytesMax, bodiesBytesMin(config)),
     tls: config.httpTls,
-    peerAuthorities: authoritiesOf(config.peerTls),
+    peerCas: caCertificatesOf(config.peerTls),
     allowedHosts: [...config.allowedHosts, hostOf(config.addresses.httpAdvertise)],
   };
 }
@@ -45,7 +45,7 @@ function bodiesBytesMin({ bodyBytesMax }: IngressConfig): number {
 }
 
 /** The CA certificates as PEM; empty without TLS. */
-export function authoritiesOf(tls: PortTls): string {
+export function caCertificatesOf(tls: PortTls): string {
   return tls.mode === "off" ? "" : (tls.credentials.ca ?? "");
 }
 

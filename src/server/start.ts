@@ -8,13 +8,13 @@ import type { Registry } from "prom-client";
 import { ingressDefaults } from "../actors/ingress/limits.ts";
 import type { OpenView } from "../actors/ingress/outbox.ts";
 import type { IngressRequest, ReadinessCheck, Ticket } from "../actors/ingress/request.ts";
-import type { SettingsView } from "../actors/ingress/settings.ts";
+import type { MetadataView } from "../actors/ingress/settings.ts";
 import { createIngress, type Ingress, type IngressInput } from "../actors/ingress/step.ts";
 import type { IngressConfig } from "../actors/protocol/config.ts";
 import type { IngressToRaft, RaftToIngress } from "../actors/protocol/ingress-raft.ts";
 import type { IngressToMain, MainToIngress } from "../actors/protocol/main-ingress.ts";
 import type { IngressToStore, StoreToIngress } from "../actors/protocol/store-ingress.ts";
-import type { Edge } from "../actors/runtime/channel.ts";
+import type { Channel } from "../actors/runtime/channel.ts";
 import { monotonicMs } from "../actors/runtime/clock.ts";
 import type {
   ActorContext,
@@ -23,8 +23,8 @@ import type {
   RunningActor,
   StartActor,
 } from "../actors/runtime/context.ts";
-import { Pump } from "../actors/runtime/mailbox.ts";
-import type { Board } from "../actors/runtime/shared-counters.ts";
+import { Mailbox } from "../actors/runtime/mailbox.ts";
+import type { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { type HangLimits, Watchdog, type WatchedActor } from "../actors/runtime/watchdog.ts";
 import { type Address, parseAddress } from "../base/address/address.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
@@ -35,7 +35,7 @@ import type { StateView } from "../kv/state-view.ts";
 import { LevelStateView } from "../storage/state/level-state-view.ts";
 import type { CacheMember } from "./cache/group.ts";
 import { ProgramLoads } from "./cache/program-loads.ts";
-import { authoritiesOf, hostOf, httpOptionsOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
+import { caCertificatesOf, hostOf, httpOptionsOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
 import { HttpServer } from "./http/server.ts";
 import type { Backend } from "./service/backend.ts";
 import { Service } from "./service/service.ts";
@@ -48,11 +48,11 @@ import { Timers } from "./timers.ts";
 const livenessLimits: HangLimits = { blockedSeconds: 10, waitingSeconds: 30 };
 
 /** Opens the state of one generation for reading on this thread. */
-export type OpenStateView = (path: string, board: Board) => Promise<StateView>;
+export type OpenStateView = (path: string, counters: SharedCounters) => Promise<StateView>;
 
 /** The production actor, which reads the state's LevelDB through its own handle. */
-export const startIngress: StartActor<IngressConfig> = startIngressWith((path, board) =>
-  LevelStateView.open(path, board),
+export const startIngress: StartActor<IngressConfig> = startIngressWith((path, counters) =>
+  LevelStateView.open(path, counters),
 );
 
 /** Resolves once the listener is bound; rejects with a StartError when it cannot be. */
@@ -68,19 +68,19 @@ class IngressThread implements RunningActor, Backend {
   readonly #context: ActorContext<IngressConfig>;
   readonly #openStateView: OpenStateView;
   readonly #ingress: Ingress;
-  readonly #pump: Pump<IngressInput>;
+  readonly #mailbox: Mailbox<IngressInput>;
   readonly #timers: Timers;
   readonly #watchdog: Watchdog;
   readonly #service: Service;
   readonly #http: HttpServer;
-  readonly #raft: Edge<RaftToIngress, IngressToRaft>;
-  readonly #store: Edge<StoreToIngress, IngressToStore>;
+  readonly #raft: Channel<RaftToIngress, IngressToRaft>;
+  readonly #store: Channel<StoreToIngress, IngressToStore>;
   readonly #tls: Record<TlsPort, PortTls>;
   /** Created on the first load. */
   #program: ProgramLoads | undefined;
   /** Created on the first scrape: a node starts faster without loading the library. */
   #metrics: Promise<Registry> | undefined;
-  readonly #upBeforeMs: number;
+  readonly #uptimeOffsetMs: number;
   #advertised: AdvertisedAddresses;
   readonly #nodes: NodeCallers;
   #view: StateView | undefined;
@@ -95,25 +95,25 @@ class IngressThread implements RunningActor, Backend {
     this.#openStateView = openStateView;
     this.#advertised = config.addresses;
     this.#tls = { http: config.httpTls, peer: config.peerTls };
-    this.#upBeforeMs = Date.now() - config.startedAtMs - performance.now();
+    this.#uptimeOffsetMs = Date.now() - config.startedAtMs - performance.now();
     this.#ingress = createIngress(limitsOf(config));
-    this.#pump = new Pump((inputs) => this.#turn(inputs), { inputsPerTurnMax: ingressDefaults.inputsPerTurnMax });
-    this.#timers = new Timers(this.#ingress, this.#pump);
-    this.#watchdog = new Watchdog(context.board, livenessLimits, (hung) => {
+    this.#mailbox = new Mailbox((inputs) => this.#step(inputs), { inputsPerStepMax: ingressDefaults.inputsPerStepMax });
+    this.#timers = new Timers(this.#ingress, this.#mailbox);
+    this.#watchdog = new Watchdog(context.counters, livenessLimits, (hung) => {
       if (hung.length === 0) context.supervisor.log("info", "all actors work again");
       else context.supervisor.log("error", hangDetail(hung), { hung: hung.join() });
     });
-    this.#nodes = new NodeCallers(authoritiesOf(config.peerTls));
+    this.#nodes = new NodeCallers(caCertificatesOf(config.peerTls));
     this.#service = new Service(this, serviceOptionsOf(config));
     this.#http = new HttpServer(this.#service, httpOptionsOf(config));
-    this.#raft = context.edge<RaftToIngress, IngressToRaft>("raft");
-    this.#store = context.edge<StoreToIngress, IngressToStore>("store");
+    this.#raft = context.channel<RaftToIngress, IngressToRaft>("raft");
+    this.#store = context.channel<StoreToIngress, IngressToStore>("store");
     this.#raft.onMessages((messages) => {
       // With many readers, batch the input, so that the next read-index request is sent before the responses are
       // written.
-      this.#pump.push({ kind: "raft", messages }, this.#ingress.pending > 1 ? "gathered" : "prompt");
+      this.#mailbox.push({ kind: "raft", messages }, this.#ingress.pending > 1 ? "batched" : "immediate");
     });
-    this.#store.onMessages((messages) => this.#pump.push({ kind: "store", messages }, "prompt"));
+    this.#store.onMessages((messages) => this.#mailbox.push({ kind: "store", messages }, "immediate"));
   }
 
   async listen(): Promise<void> {
@@ -122,7 +122,7 @@ class IngressThread implements RunningActor, Backend {
     try {
       supervisor.listening(await this.#http.listen(host, port));
     } catch (cause) {
-      this.#end();
+      this.#close();
       throw cause;
     }
   }
@@ -130,10 +130,10 @@ class IngressThread implements RunningActor, Backend {
   /** Rejects new requests, gives pending ones a grace period, fails the rest, and closes. */
   async stop(): Promise<void> {
     const deadlineMs = performance.now() + ingressDefaults.stopGraceMs;
-    this.#pump.push({ kind: "stop", deadlineMs });
+    this.#mailbox.push({ kind: "stop", deadlineMs });
     this.#service.stop();
     await this.#http.stop(ingressDefaults.stopGraceMs + 10 * ingressDefaults.tickMs);
-    this.#end();
+    this.#close();
     await this.#views;
     await this.#view?.close();
     this.#view = undefined;
@@ -151,34 +151,34 @@ class IngressThread implements RunningActor, Backend {
       return;
     }
     const { ca = "" } = credentials;
-    this.#http.setPeerAuthorities(ca);
-    this.#nodes.setAuthorities(ca);
+    this.#http.setPeerCas(ca);
+    this.#nodes.setCas(ca);
   }
 
-  #end(): void {
+  #close(): void {
     this.#timers.stop();
     this.#watchdog.stop();
-    this.#pump.stop();
+    this.#mailbox.stop();
     this.#raft.close();
     this.#store.close();
     this.#program?.close();
   }
 
-  #turn(inputs: readonly IngressInput[]): void {
-    const { board } = this.#context;
+  #step(inputs: readonly IngressInput[]): void {
+    const { counters } = this.#context;
     try {
       const appliedIndex = this.#seenIndex();
-      const isHeldBack = appliedIndex < board.get("appliedIndex");
-      const revision = board.get("revisionApplied");
-      const effects = this.#ingress.turn(inputs, { nowMs: performance.now(), appliedIndex, revision });
-      this.#showAwaiting(appliedIndex);
+      const isHeldBack = appliedIndex < counters.get("appliedIndex");
+      const revision = counters.get("revisionApplied");
+      const effects = this.#ingress.step(inputs, { nowMs: performance.now(), appliedIndex, revision });
+      this.#publishAwaiting(appliedIndex);
       this.#raft.send(effects.toRaft);
       this.#store.send(effects.toStore);
-      for (const { ticket, outcome, milestones } of effects.answers) ticket.onOutcome(outcome, milestones);
+      for (const { ticket, outcome, milestones } of effects.responses) ticket.onOutcome(outcome, milestones);
       this.#service.wake();
       // A response may have started a watch, and this may be the last step for a while.
-      this.#showAwaiting(appliedIndex);
-      if (isHeldBack && this.#seenIndex() > appliedIndex) this.#pump.push({ kind: "stateMoved" });
+      this.#publishAwaiting(appliedIndex);
+      if (isHeldBack && this.#seenIndex() > appliedIndex) this.#mailbox.push({ kind: "stateMoved" });
       this.#timers.set();
       if (effects.openView !== null) this.#open(effects.openView);
     } catch (cause) {
@@ -191,11 +191,11 @@ class IngressThread implements RunningActor, Backend {
    * the tokens as of that index.
    */
   #seenIndex(): number {
-    const { board } = this.#context;
-    const appliedIndex = board.get("appliedIndex");
-    const { settings } = this.#ingress;
-    return board.get("settingsIndex") > settings.appliedIndex
-      ? Math.min(appliedIndex, settings.appliedIndex)
+    const { counters } = this.#context;
+    const appliedIndex = counters.get("appliedIndex");
+    const { metadata } = this.#ingress;
+    return counters.get("metadataIndex") > metadata.appliedIndex
+      ? Math.min(appliedIndex, metadata.appliedIndex)
       : appliedIndex;
   }
 
@@ -203,23 +203,23 @@ class IngressThread implements RunningActor, Backend {
    * Asks the store to report every batch, but only while a request waits for the state or watches it. Then checks for
    * batches applied between reading `seenIndex` and the store seeing the flag, so that none is missed.
    */
-  #showAwaiting(seenIndex: number): void {
+  #publishAwaiting(seenIndex: number): void {
     const awaitsState = this.#ingress.awaitsState || this.#service.watches.isWatched;
     if (awaitsState === this.#awaitsState) return;
     this.#awaitsState = awaitsState;
-    const { board } = this.#context;
-    board.set("stateAwaited", awaitsState ? 1 : 0);
-    if (awaitsState && this.#seenIndex() > seenIndex) this.#pump.push({ kind: "stateMoved" });
+    const { counters } = this.#context;
+    counters.set("stateAwaited", awaitsState ? 1 : 0);
+    if (awaitsState && this.#seenIndex() > seenIndex) this.#mailbox.push({ kind: "stateMoved" });
   }
 
   #open({ generation, path }: OpenView): void {
     this.#views = this.#views.then(async () => {
       try {
-        const opened = await this.#openStateView(path, this.#context.board);
+        const opened = await this.#openStateView(path, this.#context.counters);
         const before = this.#view;
         this.#view = opened;
         await before?.close();
-        this.#pump.push({ kind: "viewOpened", generation });
+        this.#mailbox.push({ kind: "viewOpened", generation });
       } catch (cause) {
         this.#context.fail(cause);
       }
@@ -230,8 +230,8 @@ class IngressThread implements RunningActor, Backend {
     return this.#view;
   }
 
-  get settings(): SettingsView {
-    return this.#ingress.settings;
+  get metadata(): MetadataView {
+    return this.#ingress.metadata;
   }
 
   nodeAt(connection: object): string | undefined {
@@ -246,11 +246,11 @@ class IngressThread implements RunningActor, Backend {
   }
 
   freshAtMs(): number {
-    return this.#context.board.get("freshAtMs");
+    return this.#context.counters.get("freshAtMs");
   }
 
   sinceAppliedMs(): number {
-    return Math.max(0, monotonicMs() - this.#context.board.get("appliedAtUs") / 1000);
+    return Math.max(0, monotonicMs() - this.#context.counters.get("appliedAtUs") / 1000);
   }
 
   nowMs(): number {
@@ -267,25 +267,25 @@ class IngressThread implements RunningActor, Backend {
   }
 
   loadFromProgram(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null> {
-    this.#program ??= new ProgramLoads(this.#context.edge<MainToIngress, IngressToMain>("main"));
+    this.#program ??= new ProgramLoads(this.#context.channel<MainToIngress, IngressToMain>("main"));
     return this.#program.load(group, key, timeoutMs);
   }
 
   submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
     const isLoneWrite = request.kind === "write" && !this.#ingress.isWaiting;
-    this.#pump.push({ kind: "request", ticket, request, deadlineMs }, isLoneWrite ? "prompt" : "gathered");
+    this.#mailbox.push({ kind: "request", ticket, request, deadlineMs }, isLoneWrite ? "immediate" : "batched");
   }
 
   cancel(ticket: Ticket): void {
-    this.#pump.push({ kind: "cancelled", ticket });
+    this.#mailbox.push({ kind: "cancelled", ticket });
   }
 
   isStarted(): boolean {
     return this.#ingress.isStarted;
   }
 
-  isFounding(): boolean {
-    return this.#ingress.isFounding;
+  isBootstrapping(): boolean {
+    return this.#ingress.isBootstrapping;
   }
 
   hungActors(): readonly WatchedActor[] {
@@ -293,9 +293,9 @@ class IngressThread implements RunningActor, Backend {
   }
 
   status(): object {
-    const { config, board } = this.#context;
-    const uptimeMs = this.#upBeforeMs + performance.now();
-    return describeStatus(config, board, this.#ingress.node, {
+    const { config, counters } = this.#context;
+    const uptimeMs = this.#uptimeOffsetMs + performance.now();
+    return describeStatus(config, counters, this.#ingress.node, {
       advertised: this.#advertised,
       tls: describeTls(this.#tls),
       uptimeMs,
@@ -303,8 +303,8 @@ class IngressThread implements RunningActor, Backend {
   }
 
   readiness(): readonly ReadinessCheck[] {
-    const { config, board } = this.#context;
-    return checkReadiness(config, board, this.#ingress.node, monotonicMs());
+    const { config, counters } = this.#context;
+    return checkReadiness(config, counters, this.#ingress.node, monotonicMs());
   }
 
   async metrics(): Promise<{ readonly contentType: string; readonly text: string }> {
@@ -316,7 +316,7 @@ class IngressThread implements RunningActor, Backend {
   #createMetrics(): Promise<Registry> {
     return createMetrics({
       certificates: certificateFamily(() => this.#tls),
-      board: this.#context.board,
+      counters: this.#context.counters,
       meter: this.#http.meter,
       isLeader: () => this.#ingress.node.leadership.role === "leader",
       members: () => this.#ingress.node.health,

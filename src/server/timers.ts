@@ -6,19 +6,19 @@
 
 import { ingressDefaults } from "../actors/ingress/limits.ts";
 import type { Ingress, IngressInput } from "../actors/ingress/step.ts";
-import type { Pump } from "../actors/runtime/mailbox.ts";
+import type { Mailbox } from "../actors/runtime/mailbox.ts";
 
 export class Timers {
   readonly #ingress: Pick<Ingress, "isWaiting" | "wakeAtMs">;
-  readonly #pump: Pick<Pump<IngressInput>, "push">;
+  readonly #mailbox: Pick<Mailbox<IngressInput>, "push">;
   #ticker: NodeJS.Timeout | undefined;
   #waker: NodeJS.Timeout | undefined;
   /** When `#waker` fires; 0 if it is not set. */
   #wakeAtMs = 0;
 
-  constructor(ingress: Pick<Ingress, "isWaiting" | "wakeAtMs">, pump: Pick<Pump<IngressInput>, "push">) {
+  constructor(ingress: Pick<Ingress, "isWaiting" | "wakeAtMs">, mailbox: Pick<Mailbox<IngressInput>, "push">) {
     this.#ingress = ingress;
-    this.#pump = pump;
+    this.#mailbox = mailbox;
   }
 
   /** Must be called after each step. */
@@ -34,7 +34,7 @@ export class Timers {
   }
 
   #tick(): void {
-    this.#pump.push({ kind: "tick" });
+    this.#mailbox.push({ kind: "tick" });
     if (this.#ingress.isWaiting) return;
     clearInterval(this.#ticker);
     this.#ticker = undefined;
@@ -46,7 +46,7 @@ export class Timers {
     if (wakeAtMs === 0) return;
     const wake = (): void => {
       this.#wakeAtMs = 0;
-      this.#pump.push({ kind: "woken" });
+      this.#mailbox.push({ kind: "woken" });
     };
     this.#waker = setTimeout(wake, Math.max(1, Math.ceil(wakeAtMs - performance.now())));
   }

@@ -31,8 +31,8 @@ import { verifyAndRedo, verifyState } from "./state/verify/verify.ts";
 const tablePattern = /\.(ldb|sst)$/;
 
 /** The main thread's handle on a LevelDB directory. It is opened before this thread's handle, and closed after it. */
-export interface StateKeeper {
-  keep(realPath: string): Promise<void>;
+export interface LevelHandles {
+  acquire(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
 }
 
@@ -52,20 +52,20 @@ export interface OpenedState extends OpenedGeneration {
 export class StateGenerations {
   readonly #directory: string;
   readonly #snapshots: SnapshotDirectory;
-  readonly #keeper: StateKeeper;
+  readonly #handles: LevelHandles;
   readonly #jobs: SnapshotJobs;
   readonly #owner: NodeIdentity;
 
   constructor(
     { directory, owner }: { readonly directory: string; readonly owner: NodeIdentity },
     snapshots: SnapshotDirectory,
-    keeper: StateKeeper,
+    handles: LevelHandles,
     jobs: SnapshotJobs,
   ) {
     this.#owner = owner;
     this.#directory = directory;
     this.#snapshots = snapshots;
-    this.#keeper = keeper;
+    this.#handles = handles;
     this.#jobs = jobs;
   }
 
@@ -107,19 +107,19 @@ export class StateGenerations {
   }
 
   /** Closes the generation and removes its directory. No other thread may hold it. */
-  async retire(old: OpenedGeneration, kept: number): Promise<void> {
+  async retire(old: OpenedGeneration, retained: number): Promise<void> {
     await this.close(old);
-    await removeOtherGenerations(this.#directory, kept);
+    await removeOtherGenerations(this.#directory, retained);
   }
 
   async close(opened: OpenedGeneration): Promise<void> {
     await opened.storage.close();
-    await this.#keeper.release(opened.path);
+    await this.#handles.release(opened.path);
   }
 
   async #build(fill: (storage: LevelStateStorage) => Promise<void>): Promise<OpenedGeneration> {
     const { generation, path } = await makeGeneration(this.#directory);
-    await this.#keeper.keep(path);
+    await this.#handles.acquire(path);
     const storage = await LevelStateStorage.open(path);
     await fill(storage);
     await writeClusterId(path, this.#owner.clusterId);
@@ -154,10 +154,10 @@ export class StateGenerations {
     const tables = names.filter((name) => tablePattern.test(name));
     // LevelDB would create a new database there, delete the tables, and keep only its journal.
     if (tables.length > 0 && !names.includes("CURRENT")) return "it has tables, and LevelDB's file CURRENT is missing";
-    const verdicts = await Promise.all(
+    const results = await Promise.all(
       tables.map(async (name) => ({ name, reason: await this.#jobs.inspectTable(join(path, name)) })),
     );
-    const damaged = verdicts.find(({ reason }) => reason !== null);
+    const damaged = results.find(({ reason }) => reason !== null);
     return damaged === undefined ? null : `${damaged.name} is damaged, ${damaged.reason}`;
   }
 
@@ -169,7 +169,7 @@ export class StateGenerations {
     let storage: LevelStateStorage | null = null;
     let reason: string;
     try {
-      await this.#keeper.keep(path);
+      await this.#handles.acquire(path);
       storage = await LevelStateStorage.open(path);
       const redo = new RedoFile(path);
       const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
@@ -181,12 +181,12 @@ export class StateGenerations {
           : verification.reason;
     } catch (error) {
       if (!isDamage(error)) {
-        await this.#giveUp(path, storage);
+        await this.#closeHandles(path, storage);
         throw error;
       }
       reason = messageOf(error);
     }
-    await this.#giveUp(path, storage);
+    await this.#closeHandles(path, storage);
     return reason;
   }
 
@@ -197,9 +197,9 @@ export class StateGenerations {
     return true;
   }
 
-  async #giveUp(path: string, storage: LevelStateStorage | null): Promise<void> {
+  async #closeHandles(path: string, storage: LevelStateStorage | null): Promise<void> {
     await storage?.close();
-    await this.#keeper.release(path);
+    await this.#handles.release(path);
   }
 }
 

@@ -13,7 +13,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type Cluster, startCluster } from "../../src/cluster/index.ts";
-import { makeAuthority, makeNodeCertificate } from "../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../support/certificates.ts";
 import { until } from "../support/until.ts";
 
 const root = new URL("../../../", import.meta.url);
@@ -109,7 +109,7 @@ describe("the examples of the docs", () => {
 
 /** Saves certificates under the names that `balsa cert` uses. */
 async function saveCertificates(directory: string): Promise<void> {
-  const authority = makeAuthority();
+  const authority = makeCa();
   const node = makeNodeCertificate(authority, "n1");
   await mkdir(directory);
   for (const [name, text] of [

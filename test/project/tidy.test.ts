@@ -11,7 +11,7 @@ import { complaintsOf, crowdedFolders } from "../../scripts/tidy/main.ts";
 
 const header = "/**\n * @module\n * What it knows.\n */\n";
 
-function whys(file: string, text: string): readonly string[] {
+function findingsOf(file: string, text: string): readonly string[] {
   return complaintsOf(file, text).map(({ line, why }) => `${line}: ${why}`);
 }
 
@@ -22,14 +22,16 @@ function lines(count: number): string {
 describe("the tidy check", () => {
   it("accepts a tidy file", () => {
     const text = `${header}import type { Term } from "../raft/types.ts";\n\nexport function a(): Term {\n${lines(68)}}\n`;
-    expect(whys("src/kv/a.ts", text)).to.deep.equal([]);
+    expect(findingsOf("src/kv/a.ts", text)).to.deep.equal([]);
   });
 
   it("finds a file that is too long, and one without a header", () => {
-    expect(whys("src/kv/a.ts", header + "\n".repeat(396))).to.deep.equal([]);
-    expect(whys("src/kv/a.ts", header + "\n".repeat(397))).to.deep.equal(["401: 401 lines; a file has at most 400"]);
-    expect(whys("src/kv/a.ts", "const a = 1;\n")).to.have.length(1);
-    expect(whys("test/kv/a.test.ts", "const a = 1;\n")).to.deep.equal([]);
+    expect(findingsOf("src/kv/a.ts", header + "\n".repeat(396))).to.deep.equal([]);
+    expect(findingsOf("src/kv/a.ts", header + "\n".repeat(397))).to.deep.equal([
+      "401: 401 lines; a file has at most 400",
+    ]);
+    expect(findingsOf("src/kv/a.ts", "const a = 1;\n")).to.have.length(1);
+    expect(findingsOf("test/kv/a.test.ts", "const a = 1;\n")).to.deep.equal([]);
   });
 
   it("finds functions, methods and arrows that are too long, wherever their signature ends", () => {
@@ -42,48 +44,48 @@ describe("the tidy check", () => {
     ]) {
       const indentation = opening.startsWith("class") ? "  " : "";
       const of = (count: number): string => `${header}${opening}\n${lines(count)}${indentation}}\n`;
-      expect(whys("src/kv/a.ts", of(68)), opening).to.deep.equal([]);
-      expect(whys("src/kv/a.ts", of(69)).join(), opening).to.match(/^\d+: a function of 71 lines/);
+      expect(findingsOf("src/kv/a.ts", of(68)), opening).to.deep.equal([]);
+      expect(findingsOf("src/kv/a.ts", of(69)).join(), opening).to.match(/^\d+: a function of 71 lines/);
     }
   });
 
   it("lets a describe and a loop be long", () => {
-    expect(whys("test/kv/a.test.ts", `describe("a", () => {\n${lines(100)}});\n`)).to.deep.equal([]);
-    expect(whys("src/kv/a.ts", `${header}if (a) {\n${lines(100)}}\n`)).to.deep.equal([]);
+    expect(findingsOf("test/kv/a.test.ts", `describe("a", () => {\n${lines(100)}});\n`)).to.deep.equal([]);
+    expect(findingsOf("src/kv/a.ts", `${header}if (a) {\n${lines(100)}}\n`)).to.deep.equal([]);
   });
 
   it("finds forbidden words in code and in comments", () => {
     const later = ["TO", "DO"].join("");
     const anything = ["a", "ny"].join("");
     const only = ["it.on", 'ly("a")'].join("");
-    expect(whys("src/kv/a.ts", `${header}// ${later}: more\n`)).to.deep.equal(["5: something left for later"]);
-    expect(whys("src/kv/a.ts", `${header}const a: ${anything} = 1;\n// a: ${anything} of them\n`)).to.deep.equal([
+    expect(findingsOf("src/kv/a.ts", `${header}// ${later}: more\n`)).to.deep.equal(["5: something left for later"]);
+    expect(findingsOf("src/kv/a.ts", `${header}const a: ${anything} = 1;\n// a: ${anything} of them\n`)).to.deep.equal([
       "5: an any",
     ]);
-    expect(whys("test/kv/a.test.ts", only)).to.deep.equal(["1: a test that hides the others"]);
+    expect(findingsOf("test/kv/a.test.ts", only)).to.deep.equal(["1: a test that hides the others"]);
   });
 
   it("finds checks that fail for values of another realm, in code that programs import", () => {
     const foreign =
       "an instanceof that is false for a value of another realm (Jest): see errors/caught.ts and kv/bytes.ts";
-    expect(whys("src/kv/a.ts", `${header}const a = b instanceof Uint8Array;\n`)).to.deep.equal([`5: ${foreign}`]);
-    expect(whys("src/kv/a.ts", `${header}const a = b instanceof OwnError;\n`)).to.deep.equal([]);
-    expect(whys("test/kv/a.test.ts", "const a = b instanceof Error;\n")).to.deep.equal([]);
+    expect(findingsOf("src/kv/a.ts", `${header}const a = b instanceof Uint8Array;\n`)).to.deep.equal([`5: ${foreign}`]);
+    expect(findingsOf("src/kv/a.ts", `${header}const a = b instanceof OwnError;\n`)).to.deep.equal([]);
+    expect(findingsOf("test/kv/a.test.ts", "const a = b instanceof Error;\n")).to.deep.equal([]);
   });
 
   it("finds value imports from a type-only layer, and imports from forbidden layers", () => {
-    const from = (path: string, file: string): readonly string[] => whys(file, `${header}import ${path};\n`);
+    const from = (path: string, file: string): readonly string[] => findingsOf(file, `${header}import ${path};\n`);
     expect(from('type { A } from "../raft/types.ts"', "src/kv/a.ts")).to.deep.equal([]);
     expect(from('{ a } from "../raft/types.ts"', "src/kv/a.ts")).to.deep.equal(["5: kv may not import code of raft"]);
     expect(from('type { A } from "../../storage/a.ts"', "src/actors/raft/a.ts")).to.have.length(1);
     expect(from('{ a } from "../client/a.ts"', "src/base/a.ts")).to.have.length(1);
     expect(from('{\n  a,\n} from "../client/a.ts"', "src/base/a.ts")).to.have.length(1);
-    expect(whys("src/cli/a.ts", `${header}const a = await import("../raft/step.ts");\n`)).to.have.length(1);
+    expect(findingsOf("src/cli/a.ts", `${header}const a = await import("../raft/step.ts");\n`)).to.have.length(1);
   });
 
   it("keeps HTTP out of the service, and the backend out of HTTP", () => {
     const from = (path: string, file: string): readonly string[] =>
-      whys(`src/server/${file}`, `${header}import type { A } from "${path}";\n`);
+      findingsOf(`src/server/${file}`, `${header}import type { A } from "${path}";\n`);
     expect(from("../http/a.ts", "service/a.ts")).to.deep.equal([
       "5: server/service may not import types of server/http",
     ]);
@@ -97,14 +99,14 @@ describe("the tidy check", () => {
     for (const [at, lower] of topDown.entries()) {
       for (const upper of topDown.slice(0, at)) {
         const text = `${header}import type { A } from "${posix.relative(lower, upper)}/a.ts";\n`;
-        expect(whys(`src/${lower}/a.ts`, text), `${lower} imports ${upper}`).to.have.length(1);
+        expect(findingsOf(`src/${lower}/a.ts`, text), `${lower} imports ${upper}`).to.have.length(1);
       }
     }
   });
 
   it("lets the client import only base", () => {
     const from = (folder: string): readonly string[] =>
-      whys("src/client/a.ts", `${header}import type { A } from "../${folder}/a.ts";\n`);
+      findingsOf("src/client/a.ts", `${header}import type { A } from "../${folder}/a.ts";\n`);
     expect(from("base")).to.deep.equal([]);
     expect([...from("kv"), ...from("raft")]).to.have.length(2);
   });

@@ -7,7 +7,7 @@
 import { createPublicKey, generateKeyPairSync, type KeyObject, randomBytes, sign, X509Certificate } from "node:crypto";
 import { isIPv4 } from "node:net";
 
-export interface MadeCertificate {
+export interface TestCertificate {
   readonly name: string;
   readonly privateKey: KeyObject;
   readonly certificate: X509Certificate;
@@ -16,10 +16,10 @@ export interface MadeCertificate {
   readonly key: string;
 }
 
-export interface CertificateWish {
+export interface CertificateSpec {
   readonly name: string;
   /** Without an issuer, the certificate is self-signed. */
-  readonly issuer?: MadeCertificate;
+  readonly issuer?: TestCertificate;
   readonly isAuthority?: boolean;
   /** Host names and IPv4 addresses. */
   readonly hosts?: readonly string[];
@@ -37,9 +37,9 @@ const bothUsages = ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"];
 const dayMs = 86_400_000;
 const ecdsaWithSha256 = sequence(oid("1.2.840.10045.4.3.2"));
 
-export function makeCertificate(wish: CertificateWish): MadeCertificate {
-  const { name, issuer, fromDays = -1, toDays = 30 } = wish;
-  const privateKey = wish.privateKey ?? generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
+export function makeCertificate(spec: CertificateSpec): TestCertificate {
+  const { name, issuer, fromDays = -1, toDays = 30 } = spec;
+  const privateKey = spec.privateKey ?? generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey;
   const body = sequence(
     tagged(0xa0, tagged(0x02, Buffer.from([2]))),
     tagged(0x02, Buffer.concat([Buffer.from([1]), randomBytes(8)])),
@@ -48,7 +48,7 @@ export function makeCertificate(wish: CertificateWish): MadeCertificate {
     sequence(timeOf(fromDays), timeOf(toDays)),
     nameOf(name),
     createPublicKey(privateKey).export({ type: "spki", format: "der" }),
-    tagged(0xa3, sequence(...extensionsOf(wish))),
+    tagged(0xa3, sequence(...extensionsOf(spec))),
   );
   const signature = sign("sha256", body, issuer?.privateKey ?? privateKey);
   const certificate = new X509Certificate(
@@ -58,12 +58,12 @@ export function makeCertificate(wish: CertificateWish): MadeCertificate {
   return { name, privateKey, certificate, cert: String(certificate), key };
 }
 
-export function makeAuthority(name = "test authority"): MadeCertificate {
+export function makeCa(name = "test authority"): TestCertificate {
   return makeCertificate({ name, isAuthority: true, toDays: 3650 });
 }
 
 /** A certificate as cluster nodes have it: valid as client and server, for this machine. */
-export function makeNodeCertificate(issuer: MadeCertificate, id: string, toDays = 30): MadeCertificate {
+export function makeNodeCertificate(issuer: TestCertificate, id: string, toDays = 30): TestCertificate {
   const uris = [`balsa://node/${encodeURIComponent(id)}`];
   return makeCertificate({ name: id, issuer, hosts: ["localhost", "127.0.0.1"], uris, toDays });
 }
@@ -73,7 +73,7 @@ function extensionsOf({
   hosts = [],
   uris = [],
   usages = bothUsages,
-}: CertificateWish): readonly Buffer[] {
+}: CertificateSpec): readonly Buffer[] {
   const names = [
     ...hosts.map((host) =>
       isIPv4(host) ? tagged(0x87, Buffer.from(host.split(".").map(Number))) : tagged(0x82, Buffer.from(host)),

@@ -24,7 +24,7 @@ export class CoreCluster {
   /** The clock of all nodes, which they read when lease reads are on. Ticks advance it. */
   nowMs = 1_000_000;
   /** Selects the messages that the network drops. */
-  loses: (message: Message) => boolean = () => false;
+  shouldDrop: (message: Message) => boolean = () => false;
   /** The state that each snapshot stands for. */
   readonly #snapshots = new Map<number, readonly Entry[]>();
 
@@ -50,13 +50,13 @@ export class CoreCluster {
   }
 
   /** Ends a node's step, and puts its messages in flight. */
-  turn(node: CoreNode): Effects {
+  endStep(node: CoreNode): Effects {
     const effects = node.collect();
-    this.network.push(...effects.messages.filter((message) => !this.loses(message)));
+    this.network.push(...effects.messages.filter((message) => !this.shouldDrop(message)));
     for (const { to, message } of effects.sendSnapshots) {
       const { snapshot } = node.disk;
       this.#snapshots.set(snapshot.lastIncludedIndex, stateUpTo(node, snapshot.lastIncludedIndex));
-      const delivered = !this.loses(message);
+      const delivered = !this.shouldDrop(message);
       if (delivered) this.network.push(message);
       node.step({ kind: "snapshotSent", to, delivered });
     }
@@ -66,8 +66,8 @@ export class CoreCluster {
   deliver(message: Message): void {
     const node = this.nodes.find(({ id }) => id === message.to);
     const sender = this.nodes.find(({ id }) => id === message.from);
-    const { levelMax = 0, incarnation = "" } = sender?.options ?? {};
-    if (node?.alive === true) node.step({ kind: "receive", message, levelMax, incarnation });
+    const { clusterVersionMax = 0, incarnation = "" } = sender?.options ?? {};
+    if (node?.alive === true) node.step({ kind: "receive", message, clusterVersionMax, incarnation });
   }
 
   /** Runs all pending work of a node's disk and state machine. */
@@ -75,7 +75,7 @@ export class CoreCluster {
     let worked = false;
     while (node.persist()) worked = true;
     while (node.read()) worked = true;
-    if (node.recall()) worked = true;
+    if (node.persistPeerRecords()) worked = true;
     if (node.install()) worked = true;
     return node.apply() || worked;
   }
@@ -87,9 +87,9 @@ export class CoreCluster {
       for (const node of this.nodes) {
         if (!node.alive) continue;
         this.#tellTime(node);
-        this.turn(node);
+        this.endStep(node);
         worked = this.work(node) || worked;
-        this.turn(node);
+        this.endStep(node);
       }
       const arriving = this.network;
       this.network = [];
@@ -132,11 +132,11 @@ export class CoreCluster {
 
   /** Partitions the network into the named nodes and the rest. */
   isolate(...ids: readonly NodeId[]): void {
-    this.loses = ({ from, to }) => ids.includes(from) !== ids.includes(to);
+    this.shouldDrop = ({ from, to }) => ids.includes(from) !== ids.includes(to);
   }
 
   heal(): void {
-    this.loses = () => false;
+    this.shouldDrop = () => false;
   }
 
   get leaders(): CoreNode[] {

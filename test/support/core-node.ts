@@ -6,11 +6,11 @@
 
 import { defaults as nodeDefaults, raftOptions } from "../../src/cluster/options/defaults.ts";
 import { collect } from "../../src/raft/collect.ts";
-import type { Append, Effects, ReadEntries, ReadGrant, Remember } from "../../src/raft/effect.ts";
+import type { Append, Effects, PeerRecordsWrite, ReadEntries, ReadGrant } from "../../src/raft/effect.ts";
 import type { Input } from "../../src/raft/input.ts";
-import { changed } from "../../src/raft/members/configuration.ts";
+import { applyChange } from "../../src/raft/members/configuration.ts";
 import type { RaftOptions } from "../../src/raft/options.ts";
-import type { WitnessRecord } from "../../src/raft/rollback/record.ts";
+import type { PeerRecords } from "../../src/raft/rollback/record.ts";
 import { createRaft } from "../../src/raft/start.ts";
 import type { RaftState } from "../../src/raft/state.ts";
 import { step } from "../../src/raft/step.ts";
@@ -25,7 +25,7 @@ import {
   type TermRun,
 } from "../../src/raft/types.ts";
 import { nextStart } from "../../src/storage/directory/witness-file.ts";
-import { levelMax } from "../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../src/storage/format/level.ts";
 
 export const noSnapshot: SnapshotMetadata = {
   lastIncludedIndex: 0,
@@ -43,11 +43,11 @@ export function memberOf(id: NodeId, standing: Member["standing"] = "voter"): Me
 
 /** Voters and permanent learners, at the cluster version that this release reaches. */
 export function configurationOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): Configuration {
-  return { ...firstLevelOf(voters, learners), level: levelMax };
+  return { ...version1ConfigurationOf(voters, learners), level: clusterVersionMax };
 }
 
 /** Like `configurationOf`, before any leader has raised the cluster version. */
-export function firstLevelOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): Configuration {
+export function version1ConfigurationOf(voters: readonly NodeId[], learners: readonly NodeId[] = []): Configuration {
   const members: Record<NodeId, Member> = {};
   for (const id of voters) members[id] = memberOf(id);
   for (const id of learners) members[id] = memberOf(id, "learner");
@@ -89,7 +89,7 @@ export interface CoreDisk {
   appliedIndex: number;
   configuration: Configuration;
   /** The stored peer records; null before the first start. If omitted, none are stored. */
-  witness?: WitnessRecord | null;
+  witness?: PeerRecords | null;
 }
 
 export interface Propositions {
@@ -171,16 +171,16 @@ export class CoreNode {
     this.applying.push(...effects.apply);
     this.reads.push(...effects.readEntries);
     this.granted.push(...effects.readsGranted);
-    this.readsRefused.push(...effects.readsRefused);
+    this.readsRefused.push(...effects.readsRejected);
     this.proposals.accepted.push(...effects.proposalsAccepted);
-    this.proposals.refused.push(...effects.proposalsRefused);
+    this.proposals.refused.push(...effects.proposalsRejected);
     if (effects.installSnapshot !== null) {
       this.installing = effects.installSnapshot;
       this.#resetAfter = this.state.writes.lastWriteId;
       this.#isLogReset = false;
     }
     if (effects.compactTo !== null) this.#compact(effects.compactTo);
-    if (effects.remember !== null) this.#remember(effects.remember);
+    if (effects.savePeerRecords !== null) this.#remember(effects.savePeerRecords);
     return effects;
   }
 
@@ -195,10 +195,10 @@ export class CoreNode {
   }
 
   /** Makes the pending peer records durable; false when there are none. */
-  recall(): boolean {
+  persistPeerRecords(): boolean {
     const id = this.#remembered;
     this.#remembered = 0;
-    if (id > 0) this.step({ kind: "remembered", id });
+    if (id > 0) this.step({ kind: "peerRecordsSaved", id });
     return id > 0;
   }
 
@@ -209,7 +209,7 @@ export class CoreNode {
     for (const entry of this.applying) {
       this.disk.applied.push(entry);
       this.disk.appliedIndex = entry.index;
-      if (entry.kind === "configuration") this.disk.configuration = changed(this.disk.configuration, entry.change);
+      if (entry.kind === "configuration") this.disk.configuration = applyChange(this.disk.configuration, entry.change);
     }
     this.applying = [];
     this.step({ kind: "applied", index: last.index });
@@ -305,7 +305,7 @@ export class CoreNode {
     } satisfies Partial<CoreDisk>);
   }
 
-  #remember({ id, record }: Remember): void {
+  #remember({ id, record }: PeerRecordsWrite): void {
     if (this.disk.witness === undefined) return;
     this.disk.witness = record;
     this.#remembered = id;
@@ -326,8 +326,8 @@ export class CoreNode {
     }
     this.#boots += 1;
     const options = { ...this.options, seed: this.options.seed + 1000 * this.#boots };
-    const witness = disk.witness === undefined ? undefined : nextStart(disk.witness, options.seed);
-    if (witness !== undefined) disk.witness = witness;
+    const peerRecords = disk.witness === undefined ? undefined : nextStart(disk.witness, options.seed);
+    if (peerRecords !== undefined) disk.witness = peerRecords;
     return createRaft(options, {
       hardState: disk.hardState,
       snapshot: disk.snapshot,
@@ -337,7 +337,7 @@ export class CoreNode {
       lastTime: disk.entries.at(-1)?.time ?? disk.startTime,
       appliedIndex: disk.appliedIndex,
       configuration: disk.configuration,
-      ...(witness === undefined ? {} : { witness }),
+      ...(peerRecords === undefined ? {} : { peerRecords }),
     });
   }
 }

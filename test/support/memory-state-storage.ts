@@ -8,8 +8,8 @@ import type { RowChanges, Scan } from "../../src/kv/rows/row.ts";
 import {
   cursorBytes,
   type Row,
-  type RowMoment,
   type RowRange,
+  type RowView,
   type StateSnapshot,
   type StateStorage,
   snapshotStepBytes,
@@ -65,7 +65,7 @@ export class MemoryStateStorage implements StateStorage {
     };
   }
 
-  moment(): RowMoment {
+  view(): RowView {
     const rows = this.#inOrder();
     const values = new Map([...this.#rows].map(([name, row]) => [name, row.value]));
     return {

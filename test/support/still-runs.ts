@@ -6,7 +6,7 @@
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 
 /** A line for the program, which makes it print `runs` for each probe. */
-export const answersWhileItRuns = 'process.stdin.on("data", () => console.log("runs")).unref();';
+export const livenessResponder = 'process.stdin.on("data", () => console.log("runs")).unref();';
 
 /** Call this when the program has nothing left to do but wait. A response needs another event-loop iteration. */
 export async function stillRuns(child: ChildProcessWithoutNullStreams): Promise<boolean> {

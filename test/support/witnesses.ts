@@ -4,7 +4,7 @@
  */
 
 import type { RaftOptions } from "../../src/raft/options.ts";
-import { levelMax } from "../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../src/storage/format/level.ts";
 import { CoreCluster } from "./core-cluster.ts";
 import { type CoreDisk, type CoreNode, configurationOf, memberOf } from "./core-node.ts";
 
@@ -15,10 +15,14 @@ export const noticeTicks = 31;
 /** Nodes that keep peer records, as from cluster version 2 on. Node a leads, and has written. */
 export function clusterOf(
   nodes: readonly string[] = ids,
-  level: number = levelMax,
+  level: number = clusterVersionMax,
   options: Partial<RaftOptions> = {},
 ): CoreCluster {
-  const cluster = new CoreCluster(nodes, { ...options, levelMax: level }, { ...configurationOf(nodes), level });
+  const cluster = new CoreCluster(
+    nodes,
+    { ...options, clusterVersionMax: level },
+    { ...configurationOf(nodes), level },
+  );
   giveDirectories(cluster);
   cluster.elect("a");
   write(cluster, "old");
@@ -30,7 +34,7 @@ export function clusterWithUnnamed(...unnamed: readonly string[]): CoreCluster {
   const configuration = configurationOf(ids);
   const members = { ...configuration.members };
   for (const id of unnamed) members[id] = { ...memberOf(id), incarnation: "" };
-  const cluster = new CoreCluster(ids, { levelMax }, { ...configuration, members });
+  const cluster = new CoreCluster(ids, { clusterVersionMax }, { ...configuration, members });
   giveDirectories(cluster);
   return cluster;
 }
@@ -58,6 +62,6 @@ export function copyOf({ disk }: CoreNode): CoreDisk {
   return structuredClone(disk);
 }
 
-export function isAsking({ state }: CoreNode): boolean {
-  return state.inquiry !== null;
+export function isCheckingRollback({ state }: CoreNode): boolean {
+  return state.rollbackCheck !== null;
 }

@@ -6,7 +6,7 @@
 import { readFileSync } from "node:fs";
 import { connect } from "node:tls";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { DoorsCluster } from "../../stage/auth-cluster.ts";
+import { AuthCluster } from "../../stage/auth-cluster.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { type Stage, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
@@ -27,17 +27,17 @@ export const doors: Experiment = {
     "request at each node; a token is revoked under an open watch. Then an open cluster is secured node by node, and its " +
     `certificates are replaced, while ${programs} programs write and read.`,
   async run(stage: Stage) {
-    const closed = await closedFromTheStart(stage);
-    return [...closed, ...(await closedWhileUsed(stage))];
+    const closed = await securedFromTheStart(stage);
+    return [...closed, ...(await securedUnderLoad(stage))];
   },
 };
 
-async function closedFromTheStart(stage: Stage): Promise<readonly Check[]> {
-  const cluster = await DoorsCluster.place(stage, "closed");
-  stage.say("three nodes with TLS; the first token");
+async function securedFromTheStart(stage: Stage): Promise<readonly Check[]> {
+  const cluster = await AuthCluster.create(stage, "closed");
+  stage.log("three nodes with TLS; the first token");
   await cluster.startAll("required", "accepted");
   await cluster.createToken("root", principals.root);
-  stage.say("tokens are required, node by node");
+  stage.log("tokens are required, node by node");
   for (const node of cluster.nodes) {
     await node.stop();
     await cluster.start(node, "required", "required");
@@ -49,13 +49,13 @@ async function closedFromTheStart(stage: Stage): Promise<readonly Check[]> {
 }
 
 /** Tries each operation as each principal on each node. */
-async function matrix(stage: Stage, cluster: DoorsCluster): Promise<Check> {
+async function matrix(stage: Stage, cluster: AuthCluster): Promise<Check> {
   const client = cluster.client(true, cluster.tokens.get("root"));
   await cluster.settle(client);
   const attempts: Attempt[] = [];
   const ca = readFileSync(cluster.ca);
   for (const [at, host] of cluster.hosts.entries()) {
-    stage.say(`each principal tries each request at ${cluster.nodes[at]?.id}`);
+    stage.log(`each principal tries each request at ${cluster.nodes[at]?.id}`);
     const { id } = await client.leases.grant(60_000);
     await client.put("b/leased", "1", { lease: id });
     await client.putAll({ "a/1": "1", "b/1": "1" });
@@ -76,12 +76,12 @@ async function matrix(stage: Stage, cluster: DoorsCluster): Promise<Check> {
   };
 }
 
-async function revocation(stage: Stage, cluster: DoorsCluster): Promise<Check> {
+async function revocation(stage: Stage, cluster: AuthCluster): Promise<Check> {
   await cluster.createToken("leaving", ["--read", "a/"]);
   const client = cluster.client(true, cluster.tokens.get("leaving"));
   const watch = client.watch({ prefix: "a/" });
   await watch.started;
-  stage.say("balsa token revoke, while a watch is open");
+  stage.log("balsa token revoke, while a watch is open");
   const ended = watch.next().then(
     () => "a change",
     (cause: unknown) => ({ cause, at: now() }),
@@ -101,8 +101,8 @@ async function revocation(stage: Stage, cluster: DoorsCluster): Promise<Check> {
   };
 }
 
-async function closedWhileUsed(stage: Stage): Promise<readonly Check[]> {
-  const cluster = await DoorsCluster.place(stage, "open");
+async function securedUnderLoad(stage: Stage): Promise<readonly Check[]> {
+  const cluster = await AuthCluster.create(stage, "open");
   await cluster.startAll("off", "off");
   const open = cluster.client(false);
   await cluster.settle(open);
@@ -114,15 +114,15 @@ async function closedWhileUsed(stage: Stage): Promise<readonly Check[]> {
       await cluster.start(node, mode, tokens);
     }
   };
-  stage.say("each port accepts TLS too, and tokens are accepted");
+  stage.log("each port accepts TLS too, and tokens are accepted");
   await restart("both", "accepted");
   await cluster.createToken("root", principals.root);
   await cluster.createToken("program", ["--read", "a/", "--write", "a/"]);
-  stage.say("the programs use both");
+  stage.log("the programs use both");
   const secure = cluster.client(true, cluster.tokens.get("program"));
   load.use(secure);
   await load.more(callsBetween);
-  stage.say("TLS and tokens are required");
+  stage.log("TLS and tokens are required");
   await restart("required", "required");
   await load.more(callsBetween);
   const [calls, failed] = [load.calls, load.failures.length];
@@ -152,13 +152,13 @@ function counted(open: readonly boolean[]): Pick<Check, "measured" | "holds"> {
 
 /** Whether a client without TLS and token can read from this host. */
 async function isOpen(host: string): Promise<boolean> {
-  const answer = await fetch(`http://${host}/key/a`).catch(() => null);
-  return answer !== null && (answer.ok || answer.status === 404);
+  const response = await fetch(`http://${host}/key/a`).catch(() => null);
+  return response !== null && (response.ok || response.status === 404);
 }
 
 /** Returns how many nodes serve their new certificate. */
-async function replaceCertificates(stage: Stage, cluster: DoorsCluster): Promise<number> {
-  stage.say("balsa cert node n1, n2, n3 --yes, while they run");
+async function replaceCertificates(stage: Stage, cluster: AuthCluster): Promise<number> {
+  stage.log("balsa cert node n1, n2, n3 --yes, while they run");
   const ca = readFileSync(cluster.ca);
   let replaced = 0;
   for (const [at, host] of cluster.hosts.entries()) {

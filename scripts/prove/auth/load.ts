@@ -11,7 +11,7 @@ export class ClientLoad {
   calls = 0;
   readonly failures: string[] = [];
   #client: BalsaClient;
-  #isOver = false;
+  #isStopped = false;
   readonly #loops: Promise<unknown>;
 
   constructor(client: BalsaClient, programs: number) {
@@ -31,13 +31,13 @@ export class ClientLoad {
   }
 
   async stop(): Promise<void> {
-    this.#isOver = true;
+    this.#isStopped = true;
     await this.#loops;
   }
 
   /** Alternates a write and a read that must see it. */
   async #run(key: string): Promise<void> {
-    for (let round = 1; !this.#isOver; round++) {
+    for (let round = 1; !this.#isStopped; round++) {
       await this.#count(async () => void (await this.#client.put(key, String(round))));
       await this.#count(async () => {
         const value = await this.#client.getText(key);

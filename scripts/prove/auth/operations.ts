@@ -115,16 +115,16 @@ export async function tryAll(
 ): Promise<readonly Attempt[]> {
   const attempts: Attempt[] = [];
   const known = [...tokens].toSorted(([one], [other]) => Number(one === "root") - Number(other === "root"));
-  const callers = [["nobody", undefined], ["stranger", strangersToken(tokens)], ...known] as const;
+  const callers = [["nobody", undefined], ["stranger", unknownToken(tokens)], ...known] as const;
   for (const [by, token] of callers) {
     const status = await statusOf(operation, { host, ca, token });
-    attempts.push({ operation, by, wanted: wantedOf(operation, by), got: verdictOf(status) });
+    attempts.push({ operation, by, wanted: wantedOf(operation, by), got: decisionOf(status) });
   }
   return attempts;
 }
 
 /** A well-formed token, so that only the cluster's lookup can reject it. */
-function strangersToken(tokens: ReadonlyMap<string, string>): string {
+function unknownToken(tokens: ReadonlyMap<string, string>): string {
   const known = tokens.get("root") ?? "";
   const random = randomBytes(64).toString("base64url");
   return known.slice(0, -20) + random.slice(0, 20);
@@ -137,18 +137,21 @@ function wantedOf({ may }: Operation, by: string): string {
 }
 
 /** An authorized request may still fail with 404, 409 or 410. */
-function verdictOf(status: number): string {
+function decisionOf(status: number): string {
   return (status >= 200 && status < 400) || [404, 409, 410].includes(status) ? "let in" : String(status);
 }
 
-interface Door {
+interface Endpoint {
   readonly host: string;
   readonly ca: Buffer;
   readonly token: string | undefined;
 }
 
 /** The response status, or 0 without a response. Does not wait for the body, because a watch never ends. */
-function statusOf({ method = "GET", path, body, headers = {} }: Operation, { host, ca, token }: Door): Promise<number> {
+function statusOf(
+  { method = "GET", path, body, headers = {} }: Operation,
+  { host, ca, token }: Endpoint,
+): Promise<number> {
   const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
   return new Promise((resolve) => {
     const options = { method, ca, agent: false, headers: { ...headers, ...authorization }, timeout: 10_000 } as const;

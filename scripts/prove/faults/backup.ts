@@ -45,7 +45,7 @@ export const backup: Experiment = {
     const client = new BalsaClient({ endpoints: nodes.map((node) => node.url), timeoutMs: 30_000 });
     const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "backup" });
     try {
-      stage.say(`putting ${formatCount(keys)} keys`);
+      stage.log(`putting ${formatCount(keys)} keys`);
       await putKeys(client, keys);
       const churn = new Churn(client);
       await sleep(beforeMs);
@@ -70,7 +70,7 @@ async function balsa(...args: readonly string[]): Promise<Readonly<Record<string
 }
 
 async function save(node: StagedNode, file: string): Promise<Backup> {
-  node.say(`taking a backup from ${node.id}`);
+  node.log(`taking a backup from ${node.id}`);
   const beganAt = now();
   const { revision, bytes } = await balsa("snapshot", "save", file, "--endpoints", node.url);
   return { node, file, revision: Number(revision), bytes: Number(bytes), beganAt, endedAt: now() };
@@ -132,16 +132,16 @@ async function compare(
   { node, file, revision, beganAt }: Backup,
   report: LoadReport,
 ): Promise<readonly Check[]> {
-  stage.say(`restoring the backup from ${node.id}`);
-  const places = await stage.places(2);
-  const [first, second] = places;
+  stage.log(`restoring the backup from ${node.id}`);
+  const nodes = await stage.createNodes(2);
+  const [first, second] = nodes;
   if (first === undefined || second === undefined) throw new RangeError("two nodes");
   await balsa("snapshot", "restore", file, "--id", first.id, "--data", first.data);
   await first.start();
   await second.start(["--join", first.url]);
   const restored = new BalsaClient({ endpoints: [second.url], timeoutMs: 30_000 });
   try {
-    stage.say(`comparing it with revision ${revision}`);
+    stage.log(`comparing it with revision ${revision}`);
     const found = new Set<string>();
     // A restore raises all revisions by one offset (docs/backup.md). Nothing has been written since.
     await restored.get("churn/0");
@@ -172,7 +172,7 @@ async function compare(
     ];
   } finally {
     restored.close();
-    await Promise.all(places.map((place) => place.kill()));
+    await Promise.all(nodes.map((restoredNode) => restoredNode.kill()));
   }
 }
 

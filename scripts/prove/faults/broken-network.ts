@@ -32,7 +32,10 @@ const shapes: readonly Shape[] = [
   { name: "the leader with one more", links: (leader, [one = "", ...three]) => between([leader, one], three) },
   { name: "two followers", links: (leader, [one = "", two = "", ...rest]) => between([one, two], [leader, ...rest]) },
   { name: "the leader cannot send", links: (leader, others) => others.map((other) => ({ from: leader, to: other })) },
-  { name: "the leader cannot receive", links: (leader, others) => others.map((other) => ({ from: other, to: leader })) },
+  {
+    name: "the leader cannot receive",
+    links: (leader, others) => others.map((other) => ({ from: other, to: leader })),
+  },
   { name: "one link of the leader", links: (leader, [one = ""]) => between([leader], [one]) },
 ];
 
@@ -95,7 +98,7 @@ export async function breakNetwork(stage: Stage, network: Network): Promise<read
       {
         what: "stale linearizable reads",
         wanted: "0",
-        measured: `${reads.stale} of ${formatCount(reads.reads)}${reads.example === null ? "" : ` (${reads.example})`}; ${formatCount(reads.refused)} rejected`,
+        measured: `${reads.stale} of ${formatCount(reads.reads)}${reads.example === null ? "" : ` (${reads.example})`}; ${formatCount(reads.rejected)} rejected`,
         holds: reads.stale === 0 && reads.reads > 0 && reads.written > 0,
       },
       outcomes(report),
@@ -124,7 +127,7 @@ async function breakOnce(nodes: readonly StagedNode[], network: Network, load: L
   const leader = await leaderOf(nodes);
   const others = nodes.filter((node) => node !== leader).map(({ id }) => id);
   const before = (await leader.status())?.term ?? 0;
-  leader.say(`cutting off ${shape.name}`);
+  leader.log(`cutting off ${shape.name}`);
   network.cut(shape.links(leader.id, others));
   const cutAt = now();
   await load.writesAfter(cutAt, giveUpMs);
@@ -157,7 +160,7 @@ function termsCheck(rounds: readonly Round[]): Check {
   return check("terms that one cut and its healing took, most", "<= 4", String(most), most <= 4);
 }
 
-function outcomes({ writer, refused, unknown }: { writer: Uint32Array; refused: number; unknown: number }): Check {
-  const measured = `${formatCount(writer.length)} / ${refused} / ${unknown}`;
+function outcomes({ writer, rejected, unknown }: { writer: Uint32Array; rejected: number; unknown: number }): Check {
+  const measured = `${formatCount(writer.length)} / ${rejected} / ${unknown}`;
   return { what: "acknowledged / rejected / unknown", wanted: "", measured, holds: true };
 }

@@ -74,9 +74,9 @@ function workChecks({ counts }: KeyedClients, kills: number, seconds: number): r
       formatCount(counts.repeatedInSession),
       counts.repeatedInSession >= repeatedMin / 4,
     ),
-    check("retried after a rejection", "", formatCount(counts.repeatedRefused), true),
+    check("retried after a rejection", "", formatCount(counts.repeatedRejected), true),
     check("conditions that failed", "", formatCount(counts.conflicts), true),
-    check("unexpected responses", "0", counts.odd ?? "0", counts.odd === null),
+    check("unexpected responses", "0", counts.unexpected ?? "0", counts.unexpected === null),
   ];
 }
 
@@ -111,7 +111,7 @@ async function countsOf(node: StagedNode, kind: Counter["kind"], key: string): P
 }
 
 async function recordOf(node: StagedNode, key: string): Promise<{ readonly version: number; readonly value: string }> {
-  const answer = await fetch(`${node.url}/key/${key}`, { headers: { accept: "application/json" } });
-  if (answer.status === 404) return { version: 0, value: "0" };
-  return (await answer.json()) as { version: number; value: string };
+  const response = await fetch(`${node.url}/key/${key}`, { headers: { accept: "application/json" } });
+  if (response.status === 404) return { version: 0, value: "0" };
+  return (await response.json()) as { version: number; value: string };
 }

@@ -55,7 +55,7 @@ async function killLeaders(nodes: readonly StagedNode[], load: Load): Promise<re
     withinMs("writes again, longest", resumeMsMax, Math.max(...gaps)),
     { what: "each", wanted: "", measured: gaps.map(formatMs).join(", "), holds: true },
     withinMs("killed node caught up after its restart, longest", giveUpMs, Math.max(...caughtUpMs)),
-    check("acknowledged / rejected / unknown", "", `${written} / ${report.refused} / ${report.unknown}`, true),
+    check("acknowledged / rejected / unknown", "", `${written} / ${report.rejected} / ${report.unknown}`, true),
     ...lossChecks(
       verdicts,
       nodes.map((node) => node.id),

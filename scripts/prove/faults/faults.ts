@@ -49,7 +49,7 @@ export async function injectFaults(
     const fault = faults.find((candidate) => candidate.name === name);
     if (fault === undefined) continue;
     const beganAt = performance.now();
-    nodes[0]?.say(name);
+    nodes[0]?.log(name);
     await fault.begin();
     await sleep(between(fault.lastsMs));
     await fault.end();

@@ -42,7 +42,7 @@ export const heal: Experiment = {
 };
 
 function checksOf(outcomes: readonly Outcome[]): readonly Check[] {
-  const healed = outcomes.filter(({ said, failure }) => said === "" && failure === null);
+  const healed = outcomes.filter(({ lastLogLine, failure }) => lastLogLine === "" && failure === null);
   const times = healed.map(({ votesMs }) => votesMs);
   const acknowledged = outcomes.reduce((sum, outcome) => sum + outcome.acknowledged, 0);
   const lost = outcomes.reduce((sum, outcome) => sum + outcome.lost, 0);
@@ -50,7 +50,7 @@ function checksOf(outcomes: readonly Outcome[]): readonly Check[] {
     note("damages, and kinds of them", `${outcomes.length}, ${new Set(outcomes.map(({ damage }) => damage)).size}`),
     note("came back by themselves", `${healed.length}`),
     note("had a vote again after, median and longest", `${formatMs(median(times))}, ${formatMs(Math.max(...times))}`),
-    ...outcomes.filter((outcome) => !healed.includes(outcome)).map(helplessness),
+    ...outcomes.filter((outcome) => !healed.includes(outcome)).map(manualRepairCheck),
     {
       what: "acknowledged writes wrong or missing on any node",
       wanted: "0",
@@ -60,12 +60,12 @@ function checksOf(outcomes: readonly Outcome[]): readonly Check[] {
   ];
 }
 
-function helplessness(outcome: Outcome): Check {
-  const { damage, what, said, failure } = outcome;
+function manualRepairCheck(outcome: Outcome): Check {
+  const { damage, what, lastLogLine, failure } = outcome;
   return check(
     `${damage.name} (${what}): ended and said what to do`,
     "yes",
-    failure ?? said,
+    failure ?? lastLogLine,
     faultOf(outcome) === null,
   );
 }

@@ -6,7 +6,7 @@
 
 import { sleep } from "../../../src/base/async/timer.ts";
 import { errorOf } from "../../../src/client/call/response.ts";
-import { type Answer, ExchangeError, exchange } from "../../../src/client/transport/exchange.ts";
+import { type BufferedResponse, ExchangeError, exchange } from "../../../src/client/transport/exchange.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
 import type { Recorded } from "../../history/json-lines.ts";
 import type { Value } from "../../history/operation.ts";
@@ -44,7 +44,7 @@ interface Seen {
   readonly etag: string | null;
 }
 
-interface Ask {
+interface KeyRequest {
   readonly key: string;
   readonly do: "get" | "put" | "delete" | "compareAndSet";
   readonly value?: string;
@@ -52,7 +52,7 @@ interface Ask {
   readonly headers?: Readonly<Record<string, string>>;
 }
 
-type Ended = Pick<Recorded, "outcome" | "value" | "answer" | "revision" | "modRevision">;
+type Completion = Pick<Recorded, "outcome" | "value" | "answer" | "revision" | "modRevision">;
 
 const methods = { get: "GET", put: "PUT", delete: "DELETE", compareAndSet: "PUT" } as const;
 
@@ -91,57 +91,60 @@ export class HistoryClients {
   async #run(process: string, lane: Lane): Promise<void> {
     let seen: Seen | null = null;
     while (!this.#stopping) {
-      const ask = this.#nextAsk(lane, seen);
-      const { ended, etag } = await this.#perform(process, ask);
+      const request = this.#nextRequest(lane, seen);
+      const { ended, etag } = await this.#perform(process, request);
       if (ended.outcome !== "failed") lane.operations += 1;
-      if (ended.outcome === "unknown" && ask.do !== "get") lane.unknown += 1;
-      if (ended.outcome === "ok" && ask.do === "get") seen = { key: ask.key, value: ended.value ?? null, etag };
-      else if (ask.do === "compareAndSet") seen = null;
+      if (ended.outcome === "unknown" && request.do !== "get") lane.unknown += 1;
+      if (ended.outcome === "ok" && request.do === "get") seen = { key: request.key, value: ended.value ?? null, etag };
+      else if (request.do === "compareAndSet") seen = null;
       if (ended.outcome !== "ok") await sleep(failurePauseMs);
     }
   }
 
   /** 40 % gets and 10 % deletes. 30 % are compare-and-sets if the client last read this key, and the rest are puts. */
-  #nextAsk(lane: Lane, seen: Seen | null): Ask {
+  #nextRequest(lane: Lane, seen: Seen | null): KeyRequest {
     if (lane.operations >= operationsPerKey || lane.unknown >= unknownPerKey) {
       lane.keys += 1;
       lane.operations = 0;
       lane.unknown = 0;
     }
     const key = `${lane.name}-${lane.keys}`;
-    const luck = Math.random();
-    if (luck < 0.4) return { key, do: "get" };
-    if (luck < 0.5) return { key, do: "delete" };
+    const roll = Math.random();
+    if (roll < 0.4) return { key, do: "get" };
+    if (roll < 0.5) return { key, do: "delete" };
     this.#values += 1;
     const value = `v${this.#values}`;
-    if (luck < 0.7 || seen?.key !== key) return { key, do: "put", value };
+    if (roll < 0.7 || seen?.key !== key) return { key, do: "put", value };
     const headers = seen.etag === null ? { "if-none-match": "*" } : { "if-match": seen.etag };
     return { key, do: "compareAndSet", value, expected: seen.value, headers };
   }
 
-  async #perform(process: string, ask: Ask): Promise<{ readonly ended: Ended; readonly etag: string | null }> {
+  async #perform(
+    process: string,
+    request: KeyRequest,
+  ): Promise<{ readonly ended: Completion; readonly etag: string | null }> {
     const node = this.#pickNode();
     const from = performance.now();
-    let ended: Ended;
+    let ended: Completion;
     let etag: string | null = null;
     try {
-      const answer = await exchange(this.#transport, {
-        method: methods[ask.do],
+      const response = await exchange(this.#transport, {
+        method: methods[request.do],
         endpoint: new URL(node.url),
-        path: `/key/${ask.key}`,
-        headers: { ...ask.headers, "balsa-timeout": `${nodeTimeoutMs}ms` },
-        ...(ask.value === undefined ? {} : { body: Buffer.from(ask.value) }),
+        path: `/key/${request.key}`,
+        headers: { ...request.headers, "balsa-timeout": `${nodeTimeoutMs}ms` },
+        ...(request.value === undefined ? {} : { body: Buffer.from(request.value) }),
         timeoutMs: callTimeoutMs,
       });
-      ended = endOf(ask, answer);
-      etag = answer.headers.get("etag") ?? null;
+      ended = completionOf(request, response);
+      etag = response.headers.get("etag") ?? null;
     } catch (cause) {
       if (!(cause instanceof ExchangeError)) throw cause;
       ended = { outcome: cause.sent ? "unknown" : "failed" };
     }
     const to = performance.now();
     if (ended.outcome !== "ok") this.#avoidUntil.set(node.id, to + avoidMs);
-    const { key, do: what, value, expected } = ask;
+    const { key, do: what, value, expected } = request;
     this.recorded.push({
       ...{ process, node: node.id, key, do: what },
       ...(value === undefined ? {} : { value }),
@@ -165,25 +168,29 @@ export class HistoryClients {
 }
 
 /** Throws for an unexpected response. */
-function endOf(ask: Ask, answer: Answer): Ended {
-  const revision = numberIn(answer, "balsa-revision");
-  const modRevision = numberIn(answer, "etag");
+function completionOf(request: KeyRequest, response: BufferedResponse): Completion {
+  const revision = numberIn(response, "balsa-revision");
+  const modRevision = numberIn(response, "etag");
   const at = { outcome: "ok", ...(revision === null ? {} : { revision }) } as const;
-  if (ask.do === "get" && answer.status === 200) {
-    return { ...at, value: Buffer.from(answer.body).toString(), ...(modRevision === null ? {} : { modRevision }) };
+  if (request.do === "get" && response.status === 200) {
+    return { ...at, value: Buffer.from(response.body).toString(), ...(modRevision === null ? {} : { modRevision }) };
   }
-  if (ask.do !== "get" && answer.status === 204) {
-    if (ask.do === "delete") return { ...at, answer: answer.headers.get("balsa-deleted") === "1" };
-    return { ...at, ...(ask.do === "put" ? {} : { answer: true }), ...(modRevision === null ? {} : { modRevision }) };
+  if (request.do !== "get" && response.status === 204) {
+    if (request.do === "delete") return { ...at, answer: response.headers.get("balsa-deleted") === "1" };
+    return {
+      ...at,
+      ...(request.do === "put" ? {} : { answer: true }),
+      ...(modRevision === null ? {} : { modRevision }),
+    };
   }
-  const { code, outcome, message } = errorOf(answer);
-  if (ask.do === "get" && code === "KEY_NOT_FOUND") return { ...at, value: null };
-  if (ask.do === "compareAndSet" && code === "PRECONDITION_FAILED") return { ...at, answer: false };
-  if (answer.status < 500) throw new Error(`${ask.do} returned ${answer.status} ${code}: ${message}`);
+  const { code, outcome, message } = errorOf(response);
+  if (request.do === "get" && code === "KEY_NOT_FOUND") return { ...at, value: null };
+  if (request.do === "compareAndSet" && code === "PRECONDITION_FAILED") return { ...at, answer: false };
+  if (response.status < 500) throw new Error(`${request.do} returned ${response.status} ${code}: ${message}`);
   return { outcome: outcome === "not-applied" ? "failed" : "unknown" };
 }
 
-function numberIn(answer: Answer, header: string): number | null {
-  const text = answer.headers.get(header)?.replaceAll('"', "");
+function numberIn(response: BufferedResponse, header: string): number | null {
+  const text = response.headers.get(header)?.replaceAll('"', "");
   return text !== undefined && /^\d{1,15}$/.test(text) ? Number(text) : null;
 }

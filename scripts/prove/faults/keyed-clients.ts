@@ -8,7 +8,7 @@ import { randomInt, randomUUID } from "node:crypto";
 import { Agent } from "node:http";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { WriteSession } from "../../../src/client/call/write-names.ts";
-import { type CallAnswer, call } from "../../stage/http-call.ts";
+import { type CallResponse, call } from "../../stage/http-call.ts";
 
 /** The operation that increments a counter. */
 export type CounterKind = "put" | "compareAndSet" | "transaction";
@@ -30,14 +30,14 @@ export interface KeyedCounts {
   /** The part of `repeatedUnknown` that used a session. */
   repeatedInSession: number;
   /** Retries of writes that were certainly not applied. */
-  repeatedRefused: number;
+  repeatedRejected: number;
   /** Conditions that failed because another client wrote first. */
   conflicts: number;
   /** The first unexpected response; null if there was none. */
-  odd: string | null;
+  unexpected: string | null;
 }
 
-interface Ask {
+interface WriteRequest {
   readonly method: "PUT" | "POST";
   readonly path: string;
   readonly body: string;
@@ -48,32 +48,32 @@ const callTimeoutMs = 8_000;
 /** Write timeouts are short, so that many expire while the command is in flight. */
 const timeoutMsMin = 4;
 const timeoutMsMax = 250;
-const repeatPauseMs = 20;
+const retryPauseMs = 20;
 
 /** Identifies a write across retries: its own Idempotency-Key, or a number in a session that several clients share. */
-export interface WriteName {
+export interface RequestId {
   /** The header fields of each attempt. */
   readonly fields: () => Readonly<Record<string, string>>;
   /** Called once the write will not be retried. */
   readonly settle: () => void;
 }
 
-export type NameWrite = () => Promise<WriteName>;
+export type NextRequestId = () => Promise<RequestId>;
 
-function nameByKey(): Promise<WriteName> {
+function newIdempotencyKey(): Promise<RequestId> {
   const key = randomUUID();
   return Promise.resolve({ fields: () => ({ "idempotency-key": key }), settle: () => undefined });
 }
 
 /** Numbers the writes of one session. `open` returns the session's id, and is called once. */
-export function numberIn(open: () => Promise<string>): NameWrite {
+export function sessionRequestIds(open: () => Promise<string>): NextRequestId {
   let opening: Promise<WriteSession> | undefined;
   return async () => {
     opening ??= open().then((id) => new WriteSession(id));
     const session = await opening;
-    const number = session.take();
+    const number = session.assign();
     return {
-      fields: () => ({ "balsa-session": session.placeOf(number) }),
+      fields: () => ({ "balsa-session": session.headerOf(number) }),
       settle: () => session.settle(number),
     };
   };
@@ -85,9 +85,9 @@ export class KeyedClients {
     sent: 0,
     repeatedUnknown: 0,
     repeatedInSession: 0,
-    repeatedRefused: 0,
+    repeatedRejected: 0,
     conflicts: 0,
-    odd: null,
+    unexpected: null,
   };
   readonly #urls: readonly string[];
   readonly #agent = new Agent({ keepAlive: true, maxSockets: Number.POSITIVE_INFINITY });
@@ -99,7 +99,7 @@ export class KeyedClients {
     this.#urls = urls;
     this.counters = counters.map((counter) => ({ ...counter, acknowledged: 0 }));
     this.#running = this.counters.flatMap((counter) => {
-      const name = counter.names === "keys" ? nameByKey : numberIn(() => this.#openSession());
+      const name = counter.names === "keys" ? newIdempotencyKey : sessionRequestIds(() => this.#openSession());
       return Array.from({ length: clientsPerCounter }, () => this.#count(counter, name));
     });
   }
@@ -111,11 +111,11 @@ export class KeyedClients {
     this.#agent.destroy();
   }
 
-  async #count(counter: Counter, name: NameWrite): Promise<void> {
+  async #count(counter: Counter, name: NextRequestId): Promise<void> {
     while (!this.#stopping) if (await this.#increment(counter, name)) counter.acknowledged += 1;
   }
 
-  async #increment({ kind, key }: Counter, name: NameWrite): Promise<boolean> {
+  async #increment({ kind, key }: Counter, name: NextRequestId): Promise<boolean> {
     switch (kind) {
       case "put":
         return isPut(await this.#settle({ method: "PUT", path: `/key/${key}`, body: randomUUID(), headers: {} }, name));
@@ -124,9 +124,9 @@ export class KeyedClients {
         const put = (name: string) => ({ put: { key: name, value: randomUUID() } });
         const body = JSON.stringify({ if: [], then: [put(key), put(twinOf(key))] });
         const headers = { "content-type": "application/json" };
-        const answer = await this.#settle({ method: "POST", path: "/txn", body, headers }, name);
-        if (answer.status !== 200) this.#noteOdd(answer);
-        return answer.status === 200;
+        const response = await this.#settle({ method: "POST", path: "/txn", body, headers }, name);
+        if (response.status !== 200) this.#recordUnexpected(response);
+        return response.status === 200;
       }
       case "compareAndSet": {
         const found = await this.#read(key);
@@ -139,32 +139,33 @@ export class KeyedClients {
   }
 
   /** Retries the write until its outcome is known. */
-  async #settle(ask: Ask, nameWrite: NameWrite): Promise<CallAnswer> {
-    const name = await nameWrite();
-    const answer = await this.#repeat(ask, name);
+  async #settle(request: WriteRequest, nextRequestId: NextRequestId): Promise<CallResponse> {
+    const name = await nextRequestId();
+    const response = await this.#retry(request, name);
     name.settle();
-    return answer;
+    return response;
   }
 
-  async #repeat(ask: Ask, name: WriteName): Promise<CallAnswer> {
+  async #retry(request: WriteRequest, name: RequestId): Promise<CallResponse> {
     for (let at = randomInt(this.#urls.length); ; at += 1) {
       this.counts.sent += 1;
       const headers = {
-        ...ask.headers,
+        ...request.headers,
         ...name.fields(),
         "balsa-timeout": `${randomInt(timeoutMsMin, timeoutMsMax)}ms`,
       };
-      const url = `${this.#urls[at % this.#urls.length]}${ask.path}`;
-      const answer = await call({ ...ask, agent: this.#agent, url, headers, timeoutMs: callTimeoutMs });
-      if (typeof answer === "object" && answer.status < 500) {
-        if (answer.status === 412) this.counts.conflicts += 1;
-        else if (answer.status >= 300) this.#noteOdd(answer);
-        return answer;
+      const url = `${this.#urls[at % this.#urls.length]}${request.path}`;
+      const response = await call({ ...request, agent: this.#agent, url, headers, timeoutMs: callTimeoutMs });
+      if (typeof response === "object" && response.status < 500) {
+        if (response.status === 412) this.counts.conflicts += 1;
+        else if (response.status >= 300) this.#recordUnexpected(response);
+        return response;
       }
-      const refused = answer === "refused" || (typeof answer === "object" && answer.body.includes('"not-applied"'));
-      this.counts[refused ? "repeatedRejected" : "repeatedUnknown"] += 1;
-      if (!refused && "balsa-session" in name.fields()) this.counts.repeatedInSession += 1;
-      await sleep(refused ? repeatPauseMs : 0);
+      const isNotApplied =
+        response === "refused" || (typeof response === "object" && response.body.includes('"not-applied"'));
+      this.counts[isNotApplied ? "repeatedRejected" : "repeatedUnknown"] += 1;
+      if (!isNotApplied && "balsa-session" in name.fields()) this.counts.repeatedInSession += 1;
+      await sleep(isNotApplied ? retryPauseMs : 0);
     }
   }
 
@@ -173,23 +174,24 @@ export class KeyedClients {
     for (let at = randomInt(this.#urls.length); ; at += 1) {
       const url = `${this.#urls[at % this.#urls.length]}/session`;
       const headers = { "balsa-session": "new" };
-      const answer = await call({ agent: this.#agent, method: "POST", url, headers, timeoutMs: callTimeoutMs });
-      if (typeof answer === "object" && answer.status === 201) return (JSON.parse(answer.body) as { id: string }).id;
-      await sleep(repeatPauseMs);
+      const response = await call({ agent: this.#agent, method: "POST", url, headers, timeoutMs: callTimeoutMs });
+      if (typeof response === "object" && response.status === 201)
+        return (JSON.parse(response.body) as { id: string }).id;
+      await sleep(retryPauseMs);
     }
   }
 
-  async #read(key: string): Promise<CallAnswer> {
+  async #read(key: string): Promise<CallResponse> {
     for (let at = randomInt(this.#urls.length); ; at += 1) {
       const url = `${this.#urls[at % this.#urls.length]}/key/${key}`;
-      const answer = await call({ agent: this.#agent, method: "GET", url, timeoutMs: callTimeoutMs });
-      if (typeof answer === "object" && (answer.status === 200 || answer.status === 404)) return answer;
-      await sleep(repeatPauseMs);
+      const response = await call({ agent: this.#agent, method: "GET", url, timeoutMs: callTimeoutMs });
+      if (typeof response === "object" && (response.status === 200 || response.status === 404)) return response;
+      await sleep(retryPauseMs);
     }
   }
 
-  #noteOdd({ status, body }: CallAnswer): void {
-    this.counts.odd ??= `${status} ${body.slice(0, 200)}`;
+  #recordUnexpected({ status, body }: CallResponse): void {
+    this.counts.unexpected ??= `${status} ${body.slice(0, 200)}`;
   }
 }
 
@@ -198,6 +200,6 @@ export function twinOf(key: string): string {
   return `${key}-twin`;
 }
 
-function isPut({ status }: CallAnswer): boolean {
+function isPut({ status }: CallResponse): boolean {
   return status === 204;
 }

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { checkHistory, type Report } from "../../history/check.ts";
 import { explain } from "../../history/explain.ts";
 import { historyOf, type Recorded, writeJsonLines } from "../../history/json-lines.ts";
-import { revisionBreaches } from "../../history/revisions.ts";
+import { revisionViolations } from "../../history/revisions.ts";
 import { leaderOf, type Stage } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
@@ -49,7 +49,7 @@ interface Run {
 
 async function underFaults(stage: Stage, size: number, { forMs, path }: Run): Promise<readonly Check[]> {
   const network = new PeerNetwork();
-  const nodes = await stage.cluster(size, (id, port) => network.before(id, port));
+  const nodes = await stage.cluster(size, (id, port) => network.addProxy(id, port));
   const clients = new HistoryClients({ nodes, lanes, clientsPerLane, prefix: `n${size}` });
   let injected: readonly Injected[] = [];
   const startedAt = performance.now();
@@ -57,7 +57,7 @@ async function underFaults(stage: Stage, size: number, { forMs, path }: Run): Pr
     await leaderOf(nodes);
     injected = await injectFaults(nodes, network, forMs);
     await clients.stop();
-    nodes[0]?.say("reading all keys once more");
+    nodes[0]?.log("reading all keys once more");
     await clients.readAll();
   } finally {
     await clients.stop();
@@ -69,14 +69,14 @@ async function underFaults(stage: Stage, size: number, { forMs, path }: Run): Pr
   }
   await Promise.all(nodes.map((node) => node.kill()));
   await network.close();
-  stage.say("checking the history");
+  stage.log("checking the history");
   return checksOf(`${size} nodes`, clients.recorded, injected);
 }
 
 function checksOf(name: string, recorded: readonly Recorded[], injected: readonly Injected[]): readonly Check[] {
   const report = checkHistory(historyOf(recorded));
   if (report.verdict !== "linearizable") process.stdout.write(`  ${name}: ${explain(report)}`);
-  const breaches = revisionBreaches(recorded);
+  const violations = revisionViolations(recorded);
   const resumptions = resumptionsOf(recorded, injected);
   const resumption = (what: string, majority: boolean): Check => {
     const measured = slowest(resumptions.filter(({ fault }) => fault.leavesMajority === majority));
@@ -97,8 +97,8 @@ function checksOf(name: string, recorded: readonly Recorded[], injected: readonl
     {
       what: `${name}: revisions that go back, or differ for one value`,
       wanted: "0",
-      measured: `${breaches.length}${breaches.length === 0 ? "" : ` (${breaches[0]})`}`,
-      holds: breaches.length === 0,
+      measured: `${violations.length}${violations.length === 0 ? "" : ` (${violations[0]})`}`,
+      holds: violations.length === 0,
     },
     check(`${name}: the history is`, "linearizable", verdictOf(report), report.verdict === "linearizable"),
   ];

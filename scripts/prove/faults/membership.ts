@@ -27,13 +27,13 @@ export const membership: Experiment = {
     "removed twice, a machine is lost and replaced by one command, and every acknowledged write is read on each of " +
     "the three that are left.",
   async run(stage: Stage) {
-    const nodes = await stage.places(5);
+    const nodes = await stage.createNodes(5);
     const [first] = nodes;
     if (first === undefined) throw new Error("no node was placed");
     await first.start(["--bootstrap"]);
     const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "membership" });
     try {
-      return await new Course(nodes, load).run();
+      return await new MembershipScenario(nodes, load).run();
     } finally {
       await load.terminate();
     }
@@ -41,7 +41,7 @@ export const membership: Experiment = {
 };
 
 /** Runs the steps of the experiment and collects their checks. */
-class Course {
+class MembershipScenario {
   readonly #load: Load;
   readonly #checks: Check[] = [];
   readonly #steps: { readonly what: string; readonly startedAt: number }[] = [];
@@ -63,7 +63,7 @@ class Course {
     await sleep(settleMs);
     const endedAt = now();
     const report = await this.#load.stop();
-    this.#check("members in the end", "3 voters", await rolesAt(this.#anyone()));
+    this.#check("members in the end", "3 voters", await rolesAt(this.#anyMember()));
     const gap = longestGap(report, beganAt, endedAt);
     const step = this.#steps.findLast(({ startedAt }) => startedAt <= gap.beganAt);
     this.#checks.push({
@@ -73,7 +73,7 @@ class Course {
       holds: gap.ms <= gapMsMax,
     });
     const written = formatCount(report.writer.length);
-    this.#note("acknowledged / rejected / unknown", `${written} / ${report.refused} / ${report.unknown}`);
+    this.#note("acknowledged / rejected / unknown", `${written} / ${report.rejected} / ${report.unknown}`);
     const ids = this.#members.map(({ id }) => id);
     this.#checks.push(...lossChecks(await verifyOn(this.#members, this.#load.prefix, report), ids));
     return this.#checks;
@@ -95,12 +95,12 @@ class Course {
   }
 
   async #addDeadAddress(): Promise<void> {
-    const door = this.#anyone();
+    const contactNode = this.#anyMember();
     this.#step("a dead address joins");
-    const joined = await post(`${door.url}/join`, deadAddress, "3s");
+    const joined = await post(`${contactNode.url}/join`, deadAddress, "3s");
     this.#check("a dead address joins", "504 TIMEOUT", joined);
-    this.#check("and stays a learner", "5 voters, 1 learner", await rolesAt(door));
-    this.#check("and is removed", "200", await post(`${door.url}/remove`, { id: deadAddress.id }));
+    this.#check("and stays a learner", "5 voters, 1 learner", await rolesAt(contactNode));
+    this.#check("and is removed", "200", await post(`${contactNode.url}/remove`, { id: deadAddress.id }));
   }
 
   /** Sends the removal to a follower, and stops the node only after the response, as an operator would. */
@@ -108,10 +108,14 @@ class Course {
     await sleep(settleMs);
     const leader = await leaderOf(this.#members);
     const others = this.#members.filter((node) => node !== leader);
-    const door = others[0] ?? leader;
+    const contactNode = others[0] ?? leader;
     const startedAt = now();
     this.#step(`the leader is removed, ${which} time`);
-    this.#check(`the leader is removed, ${which} time`, "200", await post(`${door.url}/remove`, { id: leader.id }));
+    this.#check(
+      `the leader is removed, ${which} time`,
+      "200",
+      await post(`${contactNode.url}/remove`, { id: leader.id }),
+    );
     this.#note("responded after", formatMs(now() - startedAt));
     this.#members = others;
     this.#step("the removed leader is ended");
@@ -127,15 +131,15 @@ class Course {
     this.#step("a machine is lost");
     await lost.kill();
     rmSync(lost.data, { recursive: true, force: true });
-    const refusal = await lost.start(["--join", leader.url, "--no-heal"]).then(
+    const rejection = await lost.start(["--join", leader.url, "--no-heal"]).then(
       () => "it was accepted",
       (cause: Error) => cause.message,
     );
-    const command = /balsa (member replace [^"\\]+)/.exec(refusal)?.[1];
+    const command = /balsa (member replace [^"\\]+)/.exec(rejection)?.[1];
     this.#check(
       "a wiped directory under a known id",
       "rejected with advice",
-      command === undefined ? refusal : "rejected with advice",
+      command === undefined ? rejection : "rejected with advice",
     );
     this.#step("it is replaced");
     const args = (command ?? `member replace ${lost.id}`).trim().split(" ");
@@ -158,7 +162,7 @@ class Course {
     this.#steps.push({ what, startedAt: now() });
   }
 
-  #anyone(): StagedNode {
+  #anyMember(): StagedNode {
     const [node] = this.#members;
     if (node === undefined) throw new Error("no member is left");
     return node;

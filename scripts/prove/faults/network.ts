@@ -5,7 +5,7 @@
  */
 
 import { runSync } from "../../stage/child.ts";
-import type { Site, Stage, StagedNode } from "../../stage/stage.ts";
+import type { NodeSpec, Stage, StagedNode } from "../../stage/stage.ts";
 import { type Direction, PeerNetwork } from "./peer-network.ts";
 
 export interface Network {
@@ -33,7 +33,7 @@ export class ProxyNetwork implements Network {
   readonly #network = new PeerNetwork();
 
   async cluster(stage: Stage, count: number): Promise<readonly StagedNode[]> {
-    return await stage.cluster(count, (id, port) => this.#network.before(id, port));
+    return await stage.cluster(count, (id, port) => this.#network.addProxy(id, port));
   }
 
   cut(links: readonly Direction[]): void {
@@ -88,7 +88,7 @@ export class NamespaceNetwork implements Network {
     // The namespaces go with the process.
   }
 
-  #site(id: string): Site {
+  #site(id: string): NodeSpec {
     const host = `${subnet}.${this.#hosts.size + 1}`;
     this.#hosts.set(id, host);
     runSync("ip", "netns", "add", id);

@@ -48,11 +48,11 @@ export function partitionsOf(
 
 /** Whether some majority is still fully connected, so that it can make progress. */
 export function leavesMajority(ids: readonly string[], cut: readonly Direction[]): boolean {
-  const deaf = new Set(cut.flatMap(({ from, to }) => [`${from} ${to}`, `${to} ${from}`]));
+  const broken = new Set(cut.flatMap(({ from, to }) => [`${from} ${to}`, `${to} ${from}`]));
   const grow = (group: readonly string[], rest: readonly string[]): boolean =>
     group.length * 2 > ids.length ||
     rest.some(
-      (id, at) => group.every((other) => !deaf.has(`${id} ${other}`)) && grow([...group, id], rest.slice(at + 1)),
+      (id, at) => group.every((other) => !broken.has(`${id} ${other}`)) && grow([...group, id], rest.slice(at + 1)),
     );
   return grow([], ids);
 }
@@ -76,10 +76,10 @@ function chain(ids: readonly string[]): readonly Direction[] {
 }
 
 function shuffled<T>(items: readonly T[], pick: <T>(from: readonly T[]) => T): readonly T[] {
-  const left = [...items];
+  const remaining = [...items];
   return items.map(() => {
-    const item = pick(left);
-    left.splice(left.indexOf(item), 1);
+    const item = pick(remaining);
+    remaining.splice(remaining.indexOf(item), 1);
     return item;
   });
 }

@@ -18,8 +18,8 @@ export interface Direction {
 /** What happens to cut connections when the network heals. */
 export type Healing = "resume" | "reset";
 
-const helloBytesMax = 4_096;
-const helloLimits = { depthMax: 2, itemsMax: 32, textBytesMax: 1_024 };
+const handshakeBytesMax = 4_096;
+const handshakeLimits = { depthMax: 2, itemsMax: 32, textBytesMax: 1_024 };
 
 export class PeerNetwork {
   readonly #proxies: FaultProxy[] = [];
@@ -28,7 +28,7 @@ export class PeerNetwork {
   #cut: ReadonlySet<string> = new Set();
 
   /** Starts a proxy for node `to`, and resolves with the port that its peers must dial. */
-  async before(to: string, targetPort: number): Promise<number> {
+  async addProxy(to: string, targetPort: number): Promise<number> {
     const proxy = await FaultProxy.listen({ onConnection: (connection) => this.#identify(connection, to) }, targetPort);
     this.#proxies.push(proxy);
     return proxy.port;
@@ -73,14 +73,14 @@ export class PeerNetwork {
 }
 
 /** The sender's id. A handshake is a four-byte length and a CBOR array, whose fourth item is that id. */
-function dialerOf(heard: Buffer): string {
-  if (heard.length < 4) return "unknown yet";
-  const length = heard.readUInt32BE(0);
-  if (length > helloBytesMax) return "nobody";
-  if (heard.length < 4 + length) return "unknown yet";
+function dialerOf(received: Buffer): string {
+  if (received.length < 4) return "unknown yet";
+  const length = received.readUInt32BE(0);
+  if (length > handshakeBytesMax) return "nobody";
+  if (received.length < 4 + length) return "unknown yet";
   try {
-    const hello = decodeUntrusted(heard.subarray(4, 4 + length), helloLimits);
-    return Array.isArray(hello) && typeof hello[3] === "string" ? hello[3] : "nobody";
+    const handshake = decodeUntrusted(received.subarray(4, 4 + length), handshakeLimits);
+    return Array.isArray(handshake) && typeof handshake[3] === "string" ? handshake[3] : "nobody";
   } catch {
     return "nobody"; // Not a handshake.
   }

@@ -55,7 +55,7 @@ async function killAll(nodes: readonly StagedNode[], name: string): Promise<read
   }
 }
 
-function outcomes(name: string, { writer, refused, unknown }: LoadReport): Check {
-  const measured = `${formatCount(writer.length)} / ${refused} / ${unknown}`;
+function outcomes(name: string, { writer, rejected, unknown }: LoadReport): Check {
+  const measured = `${formatCount(writer.length)} / ${rejected} / ${unknown}`;
   return { what: `${name}: acknowledged / rejected / unknown`, wanted: "", measured, holds: true };
 }

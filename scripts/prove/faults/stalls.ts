@@ -37,14 +37,14 @@ export const stalls: Experiment = {
       writePauseMs: 20,
     });
     try {
-      return await standStill(nodes, load);
+      return await runStalls(nodes, load);
     } finally {
       await load.terminate();
     }
   },
 };
 
-async function standStill(nodes: readonly StagedNode[], load: Load): Promise<readonly Check[]> {
+async function runStalls(nodes: readonly StagedNode[], load: Load): Promise<readonly Check[]> {
   const register = new RegisterWatch(nodes);
   const log = await stallLeader(nodes, "log");
   const store = await stallLeader(nodes, "store");
@@ -67,7 +67,7 @@ async function standStill(nodes: readonly StagedNode[], load: Load): Promise<rea
     {
       what: "acknowledged / rejected / unknown",
       wanted: "",
-      measured: `${formatCount(report.writer.length)} / ${report.refused} / ${report.unknown}`,
+      measured: `${formatCount(report.writer.length)} / ${report.rejected} / ${report.unknown}`,
       holds: true,
     },
     ...lossChecks(
@@ -81,7 +81,7 @@ async function stallLeader(nodes: readonly StagedNode[], actor: "log" | "store")
   const leader = await leaderOf(nodes);
   const others = nodes.filter((node) => node !== leader);
   const stalledAt = now();
-  leader.say(`the leader's ${actor} stalls`);
+  leader.log(`the leader's ${actor} stalls`);
   leader.process.stall(actor, stallMs);
   const moved = await until(giveUpMs, async () => {
     const views = await Promise.all(others.map((node) => node.status()));
@@ -99,7 +99,7 @@ async function stallAllLogs(nodes: readonly StagedNode[], load: Load): Promise<r
   await leaderOf(nodes);
   const before = await newestTerm(nodes);
   const stalledAt = now();
-  nodes[0]?.say("all logs stall");
+  nodes[0]?.log("all logs stall");
   for (const node of nodes) node.process.stall("log", sharedStallMs);
   await sleep(sharedStallMs);
   const resumed = await load.writesAfter(stalledAt + sharedStallMs, giveUpMs);
@@ -133,7 +133,7 @@ async function pauseOne(nodes: readonly StagedNode[], time: number): Promise<Pau
   const milliseconds = pauseMsMin * (pauseMsMax / pauseMsMin) ** share;
   const before = await newestTerm(nodes);
   const at = now();
-  node.say(`${node.id} is paused for ${formatMs(milliseconds)}`);
+  node.log(`${node.id} is paused for ${formatMs(milliseconds)}`);
   node.process.signal("SIGSTOP");
   try {
     await sleep(milliseconds);

@@ -39,7 +39,7 @@ export const upgrade: Experiment = {
 
 async function upgradeFrom(release: string, stage: Stage): Promise<readonly Check[]> {
   const old = await buildOf(release, { root, directory: join(stage.directory, release) });
-  const nodes = await stage.places(3);
+  const nodes = await stage.createNodes(3);
   await startWith(nodes, old);
   const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "upgrade" });
   try {
@@ -50,7 +50,7 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
       await node.start();
       led.push(await leadInTurn(nodes));
     }
-    const refusal = await refusalBy(old, nodes);
+    const startError = await startErrorOf(old, nodes);
     led.push(await leadInTurn(nodes));
     const stoppedAt = now();
     const report = await load.stop();
@@ -61,10 +61,11 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
       {
         what: "the old build on an upgraded directory",
         wanted: "rejects its format",
-        measured: refusal,
-        holds: /has format version \d+, this node reads \d+|has (?:formats of level|cluster version) \d+, and this release reads/.test(
-          refusal,
-        ),
+        measured: startError,
+        holds:
+          /has format version \d+, this node reads \d+|has (?:formats of level|cluster version) \d+, and this release reads/.test(
+            startError,
+          ),
       },
       check("acknowledged writes", "> 0", formatCount(report.writer.length), report.writer.length > 0),
       withinMs("longest time without one", gapMsMax, gap.ms),
@@ -86,16 +87,16 @@ async function startWith([first, ...others]: readonly StagedNode[], { binary }: 
 }
 
 /** Starts the old build on an upgraded directory and returns its error. Then restarts the node with this build. */
-async function refusalBy(old: Build, [node]: readonly StagedNode[]): Promise<string> {
+async function startErrorOf(old: Build, [node]: readonly StagedNode[]): Promise<string> {
   if (node === undefined) return "there is no node";
   await node.stop();
-  const said = await node.start([], old.binary).then(
+  const message = await node.start([], old.binary).then(
     () => "it started",
     (cause: unknown) => messageOf(cause),
   );
   await node.stop();
   await node.start();
-  return said;
+  return message;
 }
 
 /** Transfers leadership to each node. Returns how many became leader and accepted a write. */

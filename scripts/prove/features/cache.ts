@@ -4,7 +4,7 @@
  */
 
 import { Worker } from "node:worker_threads";
-import { type Hello, startHello } from "../../stage/hello.ts";
+import { type BareServer, startBareServer } from "../../stage/hello.ts";
 import { autocannonTool } from "../../stage/load/autocannon.ts";
 import type { CrowdOptions, CrowdReport } from "../../stage/load/crowd-thread.ts";
 import type { Scenario } from "../../stage/load/scenario.ts";
@@ -20,9 +20,9 @@ const valueBytes = 256;
 const rounds = 9;
 const roundSeconds = 1;
 const warmUpSeconds = 3;
-const shareOfHello = 0.85;
-const crowd = 10_000;
-const crowdMsMax = 60_000;
+const shareOfBaseline = 0.85;
+const stampedeSize = 10_000;
+const stampedeMsMax = 60_000;
 const keysWhileFrozen = 300;
 /** An owner is skipped after a second without a ping. The origin responds immediately. */
 const frozenMsMax = 2_000;
@@ -33,16 +33,16 @@ export const cache: Experiment = {
     "A cached read costs little more than a bare HTTP response, a missing key is loaded once, and no dead owner is waited for.",
   does:
     `Three nodes with a cache group over an HTTP server; a cached value under load in turn with a bare node:http server; ` +
-    `${formatCount(crowd)} requests at once for one missing key; then SIGSTOP of a node that owns a third of the keys.`,
+    `${formatCount(stampedeSize)} requests at once for one missing key; then SIGSTOP of a node that owns a third of the keys.`,
   async run(stage: Stage) {
     const origin = await CachedOrigin.start(valueBytes);
-    const hello = await startHello();
+    const hello = await startBareServer();
     try {
       const nodes = await startNodes(stage, origin.url);
       await makeGroup(nodes, origin.url);
       return [
         await compareSpeed(stage, hello, nodes),
-        ...(await askAtOnce(stage, origin, nodes)),
+        ...(await stampede(stage, origin, nodes)),
         ...(await freezeOwner(nodes)),
       ];
     } finally {
@@ -79,34 +79,34 @@ interface Counts {
 }
 
 async function countsOf(node: StagedNode): Promise<Counts | null> {
-  const answer = await fetch(`${node.url}/cache/g`);
-  return answer.status === 200 ? ((await answer.json()) as Counts) : null;
+  const response = await fetch(`${node.url}/cache/g`);
+  return response.status === 200 ? ((await response.json()) as Counts) : null;
 }
 
 /** Alternates with the baseline, because a machine's speed varies from second to second. */
-async function compareSpeed(stage: Stage, hello: Hello, nodes: readonly StagedNode[]): Promise<Check> {
+async function compareSpeed(stage: Stage, hello: BareServer, nodes: readonly StagedNode[]): Promise<Check> {
   const tool = (await findWrk(stage.directory)) ?? autocannonTool;
   const plain = { method: "GET", query: "", keys: "none", body: "" } as const;
   const bare: Scenario = { ...plain, origin: hello.origin, path: "/" };
   const node = await ownerOf("/_geecache/g/hot", nodes);
   const cached: Scenario = { ...plain, origin: node.url, path: "/_geecache/g/hot" };
-  stage.say("warming up");
+  stage.log("warming up");
   for (const scenario of [bare, cached]) await tool.measure(scenario, 0, warmUpSeconds);
   const ratios: number[] = [];
   let failed = 0;
   for (let round = 1; round <= rounds; round++) {
-    stage.say(`measuring a cached read: round ${round} of ${rounds}`);
-    const yardstick = await tool.measure(bare, round, roundSeconds);
+    stage.log(`measuring a cached read: round ${round} of ${rounds}`);
+    const baseline = await tool.measure(bare, round, roundSeconds);
     const ours = await tool.measure(cached, round, roundSeconds);
-    ratios.push(ours.perSecond / yardstick.perSecond);
+    ratios.push(ours.perSecond / baseline.perSecond);
     failed += ours.failed;
   }
   const ratio = median(ratios);
   return {
     what: `cached reads a second × bare node:http, median of ${rounds}`,
-    wanted: `>= ${shareOfHello}, none failed`,
+    wanted: `>= ${shareOfBaseline}, none failed`,
     measured: `${ratio.toFixed(2)} (${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}), ${failed} failed`,
-    holds: ratio >= shareOfHello && failed === 0,
+    holds: ratio >= shareOfBaseline && failed === 0,
   };
 }
 
@@ -121,36 +121,40 @@ async function ownerOf(path: string, nodes: readonly StagedNode[]): Promise<Stag
 }
 
 /** The origin holds its response until all requests are waiting. */
-async function askAtOnce(stage: Stage, origin: CachedOrigin, nodes: readonly StagedNode[]): Promise<readonly Check[]> {
+async function stampede(stage: Stage, origin: CachedOrigin, nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const [node] = nodes;
   if (node === undefined) return [];
-  stage.say(`${formatCount(crowd)} requests for one missing key`);
+  stage.log(`${formatCount(stampedeSize)} requests for one missing key`);
   const before = (await countsOf(node))?.misses ?? 0;
   origin.hold();
-  const options: CrowdOptions = { url: `${node.url}/_geecache/g/missing`, count: crowd, timeoutMs: crowdMsMax };
+  const options: CrowdOptions = {
+    url: `${node.url}/_geecache/g/missing`,
+    count: stampedeSize,
+    timeoutMs: stampedeMsMax,
+  };
   const worker = new Worker(new URL("../../stage/load/crowd-thread.js", import.meta.url), { workerData: options });
   const done = new Promise<CrowdReport>((resolve, reject) => {
     worker.once("message", resolve).once("error", reject);
   });
-  const waiting = await until(crowdMsMax / 2, async () => {
+  const waiting = await until(stampedeMsMax / 2, async () => {
     const misses = ((await countsOf(node))?.misses ?? 0) - before;
-    return misses >= crowd ? misses : undefined;
+    return misses >= stampedeSize ? misses : undefined;
   });
   origin.release();
   const report = await done;
-  const loads = origin.asked.get("/missing") ?? 0;
+  const loads = origin.requestCounts.get("/missing") ?? 0;
   return [
     {
-      what: `loads of a missing key for ${formatCount(crowd)} requests at once`,
+      what: `loads of a missing key for ${formatCount(stampedeSize)} requests at once`,
       wanted: "1",
       measured: `${loads}, while ${waiting === undefined ? "fewer" : formatCount(waiting)} waited`,
-      holds: loads === 1 && waiting === crowd,
+      holds: loads === 1 && waiting === stampedeSize,
     },
     {
       what: "of these succeeded, all with the same value",
-      wanted: formatCount(crowd),
-      measured: `${formatCount(report.answered)}${report.example === null ? "" : ` (${report.example})`}`,
-      holds: report.answered === crowd && report.values === 1,
+      wanted: formatCount(stampedeSize),
+      measured: `${formatCount(report.succeeded)}${report.example === null ? "" : ` (${report.example})`}`,
+      holds: report.succeeded === stampedeSize && report.values === 1,
     },
   ];
 }
@@ -158,25 +162,25 @@ async function askAtOnce(stage: Stage, origin: CachedOrigin, nodes: readonly Sta
 async function freezeOwner(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const [node, , frozen] = nodes;
   if (node === undefined || frozen === undefined) return [];
-  frozen.say(`SIGSTOP of ${frozen.id}`);
+  frozen.log(`SIGSTOP of ${frozen.id}`);
   frozen.process.signal("SIGSTOP");
   try {
     const tookMs: number[] = [];
     let failed = 0;
     for (let key = 0; key < keysWhileFrozen; key++) {
-      const askedAtMs = performance.now();
+      const sentAtMs = performance.now();
       const { status } = await fetch(`${node.url}/_geecache/g/frozen-${key}`);
-      tookMs.push(performance.now() - askedAtMs);
+      tookMs.push(performance.now() - sentAtMs);
       if (status !== 200) failed++;
     }
-    const passedOver = (await countsOf(node))?.peerErrors ?? 0;
+    const peerErrors = (await countsOf(node))?.peerErrors ?? 0;
     const longestMs = Math.max(...tookMs);
     return [
       {
         what: `longest of ${keysWhileFrozen} reads while an owner of a third of them is frozen`,
         wanted: `<= ${formatMs(frozenMsMax)}, none failed`,
         measured: `${formatMs(longestMs)}, ${failed} failed`,
-        holds: longestMs <= frozenMsMax && failed === 0 && passedOver > 0,
+        holds: longestMs <= frozenMsMax && failed === 0 && peerErrors > 0,
       },
       check("median of these reads", "<= 50 ms", formatMs(median(tookMs)), median(tookMs) <= 50),
     ];

@@ -8,7 +8,7 @@ import type { AddressInfo } from "node:net";
 
 export class CachedOrigin {
   /** The number of requests, by path. */
-  readonly asked: Map<string, number> = new Map();
+  readonly requestCounts: Map<string, number> = new Map();
   readonly #server: Server;
   readonly #value: Buffer;
   /** Responses that are held back; undefined if not holding. */
@@ -17,7 +17,7 @@ export class CachedOrigin {
   private constructor(valueBytes: number) {
     this.#value = Buffer.alloc(valueBytes, "v");
     this.#server = createServer(({ url = "" }, response) => {
-      this.asked.set(url, (this.asked.get(url) ?? 0) + 1);
+      this.requestCounts.set(url, (this.requestCounts.get(url) ?? 0) + 1);
       if (this.#held === undefined) response.end(this.#value);
       else this.#held.push(response);
     });

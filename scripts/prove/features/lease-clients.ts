@@ -7,13 +7,13 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { type StagedNode } from "../../stage/stage.ts";
 
-export interface LeaseSeen {
+export interface ObservedLease {
   readonly name: string;
   readonly ttlMs: number;
   /** Request and response time of the latest acknowledged grant or renewal. */
   renewedFrom: number;
   renewedBy: number;
-  readonly kept: boolean;
+  readonly isKeptAlive: boolean;
   /** Request and response time of the first listing without the lease's keys; null while they exist. */
   ended: { readonly from: number; readonly by: number } | null;
 }
@@ -22,20 +22,20 @@ const keysEach = 3;
 const keepAliveEveryMs = 700;
 const listEveryMs = 50;
 const failurePauseMs = 20;
-const askMsMax = 3_000;
+const requestMsMax = 3_000;
 const prefix = "leased/";
 
 export class LeaseClients {
-  readonly leases: LeaseSeen[] = [];
+  readonly leases: ObservedLease[] = [];
   /** An example of a listing that had only some keys of a lease. */
   torn: string | null = null;
   /** The number of successful listings. */
   listings = 0;
   readonly #nodes: readonly StagedNode[];
-  readonly #keepers: Promise<void>[] = [];
+  readonly #keepAliveLoops: Promise<void>[] = [];
   readonly #watcher: Promise<void>;
-  #isKeepingOver = false;
-  #isOver = false;
+  #isKeepAliveStopped = false;
+  #isStopped = false;
 
   constructor(nodes: readonly StagedNode[]) {
     this.#nodes = nodes;
@@ -43,21 +43,28 @@ export class LeaseClients {
   }
 
   /** Resolves once the lease is granted and all its keys are put. */
-  async grant(ttlMs: number, kept: boolean): Promise<void> {
-    const granted = await this.#insist("/lease", JSON.stringify({ ttl: `${ttlMs}ms` }));
+  async grant(ttlMs: number, isKeptAlive: boolean): Promise<void> {
+    const granted = await this.#postWithRetries("/lease", JSON.stringify({ ttl: `${ttlMs}ms` }));
     const { id } = JSON.parse(granted.body) as { readonly id: string };
     const name = `${prefix}${id}/`;
-    const lease: LeaseSeen = { name, ttlMs, renewedFrom: granted.from, renewedBy: granted.by, kept, ended: null };
-    if (kept) this.#keepers.push(this.#keepAlive(id, lease));
+    const lease: ObservedLease = {
+      name,
+      ttlMs,
+      renewedFrom: granted.from,
+      renewedBy: granted.by,
+      isKeptAlive,
+      ended: null,
+    };
+    if (isKeptAlive) this.#keepAliveLoops.push(this.#keepAlive(id, lease));
     const then = Array.from({ length: keysEach }, (_, at) => ({ put: { key: `${name}${at}`, value: "x", lease: id } }));
-    await this.#insist("/txn", JSON.stringify({ if: [], then }));
+    await this.#postWithRetries("/txn", JSON.stringify({ if: [], then }));
     this.leases.push(lease);
   }
 
   /** Stops the renewals, so that those leases expire after their time to live. */
-  async stopKeeping(): Promise<void> {
-    this.#isKeepingOver = true;
-    await Promise.all(this.#keepers);
+  async stopKeepAlives(): Promise<void> {
+    this.#isKeepAliveStopped = true;
+    await Promise.all(this.#keepAliveLoops);
   }
 
   get areAllEnded(): boolean {
@@ -65,36 +72,38 @@ export class LeaseClients {
   }
 
   async stop(): Promise<void> {
-    await this.stopKeeping();
-    this.#isOver = true;
+    await this.stopKeepAlives();
+    this.#isStopped = true;
     await this.#watcher;
   }
 
-  async #keepAlive(id: string, lease: LeaseSeen): Promise<void> {
-    for (let at = 0; !this.#isKeepingOver; at += 1) {
+  async #keepAlive(id: string, lease: ObservedLease): Promise<void> {
+    for (let at = 0; !this.#isKeepAliveStopped; at += 1) {
       const from = now();
-      const answer = await ask(this.#nodes, at, `/lease/${id}/keepalive`, { method: "POST" });
-      if (answer?.status === 200) {
+      const response = await send(this.#nodes, at, `/lease/${id}/keepalive`, { method: "POST" });
+      if (response?.status === 200) {
         lease.renewedFrom = from;
         lease.renewedBy = now();
       }
-      await sleep(answer?.status === 200 ? keepAliveEveryMs : failurePauseMs);
+      await sleep(response?.status === 200 ? keepAliveEveryMs : failurePauseMs);
     }
   }
 
   /** One listing shows all leases at one revision. */
   async #watch(): Promise<void> {
-    for (let at = 0; !this.#isOver; at += 1) {
+    for (let at = 0; !this.#isStopped; at += 1) {
       const from = now();
       // Only leases whose keys were all put before this listing is sent.
-      const known = this.leases.filter(({ ended }) => ended === null);
-      const answer = await ask(this.#nodes, at, `/keys?prefix=${prefix}&values=false&limit=10000`, { method: "GET" });
-      if (answer?.status === 200) this.#note(known, JSON.parse(answer.body) as Listing, { from, by: now() });
+      const live = this.leases.filter(({ ended }) => ended === null);
+      const response = await send(this.#nodes, at, `/keys?prefix=${prefix}&values=false&limit=10000`, {
+        method: "GET",
+      });
+      if (response?.status === 200) this.#note(live, JSON.parse(response.body) as Listing, { from, by: now() });
       await sleep(listEveryMs);
     }
   }
 
-  #note(known: readonly LeaseSeen[], { items, cursor }: Listing, when: { from: number; by: number }): void {
+  #note(live: readonly ObservedLease[], { items, cursor }: Listing, when: { from: number; by: number }): void {
     if (cursor !== undefined) throw new Error("the experiment has more keys than one page shows");
     this.listings += 1;
     const count = new Map<string, number>();
@@ -102,7 +111,7 @@ export class LeaseClients {
       const name = key.slice(0, key.lastIndexOf("/") + 1);
       count.set(name, (count.get(name) ?? 0) + 1);
     }
-    for (const lease of known) {
+    for (const lease of live) {
       const found = count.get(lease.name) ?? 0;
       if (found === 0) lease.ended = when;
       else if (found < keysEach) this.torn ??= `${found} of ${keysEach} keys of ${lease.name}`;
@@ -112,12 +121,13 @@ export class LeaseClients {
   /**
    * Retries on one node after another until it succeeds. A grant whose response is lost leaves a lease without keys.
    */
-  async #insist(path: string, body: string): Promise<{ body: string; from: number; by: number }> {
+  async #postWithRetries(path: string, body: string): Promise<{ body: string; from: number; by: number }> {
     for (let at = 0; ; at += 1) {
       const from = now();
-      const answer = await ask(this.#nodes, at, path, { method: "POST", body });
-      if (answer !== null && answer.status < 300) return { body: answer.body, from, by: now() };
-      if (answer !== null && answer.status < 500) throw new Error(`${path} returned ${answer.status}: ${answer.body}`);
+      const response = await send(this.#nodes, at, path, { method: "POST", body });
+      if (response !== null && response.status < 300) return { body: response.body, from, by: now() };
+      if (response !== null && response.status < 500)
+        throw new Error(`${path} returned ${response.status}: ${response.body}`);
       await sleep(failurePauseMs);
     }
   }
@@ -129,17 +139,17 @@ interface Listing {
 }
 
 /** Null if there was no response. */
-async function ask(
+async function send(
   nodes: readonly StagedNode[],
   at: number,
   path: string,
   init: RequestInit,
 ): Promise<{ readonly status: number; readonly body: string } | null> {
   try {
-    const signal = AbortSignal.timeout(askMsMax);
+    const signal = AbortSignal.timeout(requestMsMax);
     const headers = { "balsa-timeout": "1s" };
-    const answer = await fetch(`${nodes[at % nodes.length]?.url}${path}`, { ...init, headers, signal });
-    return { status: answer.status, body: await answer.text() };
+    const response = await fetch(`${nodes[at % nodes.length]?.url}${path}`, { ...init, headers, signal });
+    return { status: response.status, body: await response.text() };
   } catch {
     return null;
   }

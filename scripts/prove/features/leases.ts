@@ -10,18 +10,18 @@ import { leaderOf, newestTerm, type Stage, type StagedNode, until } from "../../
 import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 import { check, withinMs } from "../experiment.ts";
-import { LeaseClients, type LeaseSeen } from "./lease-clients.ts";
+import { LeaseClients, type ObservedLease } from "./lease-clients.ts";
 
 const quietLeases = 60;
 const ttlMsMin = 2_000;
 const ttlMsMax = 6_000;
 const lateMsMax = 2_000;
-const keptLeases = 20;
+const renewedLeases = 20;
 /** Longer than any leaderless period in this experiment. */
-const keptTtlMs = 8_000;
+const renewedTtlMs = 8_000;
 const leasesBeforeEach = 15;
 const pauseMs = 2_500;
-const blinkMs = 600;
+const shortPauseMs = 600;
 const settleMs = 1_500;
 const giveUpMs = 30_000;
 
@@ -32,18 +32,18 @@ export const leases: Experiment = {
   claim:
     "A lease never ends early, and its keys go all at once. Under one leader, it ends within 2 s unless thousands are due together.",
   does:
-    `Three nodes; ${quietLeases} leases of ${formatMs(ttlMsMin)} to ${formatMs(ttlMsMax)} that are not renewed; then ${keptLeases} that are renewed, and ` +
+    `Three nodes; ${quietLeases} leases of ${formatMs(ttlMsMin)} to ${formatMs(ttlMsMax)} that are not renewed; then ${renewedLeases} that are renewed, and ` +
     `${leasesBeforeEach} more that are not before each of ${changes.length} changes of leader (${changes.join(", ")}) and after a pause of a follower; ` +
     "every key with a lease is listed every 50 ms.",
   async run(stage: Stage) {
     const nodes = await stage.cluster(3);
     await leaderOf(nodes);
-    const quiet = await quietly(nodes);
+    const quiet = await underOneLeader(nodes);
     return [...quiet, ...(await underChanges(nodes))];
   },
 };
 
-async function quietly(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
+async function underOneLeader(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const clients = new LeaseClients(nodes);
   await grantMany(clients, quietLeases);
   await untilEnded(clients);
@@ -60,19 +60,19 @@ async function quietly(nodes: readonly StagedNode[]): Promise<readonly Check[]> 
 async function underChanges(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const clients = new LeaseClients(nodes);
   const before = await newestTerm(nodes);
-  await Promise.all(Array.from({ length: keptLeases }, () => clients.grant(keptTtlMs, true)));
+  await Promise.all(Array.from({ length: renewedLeases }, () => clients.grant(renewedTtlMs, true)));
   let changed = 0;
   for (const change of changes) {
     await grantMany(clients, leasesBeforeEach);
     changed += (await changeLeader(nodes, change)) ? 1 : 0;
     await sleep(settleMs);
   }
-  await blink(nodes);
+  await pauseBriefly(nodes);
   await leaderOf(nodes);
-  const keptEnded = clients.leases.filter(({ kept, ended }) => kept && ended !== null).length;
+  const renewedButExpired = clients.leases.filter(({ isKeptAlive, ended }) => isKeptAlive && ended !== null).length;
   await grantMany(clients, 1);
   const settledAt = now();
-  await clients.stopKeeping();
+  await clients.stopKeepAlives();
   await untilEnded(clients);
   await clients.stop();
   const late = clients.leases.map(
@@ -82,7 +82,12 @@ async function underChanges(nodes: readonly StagedNode[]): Promise<readonly Chec
   return [
     check("changes of leader", `${changes.length}`, `${changed} (${terms} terms)`, changed === changes.length),
     ...commonChecks("leaders change", clients),
-    check("leaders change: renewed and ended all the same", "0", `${keptEnded} of ${keptLeases}`, keptEnded === 0),
+    check(
+      "leaders change: renewed and ended all the same",
+      "0",
+      `${renewedButExpired} of ${renewedLeases}`,
+      renewedButExpired === 0,
+    ),
     withinMs(
       "leaders change: ended after the last change and a whole time to live, latest",
       lateMsMax,
@@ -110,7 +115,7 @@ function commonChecks(when: string, { leases: all, listings, torn }: LeaseClient
 }
 
 /** Whether the lease expired less than its time to live after its latest acknowledged renewal was sent. */
-function isEarly({ ended, renewedFrom, ttlMs }: LeaseSeen): boolean {
+function isEarly({ ended, renewedFrom, ttlMs }: ObservedLease): boolean {
   return ended !== null && ended.by < renewedFrom + ttlMs;
 }
 
@@ -127,7 +132,7 @@ async function untilEnded(clients: LeaseClients): Promise<void> {
 /** Returns whether another node leads afterwards. */
 async function changeLeader(nodes: readonly StagedNode[], how: (typeof changes)[number]): Promise<boolean> {
   const leader = await leaderOf(nodes);
-  leader.say(`the leader changes: ${how}`);
+  leader.log(`the leader changes: ${how}`);
   const [other] = nodes.filter((node) => node !== leader);
   switch (how) {
     case "kill -9":
@@ -145,11 +150,11 @@ async function changeLeader(nodes: readonly StagedNode[], how: (typeof changes)[
 }
 
 /** Pauses a follower, and then the leader for less than an election timeout. */
-async function blink(nodes: readonly StagedNode[]): Promise<void> {
+async function pauseBriefly(nodes: readonly StagedNode[]): Promise<void> {
   const leader = await leaderOf(nodes);
   const [follower] = nodes.filter((node) => node !== leader);
   if (follower !== undefined) await paused(follower, pauseMs);
-  await paused(leader, blinkMs);
+  await paused(leader, shortPauseMs);
 }
 
 async function paused(node: StagedNode, milliseconds: number): Promise<void> {

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import type { Say } from "../../stage/narrator.ts";
-import { freePortRow } from "../../stage/ports.ts";
+import type { LogProgress } from "../../stage/narrator.ts";
+import { freePortRange } from "../../stage/ports.ts";
 import { type Stage, until } from "../../stage/stage.ts";
 import { formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
@@ -27,12 +27,12 @@ export const quickstart: Experiment = {
     "PUT and GET on the others; SIGTERM. Then one node alone.",
   async run(stage: Stage) {
     const alone = await startAlone(stage);
-    stage.say("balsa cluster --nodes 3");
+    stage.log("balsa cluster --nodes 3");
     const cluster = await LaunchedCluster.start(join(stage.directory, "cluster"));
     process.once("exit", cluster.kill);
     try {
-      const used = await useCluster(cluster, stage.say);
-      stage.say("SIGTERM to the launcher");
+      const used = await useCluster(cluster, stage.log);
+      stage.log("SIGTERM to the launcher");
       return [alone, ...used, await endCluster(cluster)];
     } finally {
       cluster.kill();
@@ -49,23 +49,23 @@ async function startAlone(stage: Stage): Promise<Check> {
   return withinMs("one node alone is ready", aloneReadyMsMax, readyMs);
 }
 
-async function useCluster(cluster: LaunchedCluster, say: Say): Promise<readonly Check[]> {
+async function useCluster(cluster: LaunchedCluster, log: LogProgress): Promise<readonly Check[]> {
   const [first = "", , last = ""] = cluster.urls;
-  const put = await send(`${first}/key/a`, "hello");
-  const got = await ask(`${last}/key/a`);
+  const put = await sendPut(`${first}/key/a`, "hello");
+  const got = await get(`${last}/key/a`);
   const leader = await leaderAt(cluster.urls);
   const pid = cluster.pids.get(leader.id);
   if (pid === undefined) throw new Error(`the launcher did not say the pid of ${leader.id}`);
-  say(`kill -9 of the leader, ${leader.id}`);
+  log(`kill -9 of the leader, ${leader.id}`);
   const killedAt = now();
   process.kill(pid, "SIGKILL");
   const others = cluster.urls.filter((url) => url !== leader.url);
   const [one = "", other = ""] = others;
   const resumed = await until(giveUpMs, async () =>
-    (await send(`${one}/key/b`, "again")) === 204 ? now() : undefined,
+    (await sendPut(`${one}/key/b`, "again")) === 204 ? now() : undefined,
   );
-  const kept = await Promise.all(others.map((url) => ask(`${url}/key/a`)));
-  const fresh = await ask(`${other}/key/b`);
+  const oldValues = await Promise.all(others.map((url) => get(`${url}/key/a`)));
+  const fresh = await get(`${other}/key/b`);
   return [
     withinMs("three nodes are ready", clusterReadyMsMax, cluster.readyMs),
     same("PUT on the first node", "204", String(put)),
@@ -75,7 +75,7 @@ async function useCluster(cluster: LaunchedCluster, say: Say): Promise<readonly 
       2_000,
       (resumed ?? Number.POSITIVE_INFINITY) - killedAt,
     ),
-    same("the first key on both that are left", "200 hello, 200 hello", kept.join(", ")),
+    same("the first key on both that are left", "200 hello, 200 hello", oldValues.join(", ")),
     same("what was written after it, on the other", "200 again", fresh),
   ];
 }
@@ -83,9 +83,9 @@ async function useCluster(cluster: LaunchedCluster, say: Say): Promise<readonly 
 async function endCluster(cluster: LaunchedCluster): Promise<Check> {
   const startedAt = now();
   const code = await cluster.terminate();
-  const left = [...cluster.pids.values()].filter(isAlive).length;
-  const measured = `exit ${code} after ${formatMs(now() - startedAt)}, ${left} processes left`;
-  const holds = code === 0 && left === 0 && now() - startedAt < 10_000;
+  const survivors = [...cluster.pids.values()].filter(isAlive).length;
+  const measured = `exit ${code} after ${formatMs(now() - startedAt)}, ${survivors} processes left`;
+  const holds = code === 0 && survivors === 0 && now() - startedAt < 10_000;
   return { what: "SIGTERM to the launcher", wanted: "exit 0 within 10 s, 0 processes left", measured, holds };
 }
 
@@ -108,7 +108,7 @@ class LaunchedCluster {
   }
 
   static async start(directory: string): Promise<LaunchedCluster> {
-    const [httpPort, raftPort] = [await freePortRow(3), await freePortRow(3)];
+    const [httpPort, raftPort] = [await freePortRange(3), await freePortRange(3)];
     const args = ["cluster", "--nodes", "3", "--data", directory, "--log-level", "warn"];
     const ports = ["--http-port", String(httpPort), "--raft-port", String(raftPort)];
     const startedAt = now();
@@ -152,15 +152,15 @@ async function leaderAt(urls: readonly string[]): Promise<{ readonly id: string;
 }
 
 /** The status, or 0 when the connection failed. */
-async function send(url: string, body: string): Promise<number> {
-  const answer = await fetch(url, { method: "PUT", body }).catch(() => null);
-  await answer?.arrayBuffer();
-  return answer?.status ?? 0;
+async function sendPut(url: string, body: string): Promise<number> {
+  const response = await fetch(url, { method: "PUT", body }).catch(() => null);
+  await response?.arrayBuffer();
+  return response?.status ?? 0;
 }
 
-async function ask(url: string): Promise<string> {
-  const answer = await fetch(url).catch(() => null);
-  return answer === null ? "no response" : `${answer.status} ${await answer.text()}`;
+async function get(url: string): Promise<string> {
+  const response = await fetch(url).catch(() => null);
+  return response === null ? "no response" : `${response.status} ${await response.text()}`;
 }
 
 function isAlive(pid: number): boolean {

@@ -5,7 +5,7 @@
 
 import { type Agent, request as startRequest } from "node:http";
 
-export type WriteAnswer =
+export type WriteResult =
   | { readonly kind: "written"; readonly revision: number }
   /** The write changed nothing, or is a delete, whose revision is not known. */
   | { readonly kind: "nothing" }
@@ -19,7 +19,7 @@ export function jsonCall(
   url: string,
   kind: "put" | "putAll" | "delete",
   values: ReadonlyMap<string, string | null>,
-): Promise<WriteAnswer> {
+): Promise<WriteResult> {
   const [[key, value] = ["", null]] = values;
   const path = kind === "putAll" ? "/key" : `/key/${key}`;
   const method = { put: "PUT", putAll: "POST", delete: "DELETE" }[kind];
@@ -30,13 +30,13 @@ export function jsonCall(
       response.resume();
       response.on("error", () => resolve({ kind: "unknown" }));
       response.on("end", () => {
-        const { statusCode = 0, headers: answered } = response;
-        const tag = /^"(\d+)"$/.exec(answered.etag ?? "")?.[1];
+        const { statusCode = 0, headers: responseHeaders } = response;
+        const tag = /^"(\d+)"$/.exec(responseHeaders.etag ?? "")?.[1];
         if (statusCode >= 500) resolve({ kind: statusCode === 503 ? "nothing" : "unknown" });
-        else if (statusCode >= 300 || answered["balsa-deleted"] === "0") resolve({ kind: "nothing" });
+        else if (statusCode >= 300 || responseHeaders["balsa-deleted"] === "0") resolve({ kind: "nothing" });
         // A delete's response may carry a later revision than its own, so it is not recorded.
         else if (kind === "delete") resolve({ kind: "nothing" });
-        else resolve({ kind: "written", revision: Number(tag ?? answered["balsa-revision"]) });
+        else resolve({ kind: "written", revision: Number(tag ?? responseHeaders["balsa-revision"]) });
       });
     });
     request.on("timeout", () => request.destroy(new Error("timeout")));

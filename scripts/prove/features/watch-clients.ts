@@ -27,7 +27,7 @@ export interface WatchClient {
   close(): void;
 }
 
-const comeBackMs = 100;
+const reconnectMs = 100;
 
 /**
  * Whenever its stream ends, it resumes from its last event id at the next of `urls`. So every node must continue
@@ -63,7 +63,7 @@ export class RoamingClient implements WatchClient {
       this.resumed++;
       const url = this.#urls[this.resumed % this.#urls.length] ?? "";
       await this.#stream(`${url}/watch?${this.#query}`);
-      await sleep(comeBackMs);
+      await sleep(reconnectMs);
     }
   }
 

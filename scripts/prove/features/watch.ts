@@ -68,15 +68,15 @@ async function writeAndKill(
   }
   await Promise.all(writing);
   const last = await lastRevision(nodes);
-  const truth = await historyFrom(nodes, last);
+  const history = await historyFrom(nodes, last);
   for (const client of clients) {
-    const wanted = client.name.startsWith("one key") ? truth.filter(({ key }) => key === "w/0") : truth;
+    const wanted = client.name.startsWith("one key") ? history.filter(({ key }) => key === "w/0") : history;
     await until(catchUpMs, async () => (client.seen.length >= wanted.length ? true : undefined));
   }
   return [
-    ...figures(written, { unknown: tally.unknown, kills, killsMin: Math.floor(forMs / killEveryMs / 3) }, truth),
-    checkTruth(truth, written),
-    ...clients.map((client) => checkClient(client, truth)),
+    ...figures(written, { unknown: tally.unknown, kills, killsMin: Math.floor(forMs / killEveryMs / 3) }, history),
+    checkAcknowledged(history, written),
+    ...clients.map((client) => checkClient(client, history)),
   ];
 }
 
@@ -97,9 +97,9 @@ async function write(
     const kind = count % 4 === 0 ? "putAll" : count % 10 === 7 ? "delete" : "put";
     const value = kind === "delete" ? null : `${writer}.${count}`;
     const values = new Map([...chosen].map((key) => [key, value]));
-    const answer = await jsonCall(agent, url, kind, values);
-    if (answer.kind === "written") written.push({ revision: answer.revision, values, atMs: performance.now() });
-    else if (answer.kind === "unknown") tally.unknown++;
+    const result = await jsonCall(agent, url, kind, values);
+    if (result.kind === "written") written.push({ revision: result.revision, values, atMs: performance.now() });
+    else if (result.kind === "unknown") tally.unknown++;
   }
   agent.destroy();
 }
@@ -131,20 +131,20 @@ async function historyFrom(nodes: readonly StagedNode[], last: number): Promise<
 function figures(
   written: readonly Written[],
   { unknown, kills, killsMin }: { readonly unknown: number; readonly kills: number; readonly killsMin: number },
-  truth: readonly SeenEvent[],
+  history: readonly SeenEvent[],
 ): Check[] {
   const show = (what: string, measured: string): Check => ({ what, wanted: "", measured, holds: true });
   return [
     { what: "leaders killed", wanted: `>= ${killsMin}`, measured: String(kills), holds: kills >= killsMin },
     show("commands acknowledged / of unknown outcome", `${formatCount(written.length)} / ${unknown}`),
-    show("changes in the history", formatCount(truth.length)),
+    show("changes in the history", formatCount(history.length)),
   ];
 }
 
 /** Checks that the history has every acknowledged command, complete and at its revision. */
-function checkTruth(truth: readonly SeenEvent[], written: readonly Written[]): Check {
+function checkAcknowledged(history: readonly SeenEvent[], written: readonly Written[]): Check {
   const byRevision = new Map<number, SeenEvent[]>();
-  for (const event of truth) {
+  for (const event of history) {
     const revision = Number(event.id.split(".")[0]);
     byRevision.set(revision, [...(byRevision.get(revision) ?? []), event]);
   }
@@ -160,8 +160,8 @@ function checkTruth(truth: readonly SeenEvent[], written: readonly Written[]): C
   };
 }
 
-function checkClient(client: WatchClient, truth: readonly SeenEvent[]): Check {
-  const wanted = client.name.startsWith("one key") ? truth.filter(({ key }) => key === "w/0") : truth;
+function checkClient(client: WatchClient, history: readonly SeenEvent[]): Check {
+  const wanted = client.name.startsWith("one key") ? history.filter(({ key }) => key === "w/0") : history;
   const same = difference(client.seen, wanted);
   const seen = `${formatCount(client.seen.length)} events, came back ${client.resumed} times`;
   return {

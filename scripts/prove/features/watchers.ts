@@ -19,9 +19,9 @@ const writers = 8;
 const writePauseMs = 5;
 const settleMs = 2_000;
 /** Idle and write periods alternate, so that other load on the machine affects both. */
-const stretchMs = 3_000;
-const stretches = 3;
-const dearerMax = 1.3;
+const periodMs = 3_000;
+const periods = 3;
+const costRatioMax = 1.3;
 
 export const watchers: Experiment = {
   name: "watchers",
@@ -51,7 +51,7 @@ interface Round {
   /** Events received by the two watches on the written keys. */
   readonly seen: readonly number[];
   /** Events received by the idle watches. */
-  readonly strayed: number;
+  readonly strayEvents: number;
 }
 
 async function round(leader: StagedNode, watched: StagedNode, unwatched: StagedNode): Promise<Round> {
@@ -60,23 +60,23 @@ async function round(leader: StagedNode, watched: StagedNode, unwatched: StagedN
   const seeing = [new IdleWatches(watched.url), new IdleWatches(unwatched.url)];
   const prefix = `put-${watched.id}/`;
   try {
-    leader.say(`opening ${watches} watches at ${watched.id}`);
+    leader.log(`opening ${watches} watches at ${watched.id}`);
     for (const each of seeing) await each.open([`prefix=${prefix}`]);
     await idle.open(Array.from({ length: watches }, (_, number) => queryOf(number)));
     await sleep(settleMs);
-    leader.say(`measuring: ${stretches} times idle, then writing`);
+    leader.log(`measuring: ${periods} times idle, then writing`);
     const used = { writing: [0, 0], idle: [0, 0] };
     let puts = 0;
-    for (let stretch = 0; stretch < stretches; stretch++) {
-      used.idle = sum(used.idle, await usedBy([watched, unwatched], () => sleep(stretchMs)));
+    for (let period = 0; period < periods; period++) {
+      used.idle = sum(used.idle, await usedBy([watched, unwatched], () => sleep(periodMs)));
       const writing = usedBy([watched, unwatched], async () => {
-        puts += await putFor(leader, `${prefix}${stretch}-`);
+        puts += await putFor(leader, `${prefix}${period}-`);
       });
       used.writing = sum(used.writing, await writing);
     }
     await until(settleMs, async () => (seeing.every(({ events }) => events >= puts) ? true : undefined));
     const perPut = used.writing.map((ms, at) => ((ms - (used.idle[at] ?? 0)) * 1_000) / puts);
-    const perSecond = used.idle.map((ms) => (ms * 1_000) / (stretches * stretchMs));
+    const perSecond = used.idle.map((ms) => (ms * 1_000) / (periods * periodMs));
     return {
       watchedUs: perPut[0] ?? Number.NaN,
       unwatchedUs: perPut[1] ?? Number.NaN,
@@ -85,7 +85,7 @@ async function round(leader: StagedNode, watched: StagedNode, unwatched: StagedN
       puts,
       grownMiB: memory.grownMiB(watched).own,
       seen: seeing.map(({ events }) => events),
-      strayed: idle.events,
+      strayEvents: idle.events,
     };
   } finally {
     memory.stop();
@@ -103,8 +103,8 @@ function queryOf(number: number): string {
 async function putFor(leader: StagedNode, prefix: string): Promise<number> {
   const load = new Load({ urls: [leader.url], writers, readers: 0, prefix, writePauseMs });
   try {
-    await load.writesAfter(now(), stretchMs);
-    await sleep(stretchMs);
+    await load.writesAfter(now(), periodMs);
+    await sleep(periodMs);
     return (await load.stop()).ackedAt.length;
   } finally {
     await load.terminate();
@@ -129,7 +129,7 @@ function checksOf(rounds: readonly Round[]): readonly Check[] {
   const ratio = watchedUs / unwatchedUs;
   const given = rounds.map(({ seen }) => seen.join(" and ")).join("; ");
   const complete = rounds.every((each) => each.puts > 0 && each.seen.every((events) => events === each.puts));
-  const strayed = rounds.reduce((total, each) => total + each.strayed, 0);
+  const strayEvents = rounds.reduce((total, each) => total + each.strayEvents, 0);
   return [
     check(
       "puts in the two rounds; events received by their watches",
@@ -137,12 +137,12 @@ function checksOf(rounds: readonly Round[]): readonly Check[] {
       `${puts.join("; ")}: ${given}`,
       complete,
     ),
-    check("events received by watches of other keys", "0", String(strayed), strayed === 0),
+    check("events received by watches of other keys", "0", String(strayEvents), strayEvents === 0),
     check(
       "processor time of a put at a follower, with and without them",
-      `<= ${dearerMax} times`,
+      `<= ${costRatioMax} times`,
       `${watchedUs.toFixed(0)} µs, ${unwatchedUs.toFixed(0)} µs: ${ratio.toFixed(2)}`,
-      ratio <= dearerMax,
+      ratio <= costRatioMax,
     ),
     check(
       "processor time a second when nothing is written (a keep-alive every 10 s)",

@@ -44,11 +44,11 @@ export async function runInPage(
   { program }: Browser,
   { port, directory, script }: { readonly port: number; readonly directory: string; readonly script: string },
 ): Promise<unknown> {
-  let tell: (report: unknown) => void = () => undefined;
+  let onReport: (report: unknown) => void = () => undefined;
   const reported = new Promise<unknown>((resolve) => {
-    tell = resolve;
+    onReport = resolve;
   });
-  const server = servePage(script, tell);
+  const server = servePage(script, onReport);
   await new Promise<void>((resolve, reject) => {
     server.once("error", reject).listen(port, "127.0.0.1", resolve);
   });
@@ -71,7 +71,7 @@ export async function runInPage(
   }
 }
 
-function servePage(script: string, tell: (report: unknown) => void): Server {
+function servePage(script: string, onReport: (report: unknown) => void): Server {
   const run = `report().catch(String).then((found) => fetch("/", { method: "POST", body: JSON.stringify(found) }));`;
   return createServer((request, response) => {
     if (request.method !== "POST") {
@@ -84,7 +84,7 @@ function servePage(script: string, tell: (report: unknown) => void): Server {
     });
     request.on("end", () => {
       response.end();
-      tell(JSON.parse(body));
+      onReport(JSON.parse(body));
     });
   });
 }

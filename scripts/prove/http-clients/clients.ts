@@ -72,9 +72,9 @@ async function libraryChecks(
   const [url, source] = [to.url + path, from.url + path];
   await library.put(url, before);
   const first = Buffer.from(await library.get(source));
-  let right = await readInTurn(library, source, before);
+  let correct = await readAlternately(library, source, before);
   await fetch(url, { method: "PUT", body: after });
-  right += await readInTurn(library, source, after);
+  correct += await readAlternately(library, source, after);
   return [
     {
       what: `${library.name}: a file comes back`,
@@ -84,34 +84,34 @@ async function libraryChecks(
     },
     {
       what: `${library.name}: value and record in turn`,
-      wanted: `${2 * turns} of ${2 * turns} right`,
-      measured: `${right} of ${2 * turns} right`,
-      holds: right === 2 * turns,
+      wanted: `${2 * readCount} of ${2 * readCount} right`,
+      measured: `${correct} of ${2 * readCount} right`,
+      holds: correct === 2 * readCount,
     },
   ];
 }
 
-const turns = 4;
+const readCount = 4;
 
 /** Returns the number of correct responses. */
-async function readInTurn(library: ClientLibrary, url: string, bytes: Buffer): Promise<number> {
-  let right = 0;
-  for (let turn = 0; turn < turns; turn++) {
-    if (turn % 2 === 0) {
-      if (bytes.equals(await library.get(url))) right++;
+async function readAlternately(library: ClientLibrary, url: string, bytes: Buffer): Promise<number> {
+  let correct = 0;
+  for (let read = 0; read < readCount; read++) {
+    if (read % 2 === 0) {
+      if (bytes.equals(await library.get(url))) correct++;
     } else {
       const record = (await library.getJson(url)) as { readonly valueBase64?: unknown };
-      if (record.valueBase64 === bytes.toString("base64")) right++;
+      if (record.valueBase64 === bytes.toString("base64")) correct++;
     }
   }
-  return right;
+  return correct;
 }
 
 async function browserCheck({ url }: StagedNode, port: number, directory: string): Promise<Check> {
   const what = "value and record in turn";
   const browser = await findBrowser();
   if (browser === null) return skipped(`Chromium: ${what}`, "it is not on this machine");
-  const right = ["one", "record of one", "one", "record of one", "two", "record of two", "two"];
+  const correct = ["one", "record of one", "one", "record of one", "two", "record of two", "two"];
   const script = `
     const url = ${JSON.stringify(`${url}/key/clients/browser`)};
     const put = (body) => fetch(url, { method: "PUT", body });
@@ -127,8 +127,8 @@ async function browserCheck({ url }: StagedNode, port: number, directory: string
       return [...seen, await value(), await record(), await value()];
     };`;
   const seen = await runInPage(browser, { port, directory, script });
-  const holds = JSON.stringify(seen) === JSON.stringify(right);
-  const wanted = `${right.length} of ${right.length} right`;
+  const holds = JSON.stringify(seen) === JSON.stringify(correct);
+  const wanted = `${correct.length} of ${correct.length} right`;
   return { what: `${browser.title}: ${what}`, wanted, measured: holds ? wanted : `wrong: ${String(seen)}`, holds };
 }
 

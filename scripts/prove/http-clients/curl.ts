@@ -21,36 +21,36 @@ export async function curlVersion(): Promise<string | null> {
 export async function curlChecks(urls: readonly string[], bytes: Buffer, directory: string): Promise<readonly Check[]> {
   const [to = "", from = ""] = [urls[0], urls.at(-1)];
   const [sent, received, key] = [join(directory, "sent"), join(directory, "received"), "/key/clients/curl"];
-  const isWhole = (): boolean => readFileSync(received).equals(bytes);
-  const read = async (...args: readonly string[]): Promise<Answer> => await curl("-o", received, ...args, from + key);
+  const isIntact = (): boolean => readFileSync(received).equals(bytes);
+  const read = async (...args: readonly string[]): Promise<Reply> => await curl("-o", received, ...args, from + key);
   writeFileSync(sent, bytes);
   const checks: Check[] = [];
-  const see = (what: string, wanted: string, { status, downloaded }: Answer, ok: boolean): void => {
+  const addCheck = (what: string, wanted: string, { status, downloaded }: Reply, ok: boolean): void => {
     const measured = `${status}, ${downloaded} bytes, ${ok ? "as they were" : "and the file is wrong"}`;
     checks.push({ what: `curl ${what}`, wanted, measured, holds: ok && measured.startsWith(wanted) });
   };
 
   const put = await curl("-T", sent, to + key);
-  see("-T file", "204", put, true);
-  see("-o file", `200, ${bytes.length} bytes`, await read(), isWhole());
-  see("--compressed", `200, ${bytes.length} bytes`, await read("--compressed"), isWhole());
-  see("-x, the node as its own proxy", `200, ${bytes.length} bytes`, await read("-x", from), isWhole());
+  addCheck("-T file", "204", put, true);
+  addCheck("-o file", `200, ${bytes.length} bytes`, await read(), isIntact());
+  addCheck("--compressed", `200, ${bytes.length} bytes`, await read("--compressed"), isIntact());
+  addCheck("-x, the node as its own proxy", `200, ${bytes.length} bytes`, await read("-x", from), isIntact());
   const half = bytes.length >> 1;
   truncateSync(received, half);
-  see("-C -, half of the file is there", `206, ${bytes.length - half} bytes`, await read("-C", "-"), isWhole());
+  addCheck("-C -, half of the file is there", `206, ${bytes.length - half} bytes`, await read("-C", "-"), isIntact());
   const tail = await curl("-C", "5", "-T", sent, to + key);
   await read();
-  see("-C 5 -T file: rejected, and the value stays", "400", tail, isWhole());
+  addCheck("-C 5 -T file: rejected, and the value stays", "400", tail, isIntact());
   return checks;
 }
 
-interface Answer {
+interface Reply {
   readonly status: string;
   /** Body bytes received. */
   readonly downloaded: string;
 }
 
-async function curl(...args: readonly string[]): Promise<Answer> {
+async function curl(...args: readonly string[]): Promise<Reply> {
   const report = ["-sS", "-w", "%{stderr}%{http_code} %{size_download}"];
   const { stderr } = await run("curl", [...report, ...args]);
   const [status = "", downloaded = ""] = stderr.split(" ");

@@ -20,8 +20,8 @@ export function nodeFetch(): ClientLibrary {
   return {
     name: `fetch of Node ${process.version}`,
     put: async (url, value) => {
-      const answer = await fetch(url, { method: "PUT", body: value });
-      if (!answer.ok) throw new Error(`PUT returned ${answer.status}`);
+      const response = await fetch(url, { method: "PUT", body: value });
+      if (!response.ok) throw new Error(`PUT returned ${response.status}`);
     },
     get: async (url) => new Uint8Array(await (await fetch(url)).arrayBuffer()),
     getJson: async (url) => await (await fetch(url, { headers: { accept: "application/json" } })).json(),

@@ -11,7 +11,7 @@ import type { ClientPackages, EventSourceClass } from "./packages.ts";
 /** Longer than the keep-alive interval of an idle watch. */
 const quietMs = 13_000;
 /** Time for the node to restart and for the packages to reconnect, which they try every few seconds. */
-const patienceMs = 20_000;
+const reconnectMsMax = 20_000;
 
 /** `node` serves the watches and is killed. `other` accepts a write meanwhile. */
 export async function quietWatchChecks(
@@ -29,9 +29,9 @@ export async function quietWatchChecks(
     await node.kill();
     await put(other, key, "while the node is gone");
     await node.start();
-    await until(patienceMs, async () => (watches.every(({ seen }) => seen.length > 0) ? true : undefined));
+    await until(reconnectMsMax, async () => (watches.every(({ seen }) => seen.length > 0) ? true : undefined));
     await put(other, key, "after it");
-    await until(patienceMs, async () => (watches.every(({ seen }) => seen.length > 1) ? true : undefined));
+    await until(reconnectMsMax, async () => (watches.every(({ seen }) => seen.length > 1) ? true : undefined));
     return watches.map(({ name, seen }) => ({
       what: `${name}: events on an idle watch whose node was down for the first`,
       wanted: "2",
@@ -67,6 +67,6 @@ class QuietWatch {
 }
 
 async function put(node: StagedNode, key: string, body: string): Promise<void> {
-  const answer = await fetch(`${node.url}/key/${key}`, { method: "PUT", body });
-  if (!answer.ok) throw new Error(`PUT returned ${answer.status}: ${await answer.text()}`);
+  const response = await fetch(`${node.url}/key/${key}`, { method: "PUT", body });
+  if (!response.ok) throw new Error(`PUT returned ${response.status}: ${await response.text()}`);
 }

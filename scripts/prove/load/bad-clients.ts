@@ -19,7 +19,7 @@ export class BadClients {
       const [reader, writer] = [this.#open(address), this.#open(address)];
       this.#open(address); // An idle connection that never sends.
       reader.pause();
-      for (let ask = 0; ask < 4; ask++) reader.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
+      for (let request = 0; request < 4; request++) reader.write(`GET ${path} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
       writer.write("PUT /key/slow HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000\r\n\r\n");
       this.#timers.push(setInterval(() => writer.write("x"), trickleMs));
     }

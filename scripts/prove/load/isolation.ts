@@ -54,13 +54,13 @@ export const isolation: Experiment = {
 /** Resolves when the leader responds again, with how long it was blocked. */
 async function block(leader: StagedNode): Promise<number> {
   const startedAt = now();
-  leader.say("blocking the thread that talks to clients");
+  leader.log("blocking the thread that talks to clients");
   leader.process.stall("ingress", blockMs);
   // A fast response means that the thread was not blocked yet.
   for (;;) {
-    const askedAt = now();
+    const sentAt = now();
     await fetch(`${leader.url}/livez`);
-    const waitedMs = now() - askedAt;
+    const waitedMs = now() - sentAt;
     if (waitedMs > blockMs / 2) return waitedMs;
     if (now() - startedAt > 2 * blockMs) return 0;
   }
@@ -70,11 +70,11 @@ async function floodLeader(leader: StagedNode): Promise<Check> {
   const readers = writers * readersPerWriter;
   const load = new Load({ urls: [leader.url], writers, readers, prefix: "isolation" });
   try {
-    leader.say("flooding the leader with requests");
+    leader.log("flooding the leader with requests");
     await sleep(floodMs);
-    const { writer, reads, refused, unknown, readsFailed } = await load.stop();
+    const { writer, reads, rejected, unknown, readsFailed } = await load.stop();
     const done = `${formatCount(writer.length)} writes, ${formatCount(reads)} reads`;
-    const failed = `${refused} writes rejected, ${unknown} unknown, ${readsFailed} reads failed`;
+    const failed = `${rejected} writes rejected, ${unknown} unknown, ${readsFailed} reads failed`;
     return check("served under the flood", "some", `${done}; ${failed}`, writer.length > 0 && reads > 0);
   } finally {
     await load.terminate();

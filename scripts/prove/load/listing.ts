@@ -42,7 +42,7 @@ class Tally {
     this.#isLoaded = isLoaded;
   }
 
-  take({ key, modRevision }: Item, revision: number): void {
+  add({ key, modRevision }: Item, revision: number): void {
     this.#items += 1;
     if (this.#isLoaded(key)) this.#loaded += 1;
     else this.others.add(key);
@@ -76,11 +76,11 @@ export async function listByPages(url: string, prefix: string, { count, isLoaded
   let cursor: string | undefined;
   do {
     const rest = cursor === undefined ? "" : `&cursor=${encodeURIComponent(cursor)}`;
-    const answer = await fetch(`${url}/keys?prefix=${prefix}&limit=${pageItems}${rest}`);
-    if (answer.status !== 200) throw new Error(`a page returned ${answer.status}: ${await answer.text()}`);
-    const page = (await answer.json()) as { revision: number; items: readonly Item[]; cursor?: string };
+    const response = await fetch(`${url}/keys?prefix=${prefix}&limit=${pageItems}${rest}`);
+    if (response.status !== 200) throw new Error(`a page returned ${response.status}: ${await response.text()}`);
+    const page = (await response.json()) as { revision: number; items: readonly Item[]; cursor?: string };
     tally.revisions.add(page.revision);
-    for (const item of page.items) tally.take(item, page.revision);
+    for (const item of page.items) tally.add(item, page.revision);
     cursor = page.cursor;
   } while (cursor !== undefined);
   return tally.listed(count, performance.now() - startedAt);
@@ -89,11 +89,11 @@ export async function listByPages(url: string, prefix: string, { count, isLoaded
 export async function listAsStream(url: string, prefix: string, { count, isLoaded }: Loaded): Promise<Listed> {
   const startedAt = performance.now();
   const tally = new Tally(isLoaded);
-  const answer = await fetch(`${url}/keys?prefix=${prefix}`, { headers: { accept: "application/x-ndjson" } });
-  if (answer.status !== 200 || answer.body === null) throw new Error(`the stream returned ${answer.status}`);
-  const revision = Number(answer.headers.get("balsa-revision"));
+  const response = await fetch(`${url}/keys?prefix=${prefix}`, { headers: { accept: "application/x-ndjson" } });
+  if (response.status !== 200 || response.body === null) throw new Error(`the stream returned ${response.status}`);
+  const revision = Number(response.headers.get("balsa-revision"));
   tally.revisions.add(revision);
-  const lines = createInterface({ input: Readable.fromWeb(answer.body), crlfDelay: Number.POSITIVE_INFINITY });
-  for await (const line of lines) tally.take(JSON.parse(line) as Item, revision);
+  const lines = createInterface({ input: Readable.fromWeb(response.body), crlfDelay: Number.POSITIVE_INFINITY });
+  for await (const line of lines) tally.add(JSON.parse(line) as Item, revision);
   return tally.listed(count, performance.now() - startedAt);
 }

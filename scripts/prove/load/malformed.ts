@@ -6,7 +6,11 @@
 import { connect, type Socket } from "node:net";
 import { parseFrame } from "../../../src/actors/transport/incoming-link.ts";
 import { encodeFrame, FrameReader } from "../../../src/actors/transport/wire/frame.ts";
-import { encodeHello, type Hello, parseHelloAnswer } from "../../../src/actors/transport/wire/handshake.ts";
+import {
+  encodeHandshake,
+  type Handshake,
+  parseHandshakeResponse,
+} from "../../../src/actors/transport/wire/handshake.ts";
 import { defaultLinkLimits } from "../../../src/actors/transport/wire/limits.ts";
 import { peerMessageToWire } from "../../../src/actors/transport/wire/message-parser.ts";
 import { orProtocolError, PeerProtocolError } from "../../../src/actors/transport/wire/protocol-error.ts";
@@ -14,7 +18,7 @@ import type { Message } from "../../../src/raft/message.ts";
 import { type Random } from "../../stage/random.ts";
 
 /** The results of sending a batch. */
-export interface Sent {
+export interface SendReport {
   readonly count: number;
   /** The longest time until the node closed a connection. */
   readonly longestMs: number;
@@ -22,7 +26,7 @@ export interface Sent {
   readonly hanging: number;
 }
 
-const patienceMs = 5_000;
+const hangMs = 5_000;
 const lanes = 16;
 
 /** Applies one to four mutations: change a byte, delete or duplicate a range, or truncate. */
@@ -50,12 +54,12 @@ const requests: readonly string[] = [
 ];
 
 /** Sends each request on its own connection, which it then half-closes. */
-export async function sendRequests(address: Address, count: number, random: Random): Promise<Sent> {
+export async function sendRequests(address: Address, count: number, random: Random): Promise<SendReport> {
   const encoded = requests.map((text) => Buffer.from(text, "latin1"));
-  return await inLanes(count, async () => {
+  return await runConcurrently(count, async () => {
     const socket = connect({ ...address, allowHalfOpen: true });
     socket.end(mutated(random.pick(encoded), random));
-    return await endOf(socket);
+    return await timeUntilClosed(socket);
   });
 }
 
@@ -67,23 +71,23 @@ interface Address {
 /** Sends each frame on its own connection after a valid handshake. No frame is a valid message. */
 export async function sendFrames(
   address: Address,
-  as: Omit<Hello, "from">,
+  as: Omit<Handshake, "from">,
   count: number,
   random: Random,
-): Promise<Sent> {
+): Promise<SendReport> {
   let lane = 0;
-  return await inLanes(count, async () => {
+  return await runConcurrently(count, async () => {
     const from = `stranger-${lane++ % lanes}`;
     const frame = malformedFrame(from, as.to, random);
     const socket = connect(address);
-    if (!(await isWelcome(socket, { ...as, from }))) return patienceMs;
+    if (!(await shakeHands(socket, { ...as, from }))) return hangMs;
     socket.end(frame);
-    return await endOf(socket);
+    return await timeUntilClosed(socket);
   });
 }
 
 function malformedFrame(from: string, to: string, random: Random): Uint8Array {
-  const keeper = {
+  const localNode = {
     nodeId: to,
     clusterId: "",
     voteHoldMs: 0,
@@ -96,7 +100,7 @@ function malformedFrame(from: string, to: string, random: Random): Uint8Array {
     ]);
     const body = mutated(frame.subarray(4), random);
     const readable = orProtocolError("messageMalformed", () =>
-      parseFrame(body, from, { limits: defaultLinkLimits, keeper }),
+      parseFrame(body, from, { limits: defaultLinkLimits, localNode }),
     );
     if (!(readable instanceof PeerProtocolError)) continue;
     const framed = new Uint8Array(4 + body.byteLength);
@@ -130,28 +134,28 @@ function messages(from: string, to: string): readonly Message[] {
   ];
 }
 
-async function isWelcome(socket: Socket, hello: Hello): Promise<boolean> {
+async function shakeHands(socket: Socket, hello: Handshake): Promise<boolean> {
   return await new Promise((resolve) => {
     const reader = new FrameReader(4096);
     const onData = (chunk: Buffer): void => {
-      const [answer] = reader.push(chunk);
-      if (answer === undefined) return;
+      const [response] = reader.push(chunk);
+      if (response === undefined) return;
       socket.off("data", onData);
-      resolve(parseHelloAnswer(answer).accepted);
+      resolve(parseHandshakeResponse(response).accepted);
     };
     socket
       .on("data", onData)
       .on("error", () => resolve(false))
       .on("close", () => resolve(false));
-    socket.write(encodeHello(hello));
+    socket.write(encodeHandshake(hello));
   });
 }
 
 /** Milliseconds until the other side has closed. */
-async function endOf(socket: Socket): Promise<number> {
+async function timeUntilClosed(socket: Socket): Promise<number> {
   const startedAt = performance.now();
   return await new Promise((resolve) => {
-    const timer = setTimeout(() => socket.destroy(), patienceMs);
+    const timer = setTimeout(() => socket.destroy(), hangMs);
     socket.on("error", () => undefined).on("end", () => socket.destroy());
     socket.once("close", () => {
       clearTimeout(timer);
@@ -161,16 +165,16 @@ async function endOf(socket: Socket): Promise<number> {
   });
 }
 
-async function inLanes(count: number, send: () => Promise<number>): Promise<Sent> {
-  let [begun, longestMs, hanging] = [0, 0, 0];
+async function runConcurrently(count: number, send: () => Promise<number>): Promise<SendReport> {
+  let [started, longestMs, hanging] = [0, 0, 0];
   const lane = async (): Promise<void> => {
-    while (begun < count) {
-      begun += 1;
+    while (started < count) {
+      started += 1;
       const tookMs = await send();
       longestMs = Math.max(longestMs, tookMs);
-      if (tookMs >= patienceMs) hanging += 1;
+      if (tookMs >= hangMs) hanging += 1;
     }
   };
   await Promise.all(Array.from({ length: lanes }, lane));
-  return { count: begun, longestMs, hanging };
+  return { count: started, longestMs, hanging };
 }

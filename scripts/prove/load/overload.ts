@@ -5,9 +5,9 @@
 
 import { randomInt } from "node:crypto";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { levelMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/level.ts";
 import { autocannonTool } from "../../stage/load/autocannon.ts";
-import { besideBurst } from "../../stage/load/burst.ts";
+import { burstWithProbe } from "../../stage/load/burst.ts";
 import { Load } from "../../stage/load/load.ts";
 import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import type { LoadTool } from "../../stage/load/scenario.ts";
@@ -20,7 +20,7 @@ import { formatCount, formatMs, median } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 import { check } from "../experiment.ts";
 import { BadClients } from "./bad-clients.ts";
-import { type Sent, sendFrames, sendRequests } from "./malformed.ts";
+import { type SendReport, sendFrames, sendRequests } from "./malformed.ts";
 
 const connectionCounts = [64, 256, 2_560] as const;
 const warmMs = 2_000;
@@ -36,7 +36,7 @@ const besideBurstLongestMsMax = 3_000;
 const requestCount = 1_000;
 const frameCount = 10_000;
 const threadMsMax = 50;
-const answerMsMax = 1_000;
+const responseMsMax = 1_000;
 
 export const overload: Experiment = {
   name: "overload",
@@ -59,20 +59,20 @@ export const overload: Experiment = {
     ];
     const checks: Check[] = [];
     for (const [phase, run] of phases) {
-      stage.say(phase);
+      stage.log(phase);
       memory.phase = phase;
       checks.push(...(await run()));
     }
     const after = await leader.status();
     memory.stop();
-    const kept = before !== null && before.term === after?.term && after.role === "leader";
+    const isLeaderUnchanged = before !== null && before.term === after?.term && after.role === "leader";
     return [
       ...checks,
       check(
         "term and role of the leader all the while",
         `${before?.term} leader`,
         `${after?.term} ${after?.role}`,
-        kept,
+        isLeaderUnchanged,
       ),
       ...nodes.map((node) => memoryCheck(node, memory)),
     ];
@@ -130,7 +130,7 @@ async function throughputChecks(nodes: readonly StagedNode[], tool: LoadTool): P
   ];
 }
 
-interface Shot {
+interface LoadRun {
   readonly run: number;
   readonly seconds: number;
 }
@@ -140,7 +140,7 @@ async function writeWith(
   tool: LoadTool,
   nodes: readonly StagedNode[],
   connections: number,
-  { run, seconds }: Shot,
+  { run, seconds }: LoadRun,
 ): Promise<{ readonly perSecond: number; readonly failed: number }> {
   const shares = await Promise.all(
     nodes.map(({ url: origin }, at) => {
@@ -159,28 +159,28 @@ async function writeWith(
 }
 
 async function burstChecks(leader: StagedNode): Promise<readonly Check[]> {
-  const { report, answeredMs } = await besideBurst({ url: leader.url, count: 2_560, valueBytes: burstValueBytes });
-  const { acknowledged, refused, odd, example } = report;
-  const middle = median(answeredMs);
+  const { report, latenciesMs } = await burstWithProbe({ url: leader.url, count: 2_560, valueBytes: burstValueBytes });
+  const { acknowledged, rejected, unexpected, example } = report;
+  const middle = median(latenciesMs);
   const what = `${formatCount(2_560)} writes of ${burstValueBytes / 1024} KiB at once`;
   return [
     check(
       `${what}: acknowledged / rejected`,
       "some / some",
-      `${acknowledged} / ${refused}`,
-      acknowledged > 0 && refused > 0,
+      `${acknowledged} / ${rejected}`,
+      acknowledged > 0 && rejected > 0,
     ),
     check(
       `${what}: neither that nor 503 with Retry-After`,
       "0",
-      example === null ? String(odd) : `${odd} (${example})`,
-      odd === 0,
+      example === null ? String(unexpected) : `${unexpected} (${example})`,
+      unexpected === 0,
     ),
     check(
       "one more client meanwhile: latency of any response, median and longest",
       `<= ${formatMs(besideBurstMsMax)}, <= ${formatMs(besideBurstLongestMsMax)}`,
-      `${formatMs(middle)}, ${formatMs(Math.max(...answeredMs))} of ${answeredMs.length}`,
-      middle <= besideBurstMsMax && Math.max(...answeredMs) <= besideBurstLongestMsMax,
+      `${formatMs(middle)}, ${formatMs(Math.max(...latenciesMs))} of ${latenciesMs.length}`,
+      middle <= besideBurstMsMax && Math.max(...latenciesMs) <= besideBurstLongestMsMax,
     ),
   ];
 }
@@ -193,7 +193,7 @@ async function badClientChecks(nodes: readonly StagedNode[]): Promise<readonly C
   try {
     const loaded = await loadWith(nodes, connectionCounts[0]);
     const rate = rateOf(loaded);
-    const { refused, unknown } = loaded.report;
+    const { rejected, unknown } = loaded.report;
     return [
       check(
         `beside ${3 * badClientsEach} bad clients: writes`,
@@ -201,7 +201,7 @@ async function badClientChecks(nodes: readonly StagedNode[]): Promise<readonly C
         `${formatCount(rate)}/s`,
         rate >= shareBesideBadMin * usual,
       ),
-      check("rejected or unknown among them", "0", String(refused + unknown), refused + unknown === 0),
+      check("rejected or unknown among them", "0", String(rejected + unknown), rejected + unknown === 0),
     ];
   } finally {
     bad.close();
@@ -211,14 +211,14 @@ async function badClientChecks(nodes: readonly StagedNode[]): Promise<readonly C
 async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const seed = Number(process.env["BALSA_FUZZ_SEED"] ?? randomInt(1, 2 ** 31));
   const usualMs = await longestDelayDuring(nodes, async () => void (await loadWith(nodes, 16)));
-  const sent: Sent[] = [];
+  const sent: SendReport[] = [];
   let loaded: Loaded | undefined;
   const delayedMs = await longestDelayDuring(nodes, async () => {
-    loaded = await loadWith(nodes, 16, async () => void sent.push(...(await sendRubbish(nodes, seed))));
+    loaded = await loadWith(nodes, 16, async () => void sent.push(...(await sendMalformed(nodes, seed))));
   });
   const report = loaded?.report;
   const slowest = Math.max(...Array.from(report?.sentAt ?? [], (sentAt, at) => (report?.ackedAt[at] ?? 0) - sentAt));
-  const failed = (report?.refused ?? 0) + (report?.unknown ?? 0);
+  const failed = (report?.rejected ?? 0) + (report?.unknown ?? 0);
   return [
     check("seed of the malformed input (BALSA_FUZZ_SEED)", "", String(seed), true),
     ...sent.map((one, at) => {
@@ -238,9 +238,9 @@ async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly C
     ),
     check(
       "writes during malformed input: longest",
-      `<= ${formatMs(answerMsMax)}`,
+      `<= ${formatMs(responseMsMax)}`,
       formatMs(slowest),
-      slowest <= answerMsMax,
+      slowest <= responseMsMax,
     ),
     check("writes during malformed input: rejected or unknown", "0", String(failed), failed === 0),
     check(
@@ -252,7 +252,7 @@ async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly C
   ];
 }
 
-async function sendRubbish(nodes: readonly StagedNode[], seed: number): Promise<readonly Sent[]> {
+async function sendMalformed(nodes: readonly StagedNode[], seed: number): Promise<readonly SendReport[]> {
   const [target] = nodes;
   if (target === undefined) return [];
   const status = (await (await fetch(`${target.url}/status`)).json()) as {
@@ -267,8 +267,8 @@ async function sendRubbish(nodes: readonly StagedNode[], seed: number): Promise<
     purpose: "messages",
     raftAddr: "",
     voteHoldMs: 0,
-    levelMax,
-    level: 1,
+    clusterVersionMax,
+    clusterVersion: 1,
   } as const;
   const [requests, frames] = [new Random(seed), new Random(seed + 1)];
   return [
@@ -289,7 +289,7 @@ async function longestDelayDuring(nodes: readonly StagedNode[], work: () => Prom
 }
 
 function memoryCheck(node: StagedNode, memory: MemoryWatch): Check {
-  const { mebibytes, phase } = memory.most(node);
+  const { mebibytes, phase } = memory.peak(node);
   return check(
     `most memory that ${node.id} held`,
     `<= ${memoryMaxMiB} MiB`,

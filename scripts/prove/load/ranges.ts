@@ -39,24 +39,29 @@ export const ranges: Experiment = {
   async run(stage: Stage, { keys = defaultKeys }: RunOptions) {
     const nodes = await stage.cluster(3);
     const leader = await leaderOf(nodes);
-    stage.say(`putting ${formatCount(keys)} keys`);
+    stage.log(`putting ${formatCount(keys)} keys`);
     const loading = await loadKeys(leader, keys);
     await sleep(settleMs);
     const load = new Load({ urls: [leader.url], writers, readers: 0, prefix: `${prefix}k-new`, writePauseMs });
     try {
       await load.writesAfter(now(), settleMs);
-      return await listBeside(leader, load, keys, loading);
+      return await listDuringWrites(leader, load, keys, loading);
     } finally {
       await load.terminate();
     }
   },
 };
 
-async function listBeside(leader: StagedNode, load: Load, keys: number, loadingMs: number): Promise<readonly Check[]> {
+async function listDuringWrites(
+  leader: StagedNode,
+  load: Load,
+  keys: number,
+  loadingMs: number,
+): Promise<readonly Check[]> {
   const loaded = { count: keys, isLoaded: (key: string) => !key.startsWith(load.prefix) };
-  leader.say("writing alone");
+  leader.log("writing alone");
   const alone = await measured(leader, () => sleep(aloneMs));
-  leader.say("listing all keys by pages, then as a stream");
+  leader.log("listing all keys by pages, then as a stream");
   const pages = await measured(leader, () => listByPages(leader.url, prefix, loaded));
   const between = await measured(leader, () => sleep(aloneMs));
   const stream = await measured(leader, () => listAsStream(leader.url, prefix, loaded));
@@ -71,8 +76,8 @@ async function listBeside(leader: StagedNode, load: Load, keys: number, loadingM
     check(
       "writes rejected or unknown",
       "0",
-      String(report.refused + report.unknown),
-      report.refused + report.unknown === 0,
+      String(report.rejected + report.unknown),
+      report.rejected + report.unknown === 0,
     ),
   ];
 }
@@ -180,9 +185,9 @@ async function loadKeys(node: StagedNode, count: number): Promise<number> {
       const pairs = Array.from({ length: next - from }, (_, at) => pairAt(from + at));
       const body = JSON.stringify(Object.fromEntries(pairs));
       const headers = { "content-type": "application/json", "balsa-timeout": "30s" };
-      const answer = await fetch(`${node.url}/key`, { method: "POST", headers, body });
-      if (answer.status !== 200) throw new Error(`loading returned ${answer.status}: ${await answer.text()}`);
-      await answer.arrayBuffer();
+      const response = await fetch(`${node.url}/key`, { method: "POST", headers, body });
+      if (response.status !== 200) throw new Error(`loading returned ${response.status}: ${await response.text()}`);
+      await response.arrayBuffer();
     }
   };
   await Promise.all(Array.from({ length: loadsAtOnce }, lane));

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { defaults } from "../../../src/cluster/options/defaults.ts";
 import { readCurrentGeneration } from "../../../src/storage/state/generation.ts";
-import { Beside } from "../../stage/load/beside.ts";
+import { LatencyProbes } from "../../stage/load/beside.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { PacedPuts } from "../../stage/load/paced-puts.ts";
 import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
@@ -47,11 +47,11 @@ const cases: readonly Returning[] = [
 /** Allowance for startup. After that, a node must catch up at least as fast as it missed the writes. */
 const startMsMax = 20_000;
 /** How long the writes continue after the node has caught up. */
-const goesOnMs = 5_000;
+const continueMs = 5_000;
 const caughtUpWithinMs = 300_000;
 /** A node has caught up if it reaches the leader's applied index within this time. */
 const lagMsMax = 1_000;
-const besideMsMax = 5_000;
+const probeMsMax = 5_000;
 const staleMsMax = 500;
 /** The bound in docs/architecture/snapshots.md, plus what is written while a snapshot is taken. */
 const logBytesMax = 10 * defaults.snapshotLogBytes;
@@ -67,66 +67,66 @@ export async function returningChecks(stage: Stage): Promise<readonly Check[]> {
 async function run(stage: Stage, returning: Returning, size: number): Promise<readonly Check[]> {
   const nodes = await stage.cluster(3);
   const leader = await leaderOf(nodes);
-  const [away, stays] = nodes.filter((node) => node !== leader);
-  if (away === undefined || stays === undefined) throw new Error("three nodes have a leader and two others");
+  const [lagging, follower] = nodes.filter((node) => node !== leader);
+  if (lagging === undefined || follower === undefined) throw new Error("three nodes have a leader and two others");
   await fetch(`${leader.url}/key/beside`, { method: "PUT", body: "beside" });
-  const beside = new Beside([
+  const probes = new LatencyProbes([
     { name: "write", method: "PUT", url: `${leader.url}/key/beside` },
-    { name: "read", method: "GET", url: `${stays.url}/key/beside` },
-    { name: "stale read", method: "GET", url: `${stays.url}/key/beside?level=stale` },
+    { name: "read", method: "GET", url: `${follower.url}/key/beside` },
+    { name: "stale read", method: "GET", url: `${follower.url}/key/beside?level=stale` },
   ]);
   const logs = new LogSizes(nodes);
   const { perSecond, valueBytes, waitingMax } = returning;
   const puts = new PacedPuts({ url: leader.url, prefix: "large", perSecond, valueBytes, waitingMax });
   try {
-    await away.kill();
+    await lagging.kill();
     const termBefore = await termOf(leader);
-    stage.say(`${returning.name}: ${formatCount(size)} while it is away`);
+    stage.log(`${returning.name}: ${formatCount(size)} while it is away`);
     while (puts.done < size) await sleep(sampleMs);
-    const generationBefore = await generationOf(away);
-    await beside.waits();
+    const generationBefore = await generationOf(lagging);
+    await probes.waits();
     const [doneBefore, startedAt] = [puts.done, now()];
     // Not awaited: the node is ready only after catching up, which may exceed the start timeout.
-    away.start().catch(() => undefined);
-    const caughtUp = await until(caughtUpWithinMs, async () => ((await keepsUp(leader, away)) ? true : undefined));
+    lagging.start().catch(() => undefined);
+    const caughtUp = await until(caughtUpWithinMs, async () => ((await keepsUp(leader, lagging)) ? true : undefined));
     const tookMs = caughtUp === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
-    stage.say(`it has caught up after ${formatMs(tookMs)}`);
-    await sleep(goesOnMs);
-    const keptUp = await keepsUp(leader, away);
+    stage.log(`it has caught up after ${formatMs(tookMs)}`);
+    await sleep(continueMs);
+    const keptUp = await keepsUp(leader, lagging);
     const rate = ((puts.done - doneBefore) * 1_000) / (now() - startedAt);
     await puts.stop();
-    const waits = await beside.waits();
+    const waits = await probes.waits();
     const of = `${returning.name}, ${formatCount(size)} missed`;
     const tookMsMax = startMsMax + (size * 1_000) / perSecond;
-    const installed = (await generationOf(away)) - generationBefore;
+    const installed = (await generationOf(lagging)) - generationBefore;
     const elections = (await termOf(leader)) - termBefore;
     return [
       withinMs(`${of}: caught up after`, tookMsMax, tookMs),
-      check(`${of}: keeps up ${formatMs(goesOnMs)} later`, "yes", keptUp ? "yes" : "no", keptUp),
+      check(`${of}: keeps up ${formatMs(continueMs)} later`, "yes", keptUp ? "yes" : "no", keptUp),
       check(`${of}: snapshots installed`, "<= 1", String(installed), installed <= 1),
       check(`${of}: elections`, "0", String(elections), elections === 0),
       check(`${of}: puts a second meanwhile`, "", rate.toFixed(0), true),
       check(`${of}: puts rejected or unknown`, "0", String(puts.failed), puts.failed === 0),
       check(`${of}: largest log`, `<= ${mebibytes(logBytesMax)}`, mebibytes(logs.most), logs.most <= logBytesMax),
       ...waits.map((wait) =>
-        withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? staleMsMax : besideMsMax, wait.longestMs),
+        withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? staleMsMax : probeMsMax, wait.longestMs),
       ),
     ];
   } finally {
     logs.stop();
     await puts.stop();
-    await beside.terminate();
+    await probes.terminate();
     await Promise.all(nodes.map((node) => node.kill()));
   }
 }
 
 /** Whether the node reaches the leader's current applied index in time. */
 async function keepsUp(leader: StagedNode, node: StagedNode): Promise<boolean> {
-  const asked = await leader.status();
-  if (asked === null) return false;
+  const leaderStatus = await leader.status();
+  if (leaderStatus === null) return false;
   const reached = await until(lagMsMax, async () => {
     const status = await node.status();
-    return status !== null && status.appliedIndex >= asked.appliedIndex ? true : undefined;
+    return status !== null && status.appliedIndex >= leaderStatus.appliedIndex ? true : undefined;
   });
   return reached === true;
 }

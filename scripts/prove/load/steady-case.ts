@@ -16,21 +16,21 @@ export interface SteadyCase {
    */
   readonly writeMsMax: number;
   /** The limit on a node's anonymous memory 30 s later, in MiB. Not checked if omitted. */
-  readonly keptMiBMax?: number;
+  readonly retainedMiBMax?: number;
   /** This machine's limit, if it may be below the sizes. */
-  readonly most?: () => Most;
+  readonly most?: () => SizeLimit;
   /** Does the unmeasured setup, and returns the heavy part that is measured. */
-  readonly prepare: (nodes: readonly StagedNode[], size: number) => Promise<() => Promise<Heavy>>;
+  readonly prepare: (nodes: readonly StagedNode[], size: number) => Promise<() => Promise<HeavyResult>>;
 }
 
-export interface Most {
+export interface SizeLimit {
   readonly size: number;
   /** What causes the limit. */
   readonly because: string;
 }
 
 /** The results of the heavy part. */
-export interface Heavy {
+export interface HeavyResult {
   /** How much later than promised something happened. */
   readonly lateMs?: number;
   /** The longest latencies of other requests that it may delay. */

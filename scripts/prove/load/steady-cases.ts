@@ -10,7 +10,7 @@ import { longestWaitFor, WatchCrowd } from "../../stage/load/watch-crowd.ts";
 import { type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { SteadyCase } from "./steady-case.ts";
-import { writesForLong } from "./steady-writes.ts";
+import { sustainedWrites } from "./steady-writes.ts";
 
 /** How late leases that are due together may expire: two seconds, plus one second per 4 000 leases. */
 export function leaseLateMsMax(leases: number): number {
@@ -27,7 +27,7 @@ const mebibyte = 1024 * 1024;
 /**
  * The latency limit for new watches and probes while many watches end. It is the default timeout of Kubernetes probes.
  */
-const answerMsMax = 1_000;
+const responseMsMax = 1_000;
 
 export const steadyCases: readonly SteadyCase[] = [
   {
@@ -37,7 +37,7 @@ export const steadyCases: readonly SteadyCase[] = [
     prepare: async ([node], size) => {
       await putKeys(node, "range", size, valueBytes);
       return async () => {
-        await ask(node, "DELETE", "/keys?prefix=range/");
+        await send(node, "DELETE", "/keys?prefix=range/");
         return {};
       };
     },
@@ -49,7 +49,7 @@ export const steadyCases: readonly SteadyCase[] = [
     prepare:
       async ([node], size) =>
       async () => {
-        await ask(node, "POST", "/key", Object.fromEntries(pairs("many", 0, size, valueBytes)));
+        await send(node, "POST", "/key", Object.fromEntries(pairs("many", 0, size, valueBytes)));
         return {};
       },
   },
@@ -58,10 +58,10 @@ export const steadyCases: readonly SteadyCase[] = [
     sizes: [1_000, 10_000],
     writeMsMax: 2_000,
     prepare: async ([node], size) => {
-      const { id } = (await ask(node, "POST", "/lease", { ttl: "1h" })) as { readonly id: string };
+      const { id } = (await send(node, "POST", "/lease", { ttl: "1h" })) as { readonly id: string };
       await putLeased(node, "lease", size, () => ({ lease: id }));
       return async () => {
-        await ask(node, "DELETE", `/lease/${id}`);
+        await send(node, "DELETE", `/lease/${id}`);
         return {};
       };
     },
@@ -103,8 +103,8 @@ export const steadyCases: readonly SteadyCase[] = [
         ]);
         return {
           waits: [
-            { name: "new watch", longestMs: watchMs, msMax: answerMsMax },
-            { name: "probe", longestMs: probeMs, msMax: answerMsMax },
+            { name: "new watch", longestMs: watchMs, msMax: responseMsMax },
+            { name: "probe", longestMs: probeMs, msMax: responseMsMax },
           ],
         };
       };
@@ -114,7 +114,7 @@ export const steadyCases: readonly SteadyCase[] = [
     name: "values of 1 MiB are replaced",
     sizes: [10, 100],
     writeMsMax: 5_000,
-    keptMiBMax: 550,
+    retainedMiBMax: 550,
     prepare:
       async ([node], size) =>
       async () => {
@@ -122,7 +122,7 @@ export const steadyCases: readonly SteadyCase[] = [
         return {};
       },
   },
-  writesForLong,
+  sustainedWrites,
 ];
 
 /** Sends `count` sequential puts over ten keys. */
@@ -130,14 +130,14 @@ async function replaceValues(node: StagedNode | undefined, count: number): Promi
   for (let at = 0; at < count; at += 1) {
     const url = `${node?.url}/key/large/${at % 10}`;
     const body = new Uint8Array(mebibyte).fill(at);
-    const answer = await fetch(url, { method: "PUT", headers: { "balsa-timeout": timeout }, body });
-    if (!answer.ok) throw new Error(`PUT ${url} returned ${answer.status}: ${await answer.text()}`);
+    const response = await fetch(url, { method: "PUT", headers: { "balsa-timeout": timeout }, body });
+    if (!response.ok) throw new Error(`PUT ${url} returned ${response.status}: ${await response.text()}`);
   }
 }
 
 async function putKeys(node: StagedNode | undefined, prefix: string, count: number, bytes: number): Promise<void> {
-  await inLanes(count, pairsAtOnce, async (from, to) => {
-    await ask(node, "POST", "/key", Object.fromEntries(pairs(prefix, from, to, bytes)));
+  await runConcurrently(count, pairsAtOnce, async (from, to) => {
+    await send(node, "POST", "/key", Object.fromEntries(pairs(prefix, from, to, bytes)));
   });
 }
 
@@ -147,14 +147,14 @@ async function putLeased(
   count: number,
   lease: () => object,
 ): Promise<void> {
-  await inLanes(count, operationsAtOnce, async (from, to) => {
+  await runConcurrently(count, operationsAtOnce, async (from, to) => {
     const puts = pairs(prefix, from, to, valueBytes).map(([key, value]) => ({ put: { key, value, ...lease() } }));
     // biome-ignore lint/suspicious/noThenProperty: the name of the API
-    await ask(node, "POST", "/txn", { then: puts });
+    await send(node, "POST", "/txn", { then: puts });
   });
 }
 
-async function inLanes(
+async function runConcurrently(
   count: number,
   atOnce: number,
   work: (from: number, to: number) => Promise<void>,
@@ -182,16 +182,16 @@ function pairs(prefix: string, from: number, to: number, bytes: number): (readon
  * keys.
  */
 async function leasesOf(node: StagedNode | undefined): Promise<number> {
-  const answer = await fetch(`${node?.url}/metrics`);
-  return Number(/^balsa_leases (\d+)$/m.exec(await answer.text())?.[1] ?? Number.NaN);
+  const response = await fetch(`${node?.url}/metrics`);
+  return Number(/^balsa_leases (\d+)$/m.exec(await response.text())?.[1] ?? Number.NaN);
 }
 
 /** Throws unless the response is a success. */
-async function ask(node: StagedNode | undefined, method: string, path: string, body?: object): Promise<unknown> {
+async function send(node: StagedNode | undefined, method: string, path: string, body?: object): Promise<unknown> {
   const content = body === undefined ? {} : { body: JSON.stringify(body) };
   const headers = { "balsa-timeout": timeout, "content-type": "application/json" };
-  const answer = await fetch(`${node?.url}${path}`, { method, headers, ...content });
-  const text = await answer.text();
-  if (!answer.ok) throw new Error(`${method} ${path} returned ${answer.status}: ${text}`);
+  const response = await fetch(`${node?.url}${path}`, { method, headers, ...content });
+  const text = await response.text();
+  if (!response.ok) throw new Error(`${method} ${path} returned ${response.status}: ${text}`);
   return text === "" ? null : JSON.parse(text);
 }

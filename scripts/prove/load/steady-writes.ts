@@ -25,7 +25,7 @@ const timeoutMs = 60_000;
 const idempotencyBytesMax = 4 * 1024 * 1024;
 const sessionBytesMax = 4 * 1024 * 1024;
 
-export const writesForLong: SteadyCase = {
+export const sustainedWrites: SteadyCase = {
   name: "a client writes for long",
   sizes: [5_000, 50_000],
   writeMsMax: 2_000,
@@ -102,8 +102,8 @@ async function memoryChecks(node: StagedNode | undefined): Promise<readonly Chec
 }
 
 async function versionsOf(node: StagedNode | undefined): Promise<number> {
-  const answer = await fetch(`${node?.url}/keys?prefix=long/&limit=${keys}&values=false`);
-  const { items } = (await answer.json()) as { readonly items: readonly { readonly version: number }[] };
+  const response = await fetch(`${node?.url}/keys?prefix=long/&limit=${keys}&values=false`);
+  const { items } = (await response.json()) as { readonly items: readonly { readonly version: number }[] };
   return items.reduce((sum, { version }) => sum + version, 0);
 }
 

@@ -4,7 +4,7 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
-import { Beside, type Waits } from "../../stage/load/beside.ts";
+import { LatencyProbes, type Waits } from "../../stage/load/beside.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { processorMs } from "../../stage/machine-load.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
@@ -14,11 +14,11 @@ import { formatCount, formatMs } from "../../stage/table.ts";
 import type { Check, Experiment } from "../experiment.ts";
 import { check, withinMs } from "../experiment.ts";
 import { returningChecks } from "./returning.ts";
-import type { Heavy, SteadyCase } from "./steady-case.ts";
+import type { HeavyResult, SteadyCase } from "./steady-case.ts";
 import { leaseLateMsMax, steadyCases } from "./steady-cases.ts";
 
 /** The latency limit for work that does not wait for the heavy request. */
-const besideMsMax = 500;
+const independentMsMax = 500;
 /** The idle time after a load, before memory is measured again. */
 const restMs = 30_000;
 const gauges = ["balsa_heartbeat_gap_seconds", "balsa_heartbeat_heard_gap_seconds", "balsa_log_sync_seconds"] as const;
@@ -42,7 +42,7 @@ async function runCase(stage: Stage, steadyCase: SteadyCase): Promise<readonly C
   const leader = await leaderOf(nodes);
   const follower = nodes.find((node) => node !== leader) ?? leader;
   await fetch(`${leader.url}/key/beside`, { method: "PUT", body: "beside" });
-  const beside = new Beside([
+  const probes = new LatencyProbes([
     { name: "write", method: "PUT", url: `${leader.url}/key/beside` },
     { name: "read", method: "GET", url: `${follower.url}/key/beside` },
     { name: "stale read", method: "GET", url: `${follower.url}/key/beside?level=stale` },
@@ -52,12 +52,12 @@ async function runCase(stage: Stage, steadyCase: SteadyCase): Promise<readonly C
     const checks: Check[] = [];
     for (const wanted of steadyCase.sizes) {
       const { size, because } = sizeHere(steadyCase, wanted);
-      stage.say(`${steadyCase.name}: ${formatCount(size)}${because}`);
-      checks.push(...checksOf(steadyCase, size, await measured(ordered, beside, steadyCase, size)));
+      stage.log(`${steadyCase.name}: ${formatCount(size)}${because}`);
+      checks.push(...checksOf(steadyCase, size, await measured(ordered, probes, steadyCase, size)));
     }
     return checks;
   } finally {
-    await beside.terminate();
+    await probes.terminate();
     await Promise.all(nodes.map((node) => node.kill()));
   }
 }
@@ -70,7 +70,7 @@ function sizeHere({ most }: SteadyCase, wanted: number): { readonly size: number
 }
 
 interface Measured {
-  readonly heavy: Heavy;
+  readonly heavy: HeavyResult;
   readonly tookMs: number;
   readonly waits: readonly Waits[];
   readonly elections: number;
@@ -80,19 +80,19 @@ interface Measured {
   readonly processorMs: number;
   readonly memoryMiB: readonly [before: number, most: number];
   /** The highest memory of any node after the idle time; null if the case does not check it. */
-  readonly keptMiB: number | null;
+  readonly retainedMiB: number | null;
 }
 
 async function measured(
   nodes: readonly StagedNode[],
-  beside: Beside,
+  probes: LatencyProbes,
   steadyCase: SteadyCase,
   size: number,
 ): Promise<Measured> {
   const heavyPart = await steadyCase.prepare(nodes, size);
   const before = await histogramsOf(nodes);
   const termBefore = await newestTerm(nodes);
-  await beside.waits();
+  await probes.waits();
   const memory = new MemoryWatch(nodes);
   try {
     const processorBefore = processorOf(nodes);
@@ -100,29 +100,33 @@ async function measured(
     const heavy = await heavyPart();
     const tookMs = now() - beganAt;
     const usedMs = processorOf(nodes) - processorBefore;
-    const waits = await beside.waits();
+    const waits = await probes.waits();
     const elections = (await newestTerm(nodes)) - termBefore;
     const after = await histogramsOf(nodes);
     const longest = after.map((histogram, at) => quantileBetween(before[at] ?? new Map(), histogram, 1));
     const coreMs = Math.max(...longest.map(({ count, upperBound }) => (count === 0 ? 0 : upperBound * 1_000)));
-    const most = Math.max(...nodes.map((node) => memory.most(node).mebibytes));
+    const most = Math.max(...nodes.map((node) => memory.peak(node).mebibytes));
     const grown = Math.max(...nodes.map((node) => memory.grownMiB(node).own));
-    const keptMiB = steadyCase.keptMiBMax === undefined ? null : await keptAfterRest(nodes, memory);
+    const retainedMiB = steadyCase.retainedMiBMax === undefined ? null : await retainedAfterIdle(nodes, memory);
     const memoryMiB = [most - grown, most] as const;
-    return { heavy, tookMs, waits, elections, coreMs, processorMs: usedMs, memoryMiB, keptMiB };
+    return { heavy, tookMs, waits, elections, coreMs, processorMs: usedMs, memoryMiB, retainedMiB };
   } finally {
     memory.stop();
   }
 }
 
-async function keptAfterRest(nodes: readonly StagedNode[], memory: MemoryWatch): Promise<number> {
+async function retainedAfterIdle(nodes: readonly StagedNode[], memory: MemoryWatch): Promise<number> {
   await sleep(restMs);
-  return Math.max(...nodes.map((node) => memory.held(node)));
+  return Math.max(...nodes.map((node) => memory.currentMiB(node)));
 }
 
-function checksOf({ name, writeMsMax, keptMiBMax = 0 }: SteadyCase, size: number, seen: Measured): readonly Check[] {
+function checksOf(
+  { name, writeMsMax, retainedMiBMax = 0 }: SteadyCase,
+  size: number,
+  seen: Measured,
+): readonly Check[] {
   const of = `${name}, ${formatCount(size)}`;
-  const { heavy, tookMs, waits, elections, coreMs, memoryMiB, keptMiB } = seen;
+  const { heavy, tookMs, waits, elections, coreMs, memoryMiB, retainedMiB } = seen;
   const failed = waits.reduce((sum, wait) => sum + wait.failed, 0);
   return [
     check(
@@ -132,18 +136,29 @@ function checksOf({ name, writeMsMax, keptMiBMax = 0 }: SteadyCase, size: number
       true,
     ),
     ...waits.map((wait) =>
-      withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? besideMsMax : writeMsMax, wait.longestMs),
+      withinMs(
+        `${of}: longest ${wait.name}`,
+        wait.name === "stale read" ? independentMsMax : writeMsMax,
+        wait.longestMs,
+      ),
     ),
     check(`${of}: rejected or unknown`, "0", String(failed), failed === 0),
-    withinMs(`${of}: longest gap between heartbeats, or sync of a log`, besideMsMax, coreMs),
+    withinMs(`${of}: longest gap between heartbeats, or sync of a log`, independentMsMax, coreMs),
     ...(heavy.waits ?? []).map((wait) => withinMs(`${of}: longest wait of a ${wait.name}`, wait.msMax, wait.longestMs)),
     ...(heavy.lateMs === undefined ? [] : [withinMs(`${of}: later than due`, leaseLateMsMax(size), heavy.lateMs)]),
     ...(heavy.checks ?? []).map((one) => ({ ...one, what: `${of}: ${one.what}` })),
     check(`${of}: elections`, "0", String(elections), elections === 0),
     check(`${of}: memory of a node, before and at most`, "", memoryMiB.map((each) => `${each} MiB`).join(", "), true),
-    ...(keptMiB === null
+    ...(retainedMiB === null
       ? []
-      : [check(`${of}: half a minute later`, `<= ${keptMiBMax} MiB`, `${keptMiB} MiB`, keptMiB <= keptMiBMax)]),
+      : [
+          check(
+            `${of}: half a minute later`,
+            `<= ${retainedMiBMax} MiB`,
+            `${retainedMiB} MiB`,
+            retainedMiB <= retainedMiBMax,
+          ),
+        ]),
   ];
 }
 

@@ -20,7 +20,7 @@ export const autocannonTool: LoadTool = {
 };
 
 /** The arguments of the child process. */
-interface Shot {
+interface LoadRun {
   readonly scenario: Scenario;
   readonly at: number;
   readonly seconds: number;
@@ -49,7 +49,7 @@ type Autocannon = (options: {
   readonly requests: readonly (RequestShape & { readonly setupRequest: (request: RequestShape) => RequestShape })[];
 }) => Promise<Result>;
 
-async function fire({ scenario, at, seconds }: Shot): Promise<Measurement> {
+async function generateLoad({ scenario, at, seconds }: LoadRun): Promise<Measurement> {
   const autocannon: Autocannon = createRequire(import.meta.url)("autocannon");
   let next = firstKey(at);
   const setupRequest = (request: RequestShape): RequestShape => {
@@ -70,7 +70,7 @@ async function fire({ scenario, at, seconds }: Shot): Promise<Measurement> {
     requests,
   });
   return {
-    answered: result["2xx"],
+    succeeded: result["2xx"],
     perSecond: result["2xx"] / result.duration,
     p50Ms: result.latency.p50,
     p99Ms: result.latency.p99,
@@ -79,6 +79,6 @@ async function fire({ scenario, at, seconds }: Shot): Promise<Measurement> {
 }
 
 if (process.argv[1] !== undefined && import.meta.url === pathToFileURL(process.argv[1]).href) {
-  const shot: Shot = JSON.parse(process.argv[2] ?? "{}");
-  process.stdout.write(JSON.stringify(await fire(shot)));
+  const loadRun: LoadRun = JSON.parse(process.argv[2] ?? "{}");
+  process.stdout.write(JSON.stringify(await generateLoad(loadRun)));
 }

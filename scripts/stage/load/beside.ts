@@ -5,7 +5,7 @@
 
 import { Worker } from "node:worker_threads";
 
-export interface BesideClient {
+export interface ProbeClient {
   readonly name: string;
   readonly method: "PUT" | "GET";
   readonly url: string;
@@ -14,16 +14,16 @@ export interface BesideClient {
 /** One client's results since the last report. */
 export interface Waits {
   readonly name: string;
-  readonly answered: number;
+  readonly succeeded: number;
   /** Requests without a successful response. */
   readonly failed: number;
   readonly longestMs: number;
 }
 
-export class Beside {
+export class LatencyProbes {
   readonly #worker: Worker;
 
-  constructor(clients: readonly BesideClient[]) {
+  constructor(clients: readonly ProbeClient[]) {
     this.#worker = new Worker(new URL("./beside-thread.js", import.meta.url), { workerData: clients });
   }
 

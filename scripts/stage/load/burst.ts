@@ -15,9 +15,9 @@ export interface BurstOptions {
 export interface BurstReport {
   readonly acknowledged: number;
   /** 503 `OVERLOADED` with `Retry-After`. */
-  readonly refused: number;
+  readonly rejected: number;
   /** Anything else: another status, no `Retry-After`, or no response. */
-  readonly odd: number;
+  readonly unexpected: number;
   readonly example: string | null;
 }
 
@@ -25,34 +25,34 @@ export interface BurstReport {
 export async function burst({ url, count, valueBytes }: BurstOptions): Promise<BurstReport> {
   const agent = new Agent({ keepAlive: false, maxSockets: Number.POSITIVE_INFINITY });
   const body = Buffer.alloc(valueBytes, "x");
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: count }, (_, at) => put(agent, `${url}/key/burst-${at}`, body)),
   );
   agent.destroy();
-  const isRefusal = (answer: Answer): boolean =>
-    answer.status === 503 && answer.retryAfter && answer.text.includes("OVERLOADED");
-  const refusals = answers.filter(isRefusal);
-  const odd = answers.filter((answer) => answer.status !== 204 && !isRefusal(answer));
+  const isRejection = (response: Reply): boolean =>
+    response.status === 503 && response.retryAfter && response.text.includes("OVERLOADED");
+  const rejections = responses.filter(isRejection);
+  const unexpected = responses.filter((response) => response.status !== 204 && !isRejection(response));
   return {
-    acknowledged: answers.filter(({ status }) => status === 204).length,
-    refused: refusals.length,
-    odd: odd.length,
-    example: odd[0] === undefined ? null : `${odd[0].status} ${odd[0].text.slice(0, 120)}`,
+    acknowledged: responses.filter(({ status }) => status === 204).length,
+    rejected: rejections.length,
+    unexpected: unexpected.length,
+    example: unexpected[0] === undefined ? null : `${unexpected[0].status} ${unexpected[0].text.slice(0, 120)}`,
   };
 }
 
-export interface BesideBurst {
+export interface ProbedBurst {
   readonly report: BurstReport;
   /** The latencies of a client that sends the same writes sequentially on one connection. */
-  readonly answeredMs: readonly number[];
+  readonly latenciesMs: readonly number[];
 }
 
 /** Sends the burst from a worker thread, while this thread runs only the probe client. */
-export async function besideBurst(options: BurstOptions): Promise<BesideBurst> {
+export async function burstWithProbe(options: BurstOptions): Promise<ProbedBurst> {
   const worker = new Worker(new URL("./burst-thread.js", import.meta.url), { workerData: options });
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const body = Buffer.alloc(options.valueBytes, "x");
-  const answeredMs: number[] = [];
+  const latenciesMs: number[] = [];
   let done = false;
   try {
     const ended = new Promise<BurstReport>((resolve, reject) => {
@@ -64,23 +64,23 @@ export async function besideBurst(options: BurstOptions): Promise<BesideBurst> {
     ended.then(noteEnd, noteEnd);
     while (!done) {
       const { status, tookMs } = await put(agent, `${options.url}/key/beside`, body);
-      answeredMs.push(status === 0 ? Number.POSITIVE_INFINITY : tookMs);
+      latenciesMs.push(status === 0 ? Number.POSITIVE_INFINITY : tookMs);
     }
-    return { report: await ended, answeredMs };
+    return { report: await ended, latenciesMs };
   } finally {
     agent.destroy();
     await worker.terminate();
   }
 }
 
-interface Answer {
+interface Reply {
   readonly status: number;
   readonly text: string;
   readonly retryAfter: boolean;
   readonly tookMs: number;
 }
 
-function put(agent: Agent, url: string, body: Buffer): Promise<Answer> {
+function put(agent: Agent, url: string, body: Buffer): Promise<Reply> {
   const startedAt = performance.now();
   return new Promise((resolve) => {
     const finish = (status: number, text: string, retryAfter: boolean): void =>

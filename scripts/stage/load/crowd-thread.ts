@@ -15,23 +15,26 @@ export interface CrowdOptions {
 
 export interface CrowdReport {
   /** Responses with status 200. */
-  readonly answered: number;
-  readonly otherwise: number;
+  readonly succeeded: number;
+  readonly failed: number;
   readonly example: string | null;
   /** How many different values there were. */
   readonly values: number;
 }
 
-async function ask({ url, count, timeoutMs }: CrowdOptions): Promise<CrowdReport> {
+async function sendAll({ url, count, timeoutMs }: CrowdOptions): Promise<CrowdReport> {
   const agent = new Agent({ keepAlive: false, maxSockets: Number.POSITIVE_INFINITY });
-  const answers = await Promise.all(
+  const responses = await Promise.all(
     Array.from({ length: count }, () => call({ agent, method: "GET", url, timeoutMs })),
   );
-  const good = answers.flatMap((answer) => (typeof answer === "object" && answer.status === 200 ? [answer] : []));
-  const odd = answers.find((answer) => typeof answer === "string" || answer.status !== 200);
-  const example = typeof odd === "object" ? `${odd.status} ${odd.body.slice(0, 200)}` : (odd ?? null);
+  const good = responses.flatMap((response) =>
+    typeof response === "object" && response.status === 200 ? [response] : [],
+  );
+  const unexpected = responses.find((response) => typeof response === "string" || response.status !== 200);
+  const example =
+    typeof unexpected === "object" ? `${unexpected.status} ${unexpected.body.slice(0, 200)}` : (unexpected ?? null);
   const values = new Set(good.map(({ body }) => body)).size;
-  return { answered: good.length, otherwise: count - good.length, example, values };
+  return { succeeded: good.length, failed: count - good.length, example, values };
 }
 
-parentPort?.postMessage(await ask(workerData as CrowdOptions));
+parentPort?.postMessage(await sendAll(workerData as CrowdOptions));

@@ -40,7 +40,7 @@ export class IdleWatches {
     this.#sockets.push(socket);
     socket.write(`GET /watch?${query} HTTP/1.1\r\nHost: localhost\r\n\r\n`);
     return new Promise((resolve, reject) => {
-      let begun = false;
+      let started = false;
       let rest = "";
       let first = "nothing";
       const late = setTimeout(() => reject(new Error(`the watch ${query} has not begun: ${first}`)), openedMsMax);
@@ -51,8 +51,8 @@ export class IdleWatches {
         if (first === "nothing") [first = ""] = lines;
         for (const line of lines) {
           if (line.startsWith("event: ") && line !== "event: progress") this.events++;
-          if (begun || !line.startsWith("id: ")) continue;
-          begun = true;
+          if (started || !line.startsWith("id: ")) continue;
+          started = true;
           clearTimeout(late);
           resolve();
         }

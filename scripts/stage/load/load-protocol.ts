@@ -33,7 +33,7 @@ export interface LoadReport {
   readonly sentAt: Float64Array;
   readonly ackedAt: Float64Array;
   /** Writes that were certainly not applied: the node reported that, or the connection was refused. */
-  readonly refused: number;
+  readonly rejected: number;
   /** Writes that timed out or lost their connection, and may have been applied. */
   readonly unknown: number;
   readonly reads: number;
@@ -50,7 +50,7 @@ export interface VerifyOptions {
 }
 
 /** One node's result: how many keys were wrong or missing, with an example. */
-export interface Verdict {
+export interface VerifyResult {
   readonly url: string;
   readonly checked: number;
   readonly wrong: number;

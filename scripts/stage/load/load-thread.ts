@@ -23,7 +23,7 @@ const acked: { writer: number[]; sequence: number[]; sentAt: number[]; ackedAt: 
   sentAt: [],
   ackedAt: [],
 };
-const counts = { refused: 0, unknown: 0, reads: 0, readsFailed: 0 };
+const counts = { rejected: 0, unknown: 0, reads: 0, readsFailed: 0 };
 let stopping = false;
 let newestSentAt = 0;
 
@@ -33,8 +33,8 @@ async function write(writer: number): Promise<void> {
     const key = keyOf(options.prefix, writer, sequence);
     const sentAt = now();
     const url = `${options.urls[at % options.urls.length]}/key/${key}`;
-    const answer = await call({ agent, method: "PUT", url, body: valueOf(key), timeoutMs: callTimeoutMs });
-    if (typeof answer === "object" && answer.status === 204) {
+    const response = await call({ agent, method: "PUT", url, body: valueOf(key), timeoutMs: callTimeoutMs });
+    if (typeof response === "object" && response.status === 204) {
       acked.writer.push(writer);
       acked.sequence.push(sequence);
       acked.sentAt.push(sentAt);
@@ -45,8 +45,9 @@ async function write(writer: number): Promise<void> {
       if (options.writePauseMs !== undefined) await sleep(options.writePauseMs);
       continue;
     }
-    const certain = answer === "refused" || (typeof answer === "object" && answer.body.includes('"not-applied"'));
-    counts[certain ? "rejected" : "unknown"] += 1;
+    const isNotApplied =
+      response === "refused" || (typeof response === "object" && response.body.includes('"not-applied"'));
+    counts[isNotApplied ? "rejected" : "unknown"] += 1;
     at += 1;
     await sleep(failurePauseMs);
   }
@@ -57,8 +58,8 @@ async function read(reader: number): Promise<void> {
     const at = acked.writer.length === 0 ? 0 : turn % acked.writer.length;
     const key = keyOf(options.prefix, acked.writer[at] ?? 0, acked.sequence[at] ?? 0);
     const url = `${options.urls[reader % options.urls.length]}/key/${key}`;
-    const answer = await call({ agent, method: "GET", url, timeoutMs: callTimeoutMs });
-    if (typeof answer === "object" && (answer.status === 200 || answer.status === 404)) counts.reads += 1;
+    const response = await call({ agent, method: "GET", url, timeoutMs: callTimeoutMs });
+    if (typeof response === "object" && (response.status === 200 || response.status === 404)) counts.reads += 1;
     else {
       counts.readsFailed += 1;
       await sleep(failurePauseMs);

@@ -6,7 +6,7 @@
 import { Worker } from "node:worker_threads";
 import type { StagedNode } from "../stage.ts";
 import { until } from "../stage.ts";
-import type { FromLoad, LoadOptions, LoadReport, ToLoad, Verdict, VerifyOptions } from "./load-protocol.ts";
+import type { FromLoad, LoadOptions, LoadReport, ToLoad, VerifyOptions, VerifyResult } from "./load-protocol.ts";
 
 export class Load {
   readonly prefix: string;
@@ -49,8 +49,12 @@ export class Load {
  * Waits until all nodes have applied the same index, then reads every acknowledged key from each node's own state
  * (`level=stale`). Throws if they do not converge within 30 s.
  */
-export async function verifyOn(nodes: readonly StagedNode[], prefix: string, report: LoadReport): Promise<Verdict[]> {
-  nodes[0]?.say(`reading every acknowledged write on ${nodes.map(({ id }) => id).join(", ")}`);
+export async function verifyOn(
+  nodes: readonly StagedNode[],
+  prefix: string,
+  report: LoadReport,
+): Promise<VerifyResult[]> {
+  nodes[0]?.log(`reading every acknowledged write on ${nodes.map(({ id }) => id).join(", ")}`);
   const equal = await until(30_000, async () => {
     const views = await Promise.all(nodes.map((node) => node.status()));
     const applied = new Set(views.map((view) => view?.appliedIndex ?? -1));
@@ -63,7 +67,7 @@ export async function verifyOn(nodes: readonly StagedNode[], prefix: string, rep
   const options: VerifyOptions = { urls: nodes.map((node) => node.url), prefix, writer, sequence };
   return await new Promise((resolve, reject) => {
     const worker = new Worker(new URL("./verify-thread.js", import.meta.url), { workerData: options });
-    worker.on("message", (verdicts: Verdict[]) => resolve(verdicts));
+    worker.on("message", (results: VerifyResult[]) => resolve(results));
     worker.on("error", reject);
   });
 }

@@ -24,7 +24,7 @@ export class PacedPuts {
   readonly #options: PacedPutsOptions;
   readonly #agent = new Agent({ keepAlive: true });
   readonly #value: string;
-  readonly #waiting = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
   readonly #timer: NodeJS.Timeout;
   #sinceMs: number = performance.now();
   #sent = 0;
@@ -42,7 +42,7 @@ export class PacedPuts {
 
   async stop(): Promise<void> {
     clearInterval(this.#timer);
-    await Promise.all(this.#waiting);
+    await Promise.all(this.#inFlight);
     this.#agent.destroy();
   }
 
@@ -51,9 +51,9 @@ export class PacedPuts {
     const { perSecond, waitingMax } = this.#options;
     let due = Math.floor(((performance.now() - this.#sinceMs) * perSecond) / 1_000);
     this.#sinceMs += (due * 1_000) / perSecond;
-    for (; due > 0 && this.#waiting.size < waitingMax; due -= 1) {
-      const put = this.#put().finally(() => this.#waiting.delete(put));
-      this.#waiting.add(put);
+    for (; due > 0 && this.#inFlight.size < waitingMax; due -= 1) {
+      const put = this.#put().finally(() => this.#inFlight.delete(put));
+      this.#inFlight.add(put);
     }
   }
 
@@ -62,8 +62,8 @@ export class PacedPuts {
     this.#sent += 1;
     const headers = { "balsa-timeout": "60s" };
     const key = `${url}/key/${prefix}/${this.#sent}`;
-    const answer = await call({ agent: this.#agent, method: "PUT", url: key, headers, timeoutMs, body: this.#value });
-    if (typeof answer === "object" && answer.status < 300) this.done += 1;
+    const response = await call({ agent: this.#agent, method: "PUT", url: key, headers, timeoutMs, body: this.#value });
+    if (typeof response === "object" && response.status < 300) this.done += 1;
     else this.failed += 1;
   }
 }

@@ -10,13 +10,13 @@ export interface RegisterReport {
   readonly written: number;
   readonly reads: number;
   /** Reads that returned no value, which is correct for a partitioned node. */
-  readonly refused: number;
+  readonly rejected: number;
   readonly stale: number;
   readonly example: string | null;
 }
 
 const key = "register";
-const askMs = 1_500;
+const requestTimeoutMs = 1_500;
 const betweenReadsMs = 20;
 const betweenWritesMs = 10;
 
@@ -29,7 +29,7 @@ export class RegisterWatch {
   #valueAt = new Map<number, string>();
   #written = 0;
   #reads = 0;
-  #refused = 0;
+  #rejected = 0;
   #stale = 0;
   #example: string | null = null;
 
@@ -41,19 +41,19 @@ export class RegisterWatch {
   async stop(): Promise<RegisterReport> {
     this.#stopping = true;
     await this.#done;
-    const [written, reads, refused, stale] = [this.#written, this.#reads, this.#refused, this.#stale];
-    return { written, reads, refused, stale, example: this.#example };
+    const [written, reads, rejected, stale] = [this.#written, this.#reads, this.#rejected, this.#stale];
+    return { written, reads, rejected, stale, example: this.#example };
   }
 
   async #write(): Promise<void> {
     for (let attempt = 0, at = 0; !this.#stopping; attempt++) {
       const value = `value ${attempt}`;
       const node = this.#nodes[at % this.#nodes.length];
-      const answer = node === undefined ? null : await ask(node, "PUT", value);
-      if (answer?.status !== 204) at += 1;
+      const reply = node === undefined ? null : await send(node, "PUT", value);
+      if (reply?.status !== 204) at += 1;
       else {
-        this.#valueAt.set(answer.modRevision, value);
-        this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, answer.modRevision);
+        this.#valueAt.set(reply.modRevision, value);
+        this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, reply.modRevision);
         this.#written += 1;
       }
       await sleep(betweenWritesMs);
@@ -63,16 +63,16 @@ export class RegisterWatch {
   /** A read that starts after a write was acknowledged must return that write or a later one. */
   async #read(node: StagedNode): Promise<void> {
     while (!this.#stopping) {
-      const floor = this.#acknowledgedRevision;
-      const answer = await ask(node, "GET");
-      if (answer?.status !== 200) this.#refused += floor === 0 ? 0 : 1;
+      const revisionMin = this.#acknowledgedRevision;
+      const reply = await send(node, "GET");
+      if (reply?.status !== 200) this.#rejected += revisionMin === 0 ? 0 : 1;
       else {
         this.#reads += 1;
-        const known = this.#valueAt.get(answer.modRevision);
-        const isOld = answer.modRevision < floor;
-        if (isOld || (known !== undefined && known !== answer.body)) {
+        const expected = this.#valueAt.get(reply.modRevision);
+        const isOld = reply.modRevision < revisionMin;
+        if (isOld || (expected !== undefined && expected !== reply.body)) {
           this.#stale += 1;
-          this.#example ??= `${node.id} returned ${answer.body} of ${answer.modRevision} after ${floor} was acknowledged`;
+          this.#example ??= `${node.id} returned ${reply.body} of ${reply.modRevision} after ${revisionMin} was acknowledged`;
         }
       }
       await sleep(betweenReadsMs);
@@ -80,18 +80,18 @@ export class RegisterWatch {
   }
 }
 
-interface Answer {
+interface Reply {
   readonly status: number;
   readonly body: string;
   readonly modRevision: number;
 }
 
-async function ask(node: StagedNode, method: "GET" | "PUT", body?: string): Promise<Answer | null> {
+async function send(node: StagedNode, method: "GET" | "PUT", body?: string): Promise<Reply | null> {
   try {
     const response = await fetch(`${node.url}/key/${key}`, {
       method,
       headers: { "balsa-timeout": "1s" },
-      signal: AbortSignal.timeout(askMs),
+      signal: AbortSignal.timeout(requestTimeoutMs),
       ...(body === undefined ? {} : { body }),
     });
     const modRevision = Number((response.headers.get("etag") ?? "").replaceAll('"', ""));

@@ -27,7 +27,7 @@ export const cycleKeys = 10_000;
 
 export interface Measurement {
   /** Responses with a status below 400. */
-  readonly answered: number;
+  readonly succeeded: number;
   readonly perSecond: number;
   readonly p50Ms: number;
   readonly p99Ms: number;

@@ -16,8 +16,8 @@ export interface CrowdOptions {
 }
 
 const program = fileURLToPath(new URL("./watch-crowd-process.js", import.meta.url));
-const askedForMs = 3_000;
-const answeredMsMax = 60_000;
+const probeForMs = 3_000;
+const responseMsMax = 60_000;
 
 export class WatchCrowd {
   readonly #process: ChildProcess;
@@ -47,12 +47,12 @@ export class WatchCrowd {
 export async function longestWaitFor(url: string, path: string): Promise<number> {
   const beganAt = now();
   let longestMs = 0;
-  while (now() - beganAt < askedForMs) {
-    const askedAt = now();
+  while (now() - beganAt < probeForMs) {
+    const sentAt = now();
     while ((await statusOf(url + path)) !== 200) {
-      if (now() - askedAt > answeredMsMax) return Number.POSITIVE_INFINITY;
+      if (now() - sentAt > responseMsMax) return Number.POSITIVE_INFINITY;
     }
-    longestMs = Math.max(longestMs, now() - askedAt);
+    longestMs = Math.max(longestMs, now() - sentAt);
   }
   return longestMs;
 }
@@ -60,7 +60,7 @@ export async function longestWaitFor(url: string, path: string): Promise<number>
 /** Resolves with the response status and closes the connection; 0 without a response. */
 function statusOf(url: string): Promise<number> {
   return new Promise((resolve) => {
-    const request = startRequest(url, { agent: false, timeout: answeredMsMax }, ({ statusCode = 0 }) => {
+    const request = startRequest(url, { agent: false, timeout: responseMsMax }, ({ statusCode = 0 }) => {
       resolve(statusCode);
       request.destroy();
     });

@@ -33,10 +33,10 @@ async function measure(directory: string, scenario: Scenario, at: number, second
   const [, requests, microseconds, status, socket, p50, p99] =
     /^RESULT (\d+) (\d+) (\d+) (\d+) (\d+) (\d+)$/m.exec(stdout) ?? [];
   if (requests === undefined) throw new Error(`wrk printed no result: ${stdout}`);
-  const answered = Number(requests) - Number(status);
+  const succeeded = Number(requests) - Number(status);
   return {
-    answered,
-    perSecond: answered / (Number(microseconds) / 1e6),
+    succeeded,
+    perSecond: succeeded / (Number(microseconds) / 1e6),
     p50Ms: Number(p50) / 1_000,
     p99Ms: Number(p99) / 1_000,
     failed: Number(status) + Number(socket),

@@ -8,47 +8,47 @@
  */
 
 /** A map whose numeric ids are each used once. Iterates in insertion order. */
-export class ById<Value> {
+export class IdMap<Value> {
   /** Each id's slot in `#values`. */
-  readonly #places = new Map<number, number>();
+  readonly #slots = new Map<number, number>();
   readonly #values: (Value | undefined)[] = [];
   /** Empty slots. */
   readonly #free: number[] = [];
 
   get size(): number {
-    return this.#places.size;
+    return this.#slots.size;
   }
 
   has(id: number): boolean {
-    return this.#places.has(id);
+    return this.#slots.has(id);
   }
 
   get(id: number): Value | undefined {
-    const place = this.#places.get(id);
-    return place === undefined ? undefined : this.#values[place];
+    const slot = this.#slots.get(id);
+    return slot === undefined ? undefined : this.#values[slot];
   }
 
   /** The id must not be in use. */
   add(id: number, value: Value): void {
-    const place = this.#free.pop() ?? this.#values.length;
-    this.#values[place] = value;
-    this.#places.set(id, place);
+    const slot = this.#free.pop() ?? this.#values.length;
+    this.#values[slot] = value;
+    this.#slots.set(id, slot);
   }
 
   /** Returns false if the id is not in the map. */
   delete(id: number): boolean {
-    const place = this.#places.get(id);
-    if (place === undefined) return false;
-    this.#places.delete(id);
-    this.#values[place] = undefined;
-    this.#free.push(place);
+    const slot = this.#slots.get(id);
+    if (slot === undefined) return false;
+    this.#slots.delete(id);
+    this.#values[slot] = undefined;
+    this.#free.push(slot);
     return true;
   }
 
   /** Entries may be deleted during iteration. */
   *values(): Generator<Value> {
-    for (const place of this.#places.values()) {
-      const value = this.#values[place];
+    for (const slot of this.#slots.values()) {
+      const value = this.#values[slot];
       if (value !== undefined) yield value;
     }
   }

@@ -3,13 +3,13 @@
  * The limits of the ingress actor that are not configurable.
  */
 
-import type { GatheringLimits } from "./writes/group-commit.ts";
+import type { GroupCommitLimits } from "./writes/group-commit.ts";
 
 const kibibyte = 1024;
 const mebibyte = 1024 * 1024;
 
 interface IngressDefaults {
-  readonly inputsPerTurnMax: number;
+  readonly inputsPerStepMax: number;
   readonly tickMs: number;
   /** How long pending requests have to finish when the node stops. */
   readonly stopGraceMs: number;
@@ -17,20 +17,20 @@ interface IngressDefaults {
   readonly proposedBytesMax: number;
   readonly queuedMsMax: number;
   readonly slabBytesMax: number;
-  readonly gathering: GatheringLimits;
+  readonly groupCommit: GroupCommitLimits;
   readonly leaseReads: boolean;
   readonly peersAwaited: number;
 }
 
 export const ingressDefaults: IngressDefaults = {
-  inputsPerTurnMax: 4096,
+  inputsPerStepMax: 4096,
   tickMs: 50,
   stopGraceMs: 3000,
   pendingBytesMax: 16 * mebibyte,
   proposedBytesMax: 4 * mebibyte,
   queuedMsMax: 1_000,
   slabBytesMax: 2 * mebibyte,
-  gathering: {
+  groupCommit: {
     writersMin: 4,
     share: 0.45,
     commandsMax: 128,

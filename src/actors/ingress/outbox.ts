@@ -6,10 +6,10 @@
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { IngressToRaft } from "../protocol/ingress-raft.ts";
 import type { IngressToStore } from "../protocol/store-ingress.ts";
-import { type Milestones, type Outcome, refusal, type Ticket } from "./request.ts";
+import { type Milestones, type Outcome, rejection, type Ticket } from "./request.ts";
 import type { Waits } from "./waits.ts";
 
-export interface Answer {
+export interface TicketResponse {
   readonly ticket: Ticket;
   readonly outcome: Outcome;
   /** Null for a request that was never sent to raft, or whose stages are not timed. */
@@ -23,7 +23,7 @@ export interface OpenView {
 }
 
 export interface Effects {
-  readonly answers: readonly Answer[];
+  readonly responses: readonly TicketResponse[];
   /** Sent as one frame, in this order. */
   readonly toRaft: readonly IngressToRaft[];
   readonly toStore: readonly IngressToStore[];
@@ -35,7 +35,7 @@ const readable: Outcome = { kind: "readable" };
 /** Responding to a request also removes it from `Waits`. */
 export class Outbox {
   readonly #waits: Waits;
-  answers: Answer[] = [];
+  responses: TicketResponse[] = [];
   toRaft: IngressToRaft[] = [];
   toStore: IngressToStore[] = [];
   /** Only the newest is opened. */
@@ -51,22 +51,27 @@ export class Outbox {
     return ++this.#lastProposalId;
   }
 
-  answer(ticket: Ticket, outcome: Outcome, milestones: Milestones | null = null): void {
+  respond(ticket: Ticket, outcome: Outcome, milestones: Milestones | null = null): void {
     this.#waits.end(ticket);
-    this.answers.push({ ticket, outcome, milestones });
+    this.responses.push({ ticket, outcome, milestones });
   }
 
   readable(ticket: Ticket, milestones: Milestones | null): void {
-    this.answer(ticket, readable, milestones);
+    this.respond(ticket, readable, milestones);
   }
 
-  refuse(ticket: Ticket, code: ErrorCode, detail: string, milestones: Milestones | null = null): void {
-    this.answer(ticket, refusal(code, detail), milestones);
+  reject(ticket: Ticket, code: ErrorCode, detail: string, milestones: Milestones | null = null): void {
+    this.respond(ticket, rejection(code, detail), milestones);
   }
 
-  take(): Effects {
-    const effects: Effects = { answers: this.answers, toRaft: this.toRaft, toStore: this.toStore, openView: this.openView };
-    this.answers = [];
+  drain(): Effects {
+    const effects: Effects = {
+      responses: this.responses,
+      toRaft: this.toRaft,
+      toStore: this.toStore,
+      openView: this.openView,
+    };
+    this.responses = [];
     this.toRaft = [];
     this.toStore = [];
     this.openView = null;

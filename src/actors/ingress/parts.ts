@@ -6,7 +6,7 @@
 import type { LeadershipChanged, MemberHealth, SpaceChanged, StateMismatch } from "../protocol/ingress-raft.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Waits } from "./waits.ts";
-import type { GatheringLimits } from "./writes/group-commit.ts";
+import type { GroupCommitLimits } from "./writes/group-commit.ts";
 
 export interface IngressLimits {
   readonly nodeId: string;
@@ -27,7 +27,7 @@ export interface IngressLimits {
   /** Maximum bytes of commands in one proposal. A proposal always has at least one command. */
   readonly slabBytesMax: number;
   /** How long commands wait for others before they are proposed. */
-  readonly gathering: GatheringLimits;
+  readonly groupCommit: GroupCommitLimits;
   /** Whether lease reads are enabled. If not, they run as linearizable reads. */
   readonly leaseReads: boolean;
   /**
@@ -53,7 +53,7 @@ export interface NodeView {
   health: readonly MemberHealth[];
 }
 
-export interface Parts {
+export interface IngressContext {
   readonly limits: IngressLimits;
   readonly node: NodeView;
   readonly out: Outbox;

@@ -7,15 +7,15 @@
  */
 
 import type { ErrorCode } from "../../base/errors/codes.ts";
-import type { ReadGranted, ReadRefused } from "../protocol/ingress-raft.ts";
-import type { Parts } from "./parts.ts";
+import type { ReadGranted, ReadRejected } from "../protocol/ingress-raft.ts";
+import type { IngressContext } from "./parts.ts";
 import { type Milestones, shuttingDown, Ticket } from "./request.ts";
 import type { Holder, Wait } from "./waits.ts";
 
 /** Maximum rounds of each kind in flight. With two, reads that arrive during one round need not wait for its end. */
 const roundsMax = 2;
 /** A round without a response for this long is retried: its request may have been lost on the way to the leader. */
-const roundPatienceMs = 1000;
+const roundTimeoutMs = 1000;
 
 interface PendingRead extends Wait {
   readonly minRevision: number;
@@ -34,36 +34,36 @@ export interface Barrier {
 }
 
 /** The reads of one kind, which use the same request to raft. */
-interface Lane {
-  readonly ask: "readIndex" | "leaseRead";
+interface ReadQueue {
+  readonly requestKind: "readIndex" | "leaseRead";
   waiting: PendingRead[];
-  underWay: number;
+  inFlight: number;
 }
 
 interface Round extends Milestones {
-  readonly lane: Lane;
+  readonly queue: ReadQueue;
   readonly reads: readonly PendingRead[];
-  takenAtMs: number;
+  acceptedAtMs: number;
   decidedAtMs: number;
 }
 
 export class ConfirmedReads implements Holder {
-  readonly #parts: Parts;
+  readonly #context: IngressContext;
   readonly #rounds = new Map<number, Round>();
-  readonly #linearizable: Lane = { ask: "readIndex", waiting: [], underWay: 0 };
-  readonly #byLease: Lane = { ask: "leaseRead", waiting: [], underWay: 0 };
+  readonly #linearizable: ReadQueue = { requestKind: "readIndex", waiting: [], inFlight: 0 };
+  readonly #byLease: ReadQueue = { requestKind: "leaseRead", waiting: [], inFlight: 0 };
   #granted: { readonly readIndex: number; readonly reads: readonly PendingRead[] }[] = [];
   #behind: PendingRead[] = [];
   #lastReadId = 0;
   /** Set when a round was rejected: no round starts until leadership changes or a tick passes. */
   #blocked = false;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
+  constructor(context: IngressContext) {
+    this.#context = context;
   }
 
   /** Whether any round is in flight, even one whose reads were all cancelled. */
-  get isAsking(): boolean {
+  get hasRoundInFlight(): boolean {
     return this.#rounds.size > 0;
   }
 
@@ -73,35 +73,35 @@ export class ConfirmedReads implements Holder {
   }
 
   onRequest(ticket: Ticket, stale: boolean, minRevision: number, deadlineMs: number): void {
-    this.#take(ticket, stale ? null : this.#linearizable, minRevision, deadlineMs);
+    this.#enqueue(ticket, stale ? null : this.#linearizable, minRevision, deadlineMs);
   }
 
   onLeaseRequest(ticket: Ticket, minRevision: number, deadlineMs: number): void {
-    const lane = this.#parts.limits.leaseReads ? this.#byLease : this.#linearizable;
-    this.#take(ticket, lane, minRevision, deadlineMs);
+    const queue = this.#context.limits.leaseReads ? this.#byLease : this.#linearizable;
+    this.#enqueue(ticket, queue, minRevision, deadlineMs);
   }
 
   /** With a null queue, the read waits only for its revision. */
-  #take(ticket: Ticket, lane: Lane | null, minRevision: number, deadlineMs: number): void {
+  #enqueue(ticket: Ticket, queue: ReadQueue | null, minRevision: number, deadlineMs: number): void {
     const read: PendingRead = {
       ticket,
       deadlineMs,
       holder: this,
       minRevision,
       onReached: null,
-      behind: lane === null,
+      behind: queue === null,
       settled: false,
       round: null,
     };
-    this.#parts.waits.add(read);
-    if (lane !== null) {
-      lane.waiting.push(read);
+    this.#context.waits.add(read);
+    if (queue !== null) {
+      queue.waiting.push(read);
       return;
     }
     this.#behind.push(read);
     // It needs no read index. But requesting one tells this node the commit index now, instead of with the next
     // heartbeat.
-    if (minRevision > this.#parts.node.revision) this.#linearizable.waiting.push(read);
+    if (minRevision > this.#context.node.revision) this.#linearizable.waiting.push(read);
   }
 
   /** Calls back, unless cancelled, once this node has applied everything that any node acknowledged before now. */
@@ -131,27 +131,27 @@ export class ConfirmedReads implements Holder {
   onGranted(message: ReadGranted): void {
     const round = this.#rounds.get(message.readId);
     if (round === undefined) return;
-    this.#end(message.readId, round);
-    round.takenAtMs = this.#parts.node.nowMs;
+    this.#endRound(message.readId, round);
+    round.acceptedAtMs = this.#context.node.nowMs;
     this.#granted.push({ readIndex: message.readIndex, reads: round.reads });
   }
 
-  onRefused(message: ReadRefused): void {
+  onRejected(message: ReadRejected): void {
     const round = this.#rounds.get(message.readId);
     if (round === undefined) return;
     this.#blocked = true;
-    this.#takeBack(message.readId, round);
+    this.#requeue(message.readId, round);
   }
 
-  #takeBack(readId: number, round: Round): void {
-    this.#end(readId, round);
-    const { lane } = round;
-    lane.waiting = round.reads.filter((read) => !read.settled).concat(lane.waiting);
+  #requeue(readId: number, round: Round): void {
+    this.#endRound(readId, round);
+    const { queue } = round;
+    queue.waiting = round.reads.filter((read) => !read.settled).concat(queue.waiting);
   }
 
-  #end(readId: number, round: Round): void {
+  #endRound(readId: number, round: Round): void {
     this.#rounds.delete(readId);
-    round.lane.underWay -= 1;
+    round.queue.inFlight -= 1;
   }
 
   unblock(): void {
@@ -160,35 +160,35 @@ export class ConfirmedReads implements Holder {
 
   /** Responds to the reads that the state has caught up with, and starts the next round. */
   flush(): void {
-    if (this.#parts.node.leadership.removed) this.#refuseUnconfirmed();
-    if (this.#granted.length > 0) this.#reachIndex();
-    if (this.#behind.length > 0) this.#reachRevision();
-    this.#ask(this.#linearizable);
-    this.#ask(this.#byLease);
+    if (this.#context.node.leadership.removed) this.#rejectUnconfirmed();
+    if (this.#granted.length > 0) this.#releaseByIndex();
+    if (this.#behind.length > 0) this.#releaseByRevision();
+    this.#startRound(this.#linearizable);
+    this.#startRound(this.#byLease);
   }
 
   /** This node was removed: no leader confirms its reads, and its state goes stale. */
-  #refuseUnconfirmed(): void {
-    const { out, node, waits } = this.#parts;
+  #rejectUnconfirmed(): void {
+    const { out, node, waits } = this.#context;
     const detail =
       "this node was removed from the cluster: ask a member, or this one for what it still has with level=stale";
     for (const read of waits.heldBy(this) as readonly PendingRead[]) {
       if (read.behind) continue;
       read.settled = true;
-      out.refuse(read.ticket, "NO_LEADER", detail, decided(read.round, node.nowMs));
+      out.reject(read.ticket, "NO_LEADER", detail, markDecided(read.round, node.nowMs));
     }
   }
 
-  #reachIndex(): void {
-    const { appliedIndex, readable } = this.#parts.node;
+  #releaseByIndex(): void {
+    const { appliedIndex, readable } = this.#context.node;
     if (!readable) return;
-    const still = this.#granted.filter((group) => group.readIndex > appliedIndex);
-    if (still.length === this.#granted.length) return;
+    const remaining = this.#granted.filter((group) => group.readIndex > appliedIndex);
+    if (remaining.length === this.#granted.length) return;
     for (const group of this.#granted) {
       if (group.readIndex > appliedIndex) continue;
       for (const read of group.reads) this.#onReachedIndex(read);
     }
-    this.#granted = still;
+    this.#granted = remaining;
   }
 
   #onReachedIndex(read: PendingRead): void {
@@ -196,73 +196,73 @@ export class ConfirmedReads implements Holder {
     if (read.onReached !== null) {
       read.settled = true;
       read.onReached();
-    } else if (read.minRevision > this.#parts.node.revision) {
+    } else if (read.minRevision > this.#context.node.revision) {
       read.behind = true;
       this.#behind.push(read);
     } else {
-      this.#answer(read);
+      this.#respond(read);
     }
   }
 
-  #reachRevision(): void {
-    const { revision, readable } = this.#parts.node;
+  #releaseByRevision(): void {
+    const { revision, readable } = this.#context.node;
     if (!readable) return;
     this.#behind = this.#behind.filter((read) => {
       if (read.settled) return false;
       if (read.minRevision > revision) return true;
-      this.#answer(read);
+      this.#respond(read);
       return false;
     });
   }
 
-  #ask(lane: Lane): void {
-    const { out, node } = this.#parts;
-    if (lane.waiting.length === 0 || this.#blocked || lane.underWay >= roundsMax) return;
+  #startRound(queue: ReadQueue): void {
+    const { out, node } = this.#context;
+    if (queue.waiting.length === 0 || this.#blocked || queue.inFlight >= roundsMax) return;
     if (node.leadership.leaderId === null) return;
-    const reads = lane.waiting.filter((read) => !read.settled);
-    lane.waiting = [];
+    const reads = queue.waiting.filter((read) => !read.settled);
+    queue.waiting = [];
     if (reads.length === 0) return;
     const readId = ++this.#lastReadId;
-    const round: Round = { lane, reads, askedAtMs: node.nowMs, takenAtMs: 0, decidedAtMs: 0 };
+    const round: Round = { queue, reads, requestedAtMs: node.nowMs, acceptedAtMs: 0, decidedAtMs: 0 };
     for (const read of reads) read.round = round;
     this.#rounds.set(readId, round);
-    lane.underWay += 1;
-    out.toRaft.push({ kind: lane.ask, readId });
+    queue.inFlight += 1;
+    out.toRaft.push({ kind: queue.requestKind, readId });
   }
 
   onTick(): void {
     this.#blocked = false;
-    const { nowMs } = this.#parts.node;
+    const { nowMs } = this.#context.node;
     for (const [readId, round] of this.#rounds) {
-      if (nowMs - round.askedAtMs >= roundPatienceMs) this.#takeBack(readId, round);
+      if (nowMs - round.requestedAtMs >= roundTimeoutMs) this.#requeue(readId, round);
     }
-    for (const lane of [this.#linearizable, this.#byLease]) {
-      lane.waiting = lane.waiting.filter((read) => !read.settled);
+    for (const queue of [this.#linearizable, this.#byLease]) {
+      queue.waiting = queue.waiting.filter((read) => !read.settled);
     }
     this.#granted = this.#granted.filter(({ reads }) => reads.some((read) => !read.settled));
     this.#behind = this.#behind.filter((read) => !read.settled);
   }
 
   onDeadline(read: PendingRead, stopping: boolean): void {
-    const { out, node } = this.#parts;
-    const milestones = decided(read.round, node.nowMs);
-    const refuse = (code: ErrorCode, detail: string): void => out.refuse(read.ticket, code, detail, milestones);
+    const { out, node } = this.#context;
+    const milestones = markDecided(read.round, node.nowMs);
+    const reject = (code: ErrorCode, detail: string): void => out.reject(read.ticket, code, detail, milestones);
     read.settled = true;
-    if (stopping) out.answer(read.ticket, shuttingDown, milestones);
-    else if (read.behind) refuse("TOO_STALE", behindDetail(read.minRevision, node.revision));
-    else if (node.leadership.leaderId === null) refuse("NO_LEADER", "no leader confirmed the read in time");
-    else refuse("TIMEOUT", "the read was not confirmed, or not caught up with, in time");
+    if (stopping) out.respond(read.ticket, shuttingDown, milestones);
+    else if (read.behind) reject("TOO_STALE", behindDetail(read.minRevision, node.revision));
+    else if (node.leadership.leaderId === null) reject("NO_LEADER", "no leader confirmed the read in time");
+    else reject("TIMEOUT", "the read was not confirmed, or not caught up with, in time");
   }
 
-  #answer(read: PendingRead): void {
-    const { out, node } = this.#parts;
+  #respond(read: PendingRead): void {
+    const { out, node } = this.#context;
     read.settled = true;
-    out.readable(read.ticket, decided(read.round, node.nowMs));
+    out.readable(read.ticket, markDecided(read.round, node.nowMs));
   }
 }
 
 /** Stamps the round with this step's time, and returns it as the milestones of a response. */
-function decided(round: Round | null, nowMs: number): Milestones | null {
+function markDecided(round: Round | null, nowMs: number): Milestones | null {
   if (round !== null) round.decidedAtMs = nowMs;
   return round;
 }

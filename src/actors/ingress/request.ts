@@ -65,7 +65,7 @@ export type IngressRequest =
       readonly kind: "changeMembers";
       readonly change: MemberChange;
       /** How long to wait for an unreachable learner. */
-      readonly reachMsMax: number;
+      readonly unreachableMsMax: number;
     }
   | { readonly kind: "transfer"; readonly nodeId: string }
   | { readonly kind: "members" };
@@ -77,7 +77,7 @@ export type Outcome =
   | { readonly kind: "redirect"; readonly httpAddr: string }
   /** `created`: the change added a new member. */
   | { readonly kind: "done"; readonly body: object; readonly created: boolean }
-  | Refusal;
+  | Rejection;
 
 /**
  * The stage times of requests that went to raft together, in `performance.now()` of this thread; 0 for a stage not
@@ -85,9 +85,9 @@ export type Outcome =
  */
 export interface Milestones {
   /** When they were sent to raft. */
-  readonly askedAtMs: number;
+  readonly requestedAtMs: number;
   /** When raft responded: the leader has appended the writes, or confirmed the reads. */
-  readonly takenAtMs: number;
+  readonly acceptedAtMs: number;
   /** The time of the step that decided the requests that get their response now. */
   readonly decidedAtMs: number;
 }
@@ -99,17 +99,17 @@ export interface ReadinessCheck {
   readonly detail: string;
 }
 
-export interface Refusal {
+export interface Rejection {
   readonly kind: "refused";
   readonly code: ErrorCode;
   readonly detail: string;
 }
 
-export function refusal(code: ErrorCode, detail: string): Refusal {
+export function rejection(code: ErrorCode, detail: string): Rejection {
   return { kind: "refused", code, detail };
 }
 
-export const shuttingDown: Refusal = refusal("SHUTTING_DOWN", "this node is shutting down");
+export const shuttingDown: Rejection = rejection("SHUTTING_DOWN", "this node is shutting down");
 
 /**
  * Used for one request. A caller that needs the outcome extends it; a plain ticket is for work that no client waits
@@ -117,7 +117,7 @@ export const shuttingDown: Refusal = refusal("SHUTTING_DOWN", "this node is shut
  */
 export class Ticket {
   /** The ticket's slot in `Waits`, which alone sets it; -1 while it is not waiting. */
-  place = -1;
+  slot = -1;
   /** Increases with the order of arrival in `Waits`. */
   arrival = 0;
 

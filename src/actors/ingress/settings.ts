@@ -6,62 +6,65 @@
  * see that change there.
  */
 
-import { type SettingSpace, settingSpaces } from "../../kv/rows/keys.ts";
-import type { Setting } from "../../kv/setting.ts";
-import type { SettingsChanged } from "../protocol/store-ingress.ts";
+import { type MetadataSpace, metadataSpaces } from "../../kv/rows/keys.ts";
+import type { MetadataItem } from "../../kv/setting.ts";
+import type { MetadataChanged } from "../protocol/store-ingress.ts";
 
 /** Read-only access to the metadata, for request handlers. */
-export interface SettingsView {
+export interface MetadataView {
   /** Whether the metadata has been loaded from the state. Until then it appears empty. */
-  readonly isKnown: boolean;
+  readonly isLoaded: boolean;
   /** The log index that the metadata reflects. */
   readonly appliedIndex: number;
-  get(space: SettingSpace, name: string): Setting | undefined;
+  get(space: MetadataSpace, name: string): MetadataItem | undefined;
   /** Keyed by name, unordered. */
-  list(space: SettingSpace): ReadonlyMap<string, Setting>;
+  list(space: MetadataSpace): ReadonlyMap<string, MetadataItem>;
   /**
    * Calls `listener` after each change in that space, and once after a full reload. Returns a function that
    * unsubscribes.
    */
-  onChange(space: SettingSpace, listener: () => void): () => void;
+  onChange(space: MetadataSpace, listener: () => void): () => void;
 }
 
-export class Settings implements SettingsView {
-  isKnown = false;
+export class ClusterMetadata implements MetadataView {
+  isLoaded = false;
   appliedIndex = 0;
-  readonly #spaces: Readonly<Record<SettingSpace, Map<string, Setting>>> = { tokens: new Map(), caches: new Map() };
-  readonly #listeners: Readonly<Record<SettingSpace, Set<() => void>>> = { tokens: new Set(), caches: new Set() };
+  readonly #spaces: Readonly<Record<MetadataSpace, Map<string, MetadataItem>>> = {
+    tokens: new Map(),
+    caches: new Map(),
+  };
+  readonly #listeners: Readonly<Record<MetadataSpace, Set<() => void>>> = { tokens: new Set(), caches: new Set() };
 
-  get(space: SettingSpace, name: string): Setting | undefined {
+  get(space: MetadataSpace, name: string): MetadataItem | undefined {
     return this.#spaces[space].get(name);
   }
 
-  list(space: SettingSpace): ReadonlyMap<string, Setting> {
+  list(space: MetadataSpace): ReadonlyMap<string, MetadataItem> {
     return this.#spaces[space];
   }
 
-  onChange(space: SettingSpace, listener: () => void): () => void {
+  onChange(space: MetadataSpace, listener: () => void): () => void {
     this.#listeners[space].add(listener);
     return () => this.#listeners[space].delete(listener);
   }
 
-  take({ whole, settings, appliedIndex }: SettingsChanged): void {
-    const changed = new Set<SettingSpace>(whole ? settingSpaces : []);
-    if (whole) for (const space of changed) this.#spaces[space].clear();
-    for (const [space, name, value, index] of settings) {
-      const text = settingText(name);
+  apply({ isComplete, items, appliedIndex }: MetadataChanged): void {
+    const changed = new Set<MetadataSpace>(isComplete ? metadataSpaces : []);
+    if (isComplete) for (const space of changed) this.#spaces[space].clear();
+    for (const [space, name, value, index] of items) {
+      const text = decodeName(name);
       if (value === null) this.#spaces[space].delete(text);
       // Copy the bytes: a view would retain the frame, which may be large.
       else this.#spaces[space].set(text, { space, name: new Uint8Array(name), value: new Uint8Array(value), index });
       changed.add(space);
     }
-    this.isKnown = true;
+    this.isLoaded = true;
     this.appliedIndex = appliedIndex;
     for (const space of changed) for (const listener of this.#listeners[space]) listener();
   }
 }
 
 /** Decodes an item's name. Names are UTF-8, so this is lossless. */
-function settingText(name: Uint8Array): string {
+function decodeName(name: Uint8Array): string {
   return Buffer.from(name.buffer, name.byteOffset, name.length).toString();
 }

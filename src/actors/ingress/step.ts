@@ -8,11 +8,11 @@ import { unreachable } from "../../base/errors/assert.ts";
 import { emptyConfiguration } from "../../raft/types.ts";
 import type { LeadershipChanged, RaftToIngress } from "../protocol/ingress-raft.ts";
 import type { StoreToIngress } from "../protocol/store-ingress.ts";
-import { Founding } from "./admission/founding.ts";
+import { BootstrapGate } from "./admission/founding.ts";
 import type { HeldRequest } from "./admission/held-requests.ts";
-import { LevelWaits } from "./admission/level-waits.ts";
+import { ClusterVersionWaits } from "./admission/level-waits.ts";
 import { Redirects } from "./admission/redirects.ts";
-import { SettingsWaits } from "./admission/settings-waits.ts";
+import { MetadataWaits } from "./admission/settings-waits.ts";
 import { StartWaits } from "./admission/start-waits.ts";
 import { ConfigurationBarriers } from "./members/configuration-barriers.ts";
 import { Inspections } from "./members/inspections.ts";
@@ -23,7 +23,7 @@ import { type Effects, Outbox } from "./outbox.ts";
 import type { IngressLimits, NodeView } from "./parts.ts";
 import { ConfirmedReads } from "./read-index.ts";
 import type { IngressRequest, Ticket } from "./request.ts";
-import { Settings } from "./settings.ts";
+import { ClusterMetadata } from "./settings.ts";
 import { Waits } from "./waits.ts";
 import { KeepAlives } from "./writes/keep-alives.ts";
 import { Proposals } from "./writes/proposals.ts";
@@ -50,7 +50,7 @@ export type IngressInput =
   | { readonly kind: "stop"; readonly deadlineMs: number };
 
 /** The clock and the shared counters at the start of a step. */
-export interface Seen {
+export interface Observed {
   /** Monotonic. */
   readonly nowMs: number;
   /** From the shared counters: at least this index is applied and readable. */
@@ -60,18 +60,18 @@ export interface Seen {
 
 export class Ingress {
   /** This node's copy of the cluster metadata. */
-  readonly settings: Settings = new Settings();
+  readonly metadata: ClusterMetadata = new ClusterMetadata();
   readonly #limits: IngressLimits;
   readonly #node: NodeView;
   readonly #waits = new Waits();
   readonly #out = new Outbox(this.#waits);
-  readonly #founding: Founding;
+  readonly #bootstrapGate: BootstrapGate;
   readonly #writes: Proposals;
   readonly #keepAlives: KeepAlives;
   readonly #reads: ConfirmedReads;
   readonly #redirects: Redirects;
-  readonly #levelWaits: LevelWaits;
-  readonly #settingsWaits: SettingsWaits;
+  readonly #clusterVersionWaits: ClusterVersionWaits;
+  readonly #metadataWaits: MetadataWaits;
   readonly #startWaits: StartWaits;
   readonly #configurations: ConfigurationBarriers;
   readonly #membership: Membership;
@@ -99,21 +99,21 @@ export class Ingress {
       health: [],
       space: { kind: "spaceChanged", refusing: false, short: [] },
     };
-    const parts = { limits, node: this.#node, out: this.#out, waits: this.#waits };
-    this.#founding = new Founding(parts);
-    this.#writes = new Proposals(parts);
-    this.#keepAlives = new KeepAlives(parts, this.#writes);
-    this.#reads = new ConfirmedReads(parts);
-    this.#redirects = new Redirects(parts);
-    this.#levelWaits = new LevelWaits(parts);
-    this.#settingsWaits = new SettingsWaits(parts, this.settings);
-    this.#startWaits = new StartWaits(parts);
-    const configurations = new ConfigurationBarriers(parts, this.#reads);
+    const context = { limits, node: this.#node, out: this.#out, waits: this.#waits };
+    this.#bootstrapGate = new BootstrapGate(context);
+    this.#writes = new Proposals(context);
+    this.#keepAlives = new KeepAlives(context, this.#writes);
+    this.#reads = new ConfirmedReads(context);
+    this.#redirects = new Redirects(context);
+    this.#clusterVersionWaits = new ClusterVersionWaits(context);
+    this.#metadataWaits = new MetadataWaits(context, this.metadata);
+    this.#startWaits = new StartWaits(context);
+    const configurations = new ConfigurationBarriers(context, this.#reads);
     this.#configurations = configurations;
-    this.#inspections = new Inspections(parts, configurations);
-    const view = new LeaderView(parts, this.#inspections);
-    this.#membership = new Membership(parts, configurations, view);
-    this.#transfers = new Transfers(parts, {
+    this.#inspections = new Inspections(context, configurations);
+    const view = new LeaderView(context, this.#inspections);
+    this.#membership = new Membership(context, configurations, view);
+    this.#transfers = new Transfers(context, {
       reads: this.#reads,
       configurations,
       inspections: this.#inspections,
@@ -132,8 +132,8 @@ export class Ingress {
   }
 
   /** Whether this node has bootstrapped a cluster that it may still abandon for an older one. */
-  get isFounding(): boolean {
-    return this.#founding.isAlone;
+  get isBootstrapping(): boolean {
+    return this.#bootstrapGate.isAlone;
   }
 
   /** The number of requests that wait for a response, plus cancelled writes whose outcome is still undecided. */
@@ -143,7 +143,7 @@ export class Ingress {
 
   /** Whether anything may time out or need a retry. If so, the actor needs ticks. */
   get isWaiting(): boolean {
-    return this.#waits.size > 0 || this.#reads.isAsking;
+    return this.#waits.size > 0 || this.#reads.hasRoundInFlight;
   }
 
   /** The number of proposed commands that are not known to be applied or lost. */
@@ -161,17 +161,17 @@ export class Ingress {
     return this.#writes.wakeAtMs;
   }
 
-  turn(inputs: readonly IngressInput[], seen: Seen): Effects {
+  step(inputs: readonly IngressInput[], observed: Observed): Effects {
     const node = this.#node;
-    node.nowMs = seen.nowMs;
-    node.appliedIndex = Math.max(node.appliedIndex, seen.appliedIndex);
-    node.revision = Math.max(node.revision, seen.revision);
+    node.nowMs = observed.nowMs;
+    node.appliedIndex = Math.max(node.appliedIndex, observed.appliedIndex);
+    node.revision = Math.max(node.revision, observed.revision);
     for (const input of inputs) this.#on(input);
-    this.#admitHeld(this.#founding.release());
+    this.#admitHeld(this.#bootstrapGate.release());
     this.#keepAlives.flush();
     this.#writes.flush();
     this.#reads.flush();
-    return this.#out.take();
+    return this.#out.drain();
   }
 
   #on(input: IngressInput): void {
@@ -204,20 +204,20 @@ export class Ingress {
     }
   }
 
-  #onRequest(ticket: Ticket, request: IngressRequest, askedDeadlineMs: number): void {
+  #onRequest(ticket: Ticket, request: IngressRequest, requestDeadlineMs: number): void {
     if (this.pending >= this.#limits.pendingRequestsMax) {
-      this.#out.refuse(ticket, "OVERLOADED", "too many requests wait at this node");
+      this.#out.reject(ticket, "OVERLOADED", "too many requests wait at this node");
       return;
     }
-    const deadlineMs = Math.min(askedDeadlineMs, this.#stopDeadlineMs);
-    if (this.#founding.take(ticket, request, deadlineMs)) return;
-    if ("redirect" in request && request.redirect && this.#redirects.take(ticket, request, deadlineMs)) return;
-    if (this.#levelWaits.take(ticket, request, deadlineMs)) return;
+    const deadlineMs = Math.min(requestDeadlineMs, this.#stopDeadlineMs);
+    if (this.#bootstrapGate.tryHold(ticket, request, deadlineMs)) return;
+    if ("redirect" in request && request.redirect && this.#redirects.tryRedirect(ticket, request, deadlineMs)) return;
+    if (this.#clusterVersionWaits.tryHold(ticket, request, deadlineMs)) return;
     this.#admit(ticket, request, deadlineMs);
   }
 
   #admitHeld(released: readonly HeldRequest[]): void {
-    for (const { ticket, request, askedDeadlineMs } of released) this.#admit(ticket, request, askedDeadlineMs);
+    for (const { ticket, request, requestDeadlineMs } of released) this.#admit(ticket, request, requestDeadlineMs);
   }
 
   #admit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
@@ -231,12 +231,12 @@ export class Ingress {
       case "leaseRead":
         return this.#reads.onLeaseRequest(ticket, request.minRevision, deadlineMs);
       case "settings":
-        return this.#settingsWaits.onRequest(ticket, request, deadlineMs);
+        return this.#metadataWaits.onRequest(ticket, request, deadlineMs);
       case "started":
         return this.#startWaits.onRequest(ticket, deadlineMs);
       case "changeMembers": {
-        const { change, reachMsMax } = request;
-        return this.#membership.onRequest(ticket, { change, deadlineMs, reachMsMax });
+        const { change, unreachableMsMax } = request;
+        return this.#membership.onRequest(ticket, { change, deadlineMs, unreachableMsMax });
       }
       case "transfer":
         return this.#transfers.onRequest(ticket, request.nodeId, deadlineMs);
@@ -252,20 +252,20 @@ export class Ingress {
       case "proposalAccepted":
         if (!this.#membership.onAccepted(message)) this.#writes.onAccepted(message);
         return;
-      case "proposalRefused":
-        if (!this.#membership.onRefused(message)) this.#writes.onRefused(message);
+      case "proposalRejected":
+        if (!this.#membership.onRejected(message)) this.#writes.onRejected(message);
         return;
       case "readGranted":
         return this.#reads.onGranted(message);
-      case "readRefused":
-        return this.#reads.onRefused(message);
+      case "readRejected":
+        return this.#reads.onRejected(message);
       case "leadershipChanged":
         return this.#onLeadershipChanged(message);
-      case "configurationShown":
-        return this.#configurations.onShown(message);
+      case "configurationPublished":
+        return this.#configurations.onPublished(message);
       case "inspected":
         this.#inspections.onInspected(message);
-        return this.#onMembersNews();
+        return this.#onClusterChanged();
       case "alarmsChanged":
         this.#node.alarms = message.alarms;
         return;
@@ -285,14 +285,14 @@ export class Ingress {
     this.#startWaits.onLeadershipChanged();
     this.#writes.unblock();
     this.#reads.unblock();
-    this.#onMembersNews();
+    this.#onClusterChanged();
     this.#admitHeld(this.#redirects.onLeadershipChanged());
-    this.#admitHeld(this.#levelWaits.onLeadershipChanged());
+    this.#admitHeld(this.#clusterVersionWaits.onLeadershipChanged());
   }
 
-  #onMembersNews(): void {
-    this.#membership.onNews();
-    this.#transfers.onNews();
+  #onClusterChanged(): void {
+    this.#membership.onClusterChanged();
+    this.#transfers.onClusterChanged();
   }
 
   #onStore(message: StoreToIngress): void {
@@ -302,10 +302,10 @@ export class Ingress {
         this.#writes.onOvertaken(message.overtakenTerm);
         this.#out.openView = { generation: message.generation, path: message.path };
         return;
-      case "settingsChanged":
+      case "metadataChanged":
         node.appliedIndex = Math.max(node.appliedIndex, message.appliedIndex);
-        this.settings.take(message);
-        return this.#settingsWaits.onSettingsChanged();
+        this.metadata.apply(message);
+        return this.#metadataWaits.onMetadataChanged();
       case "batchApplied":
         node.appliedIndex = Math.max(node.appliedIndex, message.appliedIndex);
         node.revision = Math.max(node.revision, message.revision);

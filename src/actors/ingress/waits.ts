@@ -38,13 +38,13 @@ export class Waits {
   add(wait: Wait): void {
     const { ticket, deadlineMs } = wait;
     assert(!this.has(ticket), "a request waits in one holder at a time");
-    ticket.place = this.#waits.push(wait) - 1;
+    ticket.slot = this.#waits.push(wait) - 1;
     ticket.arrival = ++this.#arrivals;
     if (deadlineMs < this.#earliestDeadlineMs) this.#earliestDeadlineMs = deadlineMs;
   }
 
   has(ticket: Ticket): boolean {
-    return ticket.place >= 0;
+    return ticket.slot >= 0;
   }
 
   /** Returns the holder's waits in arrival order. Scans the whole table. */
@@ -57,10 +57,10 @@ export class Waits {
     if (!this.has(ticket)) return;
     const last = this.#waits.pop();
     if (last !== undefined && last.ticket !== ticket) {
-      this.#waits[ticket.place] = last;
-      last.ticket.place = ticket.place;
+      this.#waits[ticket.slot] = last;
+      last.ticket.slot = ticket.slot;
     }
-    ticket.place = -1;
+    ticket.slot = -1;
   }
 
   cancel(ticket: Ticket): void {
@@ -87,7 +87,7 @@ export class Waits {
   }
 
   #waitOf(ticket: Ticket): Wait | undefined {
-    return this.has(ticket) ? this.#waits[ticket.place] : undefined;
+    return this.has(ticket) ? this.#waits[ticket.slot] : undefined;
   }
 }
 

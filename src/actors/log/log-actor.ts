@@ -7,10 +7,10 @@
  */
 
 import { assert } from "../../base/errors/assert.ts";
-import type { BootWitness } from "../../raft/options.ts";
+import type { BootPeerRecords } from "../../raft/options.ts";
 import { decodePacked, encodePacked, type PackedEntry } from "../../storage/format/entries.ts";
 import type { LogContents, LogOperation, LogRange } from "../../storage/log/log-storage.ts";
-import type { LogRead, LogToRaft, RaftToLog, ReadLog, RememberThis } from "../protocol/raft-log.ts";
+import type { LogRead, LogToRaft, RaftToLog, ReadLog, SavePeerRecords } from "../protocol/raft-log.ts";
 
 /** An input of the log actor. */
 export type LogInput =
@@ -21,8 +21,8 @@ export type LogInput =
   /** A sweep is done. `more`: whether obsolete segments may remain. */
   | { readonly kind: "swept"; readonly more: boolean }
   /** The peer records are durable, or their write failed and is retried. */
-  | { readonly kind: "remembered"; readonly id: number }
-  | { readonly kind: "notRemembered"; readonly message: RememberThis }
+  | { readonly kind: "peerRecordsSaved"; readonly id: number }
+  | { readonly kind: "peerRecordsNotSaved"; readonly message: SavePeerRecords }
   /** The disk has failed. The node stops, and no request gets a response. */
   | { readonly kind: "failed"; readonly cause: unknown };
 
@@ -35,7 +35,7 @@ export interface LogEffects {
   /** Whether to delete an obsolete segment. Its result is `swept`. */
   readonly sweep: boolean;
   /** Peer records to write, independently of the log. The result is `peerRecordsSaved` or `peerRecordsNotSaved`. */
-  readonly remember: RememberThis | null;
+  readonly savePeerRecords: SavePeerRecords | null;
   readonly failure: { readonly cause: unknown } | null;
 }
 
@@ -49,18 +49,18 @@ export interface LogActorOptions {
 /** Writes are small, because a leader whose disk acknowledges nothing for two election timeouts counts as hung. */
 export const logActorOptions: LogActorOptions = { writeBytesMax: 4 * 1024 * 1024, sizeStepBytes: 1024 * 1024 };
 
-type Change = Exclude<RaftToLog, ReadLog | RememberThis>;
+type Change = Exclude<RaftToLog, ReadLog | SavePeerRecords>;
 
 /** The actor's state. Only `step` changes it. */
 export interface LogActor {
   readonly options: LogActorOptions;
   /** Requests that have not started, in order of arrival. Bounded by the core's unpersisted entries. */
-  waiting: Exclude<RaftToLog, RememberThis>[];
+  waiting: Exclude<RaftToLog, SavePeerRecords>[];
   /** The changes of the write in flight; null if there is none. */
   writing: readonly Change[] | null;
   /** The newest peer records that wait to be written, and whether a write of peer records is in flight. */
-  toRemember: RememberThis | null;
-  isRemembering: boolean;
+  pendingPeerRecords: SavePeerRecords | null;
+  isWritingPeerRecords: boolean;
   sweeping: boolean;
   /** Whether something may be left to sweep. */
   isDirty: boolean;
@@ -68,13 +68,20 @@ export interface LogActor {
   hasFailed: boolean;
 }
 
-const nothing: LogEffects = { reads: [], write: null, replies: [], sweep: false, remember: null, failure: null };
+const noEffects: LogEffects = {
+  reads: [],
+  write: null,
+  replies: [],
+  sweep: false,
+  savePeerRecords: null,
+  failure: null,
+};
 
 /** Creates the actor for a log that was just opened, and its first effects. */
 export function createLogActor(
   contents: LogContents,
   options: LogActorOptions,
-  witness?: BootWitness,
+  peerRecords?: BootPeerRecords,
 ): { readonly actor: LogActor; readonly effects: LogEffects } {
   const { hardState, snapshot, logStart, termRuns, last, lastTime, bytes } = contents;
   const opened: LogToRaft = {
@@ -86,56 +93,56 @@ export function createLogActor(
     lastIndex: last.index,
     lastTime,
     bytes,
-    ...(witness === undefined ? {} : { witness }),
+    ...(peerRecords === undefined ? {} : { peerRecords }),
   };
   const actor: LogActor = {
     options,
     waiting: [],
     writing: null,
-    toRemember: null,
-    isRemembering: false,
+    pendingPeerRecords: null,
+    isWritingPeerRecords: false,
     // An earlier process may have left a sweep unfinished.
     sweeping: true,
     isDirty: true,
     reportedBytes: bytes,
     hasFailed: false,
   };
-  return { actor, effects: { ...nothing, replies: [opened, { kind: "size", bytes }], sweep: true } };
+  return { actor, effects: { ...noEffects, replies: [opened, { kind: "size", bytes }], sweep: true } };
 }
 
 /** Applies the inputs to `actor`, and returns the effects. */
-export function turn(actor: LogActor, inputs: readonly LogInput[]): LogEffects {
+export function step(actor: LogActor, inputs: readonly LogInput[]): LogEffects {
   const replies: LogToRaft[] = [];
   for (const input of inputs) {
-    if (actor.hasFailed) return nothing;
+    if (actor.hasFailed) return noEffects;
     if (input.kind === "failed") {
       actor.hasFailed = true;
-      return { ...nothing, failure: { cause: input.cause } };
+      return { ...noEffects, failure: { cause: input.cause } };
     }
     replies.push(...onInput(actor, input));
   }
-  if (actor.hasFailed) return nothing;
-  const { reads, write } = begin(actor);
+  if (actor.hasFailed) return noEffects;
+  const { reads, write } = startWaiting(actor);
   const sweep = actor.isDirty && !actor.sweeping;
   if (sweep) actor.sweeping = true;
-  return { reads, write, replies, sweep, remember: beginRemembering(actor), failure: null };
+  return { reads, write, replies, sweep, savePeerRecords: startPeerRecordWrite(actor), failure: null };
 }
 
 function onInput(actor: LogActor, input: Exclude<LogInput, { kind: "failed" }>): readonly LogToRaft[] {
   switch (input.kind) {
     case "received":
-      if (input.message.kind === "remember") actor.toRemember = input.message;
+      if (input.message.kind === "savePeerRecords") actor.pendingPeerRecords = input.message;
       else actor.waiting.push(input.message);
       return [];
-    case "remembered":
-      actor.isRemembering = false;
+    case "peerRecordsSaved":
+      actor.isWritingPeerRecords = false;
       return [input];
-    case "notRemembered":
-      actor.isRemembering = false;
-      actor.toRemember ??= input.message;
+    case "peerRecordsNotSaved":
+      actor.isWritingPeerRecords = false;
+      actor.pendingPeerRecords ??= input.message;
       return [];
     case "entriesRead":
-      return [answerRead(input.from, input.entries)];
+      return [readResponse(input.from, input.entries)];
     case "swept":
       assert(actor.sweeping, "a sweep completes once");
       actor.sweeping = false;
@@ -146,12 +153,12 @@ function onInput(actor: LogActor, input: Exclude<LogInput, { kind: "failed" }>):
   }
 }
 
-function beginRemembering(actor: LogActor): RememberThis | null {
-  const { toRemember, isRemembering } = actor;
-  if (toRemember === null || isRemembering) return null;
-  actor.toRemember = null;
-  actor.isRemembering = true;
-  return toRemember;
+function startPeerRecordWrite(actor: LogActor): SavePeerRecords | null {
+  const { pendingPeerRecords, isWritingPeerRecords } = actor;
+  if (pendingPeerRecords === null || isWritingPeerRecords) return null;
+  actor.pendingPeerRecords = null;
+  actor.isWritingPeerRecords = true;
+  return pendingPeerRecords;
 }
 
 /** Responds to every change of the write, in request order. */
@@ -159,7 +166,7 @@ function onWritten(actor: LogActor, bytes: number): readonly LogToRaft[] {
   assert(actor.writing !== null, "a write is answered once");
   const replies: LogToRaft[] = [];
   for (const change of actor.writing) {
-    const reply = answerTo(change);
+    const reply = responseTo(change);
     if (reply !== null) replies.push(reply);
   }
   if (actor.writing.some(({ kind }) => kind === "compact" || kind === "reset")) actor.isDirty = true;
@@ -170,7 +177,7 @@ function onWritten(actor: LogActor, bytes: number): readonly LogToRaft[] {
   return replies;
 }
 
-function answerTo(change: Change): LogToRaft | null {
+function responseTo(change: Change): LogToRaft | null {
   switch (change.kind) {
     case "append":
       return { kind: "persisted", writeId: change.writeId, term: change.term, lastIndex: change.lastIndex };
@@ -182,13 +189,13 @@ function answerTo(change: Change): LogToRaft | null {
   }
 }
 
-function answerRead(from: number, entries: readonly PackedEntry[]): LogRead {
+function readResponse(from: number, entries: readonly PackedEntry[]): LogRead {
   return { kind: "entriesRead", from, entries: encodePacked(entries) };
 }
 
 /** Starts waiting requests: none while a write is in flight; otherwise the leading reads, then one write. */
-function begin(actor: LogActor): Pick<LogEffects, "reads" | "write"> {
-  if (actor.writing !== null) return nothing;
+function startWaiting(actor: LogActor): Pick<LogEffects, "reads" | "write"> {
+  if (actor.writing !== null) return noEffects;
   const reads: LogRange[] = [];
   const changes: Change[] = [];
   let bytes = 0;

@@ -6,20 +6,20 @@
 import { randomInt } from "node:crypto";
 import { LostDataError, StorageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { nextStart, type WitnessStorage } from "../../storage/directory/witness-file.ts";
+import { nextStart, type PeerRecordStorage } from "../../storage/directory/witness-file.ts";
 import type { DurableLog } from "../../storage/log/durable-log.ts";
 import type { LogOperation, LogRange } from "../../storage/log/log-storage.ts";
-import type { LogToRaft, RaftToLog, RememberThis } from "../protocol/raft-log.ts";
-import type { Edge } from "../runtime/channel.ts";
+import type { LogToRaft, RaftToLog, SavePeerRecords } from "../protocol/raft-log.ts";
+import type { Channel } from "../runtime/channel.ts";
 import type { ActorContext, RunningActor } from "../runtime/context.ts";
-import { Pump } from "../runtime/mailbox.ts";
-import { createLogActor, type LogActor, type LogEffects, type LogInput, logActorOptions, turn } from "./log-actor.ts";
+import { Mailbox } from "../runtime/mailbox.ts";
+import { createLogActor, type LogActor, type LogEffects, type LogInput, logActorOptions, step } from "./log-actor.ts";
 
-const inputsPerTurnMax = 1024;
+const inputsPerStepMax = 1024;
 
 /** The pause between two sweeps, each of which deletes one file. It leaves the disk mostly free for writes. */
 const sweepIntervalMs = 10;
-const rememberAgainMs = 1_000;
+const peerRecordRetryMs = 1_000;
 /** A synced write that takes this long is logged: it is ten default ticks, in which no write is acknowledged. */
 const slowSyncMs = 1_000;
 
@@ -40,9 +40,9 @@ export async function orLostData<Result>(open: () => Promise<Result>): Promise<R
 export async function runLog<Config>(
   context: ActorContext<Config>,
   log: DurableLog,
-  witness: WitnessStorage,
+  peerRecordStorage: PeerRecordStorage,
 ): Promise<RunningActor> {
-  const runner = new LogRunner(context, log, witness, context.edge<RaftToLog, LogToRaft>("raft"));
+  const runner = new LogRunner(context, log, peerRecordStorage, context.channel<RaftToLog, LogToRaft>("raft"));
   await runner.start();
   return { stop: () => runner.stop() };
 }
@@ -52,36 +52,41 @@ type LogContext = Pick<ActorContext<unknown>, "counters" | "fail" | "supervisor"
 class LogRunner {
   readonly #context: LogContext;
   readonly #log: DurableLog;
-  readonly #witness: WitnessStorage;
-  readonly #edge: Edge<RaftToLog, LogToRaft>;
-  readonly #pump: Pump<LogInput>;
+  readonly #peerRecordStorage: PeerRecordStorage;
+  readonly #channel: Channel<RaftToLog, LogToRaft>;
+  readonly #mailbox: Mailbox<LogInput>;
   #actor: LogActor | null = null;
   /** The disk operations in flight. */
-  readonly #running = new Set<Promise<void>>();
+  readonly #inFlight = new Set<Promise<void>>();
   #sweepTimer: NodeJS.Timeout | null = null;
-  #rememberTimer: NodeJS.Timeout | null = null;
+  #retryTimer: NodeJS.Timeout | null = null;
   #ended = false;
   #failure: { readonly cause: unknown } | null = null;
 
-  constructor(context: LogContext, log: DurableLog, witness: WitnessStorage, edge: Edge<RaftToLog, LogToRaft>) {
+  constructor(
+    context: LogContext,
+    log: DurableLog,
+    peerRecordStorage: PeerRecordStorage,
+    channel: Channel<RaftToLog, LogToRaft>,
+  ) {
     this.#context = context;
     this.#log = log;
-    this.#witness = witness;
-    this.#edge = edge;
-    this.#pump = new Pump((inputs) => this.#step(inputs), { inputsPerTurnMax });
+    this.#peerRecordStorage = peerRecordStorage;
+    this.#channel = channel;
+    this.#mailbox = new Mailbox((inputs) => this.#step(inputs), { inputsPerStepMax });
   }
 
   async start(): Promise<void> {
     const contents = await orLostData(() => this.#log.open());
-    const witness = nextStart(await this.#witness.read(), randomInt(2 ** 47));
+    const peerRecords = nextStart(await this.#peerRecordStorage.read(), randomInt(2 ** 47));
     // Store the new start first, so that no two processes of a directory report the same one.
-    await this.#witness.write(witness);
-    const { actor, effects } = createLogActor(contents, logActorOptions, witness);
+    await this.#peerRecordStorage.write(peerRecords);
+    const { actor, effects } = createLogActor(contents, logActorOptions, peerRecords);
     this.#actor = actor;
-    this.#context.board.set("logBytes", actor.reportedBytes);
-    this.#context.board.set("logRecords", this.#log.records);
-    this.#edge.onMessages((messages) => {
-      for (const message of messages) this.#pump.push({ kind: "received", message }, "prompt");
+    this.#context.counters.set("logBytes", actor.reportedBytes);
+    this.#context.counters.set("logRecords", this.#log.records);
+    this.#channel.onMessages((messages) => {
+      for (const message of messages) this.#mailbox.push({ kind: "received", message }, "immediate");
     });
     this.#carryOut(effects);
   }
@@ -92,11 +97,11 @@ class LogRunner {
    */
   async stop(): Promise<void> {
     this.#ended = true;
-    this.#pump.stop();
+    this.#mailbox.stop();
     if (this.#sweepTimer !== null) clearTimeout(this.#sweepTimer);
-    await Promise.all(this.#running);
-    if (this.#rememberTimer !== null) clearTimeout(this.#rememberTimer);
-    this.#edge.close();
+    await Promise.all(this.#inFlight);
+    if (this.#retryTimer !== null) clearTimeout(this.#retryTimer);
+    this.#channel.close();
     await this.#log.close();
     if (this.#failure !== null) throw this.#failure.cause;
   }
@@ -104,23 +109,23 @@ class LogRunner {
   #step(inputs: readonly LogInput[]): void {
     if (this.#actor === null || this.#ended) return;
     try {
-      this.#carryOut(turn(this.#actor, inputs));
+      this.#carryOut(step(this.#actor, inputs));
     } catch (cause) {
       this.#fail(cause);
     }
   }
 
-  #carryOut({ reads, write, replies, sweep, remember, failure }: LogEffects): void {
+  #carryOut({ reads, write, replies, sweep, savePeerRecords, failure }: LogEffects): void {
     if (failure !== null) {
       this.#ended = true;
-      this.#pump.stop();
+      this.#mailbox.stop();
       this.#context.fail(failure.cause);
       return;
     }
-    this.#edge.send(replies);
+    this.#channel.send(replies);
     for (const range of reads) this.#run(() => this.#read(range));
     if (write !== null) this.#run(() => this.#write(write));
-    if (remember !== null) this.#remember(remember);
+    if (savePeerRecords !== null) this.#writePeerRecords(savePeerRecords);
     if (sweep) this.#scheduleSweep();
   }
 
@@ -129,29 +134,29 @@ class LogRunner {
   }
 
   async #write(operations: readonly LogOperation[]): Promise<LogInput> {
-    const { board, supervisor } = this.#context;
-    const begunAt = performance.now();
+    const { counters, supervisor } = this.#context;
+    const startedAt = performance.now();
     const { bytes } = await this.#log.write(operations);
-    const tookMs = performance.now() - begunAt;
-    board.record("logSync", tookMs * 1000);
+    const tookMs = performance.now() - startedAt;
+    counters.record("logSync", tookMs * 1000);
     if (tookMs >= slowSyncMs)
       supervisor.log("warn", `the disk is slow: a synced write of the log took ${Math.round(tookMs)} ms`);
-    board.add("logSyncs", 1);
-    board.add("logEntries", countEntries(operations));
-    board.set("logBytes", bytes);
-    board.set("logRecords", this.#log.records);
+    counters.add("logSyncs", 1);
+    counters.add("logEntries", countEntries(operations));
+    counters.set("logBytes", bytes);
+    counters.set("logRecords", this.#log.records);
     return { kind: "written", bytes };
   }
 
   /** A failure, such as a full disk, does not stop the node: peer records may be slightly out of date. */
-  #remember(message: RememberThis): void {
+  #writePeerRecords(message: SavePeerRecords): void {
     this.#track(
-      this.#witness.write(message.record).then(
-        () => this.#pump.push({ kind: "remembered", id: message.id }),
+      this.#peerRecordStorage.write(message.record).then(
+        () => this.#mailbox.push({ kind: "peerRecordsSaved", id: message.id }),
         (cause: unknown) => {
           this.#context.supervisor.log("warn", `${messageOf(cause)}: the write is retried`);
-          const again = (): void => this.#pump.push({ kind: "notRemembered", message });
-          this.#rememberTimer = setTimeout(again, rememberAgainMs);
+          const retry = (): void => this.#mailbox.push({ kind: "peerRecordsNotSaved", message });
+          this.#retryTimer = setTimeout(retry, peerRecordRetryMs);
         },
       ),
     );
@@ -166,13 +171,13 @@ class LogRunner {
 
   /** Starts the work synchronously. Its result gets an immediate step, because raft is waiting for it. */
   #run(work: () => Promise<LogInput>): void {
-    const { board } = this.#context;
-    board.add("logTasksStarted", 1);
+    const { counters } = this.#context;
+    counters.add("logTasksStarted", 1);
     this.#track(
       work().then(
         (input) => {
-          board.add("logTasksDone", 1);
-          this.#pump.finish(input);
+          counters.add("logTasksDone", 1);
+          this.#mailbox.pushAndStep(input);
         },
         (cause: unknown) => this.#fail(cause),
       ),
@@ -180,15 +185,15 @@ class LogRunner {
   }
 
   #track(running: Promise<void>): void {
-    this.#running.add(running);
-    void running.finally(() => this.#running.delete(running));
+    this.#inFlight.add(running);
+    void running.finally(() => this.#inFlight.delete(running));
   }
 
   /** Bypasses the mailbox, so that no queued input causes a reply after the failure. */
   #fail(cause: unknown): void {
     this.#failure ??= { cause };
     if (this.#ended || this.#actor === null) return;
-    this.#carryOut(turn(this.#actor, [{ kind: "failed", cause }]));
+    this.#carryOut(step(this.#actor, [{ kind: "failed", cause }]));
   }
 }
 

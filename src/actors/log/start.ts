@@ -4,7 +4,7 @@
  */
 
 import { join } from "node:path";
-import { WitnessFile } from "../../storage/directory/witness-file.ts";
+import { PeerRecordFile } from "../../storage/directory/witness-file.ts";
 import { DurableLog } from "../../storage/log/durable-log.ts";
 import { openLogDirectory } from "../../storage/log/log-directory.ts";
 import { SegmentLog } from "../../storage/log/segments/segment-log.ts";
@@ -32,8 +32,8 @@ export async function startLog(context: ActorContext<LogConfig>): Promise<Runnin
   });
   const { files, release } = await orLostData(() => openLogDirectory(directory, dataDirectory));
   try {
-    const witness = new WitnessFile(join(dataDirectory, "witness.json"), identity.incarnation);
-    const running = await runLog(context, new DurableLog(new SegmentLog(files), watermark, directory), witness);
+    const peerRecordFile = new PeerRecordFile(join(dataDirectory, "witness.json"), identity.incarnation);
+    const running = await runLog(context, new DurableLog(new SegmentLog(files), watermark, directory), peerRecordFile);
     return {
       async stop() {
         try {

@@ -65,7 +65,7 @@ export interface RaftConfig {
   readonly frameBytesMax: number;
   /** The limits on connections accepted from peers, and on those that have not completed the handshake. */
   readonly peerConnectionsMax: number;
-  readonly peerStrangersMax: number;
+  readonly unidentifiedConnectionsMax: number;
 }
 
 /** A cache group whose values come from a function of the embedding program. */

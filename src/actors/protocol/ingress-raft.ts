@@ -7,7 +7,7 @@
  * full.
  */
 
-import type { ProposalRefusal } from "../../raft/message.ts";
+import type { ProposalRejection } from "../../raft/message.ts";
 import type {
   Configuration,
   ConfigurationChange,
@@ -35,13 +35,13 @@ export interface ProposeConfiguration {
 }
 
 /** Requests one read index for all waiting reads. */
-export interface AskReadIndex {
+export interface RequestReadIndex {
   readonly kind: "readIndex";
   readonly readId: number;
 }
 
 /** Like `RequestReadIndex`, for reads that the leader may grant under its lease. */
-export interface AskLeaseRead {
+export interface RequestLeaseRead {
   readonly kind: "leaseRead";
   readonly readId: number;
 }
@@ -60,19 +60,19 @@ export interface Inspect {
 /**
  * Raft responds with `configurationPublished` once it knows that this index is applied. Requests may share a response.
  */
-export interface ShowConfiguration {
-  readonly kind: "showConfiguration";
+export interface PublishConfiguration {
+  readonly kind: "publishConfiguration";
   readonly appliedIndex: LogIndex;
 }
 
 export type IngressToRaft =
   | Propose
   | ProposeConfiguration
-  | AskReadIndex
-  | AskLeaseRead
+  | RequestReadIndex
+  | RequestLeaseRead
   | TransferLeadership
   | Inspect
-  | ShowConfiguration;
+  | PublishConfiguration;
 
 /** Appended or forwarded in `term`. Commands that are still missing once a later term is applied are certainly lost. */
 export interface ProposalAccepted {
@@ -82,10 +82,10 @@ export interface ProposalAccepted {
 }
 
 /** Certainly not appended: it may be proposed again. */
-export interface ProposalRefused {
-  readonly kind: "proposalRefused";
+export interface ProposalRejected {
+  readonly kind: "proposalRejected";
   readonly proposalId: number;
-  readonly reason: ProposalRefusal;
+  readonly reason: ProposalRejection;
 }
 
 export interface ReadGranted {
@@ -95,8 +95,8 @@ export interface ReadGranted {
 }
 
 /** The read will never be confirmed. Retry with a new id. */
-export interface ReadRefused {
-  readonly kind: "readRefused";
+export interface ReadRejected {
+  readonly kind: "readRejected";
   readonly readId: number;
 }
 
@@ -115,8 +115,8 @@ export interface LeadershipChanged {
 }
 
 /** The preceding `leadershipChanged` includes every membership change up to that index. */
-export interface ConfigurationShown {
-  readonly kind: "configurationShown";
+export interface ConfigurationPublished {
+  readonly kind: "configurationPublished";
   readonly appliedIndex: LogIndex;
 }
 
@@ -185,11 +185,11 @@ export interface SpaceChanged {
 
 export type RaftToIngress =
   | ProposalAccepted
-  | ProposalRefused
+  | ProposalRejected
   | ReadGranted
-  | ReadRefused
+  | ReadRejected
   | LeadershipChanged
-  | ConfigurationShown
+  | ConfigurationPublished
   | Inspected
   | AlarmsChanged
   | HealthChanged

@@ -6,8 +6,8 @@
  * order, many with one sync.
  */
 
-import type { BootWitness } from "../../raft/options.ts";
-import type { WitnessRecord } from "../../raft/rollback/record.ts";
+import type { BootPeerRecords } from "../../raft/options.ts";
+import type { PeerRecords } from "../../raft/rollback/record.ts";
 import type { HardState, LogIndex, SnapshotMetadata, Term, TermRun, WriteId } from "../../raft/types.ts";
 
 /**
@@ -54,14 +54,14 @@ export interface RecordSnapshot {
 }
 
 /** Durably replaces the stored peer records. Does not wait for log writes. */
-export interface RememberThis {
-  readonly kind: "remember";
+export interface SavePeerRecords {
+  readonly kind: "savePeerRecords";
   /** Increases with each write. */
   readonly id: number;
-  readonly record: WitnessRecord;
+  readonly record: PeerRecords;
 }
 
-export type RaftToLog = AppendToLog | ReadLog | CompactLog | ResetLog | RecordSnapshot | RememberThis;
+export type RaftToLog = AppendToLog | ReadLog | CompactLog | ResetLog | RecordSnapshot | SavePeerRecords;
 
 /** The log's contents, verified from the first record to the last. Sent once, as the first message. */
 export interface LogOpened {
@@ -75,7 +75,7 @@ export interface LogOpened {
   readonly lastTime: number;
   /** The size of the entries on disk. */
   readonly bytes?: number;
-  readonly witness?: BootWitness;
+  readonly peerRecords?: BootPeerRecords;
 }
 
 export interface Persisted {
@@ -104,9 +104,9 @@ export interface LogSize {
 }
 
 /** The `savePeerRecords` with that id, and all before it, are durable. */
-export interface Remembered {
-  readonly kind: "remembered";
+export interface PeerRecordsSaved {
+  readonly kind: "peerRecordsSaved";
   readonly id: number;
 }
 
-export type LogToRaft = LogOpened | Persisted | LogRead | LogReset | LogSize | Remembered;
+export type LogToRaft = LogOpened | Persisted | LogRead | LogReset | LogSize | PeerRecordsSaved;

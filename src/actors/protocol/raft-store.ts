@@ -5,8 +5,16 @@
  * Limit: the core emits at most `applyingBytesMax` of unapplied entries. One snapshot chunk is in flight per direction.
  */
 
-import type { StateMark } from "../../kv/machine/machine.ts";
-import type { ClusterTime, Configuration, LogIndex, NodeId, Room, SnapshotMetadata, Term } from "../../raft/types.ts";
+import type { StateHashCheckpoint } from "../../kv/machine/machine.ts";
+import type {
+  ClusterTime,
+  Configuration,
+  FreeSpace,
+  LogIndex,
+  NodeId,
+  SnapshotMetadata,
+  Term,
+} from "../../raft/types.ts";
 
 /** Committed and persisted here; contiguous from `firstIndex`. */
 export interface Apply {
@@ -38,8 +46,8 @@ export interface Time {
 }
 
 /** The response to an awaited `storeProposal`. Not sent if this node has lost leadership. */
-export interface StoreProposalTaken {
-  readonly kind: "storeProposalTaken";
+export interface StoreProposalResponse {
+  readonly kind: "storeProposalResponse";
   readonly term: Term;
   /** The index of its last entry; null if it was rejected and can be retried. */
   readonly lastIndex: LogIndex | null;
@@ -91,7 +99,7 @@ export type RaftToStore =
   | Apply
   | Leading
   | Time
-  | StoreProposalTaken
+  | StoreProposalResponse
   | TakeSnapshot
   | ReadSnapshotChunk
   | StoreSnapshotChunk
@@ -162,15 +170,15 @@ export interface StoreProposal {
 }
 
 /** Sent once the checkpoint's entry is applied and readable. */
-export interface StateMarked {
-  readonly kind: "stateMarked";
-  readonly mark: StateMark;
+export interface StateHashed {
+  readonly kind: "stateHashed";
+  readonly checkpoint: StateHashCheckpoint;
 }
 
 /** The free space on this node's disk has changed. It is `ample` until the first message. */
-export interface RoomChanged {
-  readonly kind: "roomChanged";
-  readonly room: Room;
+export interface FreeSpaceChanged {
+  readonly kind: "freeSpaceChanged";
+  readonly freeSpace: FreeSpace;
 }
 
 export type StoreToRaft =
@@ -182,5 +190,5 @@ export type StoreToRaft =
   | SnapshotChunkStored
   | SnapshotInstalled
   | StoreProposal
-  | StateMarked
-  | RoomChanged;
+  | StateHashed
+  | FreeSpaceChanged;

@@ -5,7 +5,7 @@
  * Limit: results are sent only for commands that this node's ingress proposed, so at most `proposalsInFlightMax`.
  */
 
-import type { SettingSpace } from "../../kv/rows/keys.ts";
+import type { MetadataSpace } from "../../kv/rows/keys.ts";
 import type { LogIndex, Term } from "../../raft/types.ts";
 
 /** The state is readable at this real path. Sent as the first message, and after each snapshot installation. */
@@ -37,22 +37,27 @@ export interface BatchApplied {
 }
 
 /** A token or cache group: its new document, or null if deleted. `index` is the log index of the change. */
-export type WireSetting = readonly [space: SettingSpace, name: Uint8Array, value: Uint8Array | null, index: number];
+export type WireMetadataItem = readonly [
+  space: MetadataSpace,
+  name: Uint8Array,
+  value: Uint8Array | null,
+  index: number,
+];
 
 /**
  * Changed cluster metadata. Always sent, and before the results of the same batch. The complete metadata is sent when a
  * generation becomes readable.
  */
-export interface SettingsChanged {
-  readonly kind: "settingsChanged";
+export interface MetadataChanged {
+  readonly kind: "metadataChanged";
   /** Whether `items` is the complete metadata. */
-  readonly whole: boolean;
-  readonly settings: readonly WireSetting[];
+  readonly isComplete: boolean;
+  readonly items: readonly WireMetadataItem[];
   /** The index as of which the items are current. */
   readonly appliedIndex: LogIndex;
 }
 
-export type StoreToIngress = GenerationReady | BatchApplied | SettingsChanged;
+export type StoreToIngress = GenerationReady | BatchApplied | MetadataChanged;
 
 /** Ingress now reads the new generation, and has released all older ones. */
 export interface GenerationEntered {

@@ -60,7 +60,7 @@ export function bootFrom(log: LogOpened, store: StoreOpened): BootStep {
       logBytes: log.bytes ?? 0,
       appliedIndex: store.appliedIndex,
       configuration: store.configuration,
-      ...(log.witness === undefined ? {} : { witness: log.witness }),
+      ...(log.peerRecords === undefined ? {} : { peerRecords: log.peerRecords }),
     },
   };
 }

@@ -10,54 +10,58 @@
 
 import type { LogIndex } from "../../raft/types.ts";
 
-interface Ask {
-  readonly askedAtMs: number;
+interface ReadRequest {
+  readonly requestedAtMs: number;
 }
 
 interface Confirmed {
-  readonly askedAtMs: number;
+  readonly requestedAtMs: number;
   readonly readIndex: LogIndex;
 }
 
 export interface Freshness {
   /** Read index requests in flight, by read id: those of ingress and this actor's own. */
-  readonly asked: Map<number, Ask>;
+  readonly pending: Map<number, ReadRequest>;
   /** Ascending in both fields. */
   confirmed: Confirmed[];
-  newestAskMs: number;
+  lastRequestMs: number;
   /** Everything that was committed at this time is applied here. 0: unknown. */
   freshAtMs: number;
 }
 
 export function createFreshness(): Freshness {
-  return { asked: new Map(), confirmed: [], newestAskMs: 0, freshAtMs: 0 };
+  return { pending: new Map(), confirmed: [], lastRequestMs: 0, freshAtMs: 0 };
 }
 
-export function onReadAsked(freshness: Freshness, readId: number, nowMs: number): void {
-  freshness.asked.set(readId, { askedAtMs: nowMs });
-  freshness.newestAskMs = nowMs;
+export function onReadRequested(freshness: Freshness, readId: number, nowMs: number): void {
+  freshness.pending.set(readId, { requestedAtMs: nowMs });
+  freshness.lastRequestMs = nowMs;
 }
 
 export function onReadGranted(
   freshness: Freshness,
   grant: { readonly readId: number; readonly readIndex: LogIndex },
 ): void {
-  const ask = freshness.asked.get(grant.readId);
-  freshness.asked.delete(grant.readId);
-  if (ask === undefined || ask.askedAtMs <= (freshness.confirmed.at(-1)?.askedAtMs ?? freshness.freshAtMs)) return;
-  freshness.confirmed.push({ askedAtMs: ask.askedAtMs, readIndex: grant.readIndex });
+  const request = freshness.pending.get(grant.readId);
+  freshness.pending.delete(grant.readId);
+  if (
+    request === undefined ||
+    request.requestedAtMs <= (freshness.confirmed.at(-1)?.requestedAtMs ?? freshness.freshAtMs)
+  )
+    return;
+  freshness.confirmed.push({ requestedAtMs: request.requestedAtMs, readIndex: grant.readIndex });
 }
 
-export function onReadGivenUp(freshness: Freshness, readId: number): void {
-  freshness.asked.delete(readId);
+export function onReadRejected(freshness: Freshness, readId: number): void {
+  freshness.pending.delete(readId);
 }
 
 /** Advances `freshAtMs` to the newest request whose read index is applied. */
 export function onAppliedTo(freshness: Freshness, appliedIndex: LogIndex): void {
   let reached = 0;
-  for (const { askedAtMs, readIndex } of freshness.confirmed) {
+  for (const { requestedAtMs, readIndex } of freshness.confirmed) {
     if (readIndex > appliedIndex) break;
-    freshness.freshAtMs = askedAtMs;
+    freshness.freshAtMs = requestedAtMs;
     reached += 1;
   }
   if (reached > 0) freshness.confirmed.splice(0, reached);

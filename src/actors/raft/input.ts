@@ -19,11 +19,11 @@ export interface FromPeer {
   /** The sender's incarnation. */
   readonly incarnation: string;
   /** The highest cluster version that the sender supports. */
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
 }
 
 /** The clock and the shared counters, sampled at the start of a step. */
-export interface Seen {
+export interface StepSample {
   /** Monotonic time. */
   readonly nowMs: number;
   /**
@@ -97,7 +97,7 @@ export interface RaftActorEffects {
   /** The configuration whose members to connect to, if it has changed. */
   peers: Configuration | null;
   /** Whether something was deferred for a follower. The owner then sends `deferralOver` after `deferralMs`. */
-  beginsDeferral: boolean;
+  startsDeferral: boolean;
 }
 
 export function noEffects(): RaftActorEffects {
@@ -110,6 +110,6 @@ export function noEffects(): RaftActorEffects {
     sendSnapshots: [],
     notes: [],
     peers: null,
-    beginsDeferral: false,
+    startsDeferral: false,
   };
 }

@@ -36,18 +36,18 @@ export class PackedRuns {
     const first = entries[0];
     const last = entries.at(-1);
     if (first === undefined || last === undefined) return new Uint8Array(0);
-    const known = this.#runs.get(first.index);
+    const cached = this.#runs.get(first.index);
     // The same first entry object means the same log; the same end then means the same run.
     if (
-      known !== undefined &&
-      known.first === first &&
-      known.lastIndex === last.index &&
-      known.lastTerm === last.term
+      cached !== undefined &&
+      cached.first === first &&
+      cached.lastIndex === last.index &&
+      cached.lastTerm === last.term
     ) {
-      return known.bytes;
+      return cached.bytes;
     }
     const bytes = encodeEntries(entries);
-    this.#remember({ first, lastIndex: last.index, lastTerm: last.term, bytes });
+    this.#add({ first, lastIndex: last.index, lastTerm: last.term, bytes });
     return bytes;
   }
 
@@ -56,7 +56,7 @@ export class PackedRuns {
     const first = entries[0];
     const last = entries.at(-1);
     if (first === undefined || last === undefined) return;
-    this.#remember({ first, lastIndex: last.index, lastTerm: last.term, bytes });
+    this.#add({ first, lastIndex: last.index, lastTerm: last.term, bytes });
   }
 
   /**
@@ -64,21 +64,21 @@ export class PackedRuns {
    * runs.
    */
   release(index: LogIndex): void {
-    for (const { first, lastIndex } of this.#runs.values()) if (lastIndex <= index) this.#forget(first.index);
+    for (const { first, lastIndex } of this.#runs.values()) if (lastIndex <= index) this.#remove(first.index);
   }
 
-  #remember(run: PackedRun): void {
-    this.#forget(run.first.index);
+  #add(run: PackedRun): void {
+    this.#remove(run.first.index);
     this.#runs.set(run.first.index, run);
     this.#bytes += run.bytes.length;
     // The newest stays, however large: it goes to the log and to every peer in this step.
     for (const oldest of this.#runs.keys()) {
       if (this.#runs.size === 1 || (this.#runs.size <= this.#runsMax && this.#bytes <= this.#bytesMax)) return;
-      this.#forget(oldest);
+      this.#remove(oldest);
     }
   }
 
-  #forget(firstIndex: LogIndex): void {
+  #remove(firstIndex: LogIndex): void {
     this.#bytes -= this.#runs.get(firstIndex)?.bytes.length ?? 0;
     this.#runs.delete(firstIndex);
   }

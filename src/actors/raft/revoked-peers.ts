@@ -8,14 +8,14 @@
  */
 
 import { isRevoked, memberIds } from "../../raft/members/configuration.ts";
-import { answerRemoved } from "../../raft/members/removal.ts";
+import { notifyIfRemoved } from "../../raft/members/removal.ts";
 import type { Message } from "../../raft/message.ts";
 import type { RaftState } from "../../raft/state.ts";
 import type { NodeId } from "../../raft/types.ts";
 import type { MembersResponse } from "../transport/wire/service-message.ts";
 import type { RaftActorEffects } from "./input.ts";
 import type { RaftActorState } from "./state.ts";
-import { hearsLeader } from "./step/known-incarnation.ts";
+import { hasLeaderContact } from "./step/known-incarnation.ts";
 
 /**
  * Without TLS an id proves nothing, so no peer is barred. The current leader never is: a node that replays the log passes
@@ -38,8 +38,8 @@ export function onBarredMessage(
 ): void {
   const { core } = state;
   if (core === null) return;
-  answerRemoved(core, message);
-  if (hearsLeader(state) || nowMs < state.nextMembersRequestMs) return;
+  notifyIfRemoved(core, message);
+  if (hasLeaderContact(state) || nowMs < state.nextMembersRequestMs) return;
   state.nextMembersRequestMs = nowMs + state.config.options.tickMs;
   for (const to of memberIds(core.configuration)) {
     if (to !== core.id) effects.serviceToPeers.push({ to, message: { kind: "membersRequest" } });

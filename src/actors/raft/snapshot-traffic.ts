@@ -17,22 +17,22 @@ import type { ReadSnapshotPart, SnapshotPart } from "../transport/snapshot-sende
 const chunkBytesMax = 1024 * 1024;
 
 /** A pending request to the store, with the fields that distinguish its response from one for an earlier transfer. */
-interface Waiting<T> {
+interface PendingChunk<T> {
   readonly lastIncludedIndex: LogIndex;
   readonly offset: number;
   resolve(value: T): void;
   reject(cause: Error): void;
 }
 
-interface WaitingForStored extends Waiting<SnapshotAck> {
+interface PendingStore extends PendingChunk<SnapshotAck> {
   readonly last: boolean;
 }
 
 export class SnapshotTraffic {
   readonly #toStore: (message: ReadSnapshotChunk | StoreSnapshotChunk) => void;
   /** Pending requests, by the peer that receives or sends the snapshot. */
-  readonly #reading = new Map<NodeId, Waiting<SnapshotPart>>();
-  readonly #storing = new Map<NodeId, WaitingForStored>();
+  readonly #reading = new Map<NodeId, PendingChunk<SnapshotPart>>();
+  readonly #storing = new Map<NodeId, PendingStore>();
 
   constructor(toStore: (message: ReadSnapshotChunk | StoreSnapshotChunk) => void) {
     this.#toStore = toStore;
@@ -72,20 +72,20 @@ export class SnapshotTraffic {
   }
 
   #settleRead({ to, lastIncludedIndex, offset, bytes, last, found }: SnapshotChunk): void {
-    const waiting = this.#reading.get(to);
-    if (waiting?.lastIncludedIndex !== lastIncludedIndex || waiting.offset !== offset) return;
+    const pending = this.#reading.get(to);
+    if (pending?.lastIncludedIndex !== lastIncludedIndex || pending.offset !== offset) return;
     this.#reading.delete(to);
-    if (found) waiting.resolve({ bytes, last });
-    else waiting.reject(new Error("the snapshot is gone or damaged; the next one will be sent"));
+    if (found) pending.resolve({ bytes, last });
+    else pending.reject(new Error("the snapshot is gone or damaged; the next one will be sent"));
   }
 
   #settleStored({ from, lastIncludedIndex, offset, last, accepted }: SnapshotChunkStored): void {
-    const waiting = this.#storing.get(from);
-    if (waiting?.lastIncludedIndex !== lastIncludedIndex || waiting.last !== last) return;
+    const pending = this.#storing.get(from);
+    if (pending?.lastIncludedIndex !== lastIncludedIndex || pending.last !== last) return;
     // A rejection's offset is where to restart, so it does not identify the chunk. An accepted chunk may have been
     // stored already, with others after it.
-    if (accepted && offset < waiting.offset) return;
+    if (accepted && offset < pending.offset) return;
     this.#storing.delete(from);
-    waiting.resolve({ offset, accepted });
+    pending.resolve({ offset, accepted });
   }
 }

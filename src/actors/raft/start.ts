@@ -28,6 +28,6 @@ export async function startRaft(context: ActorContext<RaftConfig>): Promise<Runn
     setCredentials: (port, credentials) => {
       if (port === "peer") runner.setCredentials(credentials);
     },
-    expectPeers: (places) => runner.expectPeers(places),
+    expectPeers: (peers) => runner.expectPeers(peers),
   };
 }

@@ -4,14 +4,14 @@
  */
 
 import { assert } from "../../base/errors/assert.ts";
-import type { StateMark } from "../../kv/machine/machine.ts";
+import type { StateHashCheckpoint } from "../../kv/machine/machine.ts";
 import type { RaftState } from "../../raft/state.ts";
 import {
   type Configuration,
   emptyConfiguration,
+  type FreeSpace,
   type LogIndex,
   type NodeId,
-  type Room,
   type SnapshotMetadata,
   type Term,
 } from "../../raft/types.ts";
@@ -42,41 +42,41 @@ export const ownProposalId = 0;
 export const ownReadTicks = 2;
 
 export interface Space {
-  own: Room;
+  own: FreeSpace;
   /** The latest notice from each node that reports a shortage. */
-  readonly heard: Map<NodeId, { readonly notice: SpaceNotice; ticksLeft: number }>;
+  readonly received: Map<NodeId, { readonly notice: SpaceNotice; ticksLeft: number }>;
   /** What ingress was told last. */
-  shown: SpaceChanged;
+  published: SpaceChanged;
   /** The last notice sent, with its term and recipients, as JSON; null while there is no shortage to report. */
-  said: string | null;
-  ticksSinceSaid: number;
+  lastSent: string | null;
+  ticksSinceSent: number;
 }
 
 export function createSpace(): Space {
-  const shown: SpaceChanged = { kind: "spaceChanged", refusing: false, short: [] };
-  return { own: "ample", heard: new Map(), shown, said: null, ticksSinceSaid: 0 };
+  const published: SpaceChanged = { kind: "spaceChanged", refusing: false, short: [] };
+  return { own: "ample", received: new Map(), published, lastSent: null, ticksSinceSent: 0 };
 }
 
 /** The smallest offset in this term between an entry timestamp and the local time at which it stopped being used. */
-export interface StampEnds {
+export interface LeaderClock {
   readonly term: Term;
   readonly leastOffsetMs: number;
   /** Ticks since the time was last sent to the store. */
-  readonly untoldTicks: number;
+  readonly ticksSinceSent: number;
 }
 
 /** The state hashes that a node keeps to compare its state with that of other members. */
 export interface Comparison {
   /** This node's newest state hashes, ascending; at most `ownHashesMax`. */
-  own: readonly StateMark[];
+  own: readonly StateHashCheckpoint[];
   /** On the leader: the newest state hash of each other member. */
-  readonly heard: Map<NodeId, StateMark>;
+  readonly received: Map<NodeId, StateHashCheckpoint>;
   /** On the leader: at most one alarm per member. Replaced, never mutated. */
   alarms: readonly StateMismatch[];
 }
 
 function createComparison(): Comparison {
-  return { own: [], heard: new Map(), alarms: [] };
+  return { own: [], received: new Map(), alarms: [] };
 }
 
 /** The leader's record of one member. Times are counted in ticks, so they stand still while the leader is paused. */
@@ -123,27 +123,27 @@ export interface RaftActorState {
   /** The shared counter's value at the last step. */
   applySteps: number;
   /** The configuration after the last configuration entry sent to the store. */
-  handedOnConfiguration: Configuration;
+  emittedConfiguration: Configuration;
   newestSnapshot: SnapshotMetadata | null;
   /** Accepted proposals that ingress has not been notified of. */
   accepted: ProposalAccepted[];
   /** Whether `deferralOver` is still to come. */
   isDeferring: boolean;
   /** The last status sent to ingress. */
-  shown: LeadershipChanged | null;
+  published: LeadershipChanged | null;
   /** The index as of which ingress waits for the configuration; null if it does not wait. */
   configurationAwaitedAt: LogIndex | null;
   /** The term in which this node leads, as last sent to the store; null if it does not lead. */
-  leadingTermShown: Term | null;
+  publishedLeaderTerm: Term | null;
   /** Null until this node is the leader. */
-  stampEnds: StampEnds | null;
+  leaderClock: LeaderClock | null;
   logBytes: number;
   /** The log's smallest size since the last snapshot: the part that a snapshot does not free. */
   logBytesLeast: number;
   snapshotBytes: number;
   /** The shared counter's value at the last step. */
   logAllowanceBytes: number;
-  snapshotUnderWay: boolean;
+  snapshotInFlight: boolean;
   /** The id of the newest unfinished snapshot transfer to each peer. */
   readonly transfers: Map<NodeId, number>;
   lastTransfer: number;
@@ -153,7 +153,7 @@ export interface RaftActorState {
   newestMembers: MembersResponse | null;
   nextMembersRequestMs: number;
   /** When each member's last message arrived. */
-  readonly heardAtMs: Map<NodeId, number>;
+  readonly lastContactMs: Map<NodeId, number>;
   /** The ticks left for each progress query that waits for the leader's response, by id. */
   readonly inspections: Map<number, number>;
 }
@@ -175,25 +175,25 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     ticksSinceOwnRead: ownReadTicks,
     appliedIndex: 0,
     applySteps: 0,
-    handedOnConfiguration: emptyConfiguration,
+    emittedConfiguration: emptyConfiguration,
     newestSnapshot: null,
     accepted: [],
     isDeferring: false,
-    shown: null,
+    published: null,
     configurationAwaitedAt: null,
-    leadingTermShown: null,
-    stampEnds: null,
+    publishedLeaderTerm: null,
+    leaderClock: null,
     logBytes: 0,
     logBytesLeast: 0,
     snapshotBytes: 0,
     logAllowanceBytes: 0,
-    snapshotUnderWay: false,
+    snapshotInFlight: false,
     transfers: new Map(),
     lastTransfer: 0,
     leaderIncarnation: "",
     newestMembers: null,
     nextMembersRequestMs: 0,
-    heardAtMs: new Map(),
+    lastContactMs: new Map(),
     inspections: new Map(),
   };
 }

@@ -7,7 +7,7 @@
  */
 
 import { assert } from "../../base/errors/assert.ts";
-import { changed } from "../../raft/members/configuration.ts";
+import { applyChange } from "../../raft/members/configuration.ts";
 import type { Configuration } from "../../raft/types.ts";
 import { decodeEntries } from "../../storage/format/entries.ts";
 import type { LogOpened, LogToRaft, RaftToLog } from "../protocol/raft-log.ts";
@@ -16,52 +16,52 @@ import { bootFrom } from "./boot.ts";
 
 const readBytesMax = 4 * 1024 * 1024;
 
-/** An opened actor. `ask` sends messages, and resolves with the next reply of that kind. */
-interface Asked<Opened, Received extends { readonly kind: string }, Sent> {
+/** An opened actor. `request` sends messages, and resolves with the next reply of that kind. */
+interface OpenedActor<Opened, Received extends { readonly kind: string }, Sent> {
   readonly opened: Opened;
-  ask<Kind extends Received["kind"]>(
+  request<Kind extends Received["kind"]>(
     kind: Kind,
     messages: readonly Sent[],
   ): Promise<Extract<Received, { readonly kind: Kind }>>;
 }
 
-type AskedLog = Asked<LogOpened, LogToRaft, RaftToLog>;
-type AskedStore = Asked<StoreOpened, StoreToRaft, RaftToStore>;
+type OpenedLogActor = OpenedActor<LogOpened, LogToRaft, RaftToLog>;
+type OpenedStoreActor = OpenedActor<StoreOpened, StoreToRaft, RaftToStore>;
 
 /**
  * Applies the rest of the log to the state. Returns the state's configuration and all later ones. Throws a
  * LostDataError if the log and the state are from different points in time.
  */
-export async function applyWholeLog(log: AskedLog, store: AskedStore): Promise<readonly Configuration[]> {
+export async function applyWholeLog(log: OpenedLogActor, store: OpenedStoreActor): Promise<readonly Configuration[]> {
   const { lastIndex } = log.opened;
-  let { configuration, appliedIndex } = await beginAfterSnapshot(log.opened, store);
-  const known = [configuration];
+  let { configuration, appliedIndex } = await installSnapshotIfNeeded(log.opened, store);
+  const allConfigurations = [configuration];
   while (appliedIndex < lastIndex) {
     const firstIndex = appliedIndex + 1;
     const read = { kind: "read", from: firstIndex, to: lastIndex + 1, bytesMax: readBytesMax } as const;
-    const { entries } = await log.ask("entriesRead", [read]);
+    const { entries } = await log.request("entriesRead", [read]);
     assert(entries.length > 0, "the log holds what comes after the state");
     const configurations: Configuration[] = [];
     for (const entry of decodeEntries(entries, firstIndex)) {
       appliedIndex = entry.index;
       if (entry.kind !== "configuration") continue;
-      configuration = changed(configuration, entry.change);
+      configuration = applyChange(configuration, entry.change);
       configurations.push(configuration);
     }
-    await store.ask("applied", [{ kind: "apply", firstIndex, entries, configurations, awaited: true }]);
-    known.push(...configurations);
+    await store.request("applied", [{ kind: "apply", firstIndex, entries, configurations, awaited: true }]);
+    allConfigurations.push(...configurations);
   }
-  return known;
+  return allConfigurations;
 }
 
 /** Installs the snapshot that the log starts after, if the state has not reached it. */
-async function beginAfterSnapshot(
+async function installSnapshotIfNeeded(
   log: LogOpened,
-  store: AskedStore,
+  store: OpenedStoreActor,
 ): Promise<{ readonly configuration: Configuration; readonly appliedIndex: number }> {
   const step = bootFrom(log, store.opened);
   if (step.kind === "ready") return step.boot;
   const { snapshot } = step;
-  await store.ask("snapshotInstalled", [{ kind: "installSnapshot", snapshot }]);
+  await store.request("snapshotInstalled", [{ kind: "installSnapshot", snapshot }]);
   return { configuration: snapshot.configuration, appliedIndex: snapshot.lastIncludedIndex };
 }

@@ -6,7 +6,7 @@
 
 import type { MessagePort } from "node:worker_threads";
 import { decodePosted, encodePosted, type Posted } from "../../base/cbor/codec.ts";
-import type { Board, BoardCell } from "./shared-counters.ts";
+import type { CounterCell, SharedCounters } from "./shared-counters.ts";
 
 /** How messages are represented in a frame. Both ends of a channel must use the same forms. */
 export interface MessageForms {
@@ -14,7 +14,7 @@ export interface MessageForms {
   readonly unpack: (packed: unknown) => unknown;
 }
 
-export interface EdgeEnds {
+export interface ChannelEnds {
   /** The names of the two actors. */
   readonly own: string;
   readonly peer: string;
@@ -22,26 +22,31 @@ export interface EdgeEnds {
 
 export const plainForms: MessageForms = { pack: (message) => message, unpack: (packed) => packed };
 
-export class Edge<Received, Sent> {
+export class Channel<Received, Sent> {
   readonly #port: MessagePort;
-  readonly #board: Board;
-  readonly #sent: BoardCell;
-  readonly #received: BoardCell;
+  readonly #counters: SharedCounters;
+  readonly #sent: CounterCell;
+  readonly #received: CounterCell;
   readonly #forms: MessageForms;
 
-  constructor(port: MessagePort, board: Board, { own, peer }: EdgeEnds, forms: MessageForms = plainForms) {
+  constructor(
+    port: MessagePort,
+    counters: SharedCounters,
+    { own, peer }: ChannelEnds,
+    forms: MessageForms = plainForms,
+  ) {
     this.#forms = forms;
     this.#port = port;
-    this.#board = board;
-    this.#sent = `${own}>${peer}:sent` as BoardCell;
-    this.#received = `${peer}>${own}:received` as BoardCell;
+    this.#counters = counters;
+    this.#sent = `${own}>${peer}:sent` as CounterCell;
+    this.#received = `${peer}>${own}:received` as CounterCell;
   }
 
   /** Sends the messages as one frame; nothing if there are none. */
   send(messages: readonly Sent[]): void {
     if (messages.length === 0) return;
     const frame = encodePosted(messages.map(this.#forms.pack));
-    this.#board.add(this.#sent, 1);
+    this.#counters.add(this.#sent, 1);
     if (typeof frame === "string") this.#port.postMessage(frame);
     else this.#port.postMessage(frame, [frame.buffer]);
   }
@@ -49,7 +54,7 @@ export class Edge<Received, Sent> {
   /** Starts to receive frames. Byte strings in the messages are views of their frame. */
   onMessages(listener: (messages: readonly Received[], frameBytes: number) => void): void {
     this.#port.on("message", (frame: Posted) => {
-      this.#board.add(this.#received, 1);
+      this.#counters.add(this.#received, 1);
       const packed = decodePosted(frame) as readonly unknown[];
       listener(packed.map(this.#forms.unpack) as readonly Received[], frame.length);
     });

@@ -5,15 +5,15 @@
 
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
-import type { Edge } from "./channel.ts";
-import type { Board } from "./shared-counters.ts";
+import type { Channel } from "./channel.ts";
+import type { SharedCounters } from "./shared-counters.ts";
 
 export type ActorName = "ingress" | "raft" | "log" | "store";
 
 export const actorNames: readonly ActorName[] = ["log", "store", "raft", "ingress"];
 
 /** The pairs of actors that exchange messages, each over its own channel. */
-export const actorEdges: readonly (readonly [ActorName, ActorName])[] = [
+export const actorChannels: readonly (readonly [ActorName, ActorName])[] = [
   ["ingress", "raft"],
   ["raft", "log"],
   ["raft", "store"],
@@ -33,7 +33,7 @@ export interface AdvertisedAddresses {
 }
 
 /** A peer's id, and the `host:port` that it advertises for its Raft listener. */
-export interface PeerPlace {
+export interface PeerAddress {
   readonly id: string;
   readonly raftAddr: string;
 }
@@ -45,12 +45,12 @@ export interface LogFields {
 export interface ActorContext<Config> {
   readonly name: ActorName;
   readonly config: Config;
-  readonly board: Board;
+  readonly counters: SharedCounters;
   /**
    * Opens the data channel to that actor, or from ingress to main. Each call creates a new object, so call it once per
    * peer.
    */
-  edge<Received, Sent>(peer: ActorName | "main"): Edge<Received, Sent>;
+  channel<Received, Sent>(peer: ActorName | "main"): Channel<Received, Sent>;
   readonly supervisor: Supervisor;
   /** Stops the node with an error that names this actor. Nothing is sent afterwards. */
   fail(cause: unknown): void;
@@ -62,7 +62,7 @@ export interface ActorContext<Config> {
  */
 export interface Supervisor {
   /** Opens main's handle on a LevelDB directory, before this thread does, so that it outlives this thread's. */
-  keep(realPath: string): Promise<void>;
+  acquire(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
   /** Reports the port that this actor's listener is bound to. */
   listening(port: number): void;
@@ -83,7 +83,7 @@ export interface RunningActor {
    */
   setCredentials?(port: TlsPort, credentials: Credentials): void;
   /** Raft actor only. Supplies the addresses of peers that cannot advertise them in a handshake. */
-  expectPeers?(places: readonly PeerPlace[]): void;
+  expectPeers?(peers: readonly PeerAddress[]): void;
 }
 
 export type StartActor<Config> = (context: ActorContext<Config>) => Promise<RunningActor>;

@@ -5,10 +5,10 @@
 
 import { type MessagePort, parentPort, workerData } from "node:worker_threads";
 import { adoptLatch, TerminationLatch } from "../../base/async/termination-latch.ts";
-import { Edge, type MessageForms, plainForms } from "./channel.ts";
+import { Channel, type MessageForms, plainForms } from "./channel.ts";
 import type { ActorContext, ActorName, LogFields, RunningActor, StartActor, Supervisor } from "./context.ts";
 import { watchEventLoop } from "./loop-delay.ts";
-import { Board } from "./shared-counters.ts";
+import { SharedCounters } from "./shared-counters.ts";
 import {
   exposeOn,
   failureOf,
@@ -23,15 +23,15 @@ import {
 export function runActor<Config>(start: StartActor<Config>, forms: MessageForms = plainForms): void {
   const data = workerData as ThreadData;
   adoptLatch(new TerminationLatch(data.latch));
-  const board = new Board(data.board);
+  const counters = new SharedCounters(data.counters);
   const fail = (cause: unknown): void => endThread(data, cause);
   process.on("uncaughtException", fail);
   process.on("unhandledRejection", fail);
 
   const main = wrapPort<SupervisorControl>(data.supervisor);
-  const supervisor = supervisorOf(main, board, fail);
-  watchEventLoop(board, `loopDelay:${data.name}`, (lateMs) => tellLateness(supervisor, data.name, lateMs));
-  const started = start(contextOf<Config>(data, forms, { board, supervisor, fail }));
+  const supervisor = supervisorOf(main, counters, fail);
+  watchEventLoop(counters, `loopDelay:${data.name}`, (lateMs) => logStall(supervisor, data.name, lateMs));
+  const started = start(contextOf<Config>(data, forms, { counters: counters, supervisor, fail }));
   exposeOn<ThreadControl>(data.control, controlOf(started));
   started.then(() => main.started()).catch(fail);
 }
@@ -39,41 +39,41 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
 function contextOf<Config>(
   data: ThreadData,
   forms: MessageForms,
-  { board, supervisor, fail }: Pick<ActorContext<Config>, "counters" | "supervisor" | "fail">,
+  { counters: counters, supervisor, fail }: Pick<ActorContext<Config>, "counters" | "supervisor" | "fail">,
 ): ActorContext<Config> {
   return {
     name: data.name,
     config: data.config as Config,
-    board,
+    counters,
     supervisor,
     fail,
-    edge<Received, Sent>(peer: ActorName | "main"): Edge<Received, Sent> {
-      return new Edge<Received, Sent>(portTo(data, peer), board, { own: data.name, peer }, forms);
+    channel<Received, Sent>(peer: ActorName | "main"): Channel<Received, Sent> {
+      return new Channel<Received, Sent>(portTo(data, peer), counters, { own: data.name, peer }, forms);
     },
   };
 }
 
 function supervisorOf(
   main: ReturnType<typeof wrapPort<SupervisorControl>>,
-  board: Board,
+  counters: SharedCounters,
   fail: (cause: unknown) => void,
 ): Supervisor {
   return {
-    keep: (realPath) => main.keep(realPath),
+    acquire: (realPath) => main.keep(realPath),
     release: (realPath) => main.release(realPath),
     listening: (port) => void main.listening(port).catch(fail),
     log: (level, message, fields: LogFields = {}) =>
-      void main.log(level, message, { ...termAndIndexOn(board), ...fields }).catch(fail),
+      void main.log(level, message, { ...termAndIndexOf(counters), ...fields }).catch(fail),
   };
 }
 
 /** The node's current term and commit index, which are added to each log line. */
-function termAndIndexOn(board: Board): LogFields {
-  if (board.get("raftStarted") === 0) return {};
-  return { term: board.get("term"), index: board.get("commitIndex") };
+function termAndIndexOf(counters: SharedCounters): LogFields {
+  if (counters.get("raftStarted") === 0) return {};
+  return { term: counters.get("term"), index: counters.get("commitIndex") };
 }
 
-function tellLateness(supervisor: Supervisor, name: ActorName, lateMs: number): void {
+function logStall(supervisor: Supervisor, name: ActorName, lateMs: number): void {
   const milliseconds = Math.round(lateMs);
   supervisor.log("warn", `the ${name} thread was blocked for ${milliseconds} ms`, { milliseconds });
 }
@@ -110,14 +110,14 @@ function controlOf(started: Promise<RunningActor>): ThreadControl {
 }
 
 function portTo(data: ThreadData, peer: string): MessagePort {
-  const port = data.edges[peer];
+  const port = data.channels[peer];
   if (port === undefined) throw new RangeError(`${data.name} has no channel to ${peer}`);
   return port;
 }
 
 /** Reports the failure and exits. No pending message of this thread is sent afterwards. */
 function endThread(data: ThreadData, cause: unknown): never {
-  for (const port of Object.values(data.edges)) port.close();
+  for (const port of Object.values(data.channels)) port.close();
   const last: ThreadFailed = { kind: "failed", failure: failureOf(cause) };
   parentPort?.postMessage(last);
   process.exit(1);

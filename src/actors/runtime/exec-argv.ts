@@ -35,13 +35,13 @@ const withoutValue: ReadonlySet<string> = new Set([
  */
 export function threadFlags(processFlags: readonly string[]): string[] | undefined {
   if (!processFlags.some((flag) => nameOf(flag) === "--input-type")) return undefined;
-  const kept: string[] = [];
+  const selected: string[] = [];
   for (const [at, flag] of processFlags.entries()) {
     const value = processFlags[at + 1];
-    if (withoutValue.has(flag) || (flag.includes("=") && withValue.has(nameOf(flag)))) kept.push(flag);
-    else if (withValue.has(flag) && value !== undefined) kept.push(flag, value);
+    if (withoutValue.has(flag) || (flag.includes("=") && withValue.has(nameOf(flag)))) selected.push(flag);
+    else if (withValue.has(flag) && value !== undefined) selected.push(flag, value);
   }
-  return kept;
+  return selected;
 }
 
 function nameOf(flag: string): string {

@@ -13,81 +13,81 @@ import { performance } from "node:perf_hooks";
  * When an input is handled. `immediate`: at once if the thread has been idle since its last step, otherwise like
  * `batched`. `batched`: after the event loop has polled. `deferred`: with the next step, without scheduling one.
  */
-export type Urgency = "prompt" | "gathered" | "patient";
+export type Urgency = "immediate" | "batched" | "deferred";
 
 const { nodeTiming } = performance;
 /** Its `then` queues a microtask, without the async resource that `queueMicrotask` makes. */
 const resolved = Promise.resolve();
 
-export interface PumpLimits {
+export interface MailboxLimits {
   /** The most inputs in one step. The rest wait for the next step, so that sockets and ticks are served in between. */
-  readonly inputsPerTurnMax: number;
+  readonly inputsPerStepMax: number;
 }
 
 /** Queues inputs, and passes them to the actor one step at a time, outside any event handler. */
-export class Pump<Input> {
-  #mailbox: Input[] = [];
+export class Mailbox<Input> {
+  #queue: Input[] = [];
   #scheduled = false;
   #stopped = false;
   /** The event loop's total idle time at the last step. */
-  #sleptMs: number = nodeTiming.idleTime;
-  readonly #turn: (inputs: readonly Input[]) => void;
-  readonly #limits: PumpLimits;
+  #idleMs: number = nodeTiming.idleTime;
+  readonly #onStep: (inputs: readonly Input[]) => void;
+  readonly #limits: MailboxLimits;
 
-  constructor(turn: (inputs: readonly Input[]) => void, limits: PumpLimits) {
-    this.#turn = turn;
+  constructor(onStep: (inputs: readonly Input[]) => void, limits: MailboxLimits) {
+    this.#onStep = onStep;
     this.#limits = limits;
   }
 
   get waiting(): number {
-    return this.#mailbox.length;
+    return this.#queue.length;
   }
 
-  push(input: Input, urgency: Urgency = "gathered"): void {
+  push(input: Input, urgency: Urgency = "batched"): void {
     if (this.#stopped) return;
-    this.#mailbox.push(input);
-    if (urgency !== "patient") this.#schedule(urgency);
+    this.#queue.push(input);
+    if (urgency !== "deferred") this.#schedule(urgency);
   }
 
   /** Adds the input and runs a step synchronously. For work that completes outside any event handler. */
-  finish(input: Input): void {
+  pushAndStep(input: Input): void {
     if (this.#stopped) return;
-    this.#mailbox.push(input);
+    this.#queue.push(input);
     this.#step();
   }
 
   /** Drops the queued inputs, and accepts no more. */
   stop(): void {
     this.#stopped = true;
-    this.#mailbox = [];
+    this.#queue = [];
   }
 
-  #schedule(urgency: Exclude<Urgency, "patient">): void {
+  #schedule(urgency: Exclude<Urgency, "deferred">): void {
     if (this.#scheduled) return;
     this.#scheduled = true;
-    if (urgency === "prompt" && nodeTiming.idleTime > this.#sleptMs) void resolved.then(this.#onDue);
+    if (urgency === "immediate" && nodeTiming.idleTime > this.#idleMs) void resolved.then(this.#onDue);
     else setImmediate(this.#onDue);
   }
 
   readonly #onDue = (): void => {
     this.#scheduled = false;
-    if (!this.#stopped && this.#mailbox.length > 0) this.#step();
+    if (!this.#stopped && this.#queue.length > 0) this.#step();
   };
 
   #step(): void {
-    this.#sleptMs = nodeTiming.idleTime;
+    this.#idleMs = nodeTiming.idleTime;
     const inputs = this.#take();
-    if (this.#mailbox.length > 0) this.#schedule("gathered");
-    this.#turn(inputs);
+    if (this.#queue.length > 0) this.#schedule("batched");
+    this.#onStep(inputs);
   }
 
   #take(): readonly Input[] {
-    const taken = this.#mailbox;
-    if (taken.length <= this.#limits.inputsPerTurnMax) {
-      this.#mailbox = [];
+    const taken = this.#queue;
+    if (taken.length <= this.#limits.inputsPerStepMax) {
+      this.#queue = [];
       return taken;
     }
-    this.#mailbox = taken.slice(this.#limits.inputsPerTurnMax);
-    return taken.slice(0, this.#limits.inputsPerTurnMax);
+    this.#queue = taken.slice(this.#limits.inputsPerStepMax);
+    return taken.slice(0, this.#limits.inputsPerStepMax);
   }
 }

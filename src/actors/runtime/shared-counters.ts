@@ -10,7 +10,7 @@
  */
 
 /** Integers up to 2^53, each written by one actor. */
-export const boardCells = [
+export const counterCells = [
   // raft
   /** 1 once log and state have been read and the core exists. Until then, the cells below are meaningless. */
   "raftStarted",
@@ -42,7 +42,7 @@ export const boardCells = [
   "pendingBatch",
   "revisionApplied",
   /** The last entry that may have changed the cluster metadata. Published before `appliedIndex`. */
-  "settingsIndex",
+  "metadataIndex",
   "appliedIndex",
   /** When `appliedIndex` moved last, in monotonic microseconds. */
   "appliedAtUs",
@@ -55,7 +55,7 @@ export const boardCells = [
   "leases",
   /** The number of idempotency records. */
   "sessions",
-  "sessionBytes",
+  "idempotencyBytes",
   "writeSessions",
   "writeSessionBytes",
   /** The free space and the reserve on the data directory's fullest disk; 0 if unknown. */
@@ -104,10 +104,10 @@ export const boardCells = [
   "main>ingress:received",
 ] as const;
 
-export type BoardCell = (typeof boardCells)[number];
+export type CounterCell = (typeof counterCells)[number];
 
 /** Distributions, each written by one actor, in microseconds. */
-export const boardHistograms = [
+export const histogramNames = [
   /** The time between two heartbeat rounds of this node while it leads. */
   "heartbeatGap",
   /** The time between two heartbeats received from the leader. */
@@ -125,10 +125,10 @@ export const boardHistograms = [
   "loopDelay:main",
 ] as const;
 
-export type BoardHistogram = (typeof boardHistograms)[number];
+export type HistogramName = (typeof histogramNames)[number];
 
-const cellAt = new Map<string, number>(boardCells.map((cell, position) => [cell, position]));
-const histogramAt = new Map<string, number>(boardHistograms.map((histogram, position) => [histogram, position]));
+const cellAt = new Map<string, number>(counterCells.map((cell, position) => [cell, position]));
+const histogramAt = new Map<string, number>(histogramNames.map((histogram, position) => [histogram, position]));
 
 /** Histograms have four buckets per doubling, with one bound at exactly 200 ms (two ticks). */
 const centreMicroseconds = 200_000;
@@ -159,50 +159,50 @@ export function bucketOf(microseconds: number): number {
 
 /** Cells per histogram: one count per bucket, one for values above all bounds, and the sum of all values. */
 const histogramCells = histogramBounds.length + 2;
-const cellsTotal = boardCells.length + boardHistograms.length * histogramCells;
+const cellsTotal = counterCells.length + histogramNames.length * histogramCells;
 
-export function createBoardMemory(): SharedArrayBuffer {
+export function createCounterMemory(): SharedArrayBuffer {
   return new SharedArrayBuffer(cellsTotal * BigInt64Array.BYTES_PER_ELEMENT);
 }
 
-export class Board {
+export class SharedCounters {
   readonly memory: SharedArrayBuffer;
   readonly #cells: BigInt64Array;
   /** The last value set through this object, to skip redundant stores: most steps change few cells. */
-  readonly #set: Float64Array = new Float64Array(boardCells.length).fill(Number.NaN);
+  readonly #lastSet: Float64Array = new Float64Array(counterCells.length).fill(Number.NaN);
 
   constructor(memory: SharedArrayBuffer) {
     this.memory = memory;
     this.#cells = new BigInt64Array(memory);
   }
 
-  get(cell: BoardCell): number {
+  get(cell: CounterCell): number {
     return Number(Atomics.load(this.#cells, position(cellAt, cell)));
   }
 
   /** Only the cell's writer may call this. Never mix `set` and `add` on one cell. */
-  set(cell: BoardCell, value: number): void {
+  set(cell: CounterCell, value: number): void {
     const at = position(cellAt, cell);
-    if (this.#set[at] === value) return;
-    this.#set[at] = value;
+    if (this.#lastSet[at] === value) return;
+    this.#lastSet[at] = value;
     Atomics.store(this.#cells, at, BigInt(value));
   }
 
   /** Only the cell's writer may call this. */
-  add(cell: BoardCell, amount: number): void {
+  add(cell: CounterCell, amount: number): void {
     Atomics.add(this.#cells, position(cellAt, cell), BigInt(amount));
   }
 
   /** Only the histogram's writer may call this. */
-  record(histogram: BoardHistogram, microseconds: number): void {
+  record(histogram: HistogramName, microseconds: number): void {
     const start = this.#start(histogram);
-    const whole = Math.max(0, Math.round(microseconds));
-    Atomics.add(this.#cells, start + bucketOf(whole), 1n);
-    Atomics.add(this.#cells, start + histogramCells - 1, BigInt(whole));
+    const rounded = Math.max(0, Math.round(microseconds));
+    Atomics.add(this.#cells, start + bucketOf(rounded), 1n);
+    Atomics.add(this.#cells, start + histogramCells - 1, BigInt(rounded));
   }
 
   /** Counts by bucket (the last: above all bounds) and the sum, in microseconds. */
-  histogram(histogram: BoardHistogram): { readonly counts: readonly number[]; readonly sum: number } {
+  histogram(histogram: HistogramName): { readonly counts: readonly number[]; readonly sum: number } {
     const start = this.#start(histogram);
     const counts: number[] = [];
     for (let offset = 0; offset < histogramCells - 1; offset++)
@@ -210,8 +210,8 @@ export class Board {
     return { counts, sum: Number(Atomics.load(this.#cells, start + histogramCells - 1)) };
   }
 
-  #start(histogram: BoardHistogram): number {
-    return boardCells.length + position(histogramAt, histogram) * histogramCells;
+  #start(histogram: HistogramName): number {
+    return counterCells.length + position(histogramAt, histogram) * histogramCells;
   }
 }
 

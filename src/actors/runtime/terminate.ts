@@ -17,7 +17,7 @@ const exitWaitMsMax = 30_000;
 const threads = new Map<Worker, TerminationLatch>();
 
 /** Call it once for each new thread. */
-export function enrolThread(worker: Worker, latch: TerminationLatch): void {
+export function registerThread(worker: Worker, latch: TerminationLatch): void {
   if (threads.size === 0) process.on("exit", closeLatches);
   threads.set(worker, latch);
   worker.once("exit", () => {
@@ -33,7 +33,7 @@ export async function terminateThread(worker: Worker): Promise<void> {
 }
 
 /** Terminates all threads. Returns false if one is still running after `waitMsMax`, blocked in a system call. */
-export async function endThreads(waitMsMax: number): Promise<boolean> {
+export async function terminateAllThreads(waitMsMax: number): Promise<boolean> {
   const ended = Promise.all([...threads.keys()].map(terminateThread));
   await Promise.race([ended, sleep(waitMsMax)]);
   return threads.size === 0;

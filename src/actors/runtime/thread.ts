@@ -8,17 +8,17 @@ import { expose, type Remote, wrap } from "comlink";
 import { isError } from "../../base/errors/caught.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
-import type { ActorName, AdvertisedAddresses, LinkCuts, LogFields, PeerPlace } from "./context.ts";
+import type { ActorName, AdvertisedAddresses, LinkCuts, LogFields, PeerAddress } from "./context.ts";
 
 /** The thread's `workerData`. */
 export interface ThreadData {
   readonly name: ActorName;
   readonly config: unknown;
-  readonly board: SharedArrayBuffer;
+  readonly counters: SharedArrayBuffer;
   /** The memory of its `TerminationLatch`. */
   readonly latch: SharedArrayBuffer;
   /** The data channels, by the name of the other actor. */
-  readonly edges: Readonly<Record<string, MessagePort>>;
+  readonly channels: Readonly<Record<string, MessagePort>>;
   /** Main calls the actor here. */
   readonly control: MessagePort;
   /** The actor calls main here. */
@@ -27,8 +27,8 @@ export interface ThreadData {
 
 /** Whether this code runs on the thread of an actor. */
 export function isActorThread(): boolean {
-  const given: unknown = workerData;
-  return !isMainThread && typeof given === "object" && given !== null && "latch" in given && "supervisor" in given;
+  const data: unknown = workerData;
+  return !isMainThread && typeof data === "object" && data !== null && "latch" in data && "supervisor" in data;
 }
 
 /** The main thread's calls to an actor thread (over Comlink). */
@@ -41,7 +41,7 @@ export interface ThreadControl {
   setCuts(cuts: LinkCuts): Promise<void>;
   setAddresses(advertised: AdvertisedAddresses): Promise<void>;
   setCredentials(port: TlsPort, credentials: Credentials): Promise<void>;
-  expectPeers(places: readonly PeerPlace[]): Promise<void>;
+  expectPeers(peers: readonly PeerAddress[]): Promise<void>;
 }
 
 /** An actor thread's calls to the main thread (over Comlink). */

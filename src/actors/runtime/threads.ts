@@ -10,19 +10,19 @@ import { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
-import { Edge } from "./channel.ts";
+import { Channel } from "./channel.ts";
 import {
   type ActorName,
   type AdvertisedAddresses,
-  actorEdges,
+  actorChannels,
   actorNames,
   type LinkCuts,
   type LogFields,
-  type PeerPlace,
+  type PeerAddress,
 } from "./context.ts";
 import { threadFlags } from "./exec-argv.ts";
-import { Board, createBoardMemory } from "./shared-counters.ts";
-import { enrolThread, terminateThread } from "./terminate.ts";
+import { createCounterMemory, SharedCounters } from "./shared-counters.ts";
+import { registerThread, terminateThread } from "./terminate.ts";
 import {
   exposeOn,
   type Failure,
@@ -36,17 +36,17 @@ import {
 } from "./thread.ts";
 
 /** The main thread's handlers for calls from its actors. */
-export interface CrewHandlers {
+export interface ThreadHandlers {
   keep(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
   listening(actor: ActorName, port: number): void;
   log(level: "debug" | "info" | "warn" | "error", actor: ActorName, message: string, fields: LogFields): void;
 }
 
-export interface CrewOptions {
+export interface ThreadsOptions {
   /** Each actor's compiled entry file and configuration. */
   readonly actors: Readonly<Record<ActorName, { readonly entry: URL; readonly config: unknown }>>;
-  readonly handlers: CrewHandlers;
+  readonly handlers: ThreadHandlers;
 }
 
 /** An actor ended without being stopped. */
@@ -76,8 +76,8 @@ interface Actor {
 const exitGraceMs = 1_000;
 
 /** The threads of one node. */
-export class Crew {
-  readonly boardMemory: SharedArrayBuffer = createBoardMemory();
+export class Threads {
+  readonly counterMemory: SharedArrayBuffer = createCounterMemory();
   /** Resolves with the first actor that ends unexpectedly. Never resolves after an orderly stop. */
   readonly firstEnd: Promise<ActorEndedError>;
   readonly #actors = new Map<ActorName, Actor>();
@@ -89,16 +89,16 @@ export class Crew {
   /** The main thread's end of its channel to ingress. */
   readonly #ingressPort: MessagePort;
 
-  constructor(options: CrewOptions) {
+  constructor(options: ThreadsOptions) {
     this.firstEnd = new Promise((resolve) => {
       this.#onEnd = resolve;
     });
-    const edges = openEdges();
+    const channels = openChannels();
     const { port1, port2 } = new MessageChannel();
     this.#ingressPort = port1;
-    Object.assign(edges.get("ingress") ?? {}, { main: port2 });
+    Object.assign(channels.get("ingress") ?? {}, { main: port2 });
     try {
-      for (const name of actorNames) this.#actors.set(name, this.#start(name, options, edges.get(name) ?? {}));
+      for (const name of actorNames) this.#actors.set(name, this.#start(name, options, channels.get(name) ?? {}));
     } catch (cause) {
       // A thread could not be created. Do not leave the others running.
       void this.terminate();
@@ -111,18 +111,18 @@ export class Crew {
    */
   letProcessEnd(): void {
     this.#keepsProcess = false;
-    this.#refer();
+    this.#updateRefs();
   }
 
   /** Opens the main thread's data channel to ingress. Call it once. The channel does not keep the process alive. */
-  edgeToIngress<Received, Sent>(onMessages: (messages: readonly Received[]) => void): Edge<Received, Sent> {
-    const edge = new Edge<Received, Sent>(this.#ingressPort, new Board(this.boardMemory), {
+  channelToIngress<Received, Sent>(onMessages: (messages: readonly Received[]) => void): Channel<Received, Sent> {
+    const channel = new Channel<Received, Sent>(this.#ingressPort, new SharedCounters(this.counterMemory), {
       own: "main",
       peer: "ingress",
     });
-    edge.onMessages(onMessages);
+    channel.onMessages(onMessages);
     this.#ingressPort.unref();
-    return edge;
+    return channel;
   }
 
   /** Resolves when all four have started; rejects with the first that could not. */
@@ -133,7 +133,7 @@ export class Crew {
 
   /** Stops the actors one by one, in the given order. An actor that exits instead counts as stopped. */
   async stop(order: readonly ActorName[], graceMs: number): Promise<void> {
-    this.#beginToEnd();
+    this.#startShutdown();
     for (const name of order) {
       const { worker, control } = this.#actor(name);
       await Promise.race([
@@ -146,7 +146,7 @@ export class Crew {
 
   /** Terminates all threads immediately. */
   async terminate(): Promise<void> {
-    this.#beginToEnd();
+    this.#startShutdown();
     const actors = [...this.#actors.values()];
     await Promise.all(actors.map(terminateActor));
     await Promise.all(actors.map((actor) => actor.exited));
@@ -161,52 +161,52 @@ export class Crew {
 
   /** Blocks one thread completely for the given time. */
   async stall(name: ActorName, milliseconds: number): Promise<void> {
-    await this.#ask(name, (control) => control.stall(milliseconds));
+    await this.#callActor(name, (control) => control.stall(milliseconds));
   }
 
   /** In effect when it resolves. */
   async setCuts(cuts: LinkCuts): Promise<void> {
-    await this.#ask("raft", (control) => control.setCuts(cuts));
+    await this.#callActor("raft", (control) => control.setCuts(cuts));
   }
 
   async setAddresses(advertised: AdvertisedAddresses): Promise<void> {
     for (const name of ["ingress", "raft"] as const) {
-      await this.#ask(name, (control) => control.setAddresses(advertised));
+      await this.#callActor(name, (control) => control.setAddresses(advertised));
     }
   }
 
   /** Sets the credentials for new connections, after their files were replaced. */
   async setCredentials(port: TlsPort, credentials: Credentials): Promise<void> {
     for (const name of port === "http" ? (["ingress"] as const) : (["raft", "ingress"] as const)) {
-      await this.#ask(name, (control) => control.setCredentials(port, credentials));
+      await this.#callActor(name, (control) => control.setCredentials(port, credentials));
     }
   }
 
-  async expectPeers(places: readonly PeerPlace[]): Promise<void> {
-    await this.#ask("raft", (control) => control.expectPeers(places));
+  async expectPeers(peers: readonly PeerAddress[]): Promise<void> {
+    await this.#callActor("raft", (control) => control.expectPeers(peers));
   }
 
   /** Rejects if the thread ends before it responds. */
-  async #ask(name: ActorName, call: (control: Remote<ThreadControl>) => Promise<void>): Promise<void> {
+  async #callActor(name: ActorName, call: (control: Remote<ThreadControl>) => Promise<void>): Promise<void> {
     const { worker, control } = this.#actor(name);
     this.#calls += 1;
-    this.#refer();
+    this.#updateRefs();
     try {
       await whileAlive(worker, call(control));
     } finally {
       this.#calls -= 1;
-      this.#refer();
+      this.#updateRefs();
     }
   }
 
   /** Keeps the process alive until all threads have ended. */
-  #beginToEnd(): void {
+  #startShutdown(): void {
     this.#stopping = true;
     this.#keepsProcess = true;
-    this.#refer();
+    this.#updateRefs();
   }
 
-  #refer(): void {
+  #updateRefs(): void {
     const keep = this.#keepsProcess || this.#calls > 0;
     for (const { worker } of this.#actors.values()) {
       if (keep) worker.ref();
@@ -220,7 +220,7 @@ export class Crew {
     return actor;
   }
 
-  #start(name: ActorName, options: CrewOptions, edges: Readonly<Record<string, MessagePort>>): Actor {
+  #start(name: ActorName, options: ThreadsOptions, channels: Readonly<Record<string, MessagePort>>): Actor {
     const control = new MessageChannel();
     const supervisor = new MessageChannel();
     const { entry, config } = options.actors[name];
@@ -228,9 +228,9 @@ export class Crew {
     const data: ThreadData = {
       name,
       config,
-      board: this.boardMemory,
+      counters: this.counterMemory,
       latch: latch.memory,
-      edges,
+      channels,
       control: control.port2,
       supervisor: supervisor.port2,
     };
@@ -238,9 +238,9 @@ export class Crew {
       name: `balsa-${name}`,
       execArgv: threadFlags(process.execArgv),
       workerData: data,
-      transferList: [...Object.values(edges), control.port2, supervisor.port2],
+      transferList: [...Object.values(channels), control.port2, supervisor.port2],
     });
-    enrolThread(worker, latch);
+    registerThread(worker, latch);
     const started = new Promise<void>((resolve) => {
       exposeOn<SupervisorControl>(supervisor.port1, supervisorFor(name, options.handlers, resolve));
     });
@@ -285,9 +285,9 @@ async function terminateActor({ worker, control, exited, hasStarted }: Actor): P
 }
 
 /** Creates one MessageChannel per pair of actors. Returns each actor's ports, keyed by the actor at the other end. */
-function openEdges(): Map<ActorName, Record<string, MessagePort>> {
+function openChannels(): Map<ActorName, Record<string, MessagePort>> {
   const ends = new Map<ActorName, Record<string, MessagePort>>(actorNames.map((name) => [name, {}]));
-  for (const [one, other] of actorEdges) {
+  for (const [one, other] of actorChannels) {
     const channel = new MessageChannel();
     Object.assign(ends.get(one) ?? {}, { [other]: channel.port1 });
     Object.assign(ends.get(other) ?? {}, { [one]: channel.port2 });
@@ -295,7 +295,7 @@ function openEdges(): Map<ActorName, Record<string, MessagePort>> {
   return ends;
 }
 
-function supervisorFor(name: ActorName, handlers: CrewHandlers, started: () => void): SupervisorControl {
+function supervisorFor(name: ActorName, handlers: ThreadHandlers, started: () => void): SupervisorControl {
   return {
     started,
     keep: (realPath) => handlers.keep(realPath),

@@ -7,7 +7,7 @@
  * samples instead of reading a clock, so a pause of the whole process is not mistaken for a hang.
  */
 
-import type { Board } from "./shared-counters.ts";
+import type { SharedCounters } from "./shared-counters.ts";
 
 const watchedActors = ["raft", "log", "store"] as const;
 
@@ -24,7 +24,7 @@ export interface HangLimits {
 const sampleMs = 1_000;
 
 /** Counts the consecutive samples in which a counter has kept its value. */
-class Standstill {
+class StallCounter {
   samples = 0;
   #value: number | null = null;
 
@@ -38,15 +38,15 @@ class Standstill {
 export class Watchdog {
   /** The actors that were hung at the last sample. */
   hung: readonly WatchedActor[] = [];
-  readonly #board: Board;
+  readonly #counters: SharedCounters;
   readonly #limits: HangLimits;
   readonly #onChange: (hung: readonly WatchedActor[]) => void;
-  readonly #actors = watchedActors.map((name) => ({ name, loop: new Standstill(), work: new Standstill() }));
+  readonly #actors = watchedActors.map((name) => ({ name, loop: new StallCounter(), work: new StallCounter() }));
   readonly #timer: NodeJS.Timeout;
 
   /** Samples once a second until `stop`; keeps no process alive. */
-  constructor(board: Board, limits: HangLimits, onChange: (hung: readonly WatchedActor[]) => void) {
-    this.#board = board;
+  constructor(counters: SharedCounters, limits: HangLimits, onChange: (hung: readonly WatchedActor[]) => void) {
+    this.#counters = counters;
     this.#limits = limits;
     this.#onChange = onChange;
     this.#timer = setInterval(() => this.#sample(), sampleMs).unref();
@@ -57,14 +57,14 @@ export class Watchdog {
   }
 
   #sample(): void {
-    const board = this.#board;
+    const counters = this.#counters;
     // Opening the log and the state may block a thread for any length of time.
-    if (board.get("raftStarted") === 0) return;
+    if (counters.get("raftStarted") === 0) return;
     const { blockedSeconds, waitingSeconds } = this.#limits;
     const hung: WatchedActor[] = [];
     for (const { name, loop, work } of this.#actors) {
-      loop.sample(board.histogram(`loopDelay:${name}`).counts.reduce((sum, count) => sum + count));
-      work.sample(workDone(board, name));
+      loop.sample(counters.histogram(`loopDelay:${name}`).counts.reduce((sum, count) => sum + count));
+      work.sample(workDone(counters, name));
       if (loop.samples >= blockedSeconds || work.samples >= waitingSeconds) hung.push(name);
     }
     if (hung.join() === this.hung.join()) return;
@@ -74,19 +74,19 @@ export class Watchdog {
 }
 
 /** A counter that grows while the actor advances its pending work; null while it has none. */
-function workDone(board: Board, actor: WatchedActor): number | null {
+function workDone(counters: SharedCounters, actor: WatchedActor): number | null {
   switch (actor) {
     case "raft":
       return null; // It never waits for a disk.
     case "log": {
-      const done = board.get("logTasksDone");
-      return board.get("logTasksStarted") > done ? done : null;
+      const done = counters.get("logTasksDone");
+      return counters.get("logTasksStarted") > done ? done : null;
     }
     case "store": {
-      const appliedIndex = board.get("appliedIndex");
+      const appliedIndex = counters.get("appliedIndex");
       // Nothing is applied while a snapshot is installed, and that time grows with the snapshot's size.
-      const hasWork = board.get("emittedIndex") > appliedIndex && board.get("installingSnapshot") === 0;
-      return hasWork ? appliedIndex + board.get("applySteps") : null;
+      const hasWork = counters.get("emittedIndex") > appliedIndex && counters.get("installingSnapshot") === 0;
+      return hasWork ? appliedIndex + counters.get("applySteps") : null;
     }
   }
 }

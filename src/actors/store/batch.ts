@@ -10,7 +10,7 @@ import { crc32 } from "node:zlib";
 import { decode, encode } from "../../base/cbor/codec.ts";
 import { assert } from "../../base/errors/assert.ts";
 import { machineLimits } from "../../kv/limits.ts";
-import { scansOfJudgement } from "../../kv/machine/authorize.ts";
+import { authorizationScans } from "../../kv/machine/authorize.ts";
 import { scansOf } from "../../kv/machine/execute.ts";
 import { type AppliedBatch, applyBatch, type MachineEntry, type OwnResult } from "../../kv/machine/machine.ts";
 import type { Trim } from "../../kv/machine/trim.ts";
@@ -21,28 +21,28 @@ import { fitsRedo } from "../../storage/state/redo-file.ts";
 import type { WireResult } from "../protocol/store-ingress.ts";
 import { onLeasesChanged } from "./expiry.ts";
 import type { ReadPiece } from "./input.ts";
-import { changedSettings, isInstalling, type Making, type StoreState } from "./state.ts";
+import { type BatchRun, changedMetadataMessage, isInstalling, type StoreState } from "./state.ts";
 
 /** A batch takes no more commands after this many key changes. An entry limit alone would not bound a step. */
 export const batchChangesMax = 4096;
 
-export function beginBatch(state: StoreState): void {
+export function startBatch(state: StoreState): void {
   if (state.writing !== null || isInstalling(state)) return;
-  if (state.making === null) {
+  if (state.batchRun === null) {
     if (state.waiting.length === 0 && state.trim === null) return;
-    state.making = makingOf(state);
+    state.batchRun = createBatchRun(state);
   }
-  const { making } = state;
-  if (making.isWaiting) return;
-  const step = making.steps.next();
-  if (step.done === true) return beginWrite(state, step.value, making.trim);
-  making.isWaiting = true;
+  const { batchRun } = state;
+  if (batchRun.isWaiting) return;
+  const step = batchRun.steps.next();
+  if (step.done === true) return startWrite(state, step.value, batchRun.trim);
+  batchRun.isWaiting = true;
   state.outbox.working = true;
   if (step.value === null) state.outbox.tasks.push({ kind: "rest" });
-  else state.outbox.tasks.push({ kind: "readRows", wanted: wantedRows(state, making, step.value) });
+  else state.outbox.tasks.push({ kind: "readRows", wanted: wantedRows(state, batchRun, step.value) });
 }
 
-function makingOf(state: StoreState): Making {
+function createBatchRun(state: StoreState): BatchRun {
   const { options, generation, readAhead, trim } = state;
   const { origin, batchEntriesMax, itemsPerStep } = options;
   const entries = state.waiting.slice(0, batchEntriesMax);
@@ -59,8 +59,8 @@ function makingOf(state: StoreState): Making {
   return { steps, entries, trim, isWaiting: false };
 }
 
-function beginWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): void {
-  state.making = null;
+function startWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): void {
+  state.batchRun = null;
   state.waiting.splice(0, batch.meta.appliedIndex - state.meta.appliedIndex);
   state.readAhead.clear();
   if (trim !== null) {
@@ -75,7 +75,7 @@ function beginWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): 
   state.isPending = batch.results.length > 0 && trim === null && fitsRedo(batch.rows, state.options.redoBytesMax);
   if (!state.isPending) return;
   state.outbox.pending = { number: batch.meta.batch, afterIndex: state.meta.appliedIndex, rows: batch.rows };
-  tellApplied(state, batch);
+  publishApplied(state, batch);
 }
 
 /**
@@ -84,7 +84,7 @@ function beginWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): 
  */
 function wantedRows(
   { readAhead, generation }: StoreState,
-  { entries }: Making,
+  { entries }: BatchRun,
   missing: WantedRows,
 ): readonly WantedRows[] {
   return readAhead.wanted(
@@ -96,16 +96,16 @@ function wantedRows(
 function scansOfEntry(entry: MachineEntry, reader: RowReader): readonly Scan[] {
   if (entry.kind !== "command") return [];
   const { command } = entry;
-  return [...scansOf(command.operation), ...scansOfJudgement(command, reader, { crc32, codec: { decode } })];
+  return [...scansOf(command.operation), ...authorizationScans(command, reader, { crc32, codec: { decode } })];
 }
 
 /** Resumes the executing batch after it has yielded. */
-export function onRested(state: StoreState): void {
-  if (state.making !== null) state.making.isWaiting = false;
+export function onResumed(state: StoreState): void {
+  if (state.batchRun !== null) state.batchRun.isWaiting = false;
 }
 
 export function onRowsRead(state: StoreState, pieces: readonly ReadPiece[]): void {
-  if (state.making !== null) state.making.isWaiting = false;
+  if (state.batchRun !== null) state.batchRun.isWaiting = false;
   for (const { wanted, rows, complete } of pieces) state.readAhead.add(wanted.scan, rows, complete);
 }
 
@@ -113,7 +113,7 @@ export function onWritten(state: StoreState): void {
   const { writing, isPending } = state;
   assert(writing !== null, "a write is in flight when one is done");
   if (isPending) state.outbox.pendingWritten = true;
-  else tellApplied(state, writing);
+  else publishApplied(state, writing);
   state.writing = null;
   state.isPending = false;
   state.meta = writing.meta;
@@ -121,32 +121,32 @@ export function onWritten(state: StoreState): void {
 }
 
 /** Publishes the batch that follows `state.meta`. One step may publish two: a written one, then a pending one. */
-function tellApplied(state: StoreState, batch: AppliedBatch): void {
+function publishApplied(state: StoreState, batch: AppliedBatch): void {
   const { outbox } = state;
   const { meta } = batch;
   outbox.applied = meta;
   outbox.writeSessions = batch.writeSessions ?? outbox.writeSessions;
   if (meta.appliedIndex === state.meta.appliedIndex) return;
-  if (batch.settings.length > 0) {
-    outbox.settingsIndex = meta.appliedIndex;
-    outbox.toIngress.push(changedSettings(batch.settings, meta.appliedIndex));
+  if (batch.metadata.length > 0) {
+    outbox.metadataIndex = meta.appliedIndex;
+    outbox.toIngress.push(changedMetadataMessage(batch.metadata, meta.appliedIndex));
   }
-  for (const mark of batch.marks) outbox.toRaft.push({ kind: "stateMarked", mark });
-  tellIngress(state, batch);
-  tellRaft(state, meta.appliedIndex);
+  for (const hash of batch.checkpoints) outbox.toRaft.push({ kind: "stateHashed", checkpoint: hash });
+  notifyIngress(state, batch);
+  notifyRaft(state, meta.appliedIndex);
 }
 
-function tellIngress(state: StoreState, batch: AppliedBatch): void {
+function notifyIngress(state: StoreState, batch: AppliedBatch): void {
   const { appliedIndex, appliedTerm, revision } = batch.meta;
   const results = batch.results.map(wireResult);
   const message = { kind: "batchApplied", appliedIndex, appliedTerm, revision, results } as const;
-  const isNews = results.length > 0 || appliedTerm > state.toldTerm;
-  if (isNews) state.outbox.toIngress.push(message);
-  state.outbox.progress = isNews ? null : message;
-  state.toldTerm = appliedTerm;
+  const mustSend = results.length > 0 || appliedTerm > state.reportedTerm;
+  if (mustSend) state.outbox.toIngress.push(message);
+  state.outbox.progress = mustSend ? null : message;
+  state.reportedTerm = appliedTerm;
 }
 
-function tellRaft({ awaited, outbox }: StoreState, appliedIndex: number): void {
+function notifyRaft({ awaited, outbox }: StoreState, appliedIndex: number): void {
   const reached = awaited.findLastIndex((index) => index <= appliedIndex) + 1;
   if (reached === 0) return;
   awaited.splice(0, reached);

@@ -20,9 +20,9 @@ import type { SnapshotJobs } from "../../storage/snapshot/jobs.ts";
 import { OutgoingSnapshots } from "../../storage/snapshot/outgoing-snapshots.ts";
 import type { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
-import { KnownRows } from "../../storage/state/cache/row-cache.ts";
+import { RowCache } from "../../storage/state/cache/row-cache.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
-import { DroppedSpace, type SpaceBounds, spaceBounds } from "../../storage/state/dropped-space.ts";
+import { defaultReclaimLimits, type ReclaimLimits, SpaceReclaimer } from "../../storage/state/dropped-space.ts";
 import { isSameSnapshot, removeForeignSnapshots } from "../../storage/state/ownership.ts";
 import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
 import type { OpenedGeneration, StateGenerations } from "../../storage/state-generations.ts";
@@ -31,7 +31,7 @@ import type { Supervisor } from "../runtime/context.ts";
 import type { Generation, ReadPiece, StoreInput, StoreTask } from "./input.ts";
 import { Reclaim } from "./reclaim.ts";
 
-export interface StoreDiskParts {
+export interface StoreDiskDependencies {
   readonly owner: NodeIdentity;
   readonly generations: StateGenerations;
   readonly snapshots: SnapshotDirectory;
@@ -39,7 +39,7 @@ export interface StoreDiskParts {
   readonly jobs: SnapshotJobs;
   isSpaceShort(): boolean;
   /** Whether something large may be stored. A "no" is delayed, so that a rejected sender does not retry immediately. */
-  hasRoom(): Promise<boolean>;
+  hasFreeSpace(): Promise<boolean>;
   /** Reports a disk failure in background work. */
   readonly fail: (cause: unknown) => void;
   readonly log: Supervisor["log"];
@@ -55,12 +55,12 @@ const scanBytesMax = 16 * 1024 * 1024;
 
 /** An open generation, with its row cache and redo file. */
 interface Live extends OpenedGeneration {
-  readonly rows: KnownRows;
+  readonly rows: RowCache;
   readonly redo: RedoFile;
 }
 
 export class StoreDisk {
-  readonly #parts: StoreDiskParts;
+  readonly #dependencies: StoreDiskDependencies;
   readonly #outgoing: OutgoingSnapshots;
   #opened: Live;
   /**
@@ -76,15 +76,17 @@ export class StoreDisk {
   #reclaim: Reclaim;
   #isStopped = false;
   /** While space is short, dropped rows are compacted sooner. */
-  readonly #spaceBounds: SpaceBounds;
+  readonly #spaceBounds: ReclaimLimits;
 
-  constructor(parts: StoreDiskParts, opened: OpenedGeneration) {
-    this.#parts = parts;
-    this.#outgoing = new OutgoingSnapshots(parts.snapshots, parts.jobs, (message) => parts.log("warn", message));
+  constructor(dependencies: StoreDiskDependencies, opened: OpenedGeneration) {
+    this.#dependencies = dependencies;
+    this.#outgoing = new OutgoingSnapshots(dependencies.snapshots, dependencies.jobs, (message) =>
+      dependencies.log("warn", message),
+    );
     this.#spaceBounds = {
-      ...spaceBounds,
+      ...defaultReclaimLimits,
       get bytesMin() {
-        return parts.isSpaceShort() ? shortBytesMin : spaceBounds.bytesMin;
+        return dependencies.isSpaceShort() ? shortBytesMin : defaultReclaimLimits.bytesMin;
       },
     };
     this.#opened = this.#live(opened);
@@ -102,9 +104,9 @@ export class StoreDisk {
 
   async size(): Promise<StateSize> {
     const { from, to } = rangeOf(rowPrefixes.current);
-    const stateBytes = await this.#whileReading(this.#opened.storage.filedBytes(from, to));
-    const [newest] = await this.#parts.snapshots.list();
-    return { stateBytes, snapshotBytes: newest === undefined ? 0 : await this.#parts.snapshots.bytesOf(newest) };
+    const stateBytes = await this.#whileReading(this.#opened.storage.diskBytes(from, to));
+    const [newest] = await this.#dependencies.snapshots.list();
+    return { stateBytes, snapshotBytes: newest === undefined ? 0 : await this.#dependencies.snapshots.bytesOf(newest) };
   }
 
   saveRedo(batch: RedoBatch<RowChanges>): void {
@@ -152,17 +154,17 @@ export class StoreDisk {
     this.#isStopped = true;
     await Promise.allSettled([...this.#reading, this.#storing, this.#retiring]);
     await this.#reclaim.close();
-    await this.#parts.incoming.close();
-    await this.#parts.jobs.close();
+    await this.#dependencies.incoming.close();
+    await this.#dependencies.jobs.close();
     for (const live of this.#next === null ? [this.#opened] : [this.#opened, this.#next]) {
       live.redo.close();
       await live.rows.close();
-      await this.#parts.generations.close(live);
+      await this.#dependencies.generations.close(live);
     }
   }
 
   #live(opened: OpenedGeneration): Live {
-    return { ...opened, rows: new KnownRows(opened.storage, this.#parts.fail), redo: new RedoFile(opened.path) };
+    return { ...opened, rows: new RowCache(opened.storage, this.#dependencies.fail), redo: new RedoFile(opened.path) };
   }
 
   async #readHistory(fromRevision: number): Promise<StoreInput> {
@@ -173,20 +175,20 @@ export class StoreDisk {
     return { kind: "historyRead", chunks };
   }
 
-  async #readRows([first, ...soon]: readonly WantedRows[]): Promise<StoreInput> {
+  async #readRows([first, ...readAhead]: readonly WantedRows[]): Promise<StoreInput> {
     if (first === undefined) return { kind: "rowsRead", pieces: [] };
     const { storage } = this.#opened;
     const rows = await storage.read({ ...first.rest, rowsMax: first.rowsMin, bytesMax: scanBytesMax });
     const bytes = rows.reduce((total, { key, value }) => total + key.length + value.length, 0);
     const complete = rows.length < first.rowsMin && bytes < scanBytesMax;
     const pieces: ReadPiece[] = [{ wanted: first, rows: rows.map(packed), complete }];
-    const apart = apartInOrder(soon);
+    const disjoint = disjointAscending(readAhead);
     const found = await storage.readScattered(
-      apart.map(({ scan, rowsMin }) => ({ scan, rowsMax: rowsMin })),
+      disjoint.map(({ scan, rowsMin }) => ({ scan, rowsMax: rowsMin })),
       scanBytesMax,
     );
     for (const [at, scanned] of found.entries()) {
-      const wanted = apart[at];
+      const wanted = disjoint[at];
       if (wanted !== undefined) pieces.push({ wanted, ...scanned, rows: scanned.rows.map(packed) });
     }
     return { kind: "rowsRead", pieces };
@@ -203,7 +205,7 @@ export class StoreDisk {
   }
 
   async #makeSnapshot(): Promise<StoreInput> {
-    const { snapshots, jobs } = this.#parts;
+    const { snapshots, jobs } = this.#dependencies;
     const rows = this.#opened.storage.snapshot();
     let path: string | null = null;
     try {
@@ -217,7 +219,7 @@ export class StoreDisk {
         configuration: configurationIn(rows) ?? emptyConfiguration,
       };
       const id = { index: meta.appliedIndex, term: meta.appliedTerm };
-      path = snapshots.makingPath(id);
+      path = snapshots.temporaryPath(id);
       const bytes = await writeSnapshot(path, { metadata, meta }, rows, jobs, () => this.#isStopped);
       await snapshots.adopt(path, id);
       this.#outgoing.reset();
@@ -227,7 +229,7 @@ export class StoreDisk {
       // The state and the log are intact, so the snapshot is retried when there is free space.
       if (path === null || !isDiskFull(error)) throw error;
       await removeDurably(path);
-      this.#parts.log("warn", `no snapshot was made: ${messageOf(error)}`);
+      this.#dependencies.log("warn", `no snapshot was made: ${messageOf(error)}`);
       return noSnapshot;
     } finally {
       await rows.close();
@@ -248,8 +250,8 @@ export class StoreDisk {
   /** Rejects the chunk if there is no free space; the leader then sends it again. */
   #storeChunk(message: StoreSnapshotChunk): Promise<StoreInput> {
     const stored = this.#storing.then(async () => {
-      if (await this.#parts.hasRoom()) return await this.#parts.incoming.store(message);
-      await this.#parts.incoming.close();
+      if (await this.#dependencies.hasFreeSpace()) return await this.#dependencies.incoming.store(message);
+      await this.#dependencies.incoming.close();
       return { offset: 0, accepted: false };
     });
     // The next chunk waits for this one. A failure is reported only to this chunk's caller.
@@ -265,7 +267,7 @@ export class StoreDisk {
   /** Serialized with incoming chunks, so that it does not remove a snapshot that arrives under the same name. */
   #keepSnapshot(snapshot: SnapshotMetadata | null): Promise<void> {
     const id = snapshot === null ? null : idOf(snapshot);
-    const { snapshots, owner, log } = this.#parts;
+    const { snapshots, owner, log } = this.#dependencies;
     const kept = this.#storing.then(async () => {
       for (const path of await removeForeignSnapshots(snapshots, owner, snapshot))
         log("warn", `${path} was removed: the log does not need it, and it does not list this node`);
@@ -278,9 +280,9 @@ export class StoreDisk {
   /** Requested only once the log durably starts after the snapshot. */
   async #build(snapshot: SnapshotMetadata): Promise<StoreInput> {
     const id = idOf(snapshot);
-    const path = await this.#parts.snapshots.takeOn(id);
+    const path = await this.#dependencies.snapshots.promote(id);
     this.#outgoing.reset();
-    const { header, reason } = await this.#parts.jobs.inspectSnapshot(path).catch((cause: unknown) => {
+    const { header, reason } = await this.#dependencies.jobs.inspectSnapshot(path).catch((cause: unknown) => {
       throw new StorageError(`cannot read the snapshot ${path}`, { cause });
     });
     // The log starts after the snapshot, so this node has no other copy of its data.
@@ -288,7 +290,7 @@ export class StoreDisk {
       throw new LostDataError(
         `the snapshot ${path} is needed and cannot be used: ${reason ?? "it is another cluster's"}`,
       );
-    this.#next = this.#live(await this.#parts.generations.buildFrom(id));
+    this.#next = this.#live(await this.#dependencies.generations.buildFrom(id));
     return { kind: "built", generation: generationOf(this.#next) };
   }
 
@@ -302,14 +304,14 @@ export class StoreDisk {
     await old.rows.close();
     await this.#reclaim.close();
     this.#reclaim = this.#reclaimOf(this.#opened);
-    await this.#parts.generations.retire(old, this.#opened.generation);
+    await this.#dependencies.generations.retire(old, this.#opened.generation);
   }
 
   #reclaimOf({ storage, meta }: OpenedGeneration): Reclaim {
-    return new Reclaim(new DroppedSpace(storage, meta.historyFrom, this.#spaceBounds), this.#parts.fail);
+    return new Reclaim(new SpaceReclaimer(storage, meta.historyFrom, this.#spaceBounds), this.#dependencies.fail);
   }
 
-  async #whileReading<Answer>(reading: Promise<Answer>): Promise<Answer> {
+  async #whileReading<Result>(reading: Promise<Result>): Promise<Result> {
     this.#reading.add(reading);
     try {
       return await reading;
@@ -331,15 +333,15 @@ function packed({ key, value }: Row): Row {
 }
 
 /** The scans that one ascending pass can read. The others are requested again when their commands run. */
-function apartInOrder(wanted: readonly WantedRows[]): readonly WantedRows[] {
+function disjointAscending(wanted: readonly WantedRows[]): readonly WantedRows[] {
   const ascending = wanted
     .filter(({ scan }) => scan.order === "asc")
     .sort((one, other) => compareBytes(one.scan.from, other.scan.from));
   let end: Uint8Array = new Uint8Array(0);
   return ascending.filter(({ scan }) => {
-    const isApart = compareBytes(scan.from, end) >= 0;
-    if (isApart) end = scan.to;
-    return isApart;
+    const isDisjoint = compareBytes(scan.from, end) >= 0;
+    if (isDisjoint) end = scan.to;
+    return isDisjoint;
   });
 }
 

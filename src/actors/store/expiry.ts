@@ -13,8 +13,8 @@ import { expiredLeasesMax, machineLimits } from "../../kv/limits.ts";
 import { decodeLease, dueTimeOf, type LeaseRecord } from "../../kv/machine/lease.ts";
 import { dueOfKey, numberOfKey, successorOf } from "../../kv/rows/keys.ts";
 import type { Row } from "../../kv/rows/row.ts";
-import { operationLevels } from "../../storage/format/level.ts";
-import type { Leading, StoreProposalTaken, Time } from "../protocol/raft-store.ts";
+import { operationClusterVersions } from "../../storage/format/level.ts";
+import type { Leading, StoreProposalResponse, Time } from "../protocol/raft-store.ts";
 import { type Expiry, isInstalling, propose, type StoreState } from "./state.ts";
 
 /** The limit of unapplied proposals: the next one is prepared while the store applies the previous one. */
@@ -28,36 +28,36 @@ export function onLeading(state: StoreState, { leading, term }: Leading): void {
   expiry.now = 0;
   expiry.isProposing = false;
   expiry.proposedTo = [];
-  lookAnew(expiry);
+  restartScan(expiry);
   state.compaction = null;
 }
 
 export function onTime({ expiry }: StoreState, { term, time }: Time): void {
   if (expiry.term !== term) return;
   expiry.now = time;
-  expiry.isTold = true;
+  expiry.hasNewTime = true;
 }
 
 /** After a rejection, the scan restarts with the next time update. */
-export function onProposalTaken({ expiry }: StoreState, { term, lastIndex }: StoreProposalTaken): void {
+export function onProposalResult({ expiry }: StoreState, { term, lastIndex }: StoreProposalResponse): void {
   if (expiry.term !== term) return;
   expiry.isProposing = false;
   if (lastIndex !== null) {
     expiry.proposedTo.push(lastIndex);
     return;
   }
-  expiry.isTold = false;
-  lookAnew(expiry);
+  expiry.hasNewTime = false;
+  restartScan(expiry);
 }
 
 /** A batch has granted or renewed leases, the first of which is due at `earliestDue`. */
 export function onLeasesChanged({ expiry }: StoreState, earliestDue: number): void {
-  expiry.nextLook = Math.min(expiry.nextLook, earliestDue);
+  expiry.nextScanTime = Math.min(expiry.nextScanTime, earliestDue);
   expiry.earliest = Math.min(expiry.earliest, earliestDue);
 }
 
 /** A scan starts on a time update, once all earlier proposals are applied, so that no lease is proposed twice. */
-export function beginExpiry(state: StoreState): void {
+export function startExpiry(state: StoreState): void {
   const { expiry, meta, options } = state;
   // Until an entry of its term is applied, this leader does not know when the term started.
   if (expiry.term === null || expiry.term !== meta.appliedTerm) return;
@@ -65,8 +65,8 @@ export function beginExpiry(state: StoreState): void {
   if (expiry.isProposing) return;
   expiry.proposedTo = expiry.proposedTo.filter((index) => index > meta.appliedIndex);
   if (expiry.proposedTo.length >= (expiry.from === null ? 1 : proposalsMax)) return;
-  if (expiry.from === null && (!expiry.isTold || expiry.now < expiry.nextLook)) return;
-  expiry.isTold = false;
+  if (expiry.from === null && (!expiry.hasNewTime || expiry.now < expiry.nextScanTime)) return;
+  expiry.hasNewTime = false;
   expiry.readingTo = expiry.now;
   state.outbox.tasks.push({ kind: "readDue", from: expiry.from, rowsMax: options.dueRowsMax, time: expiry.now });
 }
@@ -78,27 +78,27 @@ export function onDueRead(state: StoreState, rows: readonly Row[], leases: reado
   const { expiry } = state;
   const time = expiry.readingTo ?? 0;
   expiry.readingTo = null;
-  if (expiry.term === null || expiry.term !== state.meta.appliedTerm || isInstalling(state)) return lookAnew(expiry);
-  const ending = new Ending();
+  if (expiry.term === null || expiry.term !== state.meta.appliedTerm || isInstalling(state)) return restartScan(expiry);
+  const proposal = new ExpiryProposal();
   const leaseRows = new Map(leases.map((row) => [numberOfKey(row.key), row]));
-  lookThrough(state, { rows, leaseRows, time, ending });
-  if (ending.leases.length === 0) return;
-  propose(state, ending.operations(state.level), true);
+  scanDueRows(state, { rows, leaseRows, time, proposal });
+  if (proposal.leases.length === 0) return;
+  propose(state, proposal.operations(state.clusterVersion), true);
   expiry.isProposing = true;
 }
 
-interface Look {
+interface ScanPiece {
   readonly rows: readonly Row[];
   readonly leaseRows: ReadonlyMap<number, Row>;
   readonly time: number;
-  readonly ending: Ending;
+  readonly proposal: ExpiryProposal;
 }
 
 /** Scans up to the current time, or until the proposal is full. */
-function lookThrough({ expiry, meta, options }: StoreState, { rows, leaseRows, time, ending }: Look): void {
+function scanDueRows({ expiry, meta, options }: StoreState, { rows, leaseRows, time, proposal }: ScanPiece): void {
   for (const { key } of rows) {
     const due = dueOfKey(key);
-    if (due.time > time) return endPass(expiry, due.time);
+    if (due.time > time) return endScan(expiry, due.time);
     const row = leaseRows.get(due.leaseId);
     if (row === undefined) continue;
     const lease = decodeLease(row.key, row.value, crc32);
@@ -107,21 +107,21 @@ function lookThrough({ expiry, meta, options }: StoreState, { rows, leaseRows, t
       expiry.earliest = Math.min(expiry.earliest, dueTime);
       continue;
     }
-    if (!ending.add(due.leaseId, lease)) {
+    if (!proposal.add(due.leaseId, lease)) {
       expiry.from = key;
       return;
     }
     expiry.earliest = Math.min(expiry.earliest, time + retryMs);
   }
   const last = rows.at(-1);
-  if (last === undefined || rows.length < options.dueRowsMax) return endPass(expiry, Number.POSITIVE_INFINITY);
+  if (last === undefined || rows.length < options.dueRowsMax) return endScan(expiry, Number.POSITIVE_INFINITY);
   expiry.from = successorOf(last.key);
 }
 
 /**
  * The leases that one proposal expires, within one command's limits. Other writes wait for at most two such proposals.
  */
-class Ending {
+class ExpiryProposal {
   readonly leases: DueLease[] = [];
   #keys = 0;
   #bytes = 0;
@@ -138,20 +138,20 @@ class Ending {
   }
 
   /** The operations, in a format that all members can read. */
-  operations(level: number): readonly Operation[] {
-    if (level >= operationLevels.leasesExpire) return [{ kind: "leasesExpire", leases: this.leases }];
+  operations(clusterVersion: number): readonly Operation[] {
+    if (clusterVersion >= operationClusterVersions.leasesExpire) return [{ kind: "leasesExpire", leases: this.leases }];
     return this.leases.map((due) => ({ kind: "leaseExpire", ...due }));
   }
 }
 
-function endPass(expiry: Expiry, next: number): void {
-  expiry.nextLook = Math.min(expiry.earliest, next);
+function endScan(expiry: Expiry, next: number): void {
+  expiry.nextScanTime = Math.min(expiry.earliest, next);
   expiry.earliest = Number.POSITIVE_INFINITY;
   expiry.from = null;
 }
 
-function lookAnew(expiry: Expiry): void {
+function restartScan(expiry: Expiry): void {
   expiry.from = null;
   expiry.earliest = Number.POSITIVE_INFINITY;
-  expiry.nextLook = 0;
+  expiry.nextScanTime = 0;
 }

@@ -14,10 +14,10 @@ import { isInstalling, propose, type StoreState } from "./state.ts";
 /** The delay, in cluster time, before a compaction without effect is proposed again. */
 const retryMs = 1000;
 
-export function beginTrim(state: StoreState): void {
+export function startTrim(state: StoreState): void {
   const { meta, oldest } = state;
   if (state.readingHistory || state.trim !== null || state.writing !== null || isInstalling(state)) return;
-  if (state.making !== null) return;
+  if (state.batchRun !== null) return;
   if (meta.historyBytes === 0) return;
   // Includes equality: a large deletion is one revision in many chunks, some of which may remain.
   const mayDrop = meta.compactedRevision > 0 && meta.compactedRevision >= meta.historyFrom;

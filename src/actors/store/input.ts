@@ -96,7 +96,7 @@ export interface StoreEffects {
   /** Published with `applied`; null if unchanged. */
   readonly writeSessions: Readonly<WriteSessionCounters> | null;
   /** The last entry that may have changed cluster metadata. Published before `applied`; null if unchanged. */
-  readonly settingsIndex: LogIndex | null;
+  readonly metadataIndex: LogIndex | null;
   readonly toRaft: readonly StoreToRaft[];
   readonly toIngress: readonly StoreToIngress[];
   /** Sent only if, after `applied` is published, the shared counters show that ingress waits for the state. */

@@ -7,13 +7,13 @@
 import { crc32 } from "node:zlib";
 import { assert } from "../../base/errors/assert.ts";
 import { readCounters } from "../../kv/machine/write-session.ts";
-import { levelOf } from "../../raft/members/configuration.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { Generation } from "./input.ts";
-import { type StoreState, wholeSettings } from "./state.ts";
+import { fullMetadataMessage, type StoreState } from "./state.ts";
 
-export function beginBuild(state: StoreState): void {
+export function startBuild(state: StoreState): void {
   const { installation } = state;
-  const isBusy = state.writing !== null || state.readingHistory || state.making?.isWaiting === true;
+  const isBusy = state.writing !== null || state.readingHistory || state.batchRun?.isWaiting === true;
   if (installation?.kind !== "asked" || isBusy) return;
   // The snapshot covers the waiting entries, since raft has sent none above it. Their results are lost, which
   // `overtakenTerm` signals to ingress.
@@ -21,7 +21,7 @@ export function beginBuild(state: StoreState): void {
     state.receivedIndex <= installation.snapshot.lastIncludedIndex,
     "a snapshot is not older than what is committed",
   );
-  state.making = null;
+  state.batchRun = null;
   state.waiting = [];
   state.awaited = [];
   state.readAhead.clear();
@@ -56,15 +56,15 @@ export function onGenerationEntered(state: StoreState, entered: number): void {
   state.generation = generation;
   state.meta = meta;
   state.receivedIndex = meta.appliedIndex;
-  state.level = levelOf(generation.configuration);
-  state.toldTerm = meta.appliedTerm;
+  state.clusterVersion = clusterVersionOf(generation.configuration);
+  state.reportedTerm = meta.appliedTerm;
   state.oldest = null;
   state.snapshotIndex = Math.max(state.snapshotIndex, snapshot.lastIncludedIndex);
   state.installation = null;
   state.outbox.applied = meta;
   state.outbox.writeSessions = readCounters(generation.reader, crc32);
-  state.outbox.settingsIndex = meta.appliedIndex;
-  state.outbox.toIngress.push(wholeSettings(generation));
+  state.outbox.metadataIndex = meta.appliedIndex;
+  state.outbox.toIngress.push(fullMetadataMessage(generation));
   state.outbox.toIngress.push({
     kind: "batchApplied",
     appliedIndex: meta.appliedIndex,

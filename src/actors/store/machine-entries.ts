@@ -6,7 +6,7 @@
 import { encode } from "../../base/cbor/codec.ts";
 import { assert, unreachable } from "../../base/errors/assert.ts";
 import type { MachineEntry } from "../../kv/machine/machine.ts";
-import { levelOf } from "../../raft/members/configuration.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import { CommandLimitError, decodeCommand } from "../../storage/format/command.ts";
 import { decodePacked, type EntryType, entryTypes } from "../../storage/format/entries.ts";
 import type { Apply } from "../protocol/raft-store.ts";
@@ -18,17 +18,17 @@ import type { Apply } from "../protocol/raft-store.ts";
  */
 export function machineEntries(
   { firstIndex, entries, configurations }: Apply,
-  levelBefore: number,
+  clusterVersionBefore: number,
   warn: (message: string) => void,
 ): MachineEntry[] {
   let configured = 0;
-  let level = levelBefore;
+  let clusterVersion = clusterVersionBefore;
   return decodePacked(entries).map(([term, time, code, payload], offset): MachineEntry => {
     const type = code as EntryType;
     switch (type) {
       case entryTypes.command:
         try {
-          return { kind: "command", term, time, level, command: decodeCommand(payload) };
+          return { kind: "command", term, time, clusterVersion, command: decodeCommand(payload) };
         } catch (error) {
           if (!(error instanceof CommandLimitError)) throw error;
           warn(`log entry ${firstIndex + offset} is rejected and changes nothing (${error.message})`);
@@ -39,7 +39,7 @@ export function machineEntries(
       case entryTypes.configuration: {
         const configuration = configurations[configured++];
         assert(configuration !== undefined, "raft sends the configuration after each configuration entry");
-        level = levelOf(configuration);
+        clusterVersion = clusterVersionOf(configuration);
         return { kind: "configuration", term, time, configuration: encode(configuration) };
       }
       default:

@@ -15,21 +15,21 @@ import { StateGenerations } from "../../storage/state-generations.ts";
 import type { StoreConfig } from "../protocol/config.ts";
 import type { RaftToStore, StoreToRaft } from "../protocol/raft-store.ts";
 import type { IngressToStore, StoreToIngress } from "../protocol/store-ingress.ts";
-import type { Edge } from "../runtime/channel.ts";
+import type { Channel } from "../runtime/channel.ts";
 import { monotonicMs } from "../runtime/clock.ts";
 import type { ActorContext, RunningActor, StartActor } from "../runtime/context.ts";
-import { Pump } from "../runtime/mailbox.ts";
-import { carryOut, type StoreHands } from "./carry-out.ts";
+import { Mailbox } from "../runtime/mailbox.ts";
+import { executeEffects, type StoreDependencies } from "./carry-out.ts";
 import { StoreDisk } from "./disk.ts";
 import type { StoreInput, StoreTask } from "./input.ts";
 import { SpaceWatch } from "./space-watch.ts";
 import { createStore, type StoreState } from "./state.ts";
-import { turn } from "./step.ts";
-import { showCompacting, showWriting } from "./write-signs.ts";
+import { stepStore } from "./step.ts";
+import { reportCompactionProgress, reportWriteProgress } from "./write-signs.ts";
 
 const batchEntriesMax = 512;
 const dueRowsMax = 4096;
-const inputsPerTurnMax = 256;
+const inputsPerStepMax = 256;
 
 export const startStore: StartActor<StoreConfig> = async (context) => {
   const { config } = context;
@@ -52,8 +52,8 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
       snapshots,
       incoming,
       jobs,
-      isSpaceShort: () => space.room !== "ample",
-      hasRoom: () => space.hasRoom(),
+      isSpaceShort: () => space.freeSpace !== "ample",
+      hasFreeSpace: () => space.hasFreeSpace(),
       fail: (cause) => context.fail(cause),
       log: (level, message, fields) => context.supervisor.log(level, message, fields),
     },
@@ -74,11 +74,11 @@ class RunningStore implements RunningActor {
   readonly #disk: StoreDisk;
   readonly #space: SpaceWatch;
   readonly #state: StoreState;
-  readonly #raft: Edge<RaftToStore, StoreToRaft>;
-  readonly #ingress: Edge<IngressToStore, StoreToIngress>;
-  readonly #pump: Pump<StoreInput>;
-  readonly #hands: StoreHands;
-  #turnBeganMs = 0;
+  readonly #raft: Channel<RaftToStore, StoreToRaft>;
+  readonly #ingress: Channel<IngressToStore, StoreToIngress>;
+  readonly #mailbox: Mailbox<StoreInput>;
+  readonly #dependencies: StoreDependencies;
+  #stepStartedMs = 0;
   #writing: Promise<void> = Promise.resolve();
   #stopping = false;
 
@@ -91,11 +91,11 @@ class RunningStore implements RunningActor {
     this.#disk = disk;
     this.#space = space;
     this.#state = state;
-    this.#raft = context.edge("raft");
-    this.#ingress = context.edge("ingress");
-    this.#pump = new Pump((inputs) => this.#turn(inputs), { inputsPerTurnMax });
-    this.#hands = {
-      board: context.board,
+    this.#raft = context.channel("raft");
+    this.#ingress = context.channel("ingress");
+    this.#mailbox = new Mailbox((inputs) => this.#step(inputs), { inputsPerStepMax });
+    this.#dependencies = {
+      counters: context.counters,
       nowMs: monotonicMs,
       saveRedo: (batch) => disk.saveRedo(batch),
       write: (batch) => {
@@ -103,21 +103,24 @@ class RunningStore implements RunningActor {
       },
       toRaft: (messages) => this.#raft.send(messages),
       toIngress: (messages) => this.#ingress.send(messages),
-      begin: (task) => this.#begin(task),
+      startTask: (task) => this.#startTask(task),
     };
-    this.#turn([]);
+    this.#step([]);
     this.#raft.onMessages((messages) => {
-      for (const message of messages) this.#pump.push({ kind: "raft", message }, "prompt");
+      for (const message of messages) this.#mailbox.push({ kind: "raft", message }, "immediate");
     });
     this.#ingress.onMessages((messages) => {
-      for (const message of messages) this.#pump.push({ kind: "ingress", message });
+      for (const message of messages) this.#mailbox.push({ kind: "ingress", message });
     });
-    space.start({ sizeOf: () => disk.size(), onRoom: (room) => this.#raft.send([{ kind: "roomChanged", room }]) });
+    space.start({
+      sizeOf: () => disk.size(),
+      onFreeSpace: (freeSpace) => this.#raft.send([{ kind: "freeSpaceChanged", freeSpace }]),
+    });
   }
 
   async stop(): Promise<void> {
     this.#stopping = true;
-    this.#pump.stop();
+    this.#mailbox.stop();
     this.#raft.close();
     this.#ingress.close();
     await this.#writing;
@@ -125,43 +128,43 @@ class RunningStore implements RunningActor {
     await this.#disk.close();
   }
 
-  #turn(inputs: readonly StoreInput[]): void {
-    this.#turnBeganMs = performance.now();
-    const effects = turn(this.#state, inputs);
-    carryOut(effects, this.#hands);
+  #step(inputs: readonly StoreInput[]): void {
+    this.#stepStartedMs = performance.now();
+    const effects = stepStore(this.#state, inputs);
+    executeEffects(effects, this.#dependencies);
     for (const warning of effects.warnings) this.#context.supervisor.log("warn", warning);
   }
 
-  #begin(task: StoreTask): void {
+  #startTask(task: StoreTask): void {
     this.#disk.run(task).then(
       (input) => {
         if (input === null) return;
-        this.#tell(input);
-        this.#pump.push(input);
+        this.#logSnapshot(input);
+        this.#mailbox.push(input);
       },
       (cause: unknown) => this.#fail(cause),
     );
   }
 
   async #write(batch: AppliedBatch): Promise<void> {
-    const turnBeganMs = this.#turnBeganMs;
-    const stopSigns = showWriting(this.#context.board, batch.rows.length);
-    const stopCompactionSigns = showCompacting(this.#context.board, this.#state.generation.path);
+    const stepStartedMs = this.#stepStartedMs;
+    const stopWriteProgress = reportWriteProgress(this.#context.counters, batch.rows.length);
+    const stopCompactionProgress = reportCompactionProgress(this.#context.counters, this.#state.generation.path);
     try {
       await this.#disk.write(batch.rows);
       this.#space.onWritten(this.#disk.writtenBytes);
-      this.#context.board.record("applyBatch", (performance.now() - turnBeganMs) * 1000);
-      this.#pump.push({ kind: "written" }, "prompt");
+      this.#context.counters.record("applyBatch", (performance.now() - stepStartedMs) * 1000);
+      this.#mailbox.push({ kind: "written" }, "immediate");
     } catch (cause) {
       this.#fail(cause);
     } finally {
-      stopSigns();
-      stopCompactionSigns();
+      stopWriteProgress();
+      stopCompactionProgress();
     }
   }
 
   /** Logs snapshots: they are the store's heaviest work, and explain spikes in the metrics. */
-  #tell(input: StoreInput): void {
+  #logSnapshot(input: StoreInput): void {
     const { supervisor } = this.#context;
     if (input.kind === "snapshotMade" && input.snapshot !== null) {
       const { lastIncludedIndex, lastIncludedTerm } = input.snapshot;

@@ -13,13 +13,13 @@ import { ReadAhead } from "../../kv/rows/read-ahead.ts";
 import type { RowChanges } from "../../kv/rows/row.ts";
 import type { Steps } from "../../kv/rows/steps.ts";
 import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
-import { type ChangedSetting, readSettings } from "../../kv/setting.ts";
-import { levelOf } from "../../raft/members/configuration.ts";
+import { type ChangedMetadataItem, readMetadata } from "../../kv/setting.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { LogIndex, SnapshotMetadata, Term } from "../../raft/types.ts";
 import { encodeCommand } from "../../storage/format/command.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { StoreToRaft } from "../protocol/raft-store.ts";
-import type { BatchApplied, SettingsChanged, StoreToIngress } from "../protocol/store-ingress.ts";
+import type { BatchApplied, MetadataChanged, StoreToIngress } from "../protocol/store-ingress.ts";
 import type { Generation, StoreEffects, StoreTask } from "./input.ts";
 
 export interface StoreOptions {
@@ -45,7 +45,7 @@ export type Installation =
   | { readonly kind: "entering"; readonly snapshot: SnapshotMetadata; readonly generation: Generation };
 
 /** A batch that is being executed. */
-export interface Making {
+export interface BatchRun {
   readonly steps: Steps<AppliedBatch>;
   readonly entries: readonly MachineEntry[];
   readonly trim: Trim | null;
@@ -60,7 +60,7 @@ export interface Expiry {
   /** The cluster time, as last sent by the leader's raft actor. */
   now: number;
   /** Whether a time update has arrived since the last read. */
-  isTold: boolean;
+  hasNewTime: boolean;
   /** The time up to which leases are being read; null if no read is in flight. */
   readingTo: number | null;
   /** Whether raft has yet to report on the last proposal. */
@@ -72,20 +72,20 @@ export interface Expiry {
   /** The earliest due time among the leases that this scan has seen. */
   earliest: number;
   /** No lease is due before this time. */
-  nextLook: number;
+  nextScanTime: number;
 }
 
 function createExpiry(): Expiry {
   return {
     term: null,
     now: 0,
-    isTold: false,
+    hasNewTime: false,
     readingTo: null,
     isProposing: false,
     proposedTo: [],
     from: null,
     earliest: Number.POSITIVE_INFINITY,
-    nextLook: 0,
+    nextScanTime: 0,
   };
 }
 
@@ -102,18 +102,18 @@ export interface StoreState {
   /** The last entry received from raft. */
   receivedIndex: LogIndex;
   /** The cluster version as of that entry. */
-  level: number;
+  clusterVersion: number;
   /** The indexes, ascending, at which raft must be notified once they are applied. */
   awaited: LogIndex[];
   /** The term of the last entry that was reported to ingress. */
-  toldTerm: Term;
+  reportedTerm: Term;
   writing: AppliedBatch | null;
   /** Whether that batch is pending: it was published as applied when its write started. */
   isPending: boolean;
   /** Ordered rows that the next batch needs; valid until it is written. */
   readonly readAhead: ReadAhead;
   /** The executing batch. Nothing is written until it is done. */
-  making: Making | null;
+  batchRun: BatchRun | null;
   trim: Trim | null;
   readingHistory: boolean;
   /** The oldest chunk of the history; null if unknown. */
@@ -122,8 +122,8 @@ export interface StoreState {
   compaction: { readonly revision: number; readonly time: number } | null;
   readonly expiry: Expiry;
   /** Raft requests one snapshot at a time. */
-  isSnapshotAsked: boolean;
-  makingSnapshot: boolean;
+  isSnapshotRequested: boolean;
+  isTakingSnapshot: boolean;
   /** Index of the newest snapshot that this process knows of. */
   snapshotIndex: LogIndex;
   installation: Installation | null;
@@ -136,7 +136,7 @@ export interface Outbox {
   pending: RedoBatch<RowChanges> | null;
   applied: StateMeta | null;
   writeSessions: Readonly<WriteSessionCounters> | null;
-  settingsIndex: LogIndex | null;
+  metadataIndex: LogIndex | null;
   toRaft: StoreToRaft[];
   toIngress: StoreToIngress[];
   progress: BatchApplied | null;
@@ -154,8 +154,8 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
   outbox.applied = meta;
   outbox.writeSessions = readCounters(generation.reader, crc32);
   outbox.toIngress.push({ kind: "generationReady", generation: generation.generation, path, overtakenTerm: 0 });
-  outbox.toIngress.push(wholeSettings(generation));
-  outbox.settingsIndex = appliedIndex;
+  outbox.toIngress.push(fullMetadataMessage(generation));
+  outbox.metadataIndex = appliedIndex;
   outbox.toRaft.push({ kind: "opened", appliedIndex, appliedTerm, configuration });
   return {
     options,
@@ -163,20 +163,20 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     meta,
     waiting: [],
     receivedIndex: meta.appliedIndex,
-    level: levelOf(configuration),
+    clusterVersion: clusterVersionOf(configuration),
     awaited: [],
-    toldTerm: 0,
+    reportedTerm: 0,
     writing: null,
     isPending: false,
     readAhead: new ReadAhead(),
-    making: null,
+    batchRun: null,
     trim: null,
     readingHistory: false,
     oldest: null,
     compaction: null,
     expiry: createExpiry(),
-    isSnapshotAsked: false,
-    makingSnapshot: false,
+    isSnapshotRequested: false,
+    isTakingSnapshot: false,
     snapshotIndex,
     installation: null,
     outbox,
@@ -201,7 +201,7 @@ function emptyOutbox(): Outbox {
     pending: null,
     applied: null,
     writeSessions: null,
-    settingsIndex: null,
+    metadataIndex: null,
     toRaft: [],
     toIngress: [],
     progress: null,
@@ -224,11 +224,11 @@ export function propose(state: StoreState, operations: readonly Operation[], awa
 // Ingress holds all cluster metadata in memory. These messages keep it current.
 
 /** A message with all metadata of a generation. */
-export function wholeSettings({ reader, meta }: Generation): SettingsChanged {
-  return { ...changedSettings(readSettings(reader, crc32), meta.appliedIndex), whole: true };
+export function fullMetadataMessage({ reader, meta }: Generation): MetadataChanged {
+  return { ...changedMetadataMessage(readMetadata(reader, crc32), meta.appliedIndex), isComplete: true };
 }
 
-export function changedSettings(changes: readonly ChangedSetting[], appliedIndex: number): SettingsChanged {
-  const settings = changes.map(({ space, name, value, index }) => [space, name, value, index] as const);
-  return { kind: "settingsChanged", whole: false, settings, appliedIndex };
+export function changedMetadataMessage(changes: readonly ChangedMetadataItem[], appliedIndex: number): MetadataChanged {
+  const items = changes.map(({ space, name, value, index }) => [space, name, value, index] as const);
+  return { kind: "metadataChanged", isComplete: false, items, appliedIndex };
 }

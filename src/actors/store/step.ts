@@ -7,24 +7,24 @@
  */
 
 import { assert, unreachable } from "../../base/errors/assert.ts";
-import { levelOf } from "../../raft/members/configuration.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { RaftToStore, SnapshotChunk } from "../protocol/raft-store.ts";
-import { beginBatch, onRested, onRowsRead, onWritten } from "./batch.ts";
-import { beginExpiry, onDueRead, onLeading, onProposalTaken, onTime } from "./expiry.ts";
-import { beginTrim, onHistoryRead } from "./history.ts";
+import { onResumed, onRowsRead, onWritten, startBatch } from "./batch.ts";
+import { onDueRead, onLeading, onProposalResult, onTime, startExpiry } from "./expiry.ts";
+import { onHistoryRead, startTrim } from "./history.ts";
 import type { StoreEffects, StoreInput } from "./input.ts";
-import { beginBuild, onBuilt, onGenerationEntered } from "./installation.ts";
+import { onBuilt, onGenerationEntered, startBuild } from "./installation.ts";
 import { machineEntries } from "./machine-entries.ts";
 import { collectEffects, type StoreState } from "./state.ts";
 
 /** Processes `inputs`, then starts the next batch if none is being written. */
-export function turn(state: StoreState, inputs: readonly StoreInput[]): StoreEffects {
+export function stepStore(state: StoreState, inputs: readonly StoreInput[]): StoreEffects {
   for (const input of inputs) onInput(state, input);
-  beginSnapshot(state);
-  beginBuild(state);
-  beginTrim(state);
-  beginExpiry(state);
-  beginBatch(state);
+  startSnapshot(state);
+  startBuild(state);
+  startTrim(state);
+  startExpiry(state);
+  startBatch(state);
   return collectEffects(state);
 }
 
@@ -39,13 +39,13 @@ function onInput(state: StoreState, input: StoreInput): void {
     case "rowsRead":
       return onRowsRead(state, input.pieces);
     case "rested":
-      return onRested(state);
+      return onResumed(state);
     case "historyRead":
       return onHistoryRead(state, input.chunks);
     case "dueRead":
       return onDueRead(state, input.rows, input.leases);
     case "snapshotMade":
-      state.makingSnapshot = false;
+      state.isTakingSnapshot = false;
       if (input.snapshot !== null)
         state.snapshotIndex = Math.max(state.snapshotIndex, input.snapshot.lastIncludedIndex);
       state.outbox.toRaft.push({ kind: "snapshotTaken", snapshot: input.snapshot, bytes: input.bytes });
@@ -66,10 +66,10 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
   switch (message.kind) {
     case "apply": {
       assert(message.firstIndex === state.receivedIndex + 1, "raft sends committed entries in order, each once");
-      const entries = machineEntries(message, state.level, (warning) => state.outbox.warnings.push(warning));
+      const entries = machineEntries(message, state.clusterVersion, (warning) => state.outbox.warnings.push(warning));
       state.receivedIndex += entries.length;
       const configuration = message.configurations.at(-1);
-      if (configuration !== undefined) state.level = levelOf(configuration);
+      if (configuration !== undefined) state.clusterVersion = clusterVersionOf(configuration);
       if (message.awaited) state.awaited.push(state.receivedIndex);
       for (const entry of entries) state.waiting.push(entry);
       return;
@@ -78,10 +78,10 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       return onLeading(state, message);
     case "time":
       return onTime(state, message);
-    case "storeProposalTaken":
-      return onProposalTaken(state, message);
+    case "storeProposalResponse":
+      return onProposalResult(state, message);
     case "takeSnapshot":
-      state.isSnapshotAsked = true;
+      state.isSnapshotRequested = true;
       if (message.replace === true) state.snapshotIndex = 0;
       return;
     case "readSnapshotChunk":
@@ -110,14 +110,14 @@ function onChunkRead({ outbox }: StoreState, chunk: SnapshotChunk): void {
 /**
  * A snapshot must contain everything published as applied. It is read from LevelDB, so it waits for a pending batch.
  */
-function beginSnapshot(state: StoreState): void {
-  if (!state.isSnapshotAsked || state.isPending) return;
-  state.isSnapshotAsked = false;
+function startSnapshot(state: StoreState): void {
+  if (!state.isSnapshotRequested || state.isPending) return;
+  state.isSnapshotRequested = false;
   const hasNothingNew = state.meta.appliedIndex <= state.snapshotIndex;
-  if (state.makingSnapshot || state.installation !== null || hasNothingNew) {
+  if (state.isTakingSnapshot || state.installation !== null || hasNothingNew) {
     state.outbox.toRaft.push({ kind: "snapshotTaken", snapshot: null, bytes: 0 });
     return;
   }
-  state.makingSnapshot = true;
+  state.isTakingSnapshot = true;
   state.outbox.tasks.push({ kind: "makeSnapshot" });
 }

@@ -5,23 +5,23 @@
  */
 
 import { statSync } from "node:fs";
-import type { Board } from "../runtime/shared-counters.ts";
+import type { SharedCounters } from "../runtime/shared-counters.ts";
 
-const signMs = 1000;
+const progressMs = 1000;
 /** The number of rows that a slow disk writes in `progressMs`. */
-const rowsPerSign = 16_384;
+const rowsPerInterval = 16_384;
 
 const compactionCheckMs = 250;
 
 /** Counts progress for a time that the batch's size bounds. Returns a function that stops it. */
-export function showWriting(board: Board, rows: number): () => void {
-  let left = Math.floor(rows / rowsPerSign);
-  if (left === 0) return () => undefined;
+export function reportWriteProgress(counters: SharedCounters, rows: number): () => void {
+  let remaining = Math.floor(rows / rowsPerInterval);
+  if (remaining === 0) return () => undefined;
   const timer = setInterval(() => {
-    board.add("applySteps", 1);
-    left -= 1;
-    if (left === 0) clearInterval(timer);
-  }, signMs);
+    counters.add("applySteps", 1);
+    remaining -= 1;
+    if (remaining === 0) clearInterval(timer);
+  }, progressMs);
   return () => clearInterval(timer);
 }
 
@@ -29,12 +29,12 @@ export function showWriting(board: Board, rows: number): () => void {
  * LevelDB blocks a write for seconds when its compactions are behind. A compaction creates and removes tables, so this counts
  * progress while the database's directory changes. Returns a function that stops it.
  */
-export function showCompacting(board: Board, directory: string): () => void {
+export function reportCompactionProgress(counters: SharedCounters, directory: string): () => void {
   let lastChangeMs: number | undefined;
   const timer = setInterval(() => {
     const changeMs = modifiedAtMs(directory);
     if (changeMs === undefined) return;
-    if (lastChangeMs !== undefined && changeMs !== lastChangeMs) board.add("applySteps", 1);
+    if (lastChangeMs !== undefined && changeMs !== lastChangeMs) counters.add("applySteps", 1);
     lastChangeMs = changeMs;
   }, compactionCheckMs);
   return () => clearInterval(timer);

@@ -7,31 +7,36 @@ import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { type Address, formatAddress } from "../../base/address/address.ts";
 import type { LinkContext } from "./link-context.ts";
-import { type Opened, openConnection } from "./open-connection.ts";
-import type { Way } from "./peer-tls.ts";
+import { type OpenResult, openConnection } from "./open-connection.ts";
+import type { LinkProtocol } from "./peer-tls.ts";
 import { FrameReader } from "./wire/frame.ts";
 import {
-  encodeHello,
-  encodeHelloAnswer,
-  type Hello,
-  type HelloVersion,
-  incarnationRefusal,
-  levelRefusal,
+  defaultClusterVersion,
+  encodeHandshake,
+  encodeHandshakeResponse,
+  type Handshake,
+  type HandshakeRejection,
+  type HandshakeVersion,
   oldestVersion,
-  parseHelloAnswer,
+  parseHandshakeResponse,
   protocolVersion,
-  type Refusal,
-  unsaidLevel,
+  validateClusterVersion,
+  validateIncarnation,
 } from "./wire/handshake.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
 export type DialOutcome =
   /** The caller owns the socket. The other fields describe the peer. */
-  | { readonly kind: "accepted"; readonly socket: Socket; readonly incarnation: string; readonly levelMax: number }
+  | {
+      readonly kind: "accepted";
+      readonly socket: Socket;
+      readonly incarnation: string;
+      readonly clusterVersionMax: number;
+    }
   /** Rejected by the peer, or by this node because the peer is not the expected one. */
   | {
       readonly kind: "rejected";
-      readonly refusal: Refusal;
+      readonly rejection: HandshakeRejection;
       /** The peer's protocol version, if it rejects this node's. */
       readonly version?: unknown;
     }
@@ -42,8 +47,8 @@ type DialContext = Pick<LinkContext, "limits" | "localNode" | "expectedIncarnati
 /** One attempt to connect and complete the handshake. */
 interface Attempt {
   readonly address: Address;
-  readonly hello: Hello;
-  readonly version: HelloVersion;
+  readonly handshake: Handshake;
+  readonly version: HandshakeVersion;
   readonly signal: AbortSignal;
 }
 
@@ -56,58 +61,59 @@ interface Attempt {
  */
 export async function dial(
   address: Address,
-  hello: Hello,
+  handshake: Handshake,
   context: DialContext,
   signal: AbortSignal,
 ): Promise<DialOutcome> {
-  const attempt: Attempt = { address, hello, version: protocolVersion, signal };
-  const { ways } = context.tls;
-  const overTls = ways.includes("tls") ? await dialOnce("tls", attempt, context) : null;
-  if (overTls !== null && (overTls.kind !== "notTls" || !ways.includes("plain"))) return settled(overTls, hello);
-  const outcome = settled(await dialOnce("plain", attempt, context), hello);
+  const attempt: Attempt = { address, handshake, version: protocolVersion, signal };
+  const { protocols } = context.tls;
+  const overTls = protocols.includes("tls") ? await dialOnce("tls", attempt, context) : null;
+  if (overTls !== null && (overTls.kind !== "notTls" || !protocols.includes("plain")))
+    return finalOutcome(overTls, handshake);
+  const outcome = finalOutcome(await dialOnce("plain", attempt, context), handshake);
   if (outcome.kind !== "rejected" || outcome.version !== oldestVersion) return outcome;
-  const refusal = levelRefusal(hello.to, unsaidLevel, context.keeper.clusterLevel());
-  if (refusal !== undefined) return { kind: "rejected", refusal };
-  return settled(await dialOnce("plain", { ...attempt, version: oldestVersion }, context), hello);
+  const rejection = validateClusterVersion(handshake.to, defaultClusterVersion, context.localNode.clusterVersion());
+  if (rejection !== undefined) return { kind: "rejected", rejection };
+  return finalOutcome(await dialOnce("plain", { ...attempt, version: oldestVersion }, context), handshake);
 }
 
-type NotTls = Extract<Opened, { kind: "notTls" }>;
+type NotTls = Extract<OpenResult, { kind: "notTls" }>;
 
 /** Converts `notTls` to a final outcome, when no other protocol is left to try. */
-function settled(outcome: DialOutcome | NotTls, { from, to }: Hello): DialOutcome {
+function finalOutcome(outcome: DialOutcome | NotTls, { from, to }: Handshake): DialOutcome {
   if (outcome.kind !== "notTls") return outcome;
   if (!outcome.isPlain) return { kind: "failed", reason: outcome.reason };
   const detail = `${to} does not accept TLS, and ${from} requires it: start ${to} with --peer-tls both or required`;
-  return { kind: "rejected", refusal: { code: "wrongProtocol", detail } };
+  return { kind: "rejected", rejection: { code: "wrongProtocol", detail } };
 }
 
-async function dialOnce(way: Way, attempt: Attempt, context: DialContext): Promise<DialOutcome | NotTls> {
-  const { address, hello, signal } = attempt;
+async function dialOnce(protocol: LinkProtocol, attempt: Attempt, context: DialContext): Promise<DialOutcome | NotTls> {
+  const { address, handshake, signal } = attempt;
   const { limits, counters, tls } = context;
   counters.dials += 1;
-  const begin = way === "tls" ? (socket: Socket): TLSSocket => tls.begin(socket) : null;
-  const opened = await openConnection(address, begin, limits, signal);
+  const startTls = protocol === "tls" ? (socket: Socket): TLSSocket => tls.startTls(socket) : null;
+  const opened = await openConnection(address, startTls, limits, signal);
   if (opened.kind !== "open") return opened;
   const { socket, secure } = opened;
-  const refusal = secure === null ? undefined : tls.refusalOf(hello.to, secure);
-  if (refusal === undefined) return await sayHello(socket, attempt, context);
-  socket.end(encodeHelloAnswer({ accepted: false, ...refusal }));
+  const rejection = secure === null ? undefined : tls.validateCertificate(handshake.to, secure);
+  if (rejection === undefined) return await performHandshake(socket, attempt, context);
+  socket.end(encodeHandshakeResponse({ accepted: false, ...rejection }));
   socket.destroySoon();
-  return { kind: "rejected", refusal };
+  return { kind: "rejected", rejection };
 }
 
-function sayHello(
+function performHandshake(
   socket: Socket,
-  { address, hello, version, signal }: Attempt,
+  { address, handshake, version, signal }: Attempt,
   context: DialContext,
 ): Promise<DialOutcome> {
   const { limits } = context;
   return new Promise((resolve) => {
-    const reader = new FrameReader(limits.helloBytesMax);
+    const reader = new FrameReader(limits.handshakeBytesMax);
     let lastError = "it closed the connection without a response";
     const timer = setTimeout(
       () => fail(`no response to the handshake from ${formatAddress(address)} in time`),
-      limits.helloTimeoutMs,
+      limits.handshakeTimeoutMs,
     );
 
     const settle = (outcome: DialOutcome): void => {
@@ -126,33 +132,35 @@ function sayHello(
     const onData = (chunk: Buffer): void => {
       const frames = orProtocolError("frameMalformed", () => reader.push(chunk));
       if (frames instanceof PeerProtocolError) {
-        settle({ kind: "rejected", refusal: { code: "wrongProtocol", detail: frames.message } });
+        settle({ kind: "rejected", rejection: { code: "wrongProtocol", detail: frames.message } });
         return;
       }
       const first = frames[0];
-      if (first !== undefined) settle(judge(first, hello, socket, context));
+      if (first !== undefined) settle(validateResponse(first, handshake, socket, context));
     };
 
     socket.on("error", onError).on("close", onClose).on("data", onData);
-    socket.write(encodeHello(hello, version));
+    socket.write(encodeHandshake(handshake, version));
     signal.addEventListener("abort", onAbort);
     if (signal.aborted) onAbort();
   });
 }
 
-function judge(frame: Uint8Array, hello: Hello, socket: Socket, context: DialContext): DialOutcome {
-  const answer = parseHelloAnswer(frame);
-  if (!answer.accepted) {
-    const { code, detail, version } = answer;
-    return { kind: "rejected", refusal: { code, detail }, ...(code === "wrongProtocol" ? { version } : null) };
+function validateResponse(frame: Uint8Array, handshake: Handshake, socket: Socket, context: DialContext): DialOutcome {
+  const response = parseHandshakeResponse(frame);
+  if (!response.accepted) {
+    const { code, detail, version } = response;
+    return { kind: "rejected", rejection: { code, detail }, ...(code === "wrongProtocol" ? { version } : null) };
   }
-  if (answer.nodeId !== hello.to) {
-    const detail = `${answer.nodeId} responds at the address of ${hello.to}`;
-    return { kind: "rejected", refusal: { code: "wrongNode", detail } };
+  if (response.nodeId !== handshake.to) {
+    const detail = `${response.nodeId} responds at the address of ${handshake.to}`;
+    return { kind: "rejected", rejection: { code: "wrongNode", detail } };
   }
-  const { nodeId, incarnation, levelMax } = answer;
-  const refusal =
-    levelRefusal(nodeId, levelMax, context.keeper.clusterLevel()) ??
-    incarnationRefusal(nodeId, incarnation, context.expectedIncarnation(nodeId));
-  return refusal === undefined ? { kind: "accepted", socket, incarnation, levelMax } : { kind: "rejected", refusal };
+  const { nodeId, incarnation, clusterVersionMax } = response;
+  const rejection =
+    validateClusterVersion(nodeId, clusterVersionMax, context.localNode.clusterVersion()) ??
+    validateIncarnation(nodeId, incarnation, context.expectedIncarnation(nodeId));
+  return rejection === undefined
+    ? { kind: "accepted", socket, incarnation, clusterVersionMax }
+    : { kind: "rejected", rejection };
 }

@@ -22,9 +22,9 @@ const unreadBytesMax = 4096;
 export function parseFrame(
   frame: Uint8Array,
   from: NodeId,
-  context: { readonly limits: LinkLimits; readonly keeper: { readonly nodeId: NodeId } },
+  context: { readonly limits: LinkLimits; readonly localNode: { readonly nodeId: NodeId } },
 ): readonly PeerMessage[] {
-  const link = { from, to: context.keeper.nodeId };
+  const link = { from, to: context.localNode.nodeId };
   const wires = listOf(decodeUntrusted(frame, context.limits.codec), "frame");
   return wires.map((wire) => parsePeerMessage(wire, link, context.limits));
 }
@@ -36,8 +36,8 @@ export class IncomingLink {
   readonly #socket: Socket;
   readonly #context: LinkContext;
   readonly #reader: FrameReader;
-  #heardAtMs: number = performance.now();
-  #closedHere = false;
+  #receivedAtMs: number = performance.now();
+  #isClosedLocally = false;
 
   /** `onClosed` is called once, whichever side closes the connection. */
   constructor(
@@ -68,7 +68,7 @@ export class IncomingLink {
 
   /** Whether the peer has sent anything recently. A live peer sends pings regularly. */
   get isAlive(): boolean {
-    return performance.now() - this.#heardAtMs < 2 * this.#context.limits.pingIntervalMs;
+    return performance.now() - this.#receivedAtMs < 2 * this.#context.limits.pingIntervalMs;
   }
 
   get isPaused(): boolean {
@@ -81,33 +81,33 @@ export class IncomingLink {
   }
 
   resume(): void {
-    this.#heardAtMs = performance.now();
+    this.#receivedAtMs = performance.now();
     this.#socket.resume();
   }
 
   /** Closes a connection that has been idle for too long. A live peer sends pings. */
   tick(nowMs: number, resumedAfterPause: boolean): void {
-    if (resumedAfterPause || this.isPaused || this.#context.isCut(this.from)) this.#heardAtMs = nowMs;
-    if (nowMs - this.#heardAtMs >= this.#context.limits.incomingIdleMs) this.close();
+    if (resumedAfterPause || this.isPaused || this.#context.isCut(this.from)) this.#receivedAtMs = nowMs;
+    if (nowMs - this.#receivedAtMs >= this.#context.limits.incomingIdleMs) this.close();
   }
 
   /** Closes the connection without reporting a disconnect. */
   close(): void {
-    this.#closedHere = true;
+    this.#isClosedLocally = true;
     this.#socket.destroy();
   }
 
   #onChunk(chunk: Buffer): void {
-    this.#heardAtMs = performance.now();
-    const unheard = this.#context.isCutFrom(this.from);
-    let alive = false;
+    this.#receivedAtMs = performance.now();
+    const isDropped = this.#context.isCutFrom(this.from);
+    let hasPing = false;
     const messages = orProtocolError("messageMalformed", () => {
       const frames = this.#reader.push(chunk);
-      if (unheard) return [];
+      if (isDropped) return [];
       const parsed: PeerMessage[] = [];
       for (const frame of frames) {
         const inFrame = parseFrame(frame, this.from, this.#context);
-        if (inFrame.length === 0) alive = true;
+        if (inFrame.length === 0) hasPing = true;
         for (const message of inFrame) parsed.push(message);
       }
       return parsed;
@@ -116,14 +116,14 @@ export class IncomingLink {
       this.#onViolation(messages);
       return;
     }
-    if (alive) this.#answerPing();
+    if (hasPing) this.#respondToPing();
     if (messages.length === 0) return;
     this.#context.counters.messagesReceived += messages.length;
     this.#context.deliver(this.sender, messages);
   }
 
-  #answerPing(): void {
-    this.#context.heardPing(this.from);
+  #respondToPing(): void {
+    this.#context.onPing(this.from);
     if (this.#context.isCutTo(this.from)) return;
     if (this.#socket.writableLength > unreadBytesMax) {
       this.close();
@@ -136,17 +136,17 @@ export class IncomingLink {
     const { counters, log } = this.#context;
     counters.protocolErrors += 1;
     const message = `the connection from peer ${this.from} is closed because it broke the protocol (${code}): ${detail}`;
-    log.say("warn", `violation ${this.from} ${code}`, message, { peer: this.from, code });
+    log.write("warn", `violation ${this.from} ${code}`, message, { peer: this.from, code });
     this.close();
   }
 
   #onClosed(reason: string): void {
-    if (this.#closedHere || this.#context.isCut(this.from)) return;
+    if (this.#isClosedLocally || this.#context.isCut(this.from)) return;
     const { counters, log } = this.#context;
     counters.disconnects += 1;
     const where = this.#reader.isBetweenFrames ? "" : ", in the middle of a frame";
     const message = `the connection from peer ${this.from} ended${where}: ${reason}`;
-    log.say("info", `ended from ${this.from}`, message, { peer: this.from });
+    log.write("info", `ended from ${this.from}`, message, { peer: this.from });
     this.#context.disconnected(this.from);
   }
 }

@@ -18,7 +18,7 @@ export interface LinkIdentity {
   readonly raftAddr: string;
   /** As in `Handshake`. */
   readonly voteHoldMs: number;
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
 }
 
 export interface LinkCallbacks {
@@ -29,11 +29,11 @@ export interface LinkCallbacks {
   /** The peer cannot be dialled, or does not respond to pings, so messages to it are lost. Called once per attempt. */
   onUnreachable(peer: NodeId): void;
   /** Query: the cluster version that a member must be able to read now. */
-  clusterLevel(): number;
+  clusterVersion(): number;
   /** Query: the incarnation of that node's data directory; empty or undefined if not known yet. */
   expectedIncarnation(nodeId: NodeId): string | undefined;
   /** Query: whether this node is in contact with a leader. If not, its configuration may be outdated. */
-  hearsLeader(): boolean;
+  hasLeaderContact(): boolean;
   readonly onSnapshotChunk: OnSnapshotChunk;
   readonly onLog: WriteLogLine;
 }

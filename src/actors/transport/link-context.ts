@@ -5,8 +5,8 @@
 
 import type { NodeId } from "../../raft/types.ts";
 import type { PeerTls } from "./peer-tls.ts";
-import type { QuietLog } from "./quiet-log.ts";
-import type { Doorkeeper, Hello, Purpose } from "./wire/handshake.ts";
+import type { ThrottledLog } from "./quiet-log.ts";
+import type { Handshake, LocalNode, Purpose } from "./wire/handshake.ts";
 import type { LinkLimits } from "./wire/limits.ts";
 import type { PeerMessage } from "./wire/message-parser.ts";
 
@@ -16,7 +16,7 @@ export interface LinkCounters {
   dialsFailed: number;
   accepted: number;
   /** Handshakes that this node rejected, and its own that peers rejected. */
-  hellosRefused: number;
+  handshakesRejected: number;
   disconnects: number;
   protocolErrors: number;
   framesSent: number;
@@ -31,16 +31,16 @@ export interface Sender {
   /** The incarnation of its data directory. */
   readonly incarnation: string;
   /** The highest cluster version that it reads. */
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
 }
 
 export interface LinkContext {
   readonly limits: LinkLimits;
-  readonly keeper: Doorkeeper;
+  readonly localNode: LocalNode;
   readonly tls: PeerTls;
-  readonly log: QuietLog;
+  readonly log: ThrottledLog;
   readonly counters: LinkCounters;
-  helloTo(peer: NodeId, purpose: Purpose): Hello;
+  handshakeFor(peer: NodeId, purpose: Purpose): Handshake;
   /** The incarnation expected when that node is dialled. Empty or undefined allows any. */
   expectedIncarnation(peer: NodeId): string | undefined;
   /** Fault injection: whether traffic to that node is dropped. */
@@ -51,17 +51,17 @@ export interface LinkContext {
   isCut(peer: NodeId): boolean;
   deliver(from: Sender, messages: readonly PeerMessage[]): void;
   /** Called for each ping from the peer, which shows that it is up. */
-  heardPing(from: NodeId): void;
+  onPing(from: NodeId): void;
   disconnected(peer: NodeId): void;
   unreachable(peer: NodeId): void;
 }
 
-export function noCounts(): LinkCounters {
+export function createLinkCounters(): LinkCounters {
   return {
     dials: 0,
     dialsFailed: 0,
     accepted: 0,
-    hellosRefused: 0,
+    handshakesRejected: 0,
     disconnects: 0,
     protocolErrors: 0,
     framesSent: 0,

@@ -12,26 +12,26 @@ import type { Message } from "../../raft/message.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { IncomingLink } from "./incoming-link.ts";
 import type { LinkCallbacks, LinkCuts, LinkIdentity } from "./link-callbacks.ts";
-import { type LinkContext, type LinkCounters, noCounts } from "./link-context.ts";
+import { createLinkCounters, type LinkContext, type LinkCounters } from "./link-context.ts";
 import { Listener } from "./listener.ts";
 import { PeerLink } from "./peer-link.ts";
-import { PeerTls, wayOf } from "./peer-tls.ts";
-import { QuietLog } from "./quiet-log.ts";
+import { PeerTls, tlsSuffixOf } from "./peer-tls.ts";
+import { ThrottledLog } from "./quiet-log.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { type ReadSnapshotPart, sendSnapshot } from "./snapshot-sender.ts";
-import { type Hello, incarnationRefusal, levelRefusal } from "./wire/handshake.ts";
+import { type Handshake, validateClusterVersion, validateIncarnation } from "./wire/handshake.ts";
 import { defaultLinkLimits, type LinkLimits } from "./wire/limits.ts";
 import type { PeerMessage } from "./wire/message-parser.ts";
 import { framesOf } from "./wire/peer-frames.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
-interface SnapshotUnderWay {
+interface SnapshotInFlight {
   readonly peer: NodeId;
   readonly abort: AbortController;
 }
 
 /** The address that a peer advertises, and the configured address that it overrides. */
-interface Claim {
+interface AddressOverride {
   readonly address: Address;
   readonly insteadOf: Address;
 }
@@ -40,7 +40,7 @@ interface Claim {
 const tickIntervalMs = 500;
 
 export class Links {
-  readonly counters: LinkCounters = noCounts();
+  readonly counters: LinkCounters = createLinkCounters();
   readonly #identity: LinkIdentity;
   readonly #callbacks: LinkCallbacks;
   readonly #limits: LinkLimits;
@@ -50,12 +50,12 @@ export class Links {
   /** The newest connection of each peer; an older one is closed. */
   readonly #incoming = new Map<NodeId, IncomingLink>();
   readonly #receivers = new Map<NodeId, SnapshotReceiver>();
-  readonly #senders = new Map<NodeId, SnapshotUnderWay>();
+  readonly #senders = new Map<NodeId, SnapshotInFlight>();
   #peers: ReadonlyMap<NodeId, Address> = new Map();
   /** The peers that are expected while the configuration is unknown. */
   readonly #expected = new Map<NodeId, Address>();
   /** Addresses that peers advertise, mostly on an open connection, and that override the configuration. */
-  readonly #claims = new Map<NodeId, Claim>();
+  readonly #overrides = new Map<NodeId, AddressOverride>();
   #cuts: { readonly to: ReadonlySet<NodeId>; readonly from: ReadonlySet<NodeId> } = { to: new Set(), from: new Set() };
   #raftAddr: string;
   #paused = false;
@@ -80,7 +80,7 @@ export class Links {
     this.#listener = new Listener(this.#context, {
       incarnation: identity.incarnation,
       establishedCount: () => this.#incoming.size + this.#receivers.size,
-      onWelcome: (socket, hello) => this.#onWelcome(socket, hello),
+      onAccepted: (socket, handshake) => this.#onAccepted(socket, handshake),
     });
     this.#ticker = setInterval(() => this.#tick(), tickIntervalMs);
   }
@@ -100,7 +100,7 @@ export class Links {
     const [insteadOf, address] = [this.#peers.get(peer), parseDialledAddress(raftAddr)];
     if (this.#peers.size === 0 && address !== null) this.#expected.set(peer, address);
     if (insteadOf === undefined || address === null || this.#incoming.has(peer)) return;
-    this.#claims.set(peer, { address, insteadOf });
+    this.#overrides.set(peer, { address, insteadOf });
     this.#outgoing.get(peer)?.moveTo(address);
   }
 
@@ -124,8 +124,8 @@ export class Links {
   setPeers(peers: ReadonlyMap<NodeId, Address>): void {
     const before = this.#peers;
     this.#peers = new Map([...peers].filter(([peer]) => peer !== this.#identity.nodeId));
-    this.#judgeAgain();
-    for (const [peer, address] of this.#peers) if (!before.has(peer)) this.#believeHello(peer, address);
+    this.#revalidate();
+    for (const [peer, address] of this.#peers) if (!before.has(peer)) this.#preferAdvertised(peer, address);
     for (const [peer, address] of this.#peers) {
       const link = this.#outgoing.get(peer);
       if (link === undefined) this.#outgoing.set(peer, new PeerLink(peer, address, this.#context));
@@ -153,7 +153,7 @@ export class Links {
     const frames = orProtocolError("frameTooLarge", () => framesOf(messages, this.#limits.frameBytesMax));
     if (frames instanceof PeerProtocolError) {
       const message = `a message for peer ${peer} cannot be sent: ${frames.message}`;
-      this.#context.log.say("error", `too large ${peer}`, message, { peer });
+      this.#context.log.write("error", `too large ${peer}`, message, { peer });
       return false;
     }
     return link.send(frames);
@@ -168,12 +168,12 @@ export class Links {
     this.#senders.get(peer)?.abort.abort();
     const address = this.#outgoing.get(peer)?.address;
     if (this.#closed || address === undefined || this.#isCut(peer)) return false;
-    const underWay: SnapshotUnderWay = { peer, abort: new AbortController() };
-    this.#senders.set(peer, underWay);
+    const inFlight: SnapshotInFlight = { peer, abort: new AbortController() };
+    this.#senders.set(peer, inFlight);
     try {
-      return await sendSnapshot(peer, address, message, readPart, this.#context, underWay.abort.signal);
+      return await sendSnapshot(peer, address, message, readPart, this.#context, inFlight.abort.signal);
     } finally {
-      if (this.#senders.get(peer) === underWay) this.#senders.delete(peer);
+      if (this.#senders.get(peer) === inFlight) this.#senders.delete(peer);
     }
   }
 
@@ -226,20 +226,20 @@ export class Links {
     await this.#listener.close();
   }
 
-  #judgeAgain(): void {
+  #revalidate(): void {
     const callbacks = this.#callbacks;
     for (const link of [...this.#incoming.values(), ...this.#receivers.values()]) {
-      const { nodeId, incarnation, levelMax } = link.sender;
-      const refusal =
-        levelRefusal(nodeId, levelMax, callbacks.clusterLevel()) ??
-        incarnationRefusal(nodeId, incarnation, callbacks.expectedIncarnation(nodeId));
-      if (refusal === undefined) continue;
-      const message = `the connection from peer ${link.from} is closed: ${refusal.detail}`;
-      this.#context.log.say("warn", `revalidated ${link.from}`, message, { peer: link.from });
+      const { nodeId, incarnation, clusterVersionMax } = link.sender;
+      const rejection =
+        validateClusterVersion(nodeId, clusterVersionMax, callbacks.clusterVersion()) ??
+        validateIncarnation(nodeId, incarnation, callbacks.expectedIncarnation(nodeId));
+      if (rejection === undefined) continue;
+      const message = `the connection from peer ${link.from} is closed: ${rejection.detail}`;
+      this.#context.log.write("warn", `revalidated ${link.from}`, message, { peer: link.from });
       link.close();
       if (link instanceof IncomingLink) this.#onIncomingClosed(link);
     }
-    for (const [peer, link] of this.#outgoing) link.keepTo(this.#context.expectedIncarnation(peer) ?? "");
+    for (const [peer, link] of this.#outgoing) link.requireIncarnation(this.#context.expectedIncarnation(peer) ?? "");
   }
 
   #isCut(peer: NodeId): boolean {
@@ -247,12 +247,12 @@ export class Links {
   }
 
   #makeContext(tls: PortTls): LinkContext {
-    const { nodeId, clusterId, incarnation, voteHoldMs, levelMax } = this.#identity;
+    const { nodeId, clusterId, incarnation, voteHoldMs, clusterVersionMax } = this.#identity;
     const callbacks = this.#callbacks;
     const unlessClosed = (call: () => void): void => {
       if (!this.#closed) call();
     };
-    const log = new QuietLog(callbacks.onLog, this.#limits.logIntervalMs);
+    const log = new ThrottledLog(callbacks.onLog, this.#limits.logIntervalMs);
     const hosts = (): Iterable<readonly [NodeId, string]> =>
       [...(this.#peers.size === 0 ? this.#expected : this.#peers)].map(([peer, { host }]) => [peer, host]);
     return {
@@ -260,21 +260,21 @@ export class Links {
       counters: this.counters,
       log,
       tls: new PeerTls(tls, hosts, log),
-      keeper: {
+      localNode: {
         nodeId,
         clusterId,
         voteHoldMs,
-        levelMax,
-        clusterLevel: () => callbacks.clusterLevel(),
+        clusterVersionMax,
+        clusterVersion: () => callbacks.clusterVersion(),
         expectedIncarnation: (peer) => callbacks.expectedIncarnation(peer),
-        mayBeReplaced: (peer) => !this.#incoming.has(peer) && !callbacks.hearsLeader(),
+        mayBeReplaced: (peer) => !this.#incoming.has(peer) && !callbacks.hasLeaderContact(),
         runsElsewhere: ({ from, incarnation, raftAddr }) => {
           const link = this.#incoming.get(from);
           const isOther = link?.isAlive === true && !link.isPaused && link.raftAddr !== raftAddr;
           return isOther && link.sender.incarnation === incarnation ? link.raftAddr : undefined;
         },
       },
-      helloTo: (peer, purpose): Hello => ({
+      handshakeFor: (peer, purpose): Handshake => ({
         clusterId,
         from: nodeId,
         to: peer,
@@ -282,8 +282,8 @@ export class Links {
         purpose,
         raftAddr: this.#raftAddr,
         voteHoldMs,
-        levelMax,
-        level: callbacks.clusterLevel(),
+        clusterVersionMax,
+        clusterVersion: callbacks.clusterVersion(),
       }),
       // Send to the same incarnation that this node receives from.
       expectedIncarnation: (peer) =>
@@ -292,16 +292,16 @@ export class Links {
       isCutFrom: (peer) => this.#cuts.from.has(peer),
       isCut: (peer) => this.#isCut(peer),
       deliver: (from, messages) => unlessClosed(() => callbacks.onMessages(from, messages)),
-      heardPing: (from) => this.#outgoing.get(from)?.redial(),
+      onPing: (from) => this.#outgoing.get(from)?.redial(),
       disconnected: (peer) => unlessClosed(() => callbacks.onDisconnected(peer)),
       unreachable: (peer) => unlessClosed(() => callbacks.onUnreachable(peer)),
     };
   }
 
-  #onWelcome(socket: Socket, hello: Hello): void {
-    const { from, incarnation, levelMax } = hello;
-    const sender = { nodeId: from, incarnation, levelMax };
-    if (hello.purpose === "snapshot") {
+  #onAccepted(socket: Socket, handshake: Handshake): void {
+    const { from, incarnation, clusterVersionMax } = handshake;
+    const sender = { nodeId: from, incarnation, clusterVersionMax };
+    if (handshake.purpose === "snapshot") {
       this.#receivers.get(from)?.close();
       const onClosed = (receiver: SnapshotReceiver): void => {
         if (this.#receivers.get(from) === receiver) this.#receivers.delete(from);
@@ -311,52 +311,52 @@ export class Links {
       return;
     }
     this.#incoming.get(from)?.close();
-    const { raftAddr } = hello;
+    const { raftAddr } = handshake;
     const link = new IncomingLink({ sender, raftAddr }, socket, this.#context, (closed) => {
       this.#onIncomingClosed(closed);
     });
     this.#incoming.set(from, link);
     if (this.#paused) link.pause();
-    this.#reach(hello, wayOf(socket));
-    this.#outgoing.get(from)?.keepTo(incarnation);
+    this.#dialBack(handshake, tlsSuffixOf(socket));
+    this.#outgoing.get(from)?.requireIncarnation(incarnation);
   }
 
   /** A peer that has just connected is up, and its own address is the most reliable one. */
-  #reach({ from, raftAddr }: Hello, way: string): void {
-    const known = this.#outgoing.get(from);
+  #dialBack({ from, raftAddr }: Handshake, tlsSuffix: string): void {
+    const current = this.#outgoing.get(from);
     const address = parseDialledAddress(raftAddr);
     if (address !== null) {
       const insteadOf = this.#peers.get(from);
-      if (insteadOf !== undefined) this.#claims.set(from, { address, insteadOf });
-      if (known === undefined) this.#outgoing.set(from, new PeerLink(from, address, this.#context));
-      else known.moveTo(address);
+      if (insteadOf !== undefined) this.#overrides.set(from, { address, insteadOf });
+      if (current === undefined) this.#outgoing.set(from, new PeerLink(from, address, this.#context));
+      else current.moveTo(address);
     }
-    known?.retryNow();
+    current?.retryNow();
     const fields = { peer: from, address: address === null ? "" : formatAddress(address) };
-    this.#context.log.say("info", `accepted ${from}`, `peer ${from} has connected${way}`, fields);
+    this.#context.log.write("info", `accepted ${from}`, `peer ${from} has connected${tlsSuffix}`, fields);
   }
 
   /** Prefers the handshake's address: a newly applied configuration may be old, as while the log is replayed. */
-  #believeHello(peer: NodeId, insteadOf: Address): void {
+  #preferAdvertised(peer: NodeId, insteadOf: Address): void {
     const address = parseDialledAddress(this.#incoming.get(peer)?.raftAddr ?? "");
-    if (address !== null) this.#claims.set(peer, { address, insteadOf });
+    if (address !== null) this.#overrides.set(peer, { address, insteadOf });
   }
 
   #onIncomingClosed(link: IncomingLink): void {
     if (this.#incoming.get(link.from) !== link) return;
     this.#incoming.delete(link.from);
-    this.#claims.delete(link.from);
+    this.#overrides.delete(link.from);
     const address = this.#peers.get(link.from);
     if (address !== undefined) this.#outgoing.get(link.from)?.moveTo(address);
     this.#dropUnwanted(link.from);
   }
 
   /** Where to dial a peer whose configured address is `current`. */
-  #addressOf(peer: NodeId, known: Address): Address {
-    const claim = this.#claims.get(peer);
-    if (claim !== undefined && formatAddress(claim.insteadOf) === formatAddress(known)) return claim.address;
-    this.#claims.delete(peer);
-    return known;
+  #addressOf(peer: NodeId, current: Address): Address {
+    const override = this.#overrides.get(peer);
+    if (override !== undefined && formatAddress(override.insteadOf) === formatAddress(current)) return override.address;
+    this.#overrides.delete(peer);
+    return current;
   }
 
   #dropUnwanted(peer: NodeId): void {
@@ -370,7 +370,7 @@ export class Links {
     const resumedAfterPause = nowMs - this.#tickedAtMs > 4 * tickIntervalMs;
     this.#tickedAtMs = nowMs;
     // Without a leader, any incarnation is accepted. A wrong one that stayed connected would lock out the real member.
-    if (this.#callbacks.hearsLeader()) this.#judgeAgain();
+    if (this.#callbacks.hasLeaderContact()) this.#revalidate();
     for (const link of this.#outgoing.values()) link.tick(nowMs, resumedAfterPause);
     for (const link of this.#incoming.values()) link.tick(nowMs, resumedAfterPause);
     for (const receiver of this.#receivers.values()) receiver.tick(nowMs, resumedAfterPause);

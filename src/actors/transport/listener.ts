@@ -13,18 +13,18 @@ import type { LinkContext } from "./link-context.ts";
 import type { LogLevel } from "./quiet-log.ts";
 import { FrameReader } from "./wire/frame.ts";
 import {
-  encodeHelloAnswer,
-  type Hello,
-  parseHello,
-  parseHelloAnswer,
-  type Refusal,
-  refusalOf,
-  type VersionedHello,
+  encodeHandshakeResponse,
+  type Handshake,
+  type HandshakeRejection,
+  parseHandshake,
+  parseHandshakeResponse,
+  type VersionedHandshake,
+  validateHandshake,
 } from "./wire/handshake.ts";
 import { orProtocolError, PeerProtocolError } from "./wire/protocol-error.ts";
 
 /** A connection whose handshake has had no response yet. */
-interface Stranger {
+interface UnidentifiedConnection {
   /** The socket to write to: the accepted one, or its TLS wrapper. */
   socket: Socket;
   /** The same socket, if it has TLS. */
@@ -39,7 +39,7 @@ interface Stranger {
 
 export interface ListenerHandlers {
   /** Called once the handshake is accepted and the response is sent. The handler owns the socket from now on. */
-  onWelcome(socket: Socket, hello: Hello): void;
+  onAccepted(socket: Socket, handshake: Handshake): void;
   /** The incarnation of this node's data directory, sent in the response. */
   readonly incarnation: string;
   /** The number of accepted connections that have completed the handshake. */
@@ -51,7 +51,7 @@ export class Listener {
   readonly #handlers: ListenerHandlers;
   readonly #server: Server;
   /** Oldest first. */
-  readonly #strangers = new Set<Stranger>();
+  readonly #unidentified = new Set<UnidentifiedConnection>();
 
   constructor(context: LinkContext, handlers: ListenerHandlers) {
     this.#context = context;
@@ -59,10 +59,10 @@ export class Listener {
     this.#server = createServer({ noDelay: true, keepAlive: true, keepAliveInitialDelay: 10_000 }, (socket) =>
       this.#onConnection(socket),
     );
-    this.#server.maxConnections = context.limits.connectionsMax + context.limits.strangersMax;
+    this.#server.maxConnections = context.limits.connectionsMax + context.limits.unidentifiedConnectionsMax;
     this.#server.on("drop", (dropped) => {
       const message = `a connection from ${dropped?.remoteAddress ?? "somewhere"} is dropped: this node has reached its connection limit`;
-      context.log.say("warn", "drop", message, {});
+      context.log.write("warn", "drop", message, {});
     });
   }
 
@@ -79,7 +79,7 @@ export class Listener {
         this.#server.off("error", onError);
         // A later error affects one accept (out of descriptors), not the listener.
         this.#server.on("error", (error) => {
-          this.#context.log.say("error", "listener", `a peer could not be accepted: ${error.message}`, {});
+          this.#context.log.write("error", "listener", `a peer could not be accepted: ${error.message}`, {});
         });
         const bound = this.#server.address();
         resolve(typeof bound === "object" && bound !== null ? bound.port : address.port);
@@ -89,30 +89,30 @@ export class Listener {
 
   /** Closes the connections that fault injection has held, so that their peers dial again. */
   dropHeld(): void {
-    for (const stranger of this.#strangers) if (stranger.held) this.#drop(stranger);
+    for (const connection of this.#unidentified) if (connection.held) this.#drop(connection);
   }
 
   /** Resolves when the listener is closed. The owners of established connections must close those. */
   close(): Promise<void> {
-    for (const stranger of this.#strangers) this.#drop(stranger);
+    for (const connection of this.#unidentified) this.#drop(connection);
     return new Promise((resolve) => {
       this.#server.close(() => resolve());
     });
   }
 
   #onConnection(socket: Socket): void {
-    const { limits, log, tls, keeper } = this.#context;
-    const reader = new FrameReader(limits.helloBytesMax);
+    const { limits, log, tls, localNode } = this.#context;
+    const reader = new FrameReader(limits.handshakeBytesMax);
     const address = socket.remoteAddress ?? "somewhere";
-    const onData = (chunk: Buffer): void => this.#onChunk(stranger, reader, chunk);
+    const onData = (chunk: Buffer): void => this.#onChunk(connection, reader, chunk);
     const onError = (): void => undefined;
-    const onClose = (): void => this.#drop(stranger);
+    const onClose = (): void => this.#drop(connection);
     const timer = setTimeout(() => {
-      const message = `a connection from ${address} is closed: it sent no handshake within ${limits.helloTimeoutMs} ms`;
-      log.say("info", `mute ${address}`, message, { address });
-      this.#drop(stranger);
-    }, limits.helloTimeoutMs);
-    const stranger: Stranger = {
+      const message = `a connection from ${address} is closed: it sent no handshake within ${limits.handshakeTimeoutMs} ms`;
+      log.write("info", `mute ${address}`, message, { address });
+      this.#drop(connection);
+    }, limits.handshakeTimeoutMs);
+    const connection: UnidentifiedConnection = {
       socket,
       secure: null,
       address,
@@ -120,9 +120,9 @@ export class Listener {
       held: false,
       release: () => {
         clearTimeout(timer);
-        this.#strangers.delete(stranger);
+        this.#unidentified.delete(connection);
         socket.off("close", onClose);
-        stranger.socket.off("data", onData);
+        connection.socket.off("data", onData);
       },
     };
     socket.on("error", onError).on("close", onClose);
@@ -132,107 +132,118 @@ export class Listener {
         return;
       }
       if (tls.mode === "off") {
-        const detail = `it uses TLS, and ${keeper.nodeId} does not accept it: start ${keeper.nodeId} with --peer-tls both`;
+        const detail = `it uses TLS, and ${localNode.nodeId} does not accept it: start ${localNode.nodeId} with --peer-tls both`;
         // Only `info`: a node in mode `both` always tries TLS first.
-        this.#refuse(stranger, undefined, { code: "wrongProtocol", detail }, "info");
+        this.#reject(connection, undefined, { code: "wrongProtocol", detail }, "info");
         return;
       }
       tls.accept(socket, (secure) => {
-        stranger.socket = secure;
-        stranger.secure = secure;
+        connection.socket = secure;
+        connection.secure = secure;
         secure.on("data", onData).on("error", onError);
       });
     });
-    this.#strangers.add(stranger);
-    const [oldest] = this.#strangers;
-    if (this.#strangers.size > limits.strangersMax && oldest !== undefined) this.#drop(oldest);
+    this.#unidentified.add(connection);
+    const [oldest] = this.#unidentified;
+    if (this.#unidentified.size > limits.unidentifiedConnectionsMax && oldest !== undefined) this.#drop(oldest);
   }
 
-  #onChunk(stranger: Stranger, reader: FrameReader, chunk: Buffer): void {
-    if (stranger.held) return;
+  #onChunk(connection: UnidentifiedConnection, reader: FrameReader, chunk: Buffer): void {
+    if (connection.held) return;
     const frames = orProtocolError("frameMalformed", () => reader.push(chunk));
     if (frames instanceof PeerProtocolError) {
-      this.#refuse(stranger, undefined, { code: "wrongProtocol", detail: `its first frame is invalid: ${frames.message}` });
+      this.#reject(connection, undefined, {
+        code: "wrongProtocol",
+        detail: `its first frame is invalid: ${frames.message}`,
+      });
       return;
     }
     const first = frames[0];
     if (first === undefined) return;
-    const objection = stranger.secure === null ? null : parseHelloAnswer(first);
-    if (objection?.accepted === false && objection.version !== undefined) {
-      this.#onObjection(stranger, objection);
+    const peerRejection = connection.secure === null ? null : parseHandshakeResponse(first);
+    if (peerRejection?.accepted === false && peerRejection.version !== undefined) {
+      this.#onPeerRejection(connection, peerRejection);
       return;
     }
-    const hello = parseHello(first);
-    if ("code" in hello) {
-      this.#refuse(stranger, undefined, hello);
+    const handshake = parseHandshake(first);
+    if ("code" in handshake) {
+      this.#reject(connection, undefined, handshake);
     } else if (frames.length > 1 || !reader.isBetweenFrames) {
-      this.#refuse(stranger, hello, { code: "wrongProtocol", detail: "it sent more data before the handshake response" });
+      this.#reject(connection, handshake, {
+        code: "wrongProtocol",
+        detail: "it sent more data before the handshake response",
+      });
     } else {
-      this.#onHello(stranger, hello);
+      this.#onHandshake(connection, handshake);
     }
   }
 
-  #onHello(stranger: Stranger, hello: VersionedHello): void {
-    const { keeper, limits, counters } = this.#context;
-    const refusal = this.#refusalOfWay(stranger, hello) ?? refusalOf(hello, keeper);
-    if (refusal !== undefined) {
-      this.#refuse(stranger, hello, refusal);
-    } else if (this.#context.isCut(hello.from)) {
-      stranger.held = true;
+  #onHandshake(connection: UnidentifiedConnection, handshake: VersionedHandshake): void {
+    const { localNode, limits, counters } = this.#context;
+    const rejection = this.#validateTls(connection, handshake) ?? validateHandshake(handshake, localNode);
+    if (rejection !== undefined) {
+      this.#reject(connection, handshake, rejection);
+    } else if (this.#context.isCut(handshake.from)) {
+      connection.held = true;
     } else if (this.#handlers.establishedCount() >= limits.connectionsMax) {
-      this.#refuse(stranger, hello, {
+      this.#reject(connection, handshake, {
         code: "tooManyConnections",
         detail: `this node accepts at most ${limits.connectionsMax} connections`,
       });
     } else {
-      stranger.release();
+      connection.release();
       counters.accepted += 1;
-      const { nodeId, levelMax } = keeper;
-      const answer = { accepted: true, nodeId, incarnation: this.#handlers.incarnation, levelMax } as const;
-      stranger.socket.write(encodeHelloAnswer(answer, hello.version));
-      this.#handlers.onWelcome(stranger.socket, hello);
+      const { nodeId, clusterVersionMax } = localNode;
+      const response = { accepted: true, nodeId, incarnation: this.#handlers.incarnation, clusterVersionMax } as const;
+      connection.socket.write(encodeHandshakeResponse(response, handshake.version));
+      this.#handlers.onAccepted(connection.socket, handshake);
     }
   }
 
   /** Checks the connection's certificate, or that a plain connection is allowed. */
-  #refusalOfWay({ secure }: Stranger, { from }: Hello): Refusal | undefined {
-    const { tls, keeper } = this.#context;
-    if (secure !== null) return tls.refusalOf(from, secure);
+  #validateTls({ secure }: UnidentifiedConnection, { from }: Handshake): HandshakeRejection | undefined {
+    const { tls, localNode } = this.#context;
+    if (secure !== null) return tls.validateCertificate(from, secure);
     if (tls.mode !== "required") return undefined;
     const detail =
-      `${from} does not use TLS, and ${keeper.nodeId} requires it: start ${from} with --peer-tls-cert, ` +
+      `${from} does not use TLS, and ${localNode.nodeId} requires it: start ${from} with --peer-tls-cert, ` +
       "--peer-tls-key and --peer-tls-ca";
     return { code: "wrongProtocol", detail };
   }
 
   /** Handles a rejection that arrives instead of a handshake: the dialer does not accept this node's certificate. */
-  #onObjection(stranger: Stranger, { code, detail }: Refusal): void {
+  #onPeerRejection(connection: UnidentifiedConnection, { code, detail }: HandshakeRejection): void {
     const { counters, log } = this.#context;
-    const { address, secure } = stranger;
-    counters.hellosRefused += 1;
+    const { address, secure } = connection;
+    counters.handshakesRejected += 1;
     // Text from an unauthenticated client is not logged.
     const why = secure?.authorized === true ? `: ${detail}` : "";
     const message = `a node at ${address} has dialled this one and rejects it (${code})${why}`;
-    log.say("warn", `objection ${address} ${code}`, message, { address, code });
-    this.#drop(stranger);
+    log.write("warn", `objection ${address} ${code}`, message, { address, code });
+    this.#drop(connection);
   }
 
-  #refuse(stranger: Stranger, hello: VersionedHello | undefined, refusal: Refusal, level: LogLevel = "warn"): void {
+  #reject(
+    connection: UnidentifiedConnection,
+    handshake: VersionedHandshake | undefined,
+    rejection: HandshakeRejection,
+    level: LogLevel = "warn",
+  ): void {
     const { counters, log } = this.#context;
-    const { address, socket } = stranger;
-    const { code, detail } = refusal;
-    counters.hellosRefused += 1;
-    const who = hello === undefined ? "a connection" : `peer ${hello.from}`;
-    const peer = hello?.from ?? null;
-    const message = `${who} from ${address} is rejected (${code}): ${detail}`;
-    log.say(level, `reject ${peer ?? address} ${code}`, message, { peer, address, code });
-    stranger.release();
-    socket.end(encodeHelloAnswer({ accepted: false, code, detail }, hello?.version));
+    const { address, socket } = connection;
+    const { code, detail } = rejection;
+    counters.handshakesRejected += 1;
+    const subject = handshake === undefined ? "a connection" : `peer ${handshake.from}`;
+    const peer = handshake?.from ?? null;
+    const message = `${subject} from ${address} is rejected (${code}): ${detail}`;
+    log.write(level, `reject ${peer ?? address} ${code}`, message, { peer, address, code });
+    connection.release();
+    socket.end(encodeHandshakeResponse({ accepted: false, code, detail }, handshake?.version));
     socket.destroySoon();
   }
 
-  #drop(stranger: Stranger): void {
-    stranger.release();
-    stranger.socket.destroy();
+  #drop(connection: UnidentifiedConnection): void {
+    connection.release();
+    connection.socket.destroy();
   }
 }

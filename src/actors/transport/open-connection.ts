@@ -9,7 +9,7 @@ import type { Address } from "../../base/address/address.ts";
 import { handshakeFaultOf } from "../../base/tls/fault.ts";
 import type { LinkLimits } from "./wire/limits.ts";
 
-export type Opened =
+export type OpenResult =
   /** `secure` is the same socket, if it has TLS. The socket has an error listener. */
   | { readonly kind: "open"; readonly socket: Socket; readonly secure: TLSSocket | null }
   | { readonly kind: "failed"; readonly reason: string }
@@ -28,10 +28,10 @@ const noRecordCode = "ERR_SSL_WRONG_VERSION_NUMBER";
  */
 export function openConnection(
   address: Address,
-  begin: ((socket: Socket) => TLSSocket) | null,
+  startTls: ((socket: Socket) => TLSSocket) | null,
   limits: LinkLimits,
   signal: AbortSignal,
-): Promise<Opened> {
+): Promise<OpenResult> {
   return new Promise((resolve) => {
     const raw = connect({
       host: address.host,
@@ -40,10 +40,10 @@ export function openConnection(
       keepAlive: true,
       keepAliveInitialDelay: keepAliveDelayMs,
     });
-    let last = { message: "it closed the connection without a response", code: "" };
+    let lastError = { message: "it closed the connection without a response", code: "" };
     let timer = setTimeout(() => fail("no connection in time"), limits.connectTimeoutMs);
 
-    const settle = (opened: Opened): void => {
+    const settle = (opened: OpenResult): void => {
       clearTimeout(timer);
       signal.removeEventListener("abort", onAbort);
       // The error listeners stay: a socket that is being destroyed may still report one.
@@ -53,18 +53,18 @@ export function openConnection(
     const fail = (reason: string): void => settle({ kind: "failed", reason });
     const onAbort = (): void => fail("aborted");
     const onError = (error: NodeJS.ErrnoException): void => {
-      last = { message: handshakeFaultOf(error), code: error.code ?? "" };
+      lastError = { message: handshakeFaultOf(error), code: error.code ?? "" };
     };
-    const onClose = (): void => fail(last.message);
+    const onClose = (): void => fail(lastError.message);
     const secure = (start: (socket: Socket) => TLSSocket): void => {
       clearTimeout(timer);
-      timer = setTimeout(() => fail("no TLS handshake in time"), limits.helloTimeoutMs);
+      timer = setTimeout(() => fail("no TLS handshake in time"), limits.handshakeTimeoutMs);
       const socket = start(raw);
       const onEnd = (): void => {
         // Any other OpenSSL code means that the other end did use TLS.
-        const isTls = last.code.startsWith("ERR_SSL_") && last.code !== noRecordCode;
-        if (isTls) fail(`the TLS handshake failed: ${last.message}`);
-        else settle({ kind: "notTls", reason: last.message, isPlain: last.code === noRecordCode });
+        const isTls = lastError.code.startsWith("ERR_SSL_") && lastError.code !== noRecordCode;
+        if (isTls) fail(`the TLS handshake failed: ${lastError.message}`);
+        else settle({ kind: "notTls", reason: lastError.message, isPlain: lastError.code === noRecordCode });
       };
       socket.on("error", onError).once("close", onEnd);
       socket.once("secureConnect", () => {
@@ -76,8 +76,8 @@ export function openConnection(
     raw.on("error", onError).once("close", onClose);
     raw.once("connect", () => {
       raw.off("close", onClose);
-      if (begin === null) settle({ kind: "open", socket: raw, secure: null });
-      else secure(begin);
+      if (startTls === null) settle({ kind: "open", socket: raw, secure: null });
+      else secure(startTls);
     });
     signal.addEventListener("abort", onAbort);
     if (signal.aborted) onAbort();

@@ -9,7 +9,7 @@ import { type Address, formatAddress } from "../../base/address/address.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { type DialOutcome, dial } from "./dial.ts";
 import type { LinkContext } from "./link-context.ts";
-import { wayOf } from "./peer-tls.ts";
+import { tlsSuffixOf } from "./peer-tls.ts";
 import type { LogLevel } from "./quiet-log.ts";
 import { encodeFrame } from "./wire/frame.ts";
 
@@ -31,12 +31,12 @@ interface EstablishedLink {
   readonly socket: Socket;
   /** The incarnation of the process that responded. */
   readonly incarnation: string;
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
   pingedAtMs: number;
   /** Since when a ping has been outstanding with no sign that the peer reads. Null if none is outstanding. */
   silentSinceMs: number | null;
   /** Bytes passed to the kernel, as of the last tick. */
-  handedBytes: number;
+  flushedBytes: number;
 }
 
 const pingFrame: Uint8Array = encodeFrame([]);
@@ -81,9 +81,9 @@ export class PeerLink {
   send(frames: readonly Uint8Array[]): boolean {
     const socket = this.#state.kind === "established" && frames.length > 1 ? this.#state.socket : null;
     socket?.cork();
-    const areTaken = frames.every((frame) => this.#sendFrame(frame));
+    const areAccepted = frames.every((frame) => this.#sendFrame(frame));
     socket?.uncork();
-    return areTaken;
+    return areAccepted;
   }
 
   #sendFrame(frame: Uint8Array): boolean {
@@ -108,7 +108,7 @@ export class PeerLink {
   moveTo(address: Address): void {
     if (address.host === this.#address.host && address.port === this.#address.port) return;
     this.#address = address;
-    this.#leave();
+    this.#disconnect();
     this.#failures = 0;
     this.#dial();
   }
@@ -117,18 +117,18 @@ export class PeerLink {
    * Dials again if the connected process has another incarnation, or cannot read the cluster's version. An empty
    * `incarnation` allows any.
    */
-  keepTo(incarnation: string): void {
+  requireIncarnation(incarnation: string): void {
     if (this.#state.kind !== "established") return;
     const isOther = incarnation !== "" && this.#state.incarnation !== incarnation;
-    if (!isOther && this.#state.levelMax >= this.#context.keeper.clusterLevel()) return;
-    this.#leave();
+    if (!isOther && this.#state.clusterVersionMax >= this.#context.localNode.clusterVersion()) return;
+    this.#disconnect();
     this.#dial();
   }
 
   /** The peer is known to be up: dials at once when it was backing off. */
   redial(): void {
     if (this.#state.kind !== "waiting") return;
-    this.#leave();
+    this.#disconnect();
     this.#dial();
   }
 
@@ -137,7 +137,7 @@ export class PeerLink {
     if (this.#state.kind === "established") {
       this.#ping(this.#state, performance.now());
     } else if (this.#state.kind === "waiting" || this.#state.kind === "cut") {
-      this.#leave();
+      this.#disconnect();
       this.#dial();
     }
   }
@@ -149,9 +149,9 @@ export class PeerLink {
   tick(nowMs: number, resumedAfterPause: boolean): void {
     const state = this.#state;
     if (state.kind !== "established") return;
-    const handedBytes = state.socket.bytesWritten - state.socket.writableLength;
-    const draining = state.socket.writableLength > 0 && handedBytes > state.handedBytes;
-    state.handedBytes = handedBytes;
+    const flushedBytes = state.socket.bytesWritten - state.socket.writableLength;
+    const draining = state.socket.writableLength > 0 && flushedBytes > state.flushedBytes;
+    state.flushedBytes = flushedBytes;
     const excused = draining || resumedAfterPause || this.#context.isCut(this.#peer);
     if (excused && state.silentSinceMs !== null) state.silentSinceMs = nowMs;
     const { linkDeadMs, pingIntervalMs } = this.#context.limits;
@@ -163,7 +163,7 @@ export class PeerLink {
   }
 
   close(): void {
-    this.#leave();
+    this.#disconnect();
   }
 
   #dial(): void {
@@ -173,8 +173,8 @@ export class PeerLink {
     }
     const abort = new AbortController();
     this.#state = { kind: "dialing", abort, queue: [], queuedBytes: 0 };
-    const hello = this.#context.helloTo(this.#peer, "messages");
-    void dial(this.#address, hello, this.#context, abort.signal).then((outcome) => this.#onDialed(outcome, abort));
+    const handshake = this.#context.handshakeFor(this.#peer, "messages");
+    void dial(this.#address, handshake, this.#context, abort.signal).then((outcome) => this.#onDialed(outcome, abort));
   }
 
   #onDialed(outcome: DialOutcome, abort: AbortController): void {
@@ -189,27 +189,27 @@ export class PeerLink {
     }
     this.#failures += 1;
     this.#backOff();
-    this.#explain(outcome);
+    this.#logDialFailure(outcome);
     this.#context.unreachable(this.#peer);
   }
 
-  #explain(outcome: Exclude<DialOutcome, { kind: "accepted" }>): void {
+  #logDialFailure(outcome: Exclude<DialOutcome, { kind: "accepted" }>): void {
     const { log, counters } = this.#context;
     const address = formatAddress(this.#address);
     if (outcome.kind === "failed") {
       counters.dialsFailed += 1;
       const message = `no connection to peer ${this.#peer} at ${address}: ${outcome.reason}`;
-      log.say("info", `dial ${this.#peer}`, message, { peer: this.#peer, address });
+      log.write("info", `dial ${this.#peer}`, message, { peer: this.#peer, address });
       return;
     }
-    const { code, detail } = outcome.refusal;
-    counters.hellosRefused += 1;
+    const { code, detail } = outcome.rejection;
+    counters.handshakesRejected += 1;
     const message = `peer ${this.#peer} at ${address} and this node reject each other (${code}): ${detail}`;
-    log.say("warn", `rejected ${this.#peer} ${code}`, message, { peer: this.#peer, address, code });
+    log.write("warn", `rejected ${this.#peer} ${code}`, message, { peer: this.#peer, address, code });
   }
 
   #establish(
-    { socket, incarnation, levelMax }: Extract<DialOutcome, { kind: "accepted" }>,
+    { socket, incarnation, clusterVersionMax }: Extract<DialOutcome, { kind: "accepted" }>,
     queue: readonly Uint8Array[],
   ): void {
     const { log } = this.#context;
@@ -219,10 +219,10 @@ export class PeerLink {
       kind: "established",
       socket,
       incarnation,
-      levelMax,
+      clusterVersionMax,
       pingedAtMs: nowMs,
       silentSinceMs: null,
-      handedBytes: 0,
+      flushedBytes: 0,
     };
     this.#state = state;
     let reason = "it closed the connection";
@@ -236,8 +236,8 @@ export class PeerLink {
     socket.once("close", () => this.#onClosed(socket, reason));
     log.forget(`dial ${this.#peer}`);
     const address = formatAddress(this.#address);
-    const message = `connected to peer ${this.#peer} at ${address}${wayOf(socket)}`;
-    log.say("info", `connected ${this.#peer}`, message, { peer: this.#peer, address });
+    const message = `connected to peer ${this.#peer} at ${address}${tlsSuffixOf(socket)}`;
+    log.write("info", `connected ${this.#peer}`, message, { peer: this.#peer, address });
     for (const frame of queue) socket.write(frame);
   }
 
@@ -251,7 +251,7 @@ export class PeerLink {
   #onSilent(socket: Socket): void {
     const { limits } = this.#context;
     const message = `peer ${this.#peer} has not responded to pings for ${limits.linkDeadMs} ms: its connection is closed`;
-    this.#sayLost("warn", "silent", message);
+    this.#logLost("warn", "silent", message);
     this.#backOff();
     socket.destroy();
     this.#context.unreachable(this.#peer);
@@ -263,14 +263,15 @@ export class PeerLink {
     if (this.#context.isCut(this.#peer)) return;
     this.#context.counters.disconnects += 1;
     const message = `the connection to peer ${this.#peer} ended: ${reason}`;
-    this.#sayLost("info", "ended", message);
+    this.#logLost("info", "ended", message);
     this.#context.disconnected(this.#peer);
   }
 
   /** Logs a lost connection, and makes sure that the next reconnection is logged too. */
-  #sayLost(level: LogLevel, topic: string, message: string): void {
+  #logLost(level: LogLevel, topic: string, message: string): void {
     const { log } = this.#context;
-    if (log.say(level, `${topic} ${this.#peer}`, message, { peer: this.#peer })) log.forget(`connected ${this.#peer}`);
+    if (log.write(level, `${topic} ${this.#peer}`, message, { peer: this.#peer }))
+      log.forget(`connected ${this.#peer}`);
   }
 
   /** Jittered, so that the nodes of a cluster do not dial in step. */
@@ -282,7 +283,7 @@ export class PeerLink {
   }
 
   /** Releases the resources of the current state. */
-  #leave(): void {
+  #disconnect(): void {
     const state = this.#state;
     this.#state = { kind: "closed" };
     if (state.kind === "dialing") state.abort.abort();

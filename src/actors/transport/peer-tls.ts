@@ -13,20 +13,20 @@ import type { PortTls, TlsMode } from "../../base/tls/mode.ts";
 import { certificateOf, memberIdOf, nodeUriOf } from "../../base/tls/node-identity.ts";
 import { SecureServer } from "../../base/tls/secure-server.ts";
 import type { NodeId } from "../../raft/types.ts";
-import type { QuietLog } from "./quiet-log.ts";
-import type { Refusal } from "./wire/handshake.ts";
+import type { ThrottledLog } from "./quiet-log.ts";
+import type { HandshakeRejection } from "./wire/handshake.ts";
 
 /** The protocol of a connection. */
-export type Way = "tls" | "plain";
+export type LinkProtocol = "tls" | "plain";
 
-const waysOf: Readonly<Record<TlsMode, readonly Way[]>> = {
+const protocolsByMode: Readonly<Record<TlsMode, readonly LinkProtocol[]>> = {
   off: ["plain"],
   both: ["tls", "plain"],
   required: ["tls"],
 };
 
 /** For log lines: a cluster is ready for `required` when all of its connections have TLS. */
-export function wayOf(socket: Socket): string {
+export function tlsSuffixOf(socket: Socket): string {
   return socket instanceof TLSSocket ? " over TLS" : "";
 }
 
@@ -39,21 +39,21 @@ export class PeerTls {
   readonly #server: SecureServer | null;
   #context: SecureContext | null;
 
-  constructor(tls: PortTls, hosts: () => Iterable<readonly [NodeId, string]>, log: QuietLog) {
+  constructor(tls: PortTls, hosts: () => Iterable<readonly [NodeId, string]>, log: ThrottledLog) {
     this.mode = tls.mode;
     this.#hosts = hosts;
     const options = tls.mode === "off" ? null : optionsOf(tls.credentials);
     this.#context = options === null ? null : createSecureContext(options);
     const onFailed = (error: Error, address: string): void => {
       const message = `a TLS handshake with ${address} failed: ${handshakeFaultOf(error)}`;
-      log.say("info", `handshake ${address}`, message, { address });
+      log.write("info", `handshake ${address}`, message, { address });
     };
     this.#server = options === null ? null : new SecureServer(options, onFailed);
   }
 
   /** The protocols to dial with, in order. The next is tried only if the peer does not support the previous one. */
-  get ways(): readonly Way[] {
-    return waysOf[this.mode];
+  get protocols(): readonly LinkProtocol[] {
+    return protocolsByMode[this.mode];
   }
 
   /** Sets the credentials for new connections. Existing ones stay open. */
@@ -65,19 +65,19 @@ export class PeerTls {
   }
 
   /** The accepting side; see `SecureServer.accept`. */
-  accept(socket: Socket, take: (socket: TLSSocket) => void): void {
-    this.#server?.accept(socket, take);
+  accept(socket: Socket, onSecure: (socket: TLSSocket) => void): void {
+    this.#server?.accept(socket, onSecure);
   }
 
   /** The dialling side: starts TLS on an open connection. `validateCertificate` checks the peer's certificate. */
-  begin(socket: Socket): TLSSocket {
+  startTls(socket: Socket): TLSSocket {
     if (this.#context === null) throw new Error("this node has no certificate to dial with");
     const secureContext = this.#context;
     return connect({ socket, secureContext, rejectUnauthorized: false, checkServerIdentity: () => undefined });
   }
 
   /** Why the certificate at the other end is not that of `nodeId`; undefined when it is. */
-  refusalOf(nodeId: NodeId, socket: TLSSocket): Refusal | undefined {
+  validateCertificate(nodeId: NodeId, socket: TLSSocket): HandshakeRejection | undefined {
     const fault = certificateFaultOf(socket);
     if (fault !== undefined) return { code: "wrongCertificate", detail: `the certificate of ${nodeId} ${fault}` };
     const certificate = certificateOf(socket);

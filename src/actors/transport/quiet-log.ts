@@ -14,11 +14,11 @@ export type WriteLogLine = (level: LogLevel, message: string, fields: LinkLogFie
 /** Bounds the number of tracked topics, which unidentified connections can create. */
 const topicsMax = 256;
 
-export class QuietLog {
+export class ThrottledLog {
   readonly #write: WriteLogLine;
   readonly #intervalMs: number;
   /** When each topic was last logged, oldest first. */
-  readonly #spokenAtMs = new Map<string, number>();
+  readonly #loggedAtMs = new Map<string, number>();
 
   constructor(write: WriteLogLine, intervalMs: number) {
     this.#write = write;
@@ -29,15 +29,15 @@ export class QuietLog {
    * Writes the line, unless one with the same topic (peer and reason) was written within the interval. Returns whether
    * it did.
    */
-  say(level: LogLevel, topic: string, message: string, fields: LinkLogFields): boolean {
+  write(level: LogLevel, topic: string, message: string, fields: LinkLogFields): boolean {
     const nowMs = performance.now();
-    const spokenAtMs = this.#spokenAtMs.get(topic);
-    if (spokenAtMs !== undefined && nowMs - spokenAtMs < this.#intervalMs) return false;
-    this.#spokenAtMs.delete(topic);
-    this.#spokenAtMs.set(topic, nowMs);
-    if (this.#spokenAtMs.size > topicsMax) {
-      const oldest = this.#spokenAtMs.keys().next();
-      if (oldest.done !== true) this.#spokenAtMs.delete(oldest.value);
+    const loggedAtMs = this.#loggedAtMs.get(topic);
+    if (loggedAtMs !== undefined && nowMs - loggedAtMs < this.#intervalMs) return false;
+    this.#loggedAtMs.delete(topic);
+    this.#loggedAtMs.set(topic, nowMs);
+    if (this.#loggedAtMs.size > topicsMax) {
+      const oldest = this.#loggedAtMs.keys().next();
+      if (oldest.done !== true) this.#loggedAtMs.delete(oldest.value);
     }
     this.#write(level, message, fields);
     return true;
@@ -45,6 +45,6 @@ export class QuietLog {
 
   /** Resets a topic after a recovery, so that its next line is written at once. */
   forget(topic: string): void {
-    this.#spokenAtMs.delete(topic);
+    this.#loggedAtMs.delete(topic);
   }
 }

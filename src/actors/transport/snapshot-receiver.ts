@@ -75,10 +75,10 @@ export class SnapshotReceiver {
       const { counters, log } = this.#context;
       counters.protocolErrors += 1;
       const message = `the snapshot from peer ${this.from} is aborted because the peer broke the protocol (${chunk.code}): ${chunk.message}`;
-      log.say("warn", `snapshot from ${this.from}`, message, { peer: this.from, code: chunk.code });
+      log.write("warn", `snapshot from ${this.from}`, message, { peer: this.from, code: chunk.code });
       this.close();
     } else if (chunk !== undefined && this.#message !== null) {
-      void this.#keep(this.#message, chunk);
+      void this.#store(this.#message, chunk);
     }
   }
 
@@ -97,7 +97,7 @@ export class SnapshotReceiver {
     return chunk;
   }
 
-  async #keep(message: InstallSnapshotRequest, { offset, bytes, last }: SnapshotChunkFrame): Promise<void> {
+  async #store(message: InstallSnapshotRequest, { offset, bytes, last }: SnapshotChunkFrame): Promise<void> {
     this.#busy = true;
     const ack = await this.#ackOf(message, { offset, bytes, last });
     this.#busy = false;
@@ -120,7 +120,7 @@ export class SnapshotReceiver {
     } catch (error) {
       const why = messageOf(error);
       const text = `a chunk of the snapshot from peer ${this.from} could not be stored: ${why}`;
-      this.#context.log.say("warn", `snapshot from ${this.from}`, text, { peer: this.from });
+      this.#context.log.write("warn", `snapshot from ${this.from}`, text, { peer: this.from });
       return { offset: chunk.offset, accepted: false };
     }
   }

@@ -23,7 +23,7 @@ export interface SnapshotPart {
 export type ReadSnapshotPart = (offset: number) => Promise<SnapshotPart>;
 
 /** Why a transfer ended early. */
-class TransferEnded extends Error {}
+class TransferError extends Error {}
 
 /**
  * Sends one snapshot. Resolves with whether the peer has received and verified all of it. Peer failures, network
@@ -37,9 +37,9 @@ export async function sendSnapshot(
   context: LinkContext,
   signal: AbortSignal,
 ): Promise<boolean> {
-  const outcome = await dial(address, context.helloTo(peer, "snapshot"), context, signal);
+  const outcome = await dial(address, context.handshakeFor(peer, "snapshot"), context, signal);
   if (outcome.kind !== "accepted") {
-    explain(peer, outcome.kind === "failed" ? outcome.reason : outcome.refusal.detail, context);
+    logFailure(peer, outcome.kind === "failed" ? outcome.reason : outcome.rejection.detail, context);
     return false;
   }
   const transfer = new Transfer(outcome.socket, context, signal);
@@ -47,15 +47,15 @@ export async function sendSnapshot(
     await transfer.run(message, readPart);
     return true;
   } catch (error) {
-    explain(peer, messageOf(error), context);
+    logFailure(peer, messageOf(error), context);
     return false;
   } finally {
     transfer.close();
   }
 }
 
-function explain(peer: NodeId, reason: string, { log }: LinkContext): void {
-  log.say("warn", `snapshot to ${peer}`, `the snapshot for peer ${peer} did not arrive: ${reason}`, { peer });
+function logFailure(peer: NodeId, reason: string, { log }: LinkContext): void {
+  log.write("warn", `snapshot to ${peer}`, `the snapshot for peer ${peer} did not arrive: ${reason}`, { peer });
 }
 
 class Transfer {
@@ -73,9 +73,9 @@ class Transfer {
     this.#socket = socket;
     this.#context = context;
     this.#signal = signal;
-    this.#reader = new FrameReader(context.limits.helloBytesMax);
+    this.#reader = new FrameReader(context.limits.handshakeBytesMax);
     this.#ended = new Promise((_, reject) => {
-      this.#end = (reason) => reject(new TransferEnded(reason));
+      this.#end = (reason) => reject(new TransferError(reason));
     });
     // Avoids an unhandled rejection if it ends while nothing awaits it.
     this.#ended.catch(() => undefined);
@@ -91,15 +91,15 @@ class Transfer {
     this.#socket.write(encodeSnapshotHeader(message));
     let offset = 0;
     for (;;) {
-      const { bytes, last } = await this.#within(snapshotStallMs, readPart(offset));
-      const answered = new Promise<SnapshotAck>((resolve) => {
+      const { bytes, last } = await this.#withTimeout(snapshotStallMs, readPart(offset));
+      const acknowledged = new Promise<SnapshotAck>((resolve) => {
         this.#onAck = resolve;
       });
       for (const frame of encodeSnapshotChunk({ offset, bytes, last }, frameBytesMax)) this.#socket.write(frame);
-      const ack = await this.#within(last ? snapshotFinishMs : snapshotStallMs, answered);
-      if (!ack.accepted) throw new TransferEnded(`the peer rejected it at byte ${offset}`);
+      const ack = await this.#withTimeout(last ? snapshotFinishMs : snapshotStallMs, acknowledged);
+      if (!ack.accepted) throw new TransferError(`the peer rejected it at byte ${offset}`);
       if (last) return;
-      if (ack.offset <= offset) throw new TransferEnded(`the peer makes no progress at byte ${offset}`);
+      if (ack.offset <= offset) throw new TransferError(`the peer makes no progress at byte ${offset}`);
       offset = ack.offset;
     }
   }
@@ -121,13 +121,13 @@ class Transfer {
     }
   }
 
-  async #within<T>(timeoutMs: number, work: Promise<T>): Promise<T> {
+  async #withTimeout<T>(timeoutMs: number, work: Promise<T>): Promise<T> {
     let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new TransferEnded(`no progress for ${timeoutMs} ms`)), timeoutMs);
+    const timeout = new Promise<never>((_, reject) => {
+      timer = setTimeout(() => reject(new TransferError(`no progress for ${timeoutMs} ms`)), timeoutMs);
     });
     try {
-      return await Promise.race([work, this.#ended, late]);
+      return await Promise.race([work, this.#ended, timeout]);
     } finally {
       clearTimeout(timer);
     }

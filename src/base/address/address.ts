@@ -47,7 +47,7 @@ export function isUnspecified(host: string): boolean {
 }
 
 /** The address at which this machine reaches its own listener. */
-export function reachableHere({ host, port }: Address): Address {
+export function localAddressOf({ host, port }: Address): Address {
   if (!isUnspecified(host)) return { host, port };
   return { host: host.includes(":") ? "::1" : "127.0.0.1", port };
 }

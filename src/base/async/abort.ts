@@ -8,15 +8,15 @@ const waiting = new WeakMap<AbortSignal, Set<() => void>>();
 /**
  * Calls `onAborted` once when the signal fires, or immediately if it already has. Returns a function that unsubscribes.
  */
-export function onAbort(signal: AbortSignal | null | undefined, ended: () => void): () => void {
+export function onAbort(signal: AbortSignal | null | undefined, onAborted: () => void): () => void {
   if (signal === undefined || signal === null) return () => undefined;
   if (signal.aborted) {
-    ended();
+    onAborted();
     return () => undefined;
   }
   const callbacks = waiting.get(signal) ?? listen(signal);
   // A wrapper, so that the same function can be registered twice.
-  const callback = (): void => ended();
+  const callback = (): void => onAborted();
   callbacks.add(callback);
   return () => {
     if (!callbacks.delete(callback) || callbacks.size > 0) return;
@@ -48,16 +48,16 @@ export interface JoinedSignal {
 /** Like AbortSignal.any, but leaks nothing on long-lived source signals once it is released. */
 export function joinSignals(signals: readonly (AbortSignal | null | undefined)[]): JoinedSignal {
   const joined = new AbortController();
-  const undo = signals.map((signal) => onAbort(signal, () => joined.abort(signal?.reason)));
+  const unsubscribers = signals.map((signal) => onAbort(signal, () => joined.abort(signal?.reason)));
   return {
     signal: joined.signal,
     release: () => {
-      for (const one of undo) one();
+      for (const unsubscribe of unsubscribers) unsubscribe();
     },
   };
 }
 
 /** Whether this is the listener that all client calls share. */
-export function isShared(listener: unknown): boolean {
+export function isSharedListener(listener: unknown): boolean {
   return listener === fire;
 }

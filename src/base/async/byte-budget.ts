@@ -12,13 +12,13 @@ export class ByteBudget {
   }
 
   /** Returns false, and reserves nothing, if the bytes do not fit. */
-  take(bytes: number): boolean {
+  reserve(bytes: number): boolean {
     if (this.#bytes + bytes > this.#bytesMax) return false;
     this.#bytes += bytes;
     return true;
   }
 
-  give(bytes: number): void {
+  release(bytes: number): void {
     this.#bytes -= bytes;
   }
 }

@@ -8,17 +8,17 @@ import { setImmediate } from "node:timers/promises";
 /** The longest that other work waits, in milliseconds. */
 const sliceMs = 2;
 
-export class Slice {
-  #beganAtMs = performance.now();
+export class TimeSlice {
+  #startedAtMs = performance.now();
 
   /** Whether the slice is used up, and the caller should yield. */
-  get isOver(): boolean {
-    return performance.now() - this.#beganAtMs >= sliceMs;
+  get isExpired(): boolean {
+    return performance.now() - this.#startedAtMs >= sliceMs;
   }
 
   /** Yields for one event-loop iteration, and starts a new slice. */
   async next(): Promise<void> {
     await setImmediate();
-    this.#beganAtMs = performance.now();
+    this.#startedAtMs = performance.now();
   }
 }

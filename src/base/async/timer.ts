@@ -11,8 +11,8 @@ export type Timer = ReturnType<typeof setTimeout>;
 export const timerMsMax: number = 2 ** 31 - 1;
 
 /** Starts a timer that does not keep the process alive. */
-export function startBackgroundTimer(fired: () => void, ms: number): Timer {
-  const timer = setTimeout(fired, ms);
+export function startBackgroundTimer(callback: () => void, ms: number): Timer {
+  const timer = setTimeout(callback, ms);
   if (typeof timer === "object" && "unref" in timer) timer.unref();
   return timer;
 }
@@ -43,7 +43,7 @@ export function sleep(ms: number, signal?: AbortSignal, { background, until }: S
 }
 
 /** Keeps the process alive until the returned function is called, even if only background work remains. */
-export function holdProgram(): () => void {
+export function holdProcess(): () => void {
   const timer = setInterval(() => undefined, timerMsMax);
   return () => clearInterval(timer);
 }

@@ -4,7 +4,7 @@
  */
 
 /** Escaped dots and slashes. A server may decode them, which could lead outside the allowed prefix. */
-const hiddenWay = /%(?:2e|2f|5c)/i;
+const escapedSeparator = /%(?:2e|2f|5c)/i;
 
 /**
  * The normalized URL: without `.` and `..`, ending in `/`. Null unless it is an HTTP directory URL without credentials,
@@ -13,7 +13,7 @@ const hiddenWay = /%(?:2e|2f|5c)/i;
 export function originUrl(text: string): string | null {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url === undefined || (url.protocol !== "http:" && url.protocol !== "https:")) return null;
-  const isFolder = url.pathname.endsWith("/") && !hiddenWay.test(url.pathname);
+  const isFolder = url.pathname.endsWith("/") && !escapedSeparator.test(url.pathname);
   const isPlain = url.username === "" && url.password === "" && !/[?#]/.test(text);
   return isFolder && isPlain ? url.href : null;
 }

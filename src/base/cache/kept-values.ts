@@ -14,18 +14,18 @@ import { LRUCache } from "lru-cache";
  */
 const bytesPerEntryMin = 128;
 /** The number of entries allowed even under the smallest limit. */
-const entriesFloor = 1024;
+const entriesMin = 1024;
 
-export class KeptValues<Kept extends object> {
-  readonly #entries: LRUCache<string, Kept>;
+export class LruValues<Entry extends object> {
+  readonly #entries: LRUCache<string, Entry>;
   readonly #entriesMax: number;
 
   /** `onEvicted` is called for each entry that is evicted to free memory. */
   constructor(bytesMax: number, onEvicted: () => void) {
-    this.#entriesMax = Math.max(entriesFloor, Math.floor(bytesMax / bytesPerEntryMin));
+    this.#entriesMax = Math.max(entriesMin, Math.floor(bytesMax / bytesPerEntryMin));
     this.#entries = new LRUCache({
       maxSize: bytesMax,
-      dispose: (_kept, _key, reason) => {
+      dispose: (_entry, _key, reason) => {
         if (reason === "evict") onEvicted();
       },
     });
@@ -41,7 +41,7 @@ export class KeptValues<Kept extends object> {
   }
 
   /** Marks the entry as recently used. */
-  get(key: string): Kept | undefined {
+  get(key: string): Entry | undefined {
     return this.#entries.get(key);
   }
 
@@ -49,8 +49,8 @@ export class KeptValues<Kept extends object> {
    * `bytes` is the size of key and value, at least 1. An entry above the limit is not cached, and removes the key's old
    * entry.
    */
-  set(key: string, kept: Kept, bytes: number): void {
-    this.#entries.set(key, kept, { size: bytes });
+  set(key: string, entry: Entry, bytes: number): void {
+    this.#entries.set(key, entry, { size: bytes });
     if (this.#entries.size > this.#entriesMax) this.#entries.pop();
   }
 

@@ -6,31 +6,31 @@
 import { BalsaError } from "../errors/balsa-error.ts";
 
 /** The error for a caller that timed out. The load continues for the others. */
-export function tooLate(): BalsaError {
+export function loadTimeoutError(): BalsaError {
   return new BalsaError("TIMEOUT", "the value was not loaded in time");
 }
 
 export class Loads<Result> {
-  readonly #underWay = new Map<string, Promise<Result>>();
+  readonly #inFlight = new Map<string, Promise<Result>>();
 
   get size(): number {
-    return this.#underWay.size;
+    return this.#inFlight.size;
   }
 
   has(key: string): boolean {
-    return this.#underWay.has(key);
+    return this.#inFlight.has(key);
   }
 
   /** The load in flight; undefined if there is none, or it was detached. */
   get(key: string): Promise<Result> | undefined {
-    return this.#underWay.get(key);
+    return this.#inFlight.get(key);
   }
 
   /**
    * Starts a load; none may be in flight for the key. `onLoaded` receives its result unless the load was detached
    * meanwhile. A failure is ignored if no caller waits.
    */
-  begin(key: string, load: () => Promise<Result>, onLoaded: (result: Result) => void): Promise<Result> {
+  start(key: string, load: () => Promise<Result>, onLoaded: (result: Result) => void): Promise<Result> {
     const loading = load().then(
       (result) => {
         if (this.#end(key, loading)) onLoaded(result);
@@ -42,29 +42,29 @@ export class Loads<Result> {
       },
     );
     loading.catch(() => undefined);
-    this.#underWay.set(key, loading);
+    this.#inFlight.set(key, loading);
     return loading;
   }
 
   /** Detaches a load whose result may be stale: its current waiters receive it, but later callers do not. */
-  letGo(key: string): void {
-    this.#underWay.delete(key);
+  detach(key: string): void {
+    this.#inFlight.delete(key);
   }
 
-  letAllGo(): void {
-    this.#underWay.clear();
+  detachAll(): void {
+    this.#inFlight.clear();
   }
 
   #end(key: string, loading: Promise<Result>): boolean {
-    return this.#underWay.get(key) === loading && this.#underWay.delete(key);
+    return this.#inFlight.get(key) === loading && this.#inFlight.delete(key);
   }
 }
 
 /** Settles as the load does, or rejects with TIMEOUT after `waitMs`: infinite, or at most 2^31 - 1. */
-export function within<Result>(loading: Promise<Result>, waitMs: number): Promise<Result> {
+export function withTimeout<Result>(loading: Promise<Result>, waitMs: number): Promise<Result> {
   if (waitMs === Number.POSITIVE_INFINITY) return loading;
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(tooLate()), Math.max(0, waitMs));
+    const timer = setTimeout(() => reject(loadTimeoutError()), Math.max(0, waitMs));
     loading.then(
       (result) => {
         clearTimeout(timer);

@@ -3,8 +3,8 @@
  * A read-through cache, with one load per key at a time.
  */
 
-import { KeptValues } from "./kept-values.ts";
-import { Loads, within } from "./loads.ts";
+import { LruValues } from "./kept-values.ts";
+import { Loads, withTimeout } from "./loads.ts";
 
 export interface CacheBounds {
   /** The limit for keys and values. A larger value is returned but not cached. */
@@ -34,7 +34,7 @@ export interface Loaded<Value> {
 export type Load<Value> = () => Promise<Loaded<Value>>;
 
 /** A value in memory. */
-export interface Kept<Value> {
+export interface CacheEntry<Value> {
   readonly value: Value | null;
   /** The time, on the cache's clock, from which it must be reloaded. */
   readonly freshUntilMs: number;
@@ -43,15 +43,15 @@ export interface Kept<Value> {
 }
 
 /** Counters that the caller owns, so that they can carry over to another cache. */
-export interface CacheTally {
+export interface CacheCounters {
   /** Entries evicted to free memory. */
   evictions: number;
   /** Callers that waited for another caller's load. */
   deduplicatedLoads: number;
 }
 
-export interface CacheParts {
-  readonly tally: CacheTally;
+export interface CacheDependencies {
+  readonly counters: CacheCounters;
   /** A monotonic clock; default: that of `performance`. */
   readonly nowMs?: () => number;
 }
@@ -65,34 +65,34 @@ export async function join<Value>(inFlight: Promise<Loaded<Value>>, loadAlone: L
 export class ReadThrough<Value> {
   readonly #bounds: CacheBounds;
   readonly #nowMs: () => number;
-  readonly #tally: CacheTally;
-  readonly #kept: KeptValues<Kept<Value>>;
+  readonly #counters: CacheCounters;
+  readonly #entries: LruValues<CacheEntry<Value>>;
   readonly #loads = new Loads<Loaded<Value>>();
 
-  constructor(bounds: CacheBounds, { tally, nowMs = () => performance.now() }: CacheParts) {
+  constructor(bounds: CacheBounds, { counters, nowMs = () => performance.now() }: CacheDependencies) {
     this.#bounds = bounds;
     this.#nowMs = nowMs;
-    this.#tally = tally;
-    this.#kept = new KeptValues(bounds.bytesMax, () => tally.evictions++);
+    this.#counters = counters;
+    this.#entries = new LruValues(bounds.bytesMax, () => counters.evictions++);
   }
 
   /** The size of the cached keys and values. */
   get bytes(): number {
-    return this.#kept.bytes;
+    return this.#entries.bytes;
   }
 
   get entries(): number {
-    return this.#kept.entries;
+    return this.#entries.entries;
   }
 
   /** The cached entry if it may be served; undefined if the key must be loaded. */
-  peek(key: string): Kept<Value> | undefined {
-    const kept = this.#kept.get(key);
-    return kept !== undefined && this.#nowMs() < kept.usableUntilMs ? kept : undefined;
+  peek(key: string): CacheEntry<Value> | undefined {
+    const entry = this.#entries.get(key);
+    return entry !== undefined && this.#nowMs() < entry.usableUntilMs ? entry : undefined;
   }
 
   /** Whether the entry is stale but still usable, and no reload is in flight. */
-  isDue(key: string, { freshUntilMs, usableUntilMs }: Kept<Value>): boolean {
+  needsRefresh(key: string, { freshUntilMs, usableUntilMs }: CacheEntry<Value>): boolean {
     // Most entries have no stale period, which saves reading the clock.
     return freshUntilMs < usableUntilMs && this.#nowMs() >= freshUntilMs && !this.#loads.has(key);
   }
@@ -100,8 +100,8 @@ export class ReadThrough<Value> {
   /**
    * Reloads the key in the background while the cached value is served. A failure is ignored: the next caller retries.
    */
-  renew(key: string, load: Load<Value>): void {
-    void this.#begin(key, load);
+  refresh(key: string, load: Load<Value>): void {
+    void this.#startLoad(key, load);
   }
 
   /**
@@ -114,36 +114,36 @@ export class ReadThrough<Value> {
     waitMs: number = Number.POSITIVE_INFINITY,
     loadAlone: Load<Value> = load,
   ): Promise<Loaded<Value>> {
-    const underWay = this.#loads.get(key);
-    if (underWay !== undefined) this.#tally.deduplicatedLoads++;
-    return await within(underWay === undefined ? this.#begin(key, load) : join(underWay, loadAlone), waitMs);
+    const inFlight = this.#loads.get(key);
+    if (inFlight !== undefined) this.#counters.deduplicatedLoads++;
+    return await withTimeout(inFlight === undefined ? this.#startLoad(key, load) : join(inFlight, loadAlone), waitMs);
   }
 
   /** Invalidates the key's entry and its load in flight. */
-  forget(key: string): void {
-    this.#kept.delete(key);
-    this.#loads.letGo(key);
+  invalidate(key: string): void {
+    this.#entries.delete(key);
+    this.#loads.detach(key);
   }
 
-  forgetAll(): void {
-    this.#kept.clear();
-    this.#loads.letAllGo();
+  invalidateAll(): void {
+    this.#entries.clear();
+    this.#loads.detachAll();
   }
 
   /** Caches a loaded value, which may come from another node. */
-  keep(key: string, loaded: Loaded<Value>): void {
+  set(key: string, loaded: Loaded<Value>): void {
     const { value, bytes, keepMs = Number.POSITIVE_INFINITY } = loaded;
     const { ttlMs, staleMs, missingMs } = this.#bounds;
     const freshMs = Math.min(value === null ? missingMs : ttlMs, ttlMs, keepMs);
-    if (freshMs <= 0) return this.#kept.delete(key);
+    if (freshMs <= 0) return this.#entries.delete(key);
     const freshUntilMs = this.#nowMs() + freshMs;
     // A value with `keepMs` has another owner, which decides when it is stale.
     const staleMsMax = loaded.staleMs ?? (keepMs === Number.POSITIVE_INFINITY ? staleMs : 0);
     const usableUntilMs = value === null ? freshUntilMs : freshUntilMs + Math.min(staleMs, staleMsMax);
-    this.#kept.set(key, { value, freshUntilMs, usableUntilMs }, key.length + bytes);
+    this.#entries.set(key, { value, freshUntilMs, usableUntilMs }, key.length + bytes);
   }
 
-  #begin(key: string, load: Load<Value>): Promise<Loaded<Value>> {
-    return this.#loads.begin(key, load, (loaded) => this.keep(key, loaded));
+  #startLoad(key: string, load: Load<Value>): Promise<Loaded<Value>> {
+    return this.#loads.start(key, load, (loaded) => this.set(key, loaded));
   }
 }

@@ -99,15 +99,15 @@ export class CborReader {
   }
 
   /** Reads an integer from 0 to 2^53 - 1, even if it was written as a double. */
-  readWhole(): number {
+  readUint(): number {
     const start = this.offset;
-    const value = this.tryWhole();
+    const value = this.tryUint();
     if (value < 0) throw new CodecError("not a whole number from 0 to 2^53 - 1", start);
     return value;
   }
 
   /** Like `readUint`, but returns -1 for any other item. */
-  tryWhole(): number {
+  tryUint(): number {
     const initial = this.bytes[this.offset];
     if (initial !== undefined && initial < 24) {
       this.offset += 1;

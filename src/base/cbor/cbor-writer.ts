@@ -11,15 +11,15 @@ import { writeFloat64 } from "./float64.ts";
 const simpleHead = majorTypes.simple << 5;
 
 /** The size of an item's head for an argument below 2^32. */
-export function headBytes(argument: number): number {
+export function headSize(argument: number): number {
   if (argument < 24) return 1;
   if (argument < 0x100) return 2;
   return argument < 0x1_0000 ? 3 : 5;
 }
 
 /** The encoded size of an integer from 0 to 2^53 - 1. From 2^32 on it is a double. */
-export function wholeBytes(value: number): number {
-  return value < 0x1_0000_0000 ? headBytes(value) : 9;
+export function uintSize(value: number): number {
+  return value < 0x1_0000_0000 ? headSize(value) : 9;
 }
 
 /** A cursor over a buffer that grows as needed. */
@@ -62,7 +62,7 @@ export class CborWriter {
   }
 
   /** Writes an integer from 0 to 2^53 - 1. Any other number could not be read back correctly. */
-  writeWhole(value: number): void {
+  writeUint(value: number): void {
     if (value >>> 0 === value) {
       this.#writeHead(majorTypes.unsigned, value);
       return;
@@ -96,7 +96,7 @@ export class CborWriter {
   }
 
   #writeHead(major: number, argument: number): void {
-    this.#reserve(headBytes(argument));
+    this.#reserve(headSize(argument));
     const bytes = this.#bytes;
     const initial = major << 5;
     if (argument < 24) {

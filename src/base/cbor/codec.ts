@@ -11,14 +11,14 @@ import { messageOf } from "../errors/caught.ts";
 import { CodecError } from "./codec-error.ts";
 import { assertWellFormed, type CodecLimits } from "./well-formed.ts";
 
-const settings = { useRecords: false, variableMapSize: true, tagUint8Array: false, mapsAsObjects: true } as const;
+const cborOptions = { useRecords: false, variableMapSize: true, tagUint8Array: false, mapsAsObjects: true } as const;
 /**
  * Makes each call reuse the same buffer, which is safe because every result is copied. Otherwise a new buffer is
  * allocated every few frames. (This is cbor-x's `RESET_BUFFER_MODE`, which its types omit.)
  */
 const resetBufferMode = 1024;
-const encoder = new Encoder(settings) as unknown as { encode(value: unknown, mode: number): Buffer };
-const decoder = new Decoder(settings);
+const encoder = new Encoder(cborOptions) as unknown as { encode(value: unknown, mode: number): Buffer };
+const decoder = new Decoder(cborOptions);
 
 /** Encodes plain data into its own exact-size buffer, which may be transferred to another thread. */
 export function encode(value: unknown): Uint8Array<ArrayBuffer> {
@@ -55,7 +55,7 @@ export function decodePosted(posted: Posted): unknown {
 /**
  * Encodes plain data after `prefixBytes` bytes that the caller fills in, which builds a frame without a second copy.
  */
-export function encodeBehind(prefixBytes: number, value: unknown): Uint8Array<ArrayBuffer> {
+export function encodeWithPrefix(prefixBytes: number, value: unknown): Uint8Array<ArrayBuffer> {
   const shared = encoder.encode(value, resetBufferMode);
   const own = new Uint8Array(prefixBytes + shared.length);
   own.set(shared, prefixBytes);

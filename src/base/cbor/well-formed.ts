@@ -27,21 +27,21 @@ export function assertWellFormed(bytes: Uint8Array, limits: CodecLimits): void {
   const pending: number[] = [];
   const isMap: boolean[] = [];
   let items = 1;
-  let left = 1;
+  let remaining = 1;
   let inMap = false;
   for (;;) {
-    while (left === 0) {
+    while (remaining === 0) {
       const outer = pending.pop();
       if (outer === undefined) {
         reader.readEnd();
         return;
       }
-      left = outer;
+      remaining = outer;
       inMap = isMap.pop() ?? false;
     }
     const start = reader.offset;
-    const keyExpected = inMap && left % 2 === 0;
-    left -= 1;
+    const keyExpected = inMap && remaining % 2 === 0;
+    remaining -= 1;
     reader.readHead();
     const { major } = reader;
     if (keyExpected && major !== majorTypes.text) throw new CodecError("a map key that is not text", start);
@@ -50,14 +50,14 @@ export function assertWellFormed(bytes: Uint8Array, limits: CodecLimits): void {
         throw new CodecError("too long a text", start);
       reader.skipString(start);
     } else if (major === majorTypes.array || major === majorTypes.map) {
-      const within = major === majorTypes.map ? reader.argument * 2 : reader.argument;
-      items += within;
-      if (within > reader.remaining) throw new CodecError("a list longer than its bytes", start);
+      const childItems = major === majorTypes.map ? reader.argument * 2 : reader.argument;
+      items += childItems;
+      if (childItems > reader.remaining) throw new CodecError("a list longer than its bytes", start);
       if (items > limits.itemsMax) throw new CodecError("too many items", start);
       if (pending.length + 1 > limits.depthMax) throw new CodecError("too deep", start);
-      pending.push(left);
+      pending.push(remaining);
       isMap.push(inMap);
-      left = within;
+      remaining = childItems;
       inMap = major === majorTypes.map;
     }
   }

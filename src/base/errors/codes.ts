@@ -18,7 +18,7 @@ export interface ErrorKind {
   readonly advice: string;
 }
 
-function refused(status: number, title: string, advice: string): ErrorKind {
+function rejected(status: number, title: string, advice: string): ErrorKind {
   return { status, title, outcome: "not-applied", advice };
 }
 
@@ -65,58 +65,58 @@ export type ErrorCode =
   | "CONNECTION_LOST";
 
 export const errorKinds: Readonly<Record<ErrorCode, ErrorKind>> = {
-  BAD_REQUEST: refused(400, "The request is malformed", "Fix the request."),
-  UNAUTHENTICATED: refused(401, "The request is not authenticated", "Send a valid token."),
-  FORBIDDEN: refused(403, "The request is not allowed", "Use a token or an origin that is allowed."),
-  KEY_NOT_FOUND: refused(404, "The key does not exist", "Nothing; this is a normal result."),
-  LEASE_NOT_FOUND: refused(404, "The lease does not exist", "Grant a new lease."),
-  MEMBER_NOT_FOUND: refused(404, "No member has this id", "List the members."),
-  NO_SUCH_GROUP: refused(404, "No cache group has this name", "Create the group first."),
-  TOKEN_NOT_FOUND: refused(404, "No token has this name", "List the tokens."),
-  ROUTE_NOT_FOUND: refused(404, "There is nothing at this path", "See the routes in docs/http.md."),
-  METHOD_NOT_ALLOWED: refused(405, "The path does not support this method", "Use a method that `Allow` names."),
-  REQUEST_TIMEOUT: refused(408, "The request took too long to arrive", "Send it again, faster."),
-  MEMBER_EXISTS: refused(
+  BAD_REQUEST: rejected(400, "The request is malformed", "Fix the request."),
+  UNAUTHENTICATED: rejected(401, "The request is not authenticated", "Send a valid token."),
+  FORBIDDEN: rejected(403, "The request is not allowed", "Use a token or an origin that is allowed."),
+  KEY_NOT_FOUND: rejected(404, "The key does not exist", "Nothing; this is a normal result."),
+  LEASE_NOT_FOUND: rejected(404, "The lease does not exist", "Grant a new lease."),
+  MEMBER_NOT_FOUND: rejected(404, "No member has this id", "List the members."),
+  NO_SUCH_GROUP: rejected(404, "No cache group has this name", "Create the group first."),
+  TOKEN_NOT_FOUND: rejected(404, "No token has this name", "List the tokens."),
+  ROUTE_NOT_FOUND: rejected(404, "There is nothing at this path", "See the routes in docs/http.md."),
+  METHOD_NOT_ALLOWED: rejected(405, "The path does not support this method", "Use a method that `Allow` names."),
+  REQUEST_TIMEOUT: rejected(408, "The request took too long to arrive", "Send it again, faster."),
+  MEMBER_EXISTS: rejected(
     409,
     "A member has this id or address already",
     "Choose another, or remove that member first.",
   ),
-  TOKEN_EXISTS: refused(409, "A token has this name already", "Choose another name, or revoke that token first."),
-  CONFIG_CHANGE_PENDING: refused(409, "Another membership change is in progress", "Try again when it is done."),
-  LAST_VOTER: refused(409, "The last voter cannot be removed", "Add a member first."),
-  QUORUM_AT_RISK: refused(
+  TOKEN_EXISTS: rejected(409, "A token has this name already", "Choose another name, or revoke that token first."),
+  CONFIG_CHANGE_PENDING: rejected(409, "Another membership change is in progress", "Try again when it is done."),
+  LAST_VOTER: rejected(409, "The last voter cannot be removed", "Add a member first."),
+  QUORUM_AT_RISK: rejected(
     409,
     "The change would leave too few live voters for a quorum",
     "Bring a voter back, or remove those that are dead first.",
   ),
-  COMPACTED: refused(410, "The revision is compacted", "Start again from a current revision."),
+  COMPACTED: rejected(410, "The revision is compacted", "Start again from a current revision."),
   SESSION_EXPIRED: uncertain(
     410,
     "The session has expired, or no longer awaits this write",
     "Open a new session; read the state first if the write was sent before.",
   ),
-  PRECONDITION_FAILED: refused(412, "The key does not meet the request's condition", "Read it again, then decide."),
-  VALUE_TOO_LARGE: refused(413, "The body is larger than the limit", "Split the value, or raise the limit."),
-  UNSUPPORTED_ENCODING: refused(415, "The body is encoded", "Send it without Content-Encoding."),
-  RANGE_NOT_SATISFIABLE: refused(416, "The value ends before the range begins", "Request a range within the value."),
-  WRONG_HOST: refused(421, "This node does not serve that Host", "Name it with --allowed-host."),
-  IDEMPOTENCY_MISMATCH: refused(422, "Another request has this idempotency key or number", "Use a fresh one."),
-  HEADERS_TOO_LARGE: refused(431, "The header is larger than the limit", "Send a shorter header."),
+  PRECONDITION_FAILED: rejected(412, "The key does not meet the request's condition", "Read it again, then decide."),
+  VALUE_TOO_LARGE: rejected(413, "The body is larger than the limit", "Split the value, or raise the limit."),
+  UNSUPPORTED_ENCODING: rejected(415, "The body is encoded", "Send it without Content-Encoding."),
+  RANGE_NOT_SATISFIABLE: rejected(416, "The value ends before the range begins", "Request a range within the value."),
+  WRONG_HOST: rejected(421, "This node does not serve that Host", "Name it with --allowed-host."),
+  IDEMPOTENCY_MISMATCH: rejected(422, "Another request has this idempotency key or number", "Use a fresh one."),
+  HEADERS_TOO_LARGE: rejected(431, "The header is larger than the limit", "Send a shorter header."),
   INTERNAL: uncertain(500, "The node failed", "Read the state before you try again."),
-  SOURCE_FAILED: refused(502, "The source of the cache group failed", "Try again later."),
-  NO_LEADER: refused(503, "No leader is known", "Try again; a quorum may be down."),
-  OVERLOADED: refused(503, "The node is overloaded", "Try again after Retry-After."),
+  SOURCE_FAILED: rejected(502, "The source of the cache group failed", "Try again later."),
+  NO_LEADER: rejected(503, "No leader is known", "Try again; a quorum may be down."),
+  OVERLOADED: rejected(503, "The node is overloaded", "Try again after Retry-After."),
   LEADERSHIP_LOST: uncertain(
     503,
     "Leadership moved while the request waited",
     "Read the state, or send it again under an Idempotency-Key.",
   ),
-  TOO_STALE: refused(503, "This node is further behind than the request allows", "Try again, or use another node."),
-  SHUTTING_DOWN: refused(503, "The node is shutting down", "Use another node."),
+  TOO_STALE: rejected(503, "This node is further behind than the request allows", "Try again, or use another node."),
+  SHUTTING_DOWN: rejected(503, "The node is shutting down", "Use another node."),
   TIMEOUT: uncertain(504, "The request timed out", "Read the state, or send it again under an Idempotency-Key."),
-  STORAGE_FULL: refused(507, "A voter's disk is full", "Delete keys and compact, or enlarge the disk."),
+  STORAGE_FULL: rejected(507, "A voter's disk is full", "Delete keys and compact, or enlarge the disk."),
   // The next two come from the client, never from a node. Their status is what a gateway would send.
-  UNREACHABLE: refused(503, "No endpoint can be reached", "Check that the nodes run and the addresses are right."),
+  UNREACHABLE: rejected(503, "No endpoint can be reached", "Check that the nodes run and the addresses are right."),
   CONNECTION_LOST: uncertain(
     504,
     "The connection broke before the response",

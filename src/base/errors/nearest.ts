@@ -12,7 +12,7 @@ export function nearest(given: string, candidates: readonly string[]): string | 
   let fewest = Number.POSITIVE_INFINITY;
   for (const candidate of candidates) {
     const letters = lettersOf(candidate);
-    const edits = editsBetween(plain, letters);
+    const edits = editDistance(plain, letters);
     if (edits >= fewest || edits > Math.max(1, letters.length / 3)) continue;
     best = candidate;
     fewest = edits;
@@ -26,7 +26,7 @@ function lettersOf(name: string): string {
 }
 
 /** The edit distance (optimal string alignment): insertions, deletions, replacements, and swaps of adjacent letters. */
-function editsBetween(from: string, to: string): number {
+function editDistance(from: string, to: string): number {
   let before: readonly number[] = [];
   let row = Array.from({ length: to.length + 1 }, (_, column) => column);
   for (let at = 1; at <= from.length; at++) {

@@ -94,7 +94,7 @@ const pathForm = /^(?:[.~]{0,2}[\\/]|[A-Za-z]:\\)|\.[a-z]{2,5}$|^[a-z\d_.-]+\/[a
  * Names a file of credentials that could not be read. Its content is often given in place of its path, so the value is
  * shown only if it has the form of a path.
  */
-export function shownPath(path: string): string {
+export function pathForMessage(path: string): string {
   return pathForm.test(path) && withoutSecrets(path) === path ? path : hidden;
 }
 
@@ -104,6 +104,6 @@ export function fileErrorReason(cause: unknown): string | undefined {
   if (code === "ENOENT" || code === "ENOTDIR") return "there is no such file";
   if (code === "EACCES" || code === "EPERM") return "this user may not read it";
   if (code === "EISDIR") return "it is a directory";
-  const isOfFile = code === "ERR_INVALID_ARG_VALUE" || (isError(cause) && "syscall" in cause);
-  return isOfFile ? `it cannot be read (${String(code)})` : undefined;
+  const isFileError = code === "ERR_INVALID_ARG_VALUE" || (isError(cause) && "syscall" in cause);
+  return isFileError ? `it cannot be read (${String(code)})` : undefined;
 }

@@ -3,7 +3,7 @@
  * A `JSON.parse` that reports the position and cause of a syntax error.
  */
 
-import { faultInNumber, faultInString, type JsonFault, strangeCharacter, strangeWord } from "./token.ts";
+import { foreignSyntaxAt, type JsonFault, scanLiteral, scanNumber, scanString } from "./token.ts";
 
 export type ParsedJson =
   | { readonly kind: "value"; readonly value: unknown }
@@ -15,9 +15,9 @@ export function parseJsonText(text: string): ParsedJson {
   try {
     return { kind: "value", value: JSON.parse(text) };
   } catch {
-    const fault = findFault(text);
+    const fault = findSyntaxError(text);
     // Even if the two parsers disagree, the message of `JSON.parse` is not used: it quotes the text.
-    const why = fault === undefined ? "it cannot be parsed" : `${placeOf(text, fault.at)}: ${fault.why}`;
+    const why = fault === undefined ? "it cannot be parsed" : `${formatPosition(text, fault.at)}: ${fault.why}`;
     return { kind: "fault", why };
   }
 }
@@ -35,7 +35,7 @@ interface Opened {
 const closing = { "{": "}", "[": "]" } as const;
 
 /** Returns undefined if the text is valid JSON. */
-export function findFault(text: string): JsonFault | undefined {
+export function findSyntaxError(text: string): JsonFault | undefined {
   return new Reader(text).read();
 }
 
@@ -56,31 +56,31 @@ class Reader {
       this.#at = endOfSpace(this.#text, this.#at);
       const character = this.#text.charAt(this.#at);
       if (character === "") return this.#expected === "nothing" ? undefined : this.#cutOff();
-      const fault = strangeCharacter(this.#text, this.#at) ?? this.#take(character);
+      const fault = foreignSyntaxAt(this.#text, this.#at) ?? this.#consume(character);
       if (fault !== undefined) return fault;
     }
   }
 
-  #take(character: string): JsonFault | undefined {
+  #consume(character: string): JsonFault | undefined {
     switch (this.#expected) {
       case "value":
       case "valueOrEnd":
-        return this.#takeValue(character);
+        return this.#consumeValue(character);
       case "name":
       case "nameOrEnd":
-        return this.#takeName(character);
+        return this.#consumeName(character);
       case "colon":
         if (character !== ":") return this.#fault("a colon is missing between a name and its value");
         this.#move(1, "value");
         return undefined;
       case "commaOrEnd":
-        return this.#takeCommaOrEnd(character);
+        return this.#consumeCommaOrEnd(character);
       case "nothing":
         return this.#fault("something follows the end of the JSON");
     }
   }
 
-  #takeValue(character: string): JsonFault | undefined {
+  #consumeValue(character: string): JsonFault | undefined {
     if (character === "{" || character === "[") {
       this.#open.push({ bracket: character, at: this.#at });
       this.#move(1, character === "{" ? "nameOrEnd" : "valueOrEnd");
@@ -92,21 +92,21 @@ class Reader {
     const isNumber = "-+.0123456789".includes(character);
     const token =
       character === '"'
-        ? faultInString(this.#text, this.#at)
+        ? scanString(this.#text, this.#at)
         : isNumber
-          ? faultInNumber(this.#text, this.#at)
-          : strangeWord(this.#text, this.#at);
-    return this.#pass(token, this.#open.length === 0 ? "nothing" : "commaOrEnd");
+          ? scanNumber(this.#text, this.#at)
+          : scanLiteral(this.#text, this.#at);
+    return this.#skipToken(token, this.#open.length === 0 ? "nothing" : "commaOrEnd");
   }
 
-  #takeName(character: string): JsonFault | undefined {
-    if (character === '"') return this.#pass(faultInString(this.#text, this.#at), "colon");
+  #consumeName(character: string): JsonFault | undefined {
+    if (character === '"') return this.#skipToken(scanString(this.#text, this.#at), "colon");
     if (character === "}") return this.#expected === "nameOrEnd" ? this.#close() : this.#trailingComma("}");
     if (/[\w$]/.test(character)) return this.#fault("a name needs double quotes");
     return this.#fault("a name in double quotes is missing here");
   }
 
-  #takeCommaOrEnd(character: string): JsonFault | undefined {
+  #consumeCommaOrEnd(character: string): JsonFault | undefined {
     const opened = this.#open.at(-1);
     if (opened === undefined || character === closing[opened.bracket]) return this.#close();
     if (character === ",") {
@@ -121,7 +121,7 @@ class Reader {
   }
 
   /** Moves past a valid token, or returns its error. */
-  #pass(token: JsonFault | number, next: Expected): JsonFault | undefined {
+  #skipToken(token: JsonFault | number, next: Expected): JsonFault | undefined {
     if (typeof token !== "number") return token;
     this.#move(token - this.#at, next);
     return undefined;
@@ -166,7 +166,7 @@ function endOfSpace(text: string, from: number): number {
 const [lineFeed, carriageReturn] = [0x0a, 0x0d];
 
 /** `line 3, column 12`, both from 1. */
-export function placeOf(text: string, at: number): string {
+export function formatPosition(text: string, at: number): string {
   const { line, column } = positionOf(text, at);
   return `line ${line}, column ${column}`;
 }

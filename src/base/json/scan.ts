@@ -4,7 +4,7 @@
  */
 
 /** Every bracket, brace and number outside of strings, with its offset. */
-function* marksIn(text: string): Generator<{ readonly mark: string; readonly at: number }, void, void> {
+function* tokensIn(text: string): Generator<{ readonly mark: string; readonly at: number }, void, void> {
   const pattern = /["{}[\]]|-?\d[\d.eE+-]*/g;
   for (let found = pattern.exec(text); found !== null; found = pattern.exec(text)) {
     if (found[0] !== '"') {
@@ -20,7 +20,7 @@ function* marksIn(text: string): Generator<{ readonly mark: string; readonly at:
 /** Splits the text after each top-level object or array. The parts are not validated. */
 export function* documentsIn(text: string): Generator<{ readonly text: string; readonly at: number }, void, void> {
   let [start, depth] = [0, 0];
-  for (const { mark, at } of marksIn(text)) {
+  for (const { mark, at } of tokensIn(text)) {
     if (mark === "{" || mark === "[") depth += 1;
     if (mark !== "}" && mark !== "]") continue;
     depth -= 1;
@@ -35,7 +35,7 @@ export function* documentsIn(text: string): Generator<{ readonly text: string; r
 export function quoteNumbers(json: string): string {
   const parts: string[] = [];
   let copied = 0;
-  for (const { mark, at } of marksIn(json)) {
+  for (const { mark, at } of tokensIn(json)) {
     if ("{}[]".includes(mark)) continue;
     parts.push(json.slice(copied, at), `"${mark}"`);
     copied = at + mark.length;

@@ -3,7 +3,7 @@
  * Decodes the bytes of a JSON document: UTF-8, or UTF-16 as Windows programs save it.
  */
 
-import { placeOf } from "./parse.ts";
+import { formatPosition } from "./parse.ts";
 
 export type JsonEncoding = "UTF-8" | "UTF-16";
 
@@ -51,10 +51,10 @@ function invalidUtf8(bytes: Uint8Array): string {
     const at = text.indexOf(replacement, from);
     offset += Buffer.byteLength(text.slice(from, at));
     // The text may contain a real U+FFFD.
-    const isWritten = bytes[offset] === 0xef && bytes[offset + 1] === 0xbf && bytes[offset + 2] === 0xbd;
-    if (at < 0 || !isWritten) {
+    const isLiteral = bytes[offset] === 0xef && bytes[offset + 1] === 0xbf && bytes[offset + 2] === 0xbd;
+    if (at < 0 || !isLiteral) {
       const byte = (bytes[offset] ?? 0).toString(16).padStart(2, "0");
-      return `${placeOf(text, at)}: the byte 0x${byte} is not UTF-8; save the text as UTF-8`;
+      return `${formatPosition(text, at)}: the byte 0x${byte} is not UTF-8; save the text as UTF-8`;
     }
     offset += replacementBytes;
     from = at + 1;

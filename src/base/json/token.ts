@@ -15,8 +15,8 @@ const escaped: ReadonlySet<number> = new Set(Array.from('"\\/bfnrt', (character)
 const unicodeForm = /\\u[\da-fA-F]{4}/y;
 const numberForm = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordForm = /[\p{L}\p{N}_$.+-]+/uy;
-const words: ReadonlySet<string> = new Set(["true", "false", "null"]);
-const foreignWords: ReadonlySet<string> = new Set(["NaN", "Infinity", "undefined", "None", "nil"]);
+const literals: ReadonlySet<string> = new Set(["true", "false", "null"]);
+const foreignLiterals: ReadonlySet<string> = new Set(["NaN", "Infinity", "undefined", "None", "nil"]);
 /**
  * Words that are safe to quote in a message. Any other may be part of a secret, if a token file is read as JSON by
  * mistake.
@@ -26,7 +26,7 @@ const harmlessWord = /^(?:\p{Lu}?\p{Ll}{1,12}|[\d.+-]{1,20}|0x[\da-fA-F]{1,8})$/
 const usual = '{}[],:"0123456789-tfn';
 
 /** The offset after the string that opens at `from`, or its error. */
-export function faultInString(text: string, from: number): JsonFault | number {
+export function scanString(text: string, from: number): JsonFault | number {
   for (let at = from + 1; at < text.length; at++) {
     const code = text.charCodeAt(at);
     if (code === quote) return at + 1;
@@ -47,32 +47,32 @@ function controlReason(character: string): string {
 }
 
 /** The offset after the number at `from`, or its error. */
-export function faultInNumber(text: string, from: number): JsonFault | number {
+export function scanNumber(text: string, from: number): JsonFault | number {
   const end = endOf(numberForm, text, from);
   const wordEnd = endOf(wordForm, text, from);
   if (end > from && wordEnd <= end) return end;
-  const word = shownWord(text.slice(from, wordEnd));
+  const word = wordForMessage(text.slice(from, wordEnd));
   return { at: from, why: `${word} is not a number as JSON writes them, such as 0.5 or -12` };
 }
 
 /** The offset after `true`, `false` or `null`, or an error for any other word. */
-export function strangeWord(text: string, from: number): JsonFault | number {
+export function scanLiteral(text: string, from: number): JsonFault | number {
   const end = endOf(wordForm, text, from);
   const word = text.slice(from, end);
-  if (words.has(word)) return end;
+  if (literals.has(word)) return end;
   if (word === "") return { at: from, why: `${nameOf(text.slice(from))} begins no value` };
   const lower = word.toLowerCase();
-  if (words.has(lower)) return { at: from, why: `${word} is written ${lower}` };
-  if (foreignWords.has(word)) return { at: from, why: `JSON has no ${word}` };
-  return { at: from, why: `${shownWord(word)} is not a value: a string needs double quotes` };
+  if (literals.has(lower)) return { at: from, why: `${word} is written ${lower}` };
+  if (foreignLiterals.has(word)) return { at: from, why: `JSON has no ${word}` };
+  return { at: from, why: `${wordForMessage(word)} is not a value: a string needs double quotes` };
 }
 
-function shownWord(word: string): string {
+function wordForMessage(word: string): string {
   return harmlessWord.test(word) ? word : "this";
 }
 
 /** The error for a character that other notations allow outside of strings, but JSON does not. */
-export function strangeCharacter(text: string, at: number): JsonFault | undefined {
+export function foreignSyntaxAt(text: string, at: number): JsonFault | undefined {
   const character = text.charAt(at);
   if (usual.includes(character)) return undefined;
   if (character === "#" || (character === "/" && /[/*]/.test(text[at + 1] ?? "")))

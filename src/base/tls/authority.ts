@@ -23,9 +23,7 @@ const daysMax = 36_500;
 const clockSkewMs = 3_600_000;
 
 /** Creates a CA that signs for nodes and clients. Default validity: 10 years. */
-export async function createAuthority(
-  options: { readonly name?: string; readonly days?: number } = {},
-): Promise<KeyPair> {
+export async function createCa(options: { readonly name?: string; readonly days?: number } = {}): Promise<KeyPair> {
   // During a CA rotation two are trusted at once, so each gets a unique name.
   const name = commonName(options.name ?? `Balsa authority ${randomBytes(4).toString("hex")}`);
   const validity = validityOf(options.days ?? 3650);
@@ -52,7 +50,7 @@ export async function createAuthority(
  * Default validity: a year, but never beyond the CA's.
  */
 export async function issueNode(
-  authority: KeyPair,
+  ca: KeyPair,
   options: { readonly id: string; readonly hosts: readonly string[]; readonly days?: number },
 ): Promise<KeyPair> {
   const { id, hosts, days } = options;
@@ -62,15 +60,15 @@ export async function issueNode(
     { type: "url", value: `balsa://node/${encodeURIComponent(id)}` },
     ...[...names.values()].map(({ kind, value }) => ({ type: kind, value })),
   ];
-  return issue(authority, { name: id, days, alternativeNames, isServer: true });
+  return issue(ca, { name: id, days, alternativeNames, isServer: true });
 }
 
 /** Issues a client certificate. Default validity: a year, but never beyond the CA's. */
 export async function issueClient(
-  authority: KeyPair,
+  ca: KeyPair,
   options: { readonly name: string; readonly days?: number },
 ): Promise<KeyPair> {
-  return issue(authority, { name: options.name, days: options.days, alternativeNames: [], isServer: false });
+  return issue(ca, { name: options.name, days: options.days, alternativeNames: [], isServer: false });
 }
 
 interface Request {
@@ -80,12 +78,12 @@ interface Request {
   readonly isServer: boolean;
 }
 
-async function issue(authority: KeyPair, request: Request): Promise<KeyPair> {
+async function issue(ca: KeyPair, request: Request): Promise<KeyPair> {
   const subject = commonName(request.name);
   const validity = validityOf(request.days ?? 365);
-  const { signingKey, notAfter } = await readAuthority(authority);
+  const { signingKey, notAfter } = await readCa(ca);
   const x509 = await loadEncoder();
-  const issuer = new x509.X509Certificate(authority.certificate);
+  const issuer = new x509.X509Certificate(ca.certificate);
   const keys = await generateKeys();
   const keyId = issuer.getExtension(x509.SubjectKeyIdentifierExtension)?.keyId;
   const extensions: X509.Extension[] = [
@@ -118,23 +116,19 @@ async function issue(authority: KeyPair, request: Request): Promise<KeyPair> {
 }
 
 /** Throws a RangeError if the pair cannot sign certificates that would be trusted. */
-async function readAuthority({
-  certificate,
-  key,
-}: KeyPair): Promise<{ signingKey: webcrypto.CryptoKey; notAfter: Date }> {
-  let authority: X509Certificate;
+async function readCa({ certificate, key }: KeyPair): Promise<{ signingKey: webcrypto.CryptoKey; notAfter: Date }> {
+  let caCertificate: X509Certificate;
   let privateKey: KeyObject;
   try {
-    authority = new X509Certificate(certificate);
+    caCertificate = new X509Certificate(certificate);
     privateKey = createPrivateKey(key);
   } catch (cause) {
     throw new RangeError(`the CA's certificate or key cannot be read: ${messageOf(cause)}`, { cause });
   }
-  if (!authority.ca) throw new RangeError("the certificate is not a CA's: it may not sign others");
-  if (!authority.checkPrivateKey(privateKey))
-    throw new RangeError("the CA's key belongs to another certificate");
-  const notAfter = new Date(authority.validTo);
-  if (notAfter.getTime() <= Date.now()) throw new RangeError(`the CA expired on ${authority.validTo}`);
+  if (!caCertificate.ca) throw new RangeError("the certificate is not a CA's: it may not sign others");
+  if (!caCertificate.checkPrivateKey(privateKey)) throw new RangeError("the CA's key belongs to another certificate");
+  const notAfter = new Date(caCertificate.validTo);
+  if (notAfter.getTime() <= Date.now()) throw new RangeError(`the CA expired on ${caCertificate.validTo}`);
   const der = privateKey.export({ type: "pkcs8", format: "der" });
   return {
     signingKey: await webcrypto.subtle.importKey("pkcs8", der, algorithmOf(privateKey), false, ["sign"]),

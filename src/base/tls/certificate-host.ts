@@ -21,22 +21,22 @@ const namePattern = new RegExp(`^(?:\\*\\.${label}\\.)?(?:${label}\\.)*${label}$
  */
 export function parseCertificateHost(text: string): CertificateHost {
   const typed = text.trim();
-  const refuse = (why: string): never => {
+  const reject = (why: string): never => {
     throw new RangeError(`${JSON.stringify(typed)} ${why}`);
   };
   if (typed === "") throw new RangeError("a host is empty: give a name or an IP address");
-  if (typed.includes("%")) refuse("has a zone or an escape, which no certificate can hold: give the bare address");
+  if (typed.includes("%")) reject("has a zone or an escape, which no certificate can hold: give the bare address");
   const host = isIPv6(typed)
     ? hostOf(`http://[${typed}]`)
     : hostOf(/^https?:\/\//i.test(typed) ? typed : withoutScheme(typed));
-  if (host === null) return refuse("is not a host: give a name or an IP address, such as n1.example or 10.0.0.1");
-  if (isUnspecified(host)) refuse("means every address of a machine: give the names and addresses that clients use");
+  if (host === null) return reject("is not a host: give a name or an IP address, such as n1.example or 10.0.0.1");
+  if (isUnspecified(host)) reject("means every address of a machine: give the names and addresses that clients use");
   if (isIP(host) !== 0) {
     // A URL reads "10.1" as 10.0.0.1, but here it is most likely incomplete.
-    if (isIP(host) === 4 && !typed.includes(host)) refuse("is not a whole IPv4 address");
+    if (isIP(host) === 4 && !typed.includes(host)) reject("is not a whole IPv4 address");
     return { kind: "ip", value: host };
   }
-  if (host.length > 253 || !namePattern.test(host)) refuse("is not a name that a certificate can hold");
+  if (host.length > 253 || !namePattern.test(host)) reject("is not a name that a certificate can hold");
   return { kind: "dns", value: host };
 }
 

@@ -16,12 +16,12 @@ export function inOrder(leaf: X509Certificate, others: readonly X509Certificate[
 
 /** Whether one of the CAs has signed `leaf`, directly or through the `others`. */
 export function isTrustedBy(
-  authorities: readonly X509Certificate[],
+  cas: readonly X509Certificate[],
   leaf: X509Certificate,
   others: readonly X509Certificate[],
 ): boolean {
-  return pathFrom(leaf, others).some((shown) =>
-    authorities.some((authority) => shown.checkIssued(authority) && shown.verify(authority.publicKey)),
+  return pathFrom(leaf, others).some((certificate) =>
+    cas.some((ca) => certificate.checkIssued(ca) && certificate.verify(ca.publicKey)),
   );
 }
 
@@ -29,7 +29,7 @@ export function isTrustedBy(
  * When `leaf` or a certificate on its path to the CA expires, in milliseconds since 1970. Among several issuers of one
  * certificate, the one that expires last counts.
  */
-export function endMsOf(leaf: X509Certificate, others: readonly X509Certificate[]): number {
+export function expiryMsOf(leaf: X509Certificate, others: readonly X509Certificate[]): number {
   return Math.min(...pathFrom(leaf, others).map(validToMs));
 }
 
@@ -44,15 +44,15 @@ export function validToMs(certificate: X509Certificate): number {
 
 function pathFrom(leaf: X509Certificate, others: readonly X509Certificate[]): readonly X509Certificate[] {
   const path = [leaf];
-  const left = new Set(others.filter(({ fingerprint256 }) => fingerprint256 !== leaf.fingerprint256));
+  const remaining = new Set(others.filter(({ fingerprint256 }) => fingerprint256 !== leaf.fingerprint256));
   for (let last: X509Certificate | undefined = leaf; last !== undefined; ) {
     const issued: X509Certificate = last;
     if (issued.checkIssued(issued)) break; // Self-signed.
-    last = [...left]
+    last = [...remaining]
       .filter((candidate) => issued.checkIssued(candidate) && issued.verify(candidate.publicKey))
       .toSorted((a, b) => validToMs(b) - validToMs(a))[0];
     if (last === undefined) break;
-    left.delete(last);
+    remaining.delete(last);
     path.push(last);
   }
   return path;

@@ -9,7 +9,7 @@ import { isIP } from "node:net";
 import { createSecureContext } from "node:tls";
 import { StartError } from "../errors/balsa-error.ts";
 import { isError, messageOf } from "../errors/caught.ts";
-import { endMsOf, inOrder, topOf } from "./chain.ts";
+import { expiryMsOf, inOrder, topOf } from "./chain.ts";
 import { type PemContents, readPem } from "./pem.ts";
 import { nameOf, type PemSource, pathOf, readSource } from "./source.ts";
 import { type TlsRole, trialFaultOf } from "./trial-handshake.ts";
@@ -63,20 +63,20 @@ export async function inspectCredentials(
   const keyFile = files.key === files.cert ? certFile : await readSource(files.key, "key");
   const key = keyIn(keyFile, files);
   const leaf = leafIn(certFile, key, files);
-  const authorities = files.ca === undefined ? [] : authoritiesIn(await readSource(files.ca, "CA"), files.ca);
+  const cas = files.ca === undefined ? [] : casIn(await readSource(files.ca, "CA"), files.ca);
   const others = certFile.certificates.filter((certificate) => certificate !== leaf);
   const credentials = {
     cert: inOrder(leaf, others).map(String).join(""),
     key: String(key.export({ type: "pkcs8", format: "pem" })),
-    ...(files.ca === undefined ? {} : { ca: authorities.map(String).join("") }),
+    ...(files.ca === undefined ? {} : { ca: cas.map(String).join("") }),
   };
   requireUsable(credentials, files);
   const startMs = Date.parse(leaf.validFrom);
-  const endMs = endMsOf(leaf, [...others, ...authorities]);
+  const endMs = expiryMsOf(leaf, [...others, ...cas]);
   const name = nameOf(files.cert, "certificate");
   const failure = await trialFaultOf({ ...credentials, ca: String(topOf(leaf, others)) }, roles);
   const faults = failure === undefined ? [] : [`${name}: ${failure}`];
-  const warnings = [...(await exposureOf(files.key)), ...faults, ...validityOf(startMs, endMs, name)];
+  const warnings = [...(await permissionWarningsOf(files.key)), ...faults, ...validityWarningsOf(startMs, endMs, name)];
   return { credentials, startMs, endMs, fault: faults[0], warnings };
 }
 
@@ -87,10 +87,10 @@ export function dnsNamesOf({ cert }: Pick<Credentials, "cert">): readonly string
 }
 
 /** When the certificate's chain expires, in milliseconds since 1970. */
-export function endMsOfCredentials({ cert, ca = "" }: Credentials): number {
+export function expiryMsOfCredentials({ cert, ca = "" }: Credentials): number {
   const [leaf, ...others] = readPem(Buffer.from(cert + ca)).certificates;
   if (leaf === undefined) throw new RangeError("these credentials hold no certificate");
-  return endMsOf(leaf, others);
+  return expiryMsOf(leaf, others);
 }
 
 /** Whether the certificate is valid for this host: a name, or an IP address without brackets. */
@@ -139,13 +139,13 @@ function requireUsable(credentials: Credentials, files: CredentialFiles): void {
   }
 }
 
-function authoritiesIn({ certificates }: PemContents, source: PemSource): readonly X509Certificate[] {
+function casIn({ certificates }: PemContents, source: PemSource): readonly X509Certificate[] {
   if (certificates.length > 0) return certificates;
   throw new StartError(`${nameOf(source, "CA")}: it holds no CA certificate`);
 }
 
 /** Warns if the key file is world-readable. Windows has no such permission bits. */
-async function exposureOf(source: PemSource): Promise<readonly string[]> {
+async function permissionWarningsOf(source: PemSource): Promise<readonly string[]> {
   const path = pathOf(source);
   if (path === undefined || process.platform === "win32") return [];
   const { mode } = await stat(path);
@@ -154,7 +154,7 @@ async function exposureOf(source: PemSource): Promise<readonly string[]> {
     : [`${path}: every user of this machine can read this private key; restrict it: chmod 600 ${path}`];
 }
 
-function validityOf(startMs: number, endMs: number, name: string): readonly string[] {
+function validityWarningsOf(startMs: number, endMs: number, name: string): readonly string[] {
   const nowMs = Date.now();
   if (endMs <= nowMs) return [`${name}: this certificate expired on ${dayOf(endMs)}, and others reject it; renew it`];
   if (startMs <= nowMs) return [];

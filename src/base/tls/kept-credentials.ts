@@ -15,16 +15,16 @@ import {
 import { nameOf, pathOf } from "./source.ts";
 import type { TlsRole } from "./trial-handshake.ts";
 
-export type Say = (level: "info" | "warn" | "error", message: string) => void;
+export type LogCredentials = (level: "info" | "warn" | "error", message: string) => void;
 
 /** Returns why the other end would reject the credentials; undefined if no problem is known. */
-export type Judge = (credentials: Credentials) => string | undefined;
+export type ValidateCredentials = (credentials: Credentials) => string | undefined;
 
 /**
  * The polling interval. A poll costs a few `stat` calls; a file watcher would miss network file systems and switched
  * symlinks.
  */
-const lookMs = 2_000;
+const pollMs = 2_000;
 /** A key and its certificate are replaced one after the other, so only an error that lasts this long is logged. */
 const faultGraceMs = 15_000;
 
@@ -34,48 +34,48 @@ const dayMs = 24 * hourMs;
  * The first expiry warning comes when less time remains than both this and `noticeShare` of the certificate's lifetime.
  */
 const noticeMsMax = 21 * dayMs;
-const noticePart = 0.2;
+const noticeShare = 0.2;
 
-export class KeptCredentials {
+export class ReloadingCredentials {
   readonly #files: CredentialFiles;
-  readonly #say: Say;
-  readonly #judge: Judge;
+  readonly #log: LogCredentials;
+  readonly #validate: ValidateCredentials;
   readonly #roles: readonly TlsRole[];
   #newest: InspectedCredentials;
   /** The files' attributes when they were last read. */
-  #marks: string;
-  #fault: { readonly message: string; readonly sinceMs: number; isTold: boolean } | null = null;
+  #fileStamp: string;
+  #fault: { readonly message: string; readonly sinceMs: number; isLogged: boolean } | null = null;
   /** The remaining lifetime at which the next expiry warning is logged. */
   #noticeMs: number;
   #timer: NodeJS.Timeout | undefined;
 
   private constructor(
     files: CredentialFiles,
-    say: Say,
-    judge: Judge,
+    log: LogCredentials,
+    validate: ValidateCredentials,
     roles: readonly TlsRole[],
-    marks: string,
+    fileStamp: string,
     newest: InspectedCredentials,
   ) {
     this.#files = files;
-    this.#say = say;
-    this.#judge = judge;
+    this.#log = log;
+    this.#validate = validate;
     this.#roles = roles;
-    this.#marks = marks;
+    this.#fileStamp = fileStamp;
     this.#newest = newest;
     this.#noticeMs = firstNoticeMs(newest);
-    for (const warning of newest.warnings) say("warn", warning);
+    for (const warning of newest.warnings) log("warn", warning);
   }
 
   /** Throws a StartError that names the file and the cause. */
   static async read(
     files: CredentialFiles,
-    say: Say,
-    judge: Judge = () => undefined,
+    log: LogCredentials,
+    validate: ValidateCredentials = () => undefined,
     roles: readonly TlsRole[] = ["server"],
-  ): Promise<KeptCredentials> {
-    const marks = await marksOf(files);
-    return new KeptCredentials(files, say, judge, roles, marks, await inspectCredentials(files, roles));
+  ): Promise<ReloadingCredentials> {
+    const fileStamp = await fileStampOf(files);
+    return new ReloadingCredentials(files, log, validate, roles, fileStamp, await inspectCredentials(files, roles));
   }
 
   get newest(): Credentials {
@@ -84,11 +84,11 @@ export class KeptCredentials {
 
   /** Calls `onRenewed` with each newly loaded set of credentials, until `close`. */
   watch(onRenewed: (credentials: Credentials) => void): void {
-    const look = async (): Promise<void> => {
-      if (await this.look(Date.now())) onRenewed(this.newest);
-      if (this.#timer !== undefined) this.#timer = setTimeout(() => void look(), lookMs).unref();
+    const poll = async (): Promise<void> => {
+      if (await this.poll(Date.now())) onRenewed(this.newest);
+      if (this.#timer !== undefined) this.#timer = setTimeout(() => void poll(), pollMs).unref();
     };
-    this.#timer = setTimeout(() => void look(), lookMs).unref();
+    this.#timer = setTimeout(() => void poll(), pollMs).unref();
   }
 
   close(): void {
@@ -97,16 +97,16 @@ export class KeptCredentials {
   }
 
   /** Reloads the files if they have changed. Resolves with whether the credentials changed; never rejects. */
-  async look(nowMs: number): Promise<boolean> {
-    const marks = await marksOf(this.#files);
-    const isRenewed = marks !== this.#marks && (await this.#read(marks, nowMs));
-    this.#tellFault(nowMs);
-    this.#tellEnd(nowMs);
+  async poll(nowMs: number): Promise<boolean> {
+    const fileStamp = await fileStampOf(this.#files);
+    const isRenewed = fileStamp !== this.#fileStamp && (await this.#read(fileStamp, nowMs));
+    this.#logFault(nowMs);
+    this.#warnOfExpiry(nowMs);
     return isRenewed;
   }
 
-  async #read(marks: string, nowMs: number): Promise<boolean> {
-    this.#marks = marks;
+  async #read(fileStamp: string, nowMs: number): Promise<boolean> {
+    this.#fileStamp = fileStamp;
     const name = nameOf(this.#files.cert, "certificate");
     try {
       const found = await inspectCredentials(this.#files, this.#roles);
@@ -114,52 +114,56 @@ export class KeptCredentials {
       if (isInUse && found.endMs <= nowMs) throw new Error(found.warnings.join("; "));
       const works = isInUse && this.#newest.fault === undefined;
       if (works && found.fault !== undefined) throw new Error(found.fault);
-      const objection = this.#judge(found.credentials);
-      if (works && objection !== undefined && this.#judge(this.newest) === undefined) throw new Error(objection);
-      if (this.#fault?.isTold === true) this.#say("info", `${name}: the files are valid again`);
+      const problem = this.#validate(found.credentials);
+      if (works && problem !== undefined && this.#validate(this.newest) === undefined) throw new Error(problem);
+      if (this.#fault?.isLogged === true) this.#log("info", `${name}: the files are valid again`);
       this.#fault = null;
       if (isSame(found.credentials, this.newest)) return false;
       this.#newest = found;
       this.#noticeMs = firstNoticeMs(found);
-      this.#say("info", `${name}: reloaded; this certificate expires on ${dayOf(found.endMs)}`);
-      for (const warning of found.warnings) this.#say("warn", warning);
-      if (objection !== undefined) this.#say("warn", objection);
+      this.#log("info", `${name}: reloaded; this certificate expires on ${dayOf(found.endMs)}`);
+      for (const warning of found.warnings) this.#log("warn", warning);
+      if (problem !== undefined) this.#log("warn", problem);
       return true;
     } catch (cause) {
-      this.#fault = { message: messageOf(cause), sinceMs: this.#fault?.sinceMs ?? nowMs, isTold: false };
+      this.#fault = { message: messageOf(cause), sinceMs: this.#fault?.sinceMs ?? nowMs, isLogged: false };
       return false;
     }
   }
 
-  #tellFault(nowMs: number): void {
+  #logFault(nowMs: number): void {
     const fault = this.#fault;
-    if (fault === null || fault.isTold || nowMs - fault.sinceMs < faultGraceMs) return;
-    fault.isTold = true;
+    if (fault === null || fault.isLogged || nowMs - fault.sinceMs < faultGraceMs) return;
+    fault.isLogged = true;
     const until = dayOf(this.#newest.endMs);
-    this.#say("error", `replaced files cannot be used, and the certificate until ${until} stays: ${fault.message}`);
+    this.#log("error", `replaced files cannot be used, and the certificate until ${until} stays: ${fault.message}`);
   }
 
   /** Warns each time the remaining lifetime has halved. */
-  #tellEnd(nowMs: number): void {
+  #warnOfExpiry(nowMs: number): void {
     const { endMs } = this.#newest;
-    const leftMs = endMs - nowMs;
-    if (leftMs > this.#noticeMs) return;
+    const remainingMs = endMs - nowMs;
+    if (remainingMs > this.#noticeMs) return;
     const name = nameOf(this.#files.cert, "certificate");
-    const isOver = leftMs <= 0;
-    this.#noticeMs = isOver ? Number.NEGATIVE_INFINITY : leftMs < hourMs ? 0 : leftMs / 2;
-    if (isOver)
-      this.#say("error", `${name}: this certificate expired on ${dayOf(endMs)}, and others reject it; renew it`);
-    else this.#say("warn", `${name}: this certificate expires on ${dayOf(endMs)}, in ${spanOf(leftMs)}; renew it`);
+    const isExpired = remainingMs <= 0;
+    this.#noticeMs = isExpired ? Number.NEGATIVE_INFINITY : remainingMs < hourMs ? 0 : remainingMs / 2;
+    if (isExpired)
+      this.#log("error", `${name}: this certificate expired on ${dayOf(endMs)}, and others reject it; renew it`);
+    else
+      this.#log(
+        "warn",
+        `${name}: this certificate expires on ${dayOf(endMs)}, in ${formatDuration(remainingMs)}; renew it`,
+      );
   }
 }
 
 /** A certificate that was already expired was reported when it was read. */
 function firstNoticeMs({ startMs, endMs }: InspectedCredentials): number {
   if (endMs <= Date.now()) return Number.NEGATIVE_INFINITY;
-  return Math.min(noticeMsMax, noticePart * (endMs - startMs));
+  return Math.min(noticeMsMax, noticeShare * (endMs - startMs));
 }
 
-function spanOf(milliseconds: number): string {
+function formatDuration(milliseconds: number): string {
   const [count, unit] =
     milliseconds >= 2 * dayMs
       ? [Math.floor(milliseconds / dayMs), "days"]
@@ -168,14 +172,14 @@ function spanOf(milliseconds: number): string {
 }
 
 /** A string that changes whenever one of the files does, following symlinks. */
-async function marksOf({ cert, key, ca = "" }: CredentialFiles): Promise<string> {
-  const marks = [cert, key, ca].map(async (source) => {
+async function fileStampOf({ cert, key, ca = "" }: CredentialFiles): Promise<string> {
+  const stamps = [cert, key, ca].map(async (source) => {
     const path = pathOf(source);
     if (path === undefined || path === "") return "";
     const found = await stat(path, { bigint: true }).catch(() => null);
     return found === null ? "none" : [found.dev, found.ino, found.size, found.mtimeNs, found.ctimeNs].join();
   });
-  return (await Promise.all(marks)).join(" ");
+  return (await Promise.all(stamps)).join(" ");
 }
 
 function isSame(a: Credentials, b: Credentials): boolean {

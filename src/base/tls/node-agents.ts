@@ -11,18 +11,18 @@ import { certificatesIn, isSignedBy } from "./node-callers.ts";
 import { nodeIdOf } from "./node-identity.ts";
 
 /** OpenSSL's errors for a plain response to a TLS handshake. */
-const plainAnswer = /wrong version number|packet length too long|record layer failure/;
+const plainResponse = /wrong version number|packet length too long|record layer failure/;
 
 /** Whether a TLS request failed because the other end does not speak TLS. */
-export function isPlainAnswer(cause: unknown): boolean {
-  return plainAnswer.test(messageOf(cause));
+export function isPlainResponse(cause: unknown): boolean {
+  return plainResponse.test(messageOf(cause));
 }
 
 export class NodeAgents {
   readonly #credentialsOf: (port: TlsPort) => PortTls;
   readonly #options: AgentOptions;
   /** The cached agent, which is replaced when the credentials change. */
-  #made: { readonly of: readonly [PortTls, PortTls]; readonly agent: Agent } | null = null;
+  #cached: { readonly of: readonly [PortTls, PortTls]; readonly agent: Agent } | null = null;
 
   /** `credentialsOf` returns the current TLS configuration of one of this node's ports. */
   constructor(credentialsOf: (port: TlsPort) => PortTls, options: AgentOptions = {}) {
@@ -40,30 +40,30 @@ export class NodeAgents {
   /** The agent for `https:`. */
   get agent(): Agent {
     const [http, peer] = [this.#credentialsOf("http"), this.#credentialsOf("peer")];
-    const made = this.#made;
-    if (made !== null && isSame(made.of[0], http) && isSame(made.of[1], peer)) return made.agent;
+    const cached = this.#cached;
+    if (cached !== null && isSame(cached.of[0], http) && isSame(cached.of[1], peer)) return cached.agent;
     const agent = agentOf(http, peer, this.#options);
-    made?.agent.destroy();
-    this.#made = { of: [http, peer], agent };
+    cached?.agent.destroy();
+    this.#cached = { of: [http, peer], agent };
     return agent;
   }
 
   close(): void {
-    this.#made?.agent.destroy();
+    this.#cached?.agent.destroy();
   }
 }
 
 /** Trusts the peer CAs, the client CAs and the public roots, and presents this node's certificate. */
 function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
   const own = peer.mode === "off" ? null : peer.credentials;
-  const clients = http.mode === "off" ? undefined : http.credentials.ca;
-  const authorities = certificatesIn(own?.ca ?? "");
-  const known = [own?.ca, clients].filter((ca) => ca !== undefined);
+  const clientCa = http.mode === "off" ? undefined : http.credentials.ca;
+  const peerCas = certificatesIn(own?.ca ?? "");
+  const trustedCas = [own?.ca, clientCa].filter((ca) => ca !== undefined);
   const secureContext = createSecureContext({
     minVersion: "TLSv1.2",
     ...(own === null ? {} : { cert: own.cert, key: own.key }),
     // Without `ca`, Node.js uses the public roots and NODE_EXTRA_CA_CERTS.
-    ...(known.length === 0 ? {} : { ca: [...known, ...rootCertificates], allowPartialTrustChain: true }),
+    ...(trustedCas.length === 0 ? {} : { ca: [...trustedCas, ...rootCertificates], allowPartialTrustChain: true }),
   });
   return new Agent({
     ...options,
@@ -74,7 +74,7 @@ function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
     // A node's certificate is valid at any address.
     checkServerIdentity: (host, certificate) => {
       const isNode = nodeIdOf(certificate) !== undefined;
-      if (isNode && isSignedBy(certificate as DetailedPeerCertificate, authorities)) return undefined;
+      if (isNode && isSignedBy(certificate as DetailedPeerCertificate, peerCas)) return undefined;
       return checkServerIdentity(host, certificate);
     },
   });

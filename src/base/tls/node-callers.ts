@@ -14,19 +14,19 @@ import { readPem } from "./pem.ts";
 const intermediatesMax = 8;
 
 export class NodeCallers {
-  #authorities: readonly X509Certificate[];
+  #cas: readonly X509Certificate[];
   /** Caches each connection's certificate, or null if no peer CA signed it. A connection may carry many requests. */
-  #shown = new WeakMap<Socket, PeerCertificate | null>();
+  #presented = new WeakMap<Socket, PeerCertificate | null>();
 
   /** `cas` is PEM. If it is empty, no connection counts as a node's. */
-  constructor(authorities: string) {
-    this.#authorities = certificatesIn(authorities);
+  constructor(cas: string) {
+    this.#cas = certificatesIn(cas);
   }
 
   /** Replaces the CAs, also for open connections. */
-  setAuthorities(authorities: string): void {
-    this.#authorities = certificatesIn(authorities);
-    this.#shown = new WeakMap();
+  setCas(cas: string): void {
+    this.#cas = certificatesIn(cas);
+    this.#presented = new WeakMap();
   }
 
   /**
@@ -35,29 +35,28 @@ export class NodeCallers {
    */
   idOf(socket: Socket, hosts: Iterable<readonly [id: string, host: string]> = []): string | undefined {
     if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
-    let shown = this.#shown.get(socket);
-    if (shown === undefined) {
+    let presented = this.#presented.get(socket);
+    if (presented === undefined) {
       const certificate = certificateOf(socket);
-      shown = certificate !== undefined && isSignedBy(certificate, this.#authorities) ? certificate : null;
-      this.#shown.set(socket, shown);
+      presented = certificate !== undefined && isSignedBy(certificate, this.#cas) ? certificate : null;
+      this.#presented.set(socket, presented);
     }
-    return shown === null ? undefined : memberIdOf(shown, hosts);
+    return presented === null ? undefined : memberIdOf(presented, hosts);
   }
 }
 
 /** Whether one of the CAs has signed this verified certificate, directly or through intermediates. */
-export function isSignedBy(certificate: DetailedPeerCertificate, authorities: readonly X509Certificate[]): boolean {
-  let [entry, shown] = [certificate, new X509Certificate(certificate.raw)];
+export function isSignedBy(certificate: DetailedPeerCertificate, cas: readonly X509Certificate[]): boolean {
+  let [entry, presented] = [certificate, new X509Certificate(certificate.raw)];
   for (let depth = 0; depth <= intermediatesMax; depth += 1) {
-    const current = shown;
-    if (authorities.some((authority) => current.checkIssued(authority) && current.verify(authority.publicKey)))
-      return true;
+    const current = presented;
+    if (cas.some((ca) => current.checkIssued(ca) && current.verify(ca.publicKey))) return true;
     // Missing if the other end sent no further certificate.
     const issuer: DetailedPeerCertificate | undefined = entry.issuerCertificate;
     if (issuer === undefined || issuer === entry) return false;
     const next = new X509Certificate(issuer.raw);
     if (!next.ca || !current.verify(next.publicKey)) return false;
-    [entry, shown] = [issuer, next];
+    [entry, presented] = [issuer, next];
   }
   return false;
 }

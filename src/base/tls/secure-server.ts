@@ -9,7 +9,7 @@ import type { Server, TLSSocket, TlsOptions } from "node:tls";
 import { createTrustingServer, setTrustingContext } from "./trust.ts";
 
 /** Many clients just close the connection when they reject a certificate. */
-const closedWords = "the connection was closed; does the other end trust the CA of this node's certificate?";
+const closedMessage = "the connection was closed; does the other end trust the CA of this node's certificate?";
 
 export class SecureServer {
   /** Never listens. */
@@ -22,15 +22,15 @@ export class SecureServer {
   constructor(options: TlsOptions, onFailed: (error: Error, address: string) => void) {
     this.#server = createTrustingServer(options);
     this.#server.on("secureConnection", (socket) => {
-      const take = this.#waiting.get(endOf(socket));
-      if (take === undefined)
+      const onSecure = this.#waiting.get(connectionKeyOf(socket));
+      if (onSecure === undefined)
         socket.on("error", () => undefined).destroy(); // It was closed meanwhile.
-      else take(socket);
+      else onSecure(socket);
     });
     this.#onFailed = onFailed;
     this.#server.on("tlsClientError", (error, socket) => {
       // A closed connection no longer has an address; `accept` reports that case.
-      if (this.#waiting.delete(endOf(socket))) onFailed(error, socket.remoteAddress ?? "");
+      if (this.#waiting.delete(connectionKeyOf(socket))) onFailed(error, socket.remoteAddress ?? "");
     });
   }
 
@@ -43,23 +43,23 @@ export class SecureServer {
    * Calls `onSecure` after the handshake, and never if the connection ends first. The caller sets a timeout and handles
    * errors of `socket`.
    */
-  accept(socket: Socket, take: (socket: TLSSocket) => void): void {
-    const [end, { remoteAddress = "" }] = [endOf(socket), socket];
-    const forget = (): void => {
-      if (this.#waiting.delete(end)) this.#onFailed(new Error(closedWords), remoteAddress);
+  accept(socket: Socket, onSecure: (socket: TLSSocket) => void): void {
+    const [key, { remoteAddress = "" }] = [connectionKeyOf(socket), socket];
+    const onClose = (): void => {
+      if (this.#waiting.delete(key)) this.#onFailed(new Error(closedMessage), remoteAddress);
     };
-    this.#waiting.set(end, (secure) => {
-      this.#waiting.delete(end);
-      socket.off("close", forget);
-      take(secure);
+    this.#waiting.set(key, (secure) => {
+      this.#waiting.delete(key);
+      socket.off("close", onClose);
+      onSecure(secure);
     });
-    socket.once("close", forget);
+    socket.once("close", onClose);
     this.#server.emit("connection", socket);
   }
 }
 
 /** One remote port may be connected to several addresses of this machine. */
-function endOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+function connectionKeyOf({ remoteAddress, remotePort, localAddress }: Socket): string {
   return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
@@ -70,7 +70,7 @@ const handshakeRecord = 22;
  * Calls `onDetected` when the first bytes arrive, and leaves them unread. Never calls it if the connection ends first.
  * The caller sets a timeout and handles errors.
  */
-export function onFirstByte(socket: Socket, take: (isTls: boolean) => void): void {
+export function onFirstByte(socket: Socket, onDetected: (isTls: boolean) => void): void {
   const onReadable = (): void => {
     // Reads all buffered data as one chunk: the next reader of the raw handle could otherwise get later bytes before a
     // second chunk.
@@ -78,7 +78,7 @@ export function onFirstByte(socket: Socket, take: (isTls: boolean) => void): voi
     if (chunk === null) return;
     socket.off("readable", onReadable);
     socket.unshift(chunk);
-    take(chunk[0] === handshakeRecord);
+    onDetected(chunk[0] === handshakeRecord);
   };
   socket.on("readable", onReadable);
 }

@@ -6,7 +6,7 @@
 import { readFile, stat } from "node:fs/promises";
 import { StartError } from "../errors/balsa-error.ts";
 import { messageOf } from "../errors/caught.ts";
-import { fileErrorReason, shownPath } from "../errors/secret.ts";
+import { fileErrorReason, pathForMessage } from "../errors/secret.ts";
 import { type PemContents, PemError, readPem } from "./pem.ts";
 
 export type PemSource = string | Uint8Array;
@@ -32,7 +32,7 @@ export async function readSource(source: PemSource, what: string): Promise<PemCo
     if (path === undefined || reason === undefined)
       throw new StartError(`${nameOf(source, what)}: ${messageOf(cause)}`, { cause });
     // Without the cause, which repeats the value.
-    const name = shownPath(path);
+    const name = pathForMessage(path);
     throw new StartError(`${name === path ? name : `the path of the ${what} ${name}`}: ${reason}`);
   }
 }

@@ -57,13 +57,13 @@ Examples:
   balsa completion fish > ~/.config/fish/completions/balsa.fish`;
 
 /** Runs one command and sets `process.exitCode`. Some commands exit the process themselves. */
-export async function run(typed: readonly string[]): Promise<void> {
+export async function run(argv: readonly string[]): Promise<void> {
   reportOutputErrors();
   keepSecretsOffStderr();
   try {
     const run: Run = { code: 0 };
     const program = makeProgram(run);
-    const { args, command } = arrange(program, typed);
+    const { args, command } = arrange(program, argv);
     run.command = command;
     // The nodes of `balsa cluster` inherit its variables, and it has already warned about them.
     const variables = process.env["BALSA_PARENT"] === undefined ? Object.keys(process.env) : [];
@@ -76,7 +76,7 @@ export async function run(typed: readonly string[]): Promise<void> {
     endIfHungUp();
     process.exitCode = run.code;
   } catch (cause) {
-    process.exitCode = explain(cause);
+    process.exitCode = reportFailure(cause);
   }
 }
 
@@ -91,14 +91,14 @@ function keepSecretsOffStderr(): void {
 /** These commands open LevelDB, which takes the modes of its files from the umask. They run no command of the user's. */
 const opensDatabase: ReadonlySet<string> = new Set(["serve", "doctor", "recover", "restore", "save"]);
 
-function explain(cause: unknown): number {
+function reportFailure(cause: unknown): number {
   if (cause instanceof CommanderError) return cause.exitCode === 0 ? 0 : 2;
   if (cause instanceof UsageError) {
     process.stderr.write(`balsa: ${cause.message}\n`);
     return 2;
   }
-  const known = cause instanceof StartError;
-  const text = isError(cause) ? (known ? cause.message : (cause.stack ?? cause.message)) : String(cause);
+  const isExpected = cause instanceof StartError;
+  const text = isError(cause) ? (isExpected ? cause.message : (cause.stack ?? cause.message)) : String(cause);
   process.stderr.write(`balsa: ${text}\n`);
   return 1;
 }
@@ -175,7 +175,7 @@ function addCompletion(program: Command): void {
 function adviseAfterErrors(command: Command, path = command.name()): void {
   const usage = command.commands.length === 0 ? `usage: ${path} ${command.usage()}; ` : "";
   command.showHelpAfterError(`(${usage}${path} --help explains it)`);
-  for (const below of command.commands) adviseAfterErrors(below, `${path} ${below.name()}`);
+  for (const subcommand of command.commands) adviseAfterErrors(subcommand, `${path} ${subcommand.name()}`);
 }
 
 function addMemberCommands(program: Command, run: Run): void {

@@ -4,12 +4,12 @@
  */
 
 import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
-import { type ClusterLink, expectStatus, jsonAt, jsonBody } from "../call/cluster-link.ts";
+import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cluster-link.ts";
 import { errorOf, isObject, type JsonObject } from "../call/response.ts";
 import { checkCallOptions, checkWriteOptions } from "../check/call-options.ts";
 import { checkKey, checkName } from "../check/value.ts";
 import { cachePath, jsonField, type KeyLike, textOf } from "../support/bytes.ts";
-import { about, refusal, shown } from "../support/refusal.ts";
+import { badRequest, formatValue, runCall } from "../support/refusal.ts";
 import { arrayIn } from "./item.ts";
 
 /** Where the values of a group come from. */
@@ -79,13 +79,13 @@ export class CachedValues {
   }
 
   async #get(method: string, key: KeyLike, options: CallOptions): Promise<TypedValue | undefined> {
-    return await about(method, key, async () => {
+    return await runCall(method, key, async () => {
       checkKey(key);
       checkCallOptions(method, options);
-      const answer = await this.#link.get(cachePath(this.#group, key), options, { waits: true });
-      const contentType = answer.headers.get("content-type") ?? "application/octet-stream";
-      if (answer.status === 200) return { value: answer.body, contentType };
-      const error = errorOf(answer);
+      const response = await this.#link.get(cachePath(this.#group, key), options, { waits: true });
+      const contentType = response.headers.get("content-type") ?? "application/octet-stream";
+      if (response.status === 200) return { value: response.body, contentType };
+      const error = errorOf(response);
       if (error.code === "KEY_NOT_FOUND") return undefined;
       throw error;
     });
@@ -102,7 +102,7 @@ export class CachedValues {
     try {
       return value && textOf(value);
     } catch (cause) {
-      throw new TypeError(`cache.getText(${shown(key)}): the value is not UTF-8`, { cause });
+      throw new TypeError(`cache.getText(${formatValue(key)}): the value is not UTF-8`, { cause });
     }
   }
 
@@ -113,11 +113,11 @@ export class CachedValues {
    * await client.cache("pages").forget("index.html");
    */
   async forget(key: KeyLike, options: CallOptions = {}): Promise<void> {
-    await about("cache.forget", key, async () => {
+    await runCall("cache.forget", key, async () => {
       checkKey(key);
       checkCallOptions("cache.forget", options);
       const { signal, timeoutMs } = options;
-      const call = { method: "DELETE", path: cachePath(this.#group, key), repetition: idempotent } as const;
+      const call = { method: "DELETE", path: cachePath(this.#group, key), retryPolicy: idempotent } as const;
       expectStatus(await this.#link.call({ ...call, signal, timeoutMs, waits: true }), 204);
     });
   }
@@ -138,9 +138,9 @@ export class Caches {
    * for (const group of await client.caches.list()) console.log(group.name);
    */
   async list(options: CallOptions = {}): Promise<readonly CacheGroupStatus[]> {
-    return await about("caches.list", undefined, async () => {
+    return await runCall("caches.list", undefined, async () => {
       checkCallOptions("caches.list", options);
-      return arrayIn(jsonAt(await this.#link.get("/cache", options)), "groups").map(statusOf);
+      return arrayIn(expectJson(await this.#link.get("/cache", options)), "groups").map(statusOf);
     });
   }
 
@@ -151,9 +151,9 @@ export class Caches {
    * const group = await client.caches.get("users");
    */
   async get(name: string, options: CallOptions = {}): Promise<CacheGroupStatus> {
-    return await about("caches.get", name, async () => {
+    return await runCall("caches.get", name, async () => {
       checkCallOptions("caches.get", options);
-      return statusOf(jsonAt(await this.#link.get(groupPath(name), options)));
+      return statusOf(expectJson(await this.#link.get(groupPath(name), options)));
     });
   }
 
@@ -164,11 +164,11 @@ export class Caches {
    * await client.caches.put("users", { source: { store: { prefix: "users/" } }, ttl: "5m" });
    */
   async put(name: string, group: CacheGroupOptions, options: WriteOptions = {}): Promise<void> {
-    await about("caches.put", name, async () => {
+    await runCall("caches.put", name, async () => {
       const body = jsonBody(groupToWire(group));
       checkWriteOptions("caches.put", options);
-      const answer = await this.#link.write({ method: "PUT", path: groupPath(name), body }, options);
-      if (answer.status !== 201) expectStatus(answer, 204);
+      const response = await this.#link.write({ method: "PUT", path: groupPath(name), body }, options);
+      if (response.status !== 201) expectStatus(response, 204);
     });
   }
 
@@ -179,7 +179,7 @@ export class Caches {
    * await client.caches.delete("users");
    */
   async delete(name: string, options: WriteOptions = {}): Promise<void> {
-    await about("caches.delete", name, async () => {
+    await runCall("caches.delete", name, async () => {
       checkWriteOptions("caches.delete", options);
       expectStatus(await this.#link.write({ method: "DELETE", path: groupPath(name) }, options), 204);
     });
@@ -194,7 +194,8 @@ function groupPath(name: string): string {
 
 /** Checks only the source; the node validates the other fields. */
 function groupToWire(group: CacheGroupOptions): object {
-  if (!isObject(group) || !isObject(group.source)) throw refusal(`the group is ${shown(group)}, and needs a source`);
+  if (!isObject(group) || !isObject(group.source))
+    throw badRequest(`the group is ${formatValue(group)}, and needs a source`);
   const { source } = group;
   if (!("store" in source)) return group;
   const { store } = source;

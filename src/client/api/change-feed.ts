@@ -7,14 +7,14 @@ import { onAbort } from "../../base/async/abort.ts";
 import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
-import { isPassing } from "../call/call.ts";
+import { isTransient } from "../call/call.ts";
 import { type ClusterLink, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { EventStreamReader, linesOf, type StreamEvent } from "../support/event-stream.ts";
-import { named } from "../support/refusal.ts";
-import type { OpenAnswer } from "../transport/exchange.ts";
+import { withCallName } from "../support/refusal.ts";
+import type { StreamingResponse } from "../transport/exchange.ts";
 import { type Change, changeOf } from "./change.ts";
-import { Place } from "./watch-position.ts";
+import { WatchPosition } from "./watch-position.ts";
 
 export interface FeedOptions {
   readonly since?: number | string | undefined;
@@ -38,7 +38,7 @@ const bufferedLengthMax = 4 * 1024 * 1024;
 /** A connection is closed when the buffer stays full this long. The feed later resumes on a new one. */
 const idleMsMax = 10_000;
 
-interface Taker {
+interface Consumer {
   resolve(change: Change | undefined): void;
   reject(cause: unknown): void;
 }
@@ -51,15 +51,15 @@ export class ChangeFeed {
   readonly started: Promise<number>;
   readonly #link: ClusterLink;
   readonly #options: FeedOptions;
-  readonly #place: Place;
-  readonly #ending = new AbortController();
-  #unlink: () => void = () => undefined;
+  readonly #position: WatchPosition;
+  readonly #cancellation = new AbortController();
+  #unsubscribe: () => void = () => undefined;
   /** The cluster that `#position` refers to; undefined until the feed has a position. */
   #cluster: KnownCluster | undefined;
   readonly #buffer: { readonly change: Change; readonly length: number }[] = [];
   #bufferedLength = 0;
-  #onRoom: (() => void) | undefined;
-  readonly #takers: Taker[] = [];
+  #onCapacity: (() => void) | undefined;
+  readonly #consumers: Consumer[] = [];
   /** Set when the feed ends. `cause` is thrown to the first consumer only. */
   #end: { cause?: unknown } | undefined;
   #onStarted: (revision: number) => void = () => undefined;
@@ -69,14 +69,14 @@ export class ChangeFeed {
   constructor(link: ClusterLink, path: () => string, options: FeedOptions) {
     this.#link = link;
     this.#options = options;
-    this.#place = new Place(options.since);
+    this.#position = new WatchPosition(options.since);
     this.started = new Promise((resolve, reject) => {
       this.#onStarted = resolve;
       this.#onNeverStarted = reject;
     });
     this.started.catch(() => undefined);
     try {
-      this.#begin(path());
+      this.#start(path());
     } catch (cause) {
       this.#fail(cause);
     }
@@ -88,30 +88,30 @@ export class ChangeFeed {
     if (next !== undefined) {
       this.#bufferedLength -= next.length;
       if (this.#buffer.length <= bufferedChangesMax / 2 && this.#bufferedLength <= bufferedLengthMax / 2)
-        this.#onRoom?.();
+        this.#onCapacity?.();
       return Promise.resolve(next.change);
     }
     return new Promise((resolve, reject) => {
-      this.#takers.push({ resolve, reject });
-      if (this.#end !== undefined) this.#dismiss(this.#end);
+      this.#consumers.push({ resolve, reject });
+      if (this.#end !== undefined) this.#settleConsumers(this.#end);
     });
   }
 
   /** Ends the feed. Waiting consumers receive undefined. */
   close(): void {
-    this.#drop();
+    this.#clearBuffer();
     this.#finish({});
   }
 
-  #begin(path: string): void {
+  #start(path: string): void {
     const { signal, since } = this.#options;
-    this.#unlink = onAbort(signal, () => {
-      this.#drop();
+    this.#unsubscribe = onAbort(signal, () => {
+      this.#clearBuffer();
       this.#finish({ cause: signal?.reason });
     });
     if (this.#end !== undefined) return;
     // This client's writes wait until the feed has started, so it sees every write made after the call.
-    if (since === undefined) this.#link.writesFollow(this.started);
+    if (since === undefined) this.#link.delayWritesUntil(this.started);
     else this.#bindTo(this.#link.cluster);
     this.#run(path).catch((cause: unknown) => this.#fail(cause));
   }
@@ -120,13 +120,13 @@ export class ChangeFeed {
   #bindTo(cluster: KnownCluster): void {
     this.#cluster = cluster;
     const { replaced } = cluster;
-    const unlink = onAbort(replaced, () => this.#fail(replaced.reason));
-    onAbort(this.#ending.signal, unlink);
+    const unsubscribe = onAbort(replaced, () => this.#fail(replaced.reason));
+    onAbort(this.#cancellation.signal, unsubscribe);
   }
 
   #fail(cause: unknown): void {
     const { about } = this.#options;
-    this.#finish({ cause: about === undefined ? cause : named(cause, about.call, about.given) });
+    this.#finish({ cause: about === undefined ? cause : withCallName(cause, about.call, about.given) });
   }
 
   async #run(path: string): Promise<void> {
@@ -144,7 +144,7 @@ export class ChangeFeed {
             failures = 0;
             wasServed = true;
             this.#onEvent(event);
-            if (this.#isFull) await this.#room(stream);
+            if (this.#isFull) await this.#waitForCapacity(stream);
             servedMs = performance.now();
           }
         } finally {
@@ -152,47 +152,47 @@ export class ChangeFeed {
           this.#options.onConnection?.(false);
         }
       } catch (cause) {
-        if (cause instanceof BalsaError && (this.#link.closed || !isPassing(cause))) throw cause;
+        if (cause instanceof BalsaError && (this.#link.closed || !isTransient(cause))) throw cause;
         if (this.#link.closed) throw new BalsaError("CONNECTION_LOST", "this client is closed");
         // A node cuts the stream of a revoked token without a reason. Only the next request gets the 401.
         const { patienceMs = Number.POSITIVE_INFINITY } = this.#options;
-        if (!wasServed && performance.now() - servedMs > patienceMs) throw lossOf(cause);
+        if (!wasServed && performance.now() - servedMs > patienceMs) throw connectionLostError(cause);
       }
       const pauseMs = Math.min(pauseMsMin * 2 ** failures, pauseMsMax) * (1 - Math.random() / 2);
       failures += 1;
-      await sleep(pauseMs, this.#ending.signal, { background: true });
-      this.#ending.signal.throwIfAborted();
+      await sleep(pauseMs, this.#cancellation.signal, { background: true });
+      this.#cancellation.signal.throwIfAborted();
     }
   }
 
-  async #open(path: string): Promise<OpenAnswer> {
+  async #open(path: string): Promise<StreamingResponse> {
     const headers: Record<string, string> = { accept: "text/event-stream" };
-    if (this.#place.id !== undefined) headers["last-event-id"] = this.#place.id;
-    const { signal } = this.#ending;
+    if (this.#position.id !== undefined) headers["last-event-id"] = this.#position.id;
+    const { signal } = this.#cancellation;
     const cluster = this.#cluster;
-    const answer = await this.#link.openAs({ method: "GET", path, headers, signal, cluster, background: true });
-    if (!("chunks" in answer)) {
-      expectStatus(answer, 200);
+    const response = await this.#link.openRead({ method: "GET", path, headers, signal, cluster, background: true });
+    if (!("chunks" in response)) {
+      expectStatus(response, 200);
       throw new BalsaError("INTERNAL", "the node's response to a watch has no stream");
     }
     try {
-      this.#place.begin(storeRevisionOf(answer));
-      if (cluster === undefined) this.#bindTo(this.#link.clusterOf(answer));
+      this.#position.startAt(storeRevisionOf(response));
+      if (cluster === undefined) this.#bindTo(this.#link.clusterOf(response));
       signal.throwIfAborted();
     } catch (cause) {
-      answer.close();
+      response.close();
       throw cause;
     }
-    this.#onStarted(this.#place.revision);
-    return answer;
+    this.#onStarted(this.#position.revision);
+    return response;
   }
 
   #onEvent(event: StreamEvent): void {
     // Every id advances the position. An event with an id that was already seen is a duplicate, whatever its kind.
-    if (!this.#place.advance(event.id) || event.data === undefined || event.event === "lagged") return;
+    if (!this.#position.advance(event.id) || event.data === undefined || event.event === "lagged") return;
     const change = changeOf(event, event.data);
-    const taker = this.#takers.shift();
-    if (taker !== undefined) return taker.resolve(change);
+    const consumer = this.#consumers.shift();
+    if (consumer !== undefined) return consumer.resolve(change);
     this.#buffer.push({ change, length: event.data.length });
     this.#bufferedLength += event.data.length;
   }
@@ -202,16 +202,16 @@ export class ChangeFeed {
   }
 
   /** Waits until half of the buffer is free, or the feed has ended. */
-  async #room(stream: OpenAnswer): Promise<void> {
+  async #waitForCapacity(stream: StreamingResponse): Promise<void> {
     const idle = startBackgroundTimer(() => stream.close(), idleMsMax);
     await new Promise<void>((resolve) => {
-      this.#onRoom = resolve;
+      this.#onCapacity = resolve;
     });
-    this.#onRoom = undefined;
+    this.#onCapacity = undefined;
     clearTimeout(idle);
   }
 
-  #drop(): void {
+  #clearBuffer(): void {
     this.#buffer.length = 0;
     this.#bufferedLength = 0;
   }
@@ -222,19 +222,19 @@ export class ChangeFeed {
     this.#onNeverStarted(
       "cause" in end ? end.cause : new BalsaError("UNREACHABLE", "the watch was closed before it started"),
     );
-    this.#unlink();
-    this.#ending.abort();
-    this.#onRoom?.();
-    this.#dismiss(end);
+    this.#unsubscribe();
+    this.#cancellation.abort();
+    this.#onCapacity?.();
+    this.#settleConsumers(end);
   }
 
-  #dismiss(end: { cause?: unknown }): void {
-    for (const taker of this.#takers.splice(0)) {
+  #settleConsumers(end: { cause?: unknown }): void {
+    for (const consumer of this.#consumers.splice(0)) {
       if (!("cause" in end)) {
-        taker.resolve(undefined);
+        consumer.resolve(undefined);
         continue;
       }
-      taker.reject(end.cause);
+      consumer.reject(end.cause);
       delete end.cause;
     }
   }
@@ -243,16 +243,16 @@ export class ChangeFeed {
 /**
  * Yields events until the node ends the stream. Throws on a connection error, or if the node is silent for too long.
  */
-async function* eventsOf(stream: OpenAnswer, silenceMs: number): AsyncGenerator<StreamEvent, void, void> {
+async function* eventsOf(stream: StreamingResponse, silenceMs: number): AsyncGenerator<StreamEvent, void, void> {
   const reader = new EventStreamReader();
   // The timeout runs only while waiting for data, so a slow consumer does not count as a silent node.
-  for await (const line of linesOf(watchful(stream, silenceMs))) {
-    const event = reader.take(line);
+  for await (const line of linesOf(withIdleTimeout(stream, silenceMs))) {
+    const event = reader.readLine(line);
     if (event !== undefined) yield event;
   }
 }
 
-async function* watchful(stream: OpenAnswer, silenceMs: number): AsyncGenerator<Uint8Array, void, void> {
+async function* withIdleTimeout(stream: StreamingResponse, silenceMs: number): AsyncGenerator<Uint8Array, void, void> {
   const chunks = stream.chunks[Symbol.asyncIterator]();
   for (;;) {
     const timer = startBackgroundTimer(() => stream.close(), silenceMs);
@@ -262,7 +262,7 @@ async function* watchful(stream: OpenAnswer, silenceMs: number): AsyncGenerator<
   }
 }
 
-function lossOf(cause: unknown): unknown {
+function connectionLostError(cause: unknown): unknown {
   if (cause instanceof BalsaError || !isError(cause)) return cause;
   return new BalsaError("CONNECTION_LOST", `the watch was interrupted: ${cause.message}`);
 }

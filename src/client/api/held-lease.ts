@@ -46,22 +46,22 @@ export class HeldLease implements AsyncDisposable {
   readonly #requests: LeaseCalls;
   readonly #lost = new AwaitedSignal(() => this.#loseIfExpired());
   readonly #calls = new AbortController();
-  #surelyUntilMs: number;
+  #validUntilMs: number;
   #ended = false;
-  #expiry: Timer | undefined;
-  #next: Timer | undefined;
+  #expiryTimer: Timer | undefined;
+  #keepAliveTimer: Timer | undefined;
 
   /** `sentAtMs`: when the grant request was sent, by `performance.now()`. */
-  constructor(requests: LeaseCalls, { id, ttlMs }: GrantedLease, fromMs: number) {
+  constructor(requests: LeaseCalls, { id, ttlMs }: GrantedLease, sentAtMs: number) {
     this.#requests = requests;
     this.id = id;
     this.ttlMs = ttlMs;
-    this.#surelyUntilMs = fromMs + ttlMs;
-    this.#watchExpiry();
-    this.#plan();
+    this.#validUntilMs = sentAtMs + ttlMs;
+    this.#scheduleExpiry();
+    this.#scheduleKeepAlive();
     const { replaced } = requests;
-    const unlink = onAbort(replaced, () => this.#lose(messageOf(replaced.reason)));
-    onAbort(this.#calls.signal, unlink);
+    const unsubscribe = onAbort(replaced, () => this.#lose(messageOf(replaced.reason)));
+    onAbort(this.#calls.signal, unsubscribe);
   }
 
   /**
@@ -83,7 +83,7 @@ export class HeldLease implements AsyncDisposable {
    * if (lease.remainingMs < 1_000) console.warn("the lease may expire soon");
    */
   get remainingMs(): number {
-    return this.#ended ? 0 : Math.max(0, this.#surelyUntilMs - performance.now());
+    return this.#ended ? 0 : Math.max(0, this.#validUntilMs - performance.now());
   }
 
   /**
@@ -109,18 +109,18 @@ export class HeldLease implements AsyncDisposable {
     await this.release();
   }
 
-  #plan(): void {
+  #scheduleKeepAlive(): void {
     const everyMs = Math.min(this.ttlMs / keepAlivesPerTtl, keepAliveMsMax);
-    this.#next = startBackgroundTimer(() => void this.#keepAlive(), everyMs);
+    this.#keepAliveTimer = startBackgroundTimer(() => void this.#keepAlive(), everyMs);
   }
 
   async #keepAlive(): Promise<void> {
-    const fromMs = performance.now();
+    const sentAtMs = performance.now();
     const timeoutMs = Math.min(60_000, Math.max(1, Math.ceil(this.remainingMs)));
     try {
       await this.#requests.keepAlive({ signal: this.#calls.signal, timeoutMs });
-      this.#surelyUntilMs = Math.max(this.#surelyUntilMs, fromMs + this.ttlMs);
-      this.#watchExpiry();
+      this.#validUntilMs = Math.max(this.#validUntilMs, sentAtMs + this.ttlMs);
+      this.#scheduleExpiry();
     } catch (cause) {
       if (this.#ended) return;
       if (!(cause instanceof BalsaError)) return this.#lose(`keeping it alive failed: ${String(cause)}`);
@@ -128,24 +128,24 @@ export class HeldLease implements AsyncDisposable {
       if (cause.code === "UNAUTHENTICATED") return this.#lose(withoutCall(cause), cause.code);
       // Any other error may clear before the lease expires.
     }
-    if (!this.#ended) this.#plan();
+    if (!this.#ended) this.#scheduleKeepAlive();
   }
 
-  #watchExpiry(): void {
-    clearTimeout(this.#expiry);
+  #scheduleExpiry(): void {
+    clearTimeout(this.#expiryTimer);
     if (this.#ended) return;
-    const waitMs = Math.max(0, this.#surelyUntilMs - performance.now());
+    const waitMs = Math.max(0, this.#validUntilMs - performance.now());
     // A timer cannot wait longer than `timerMsMax`; it is then set again.
-    this.#expiry = startBackgroundTimer(() => this.#onExpiry(), Math.min(waitMs, timerMsMax));
+    this.#expiryTimer = startBackgroundTimer(() => this.#onExpiry(), Math.min(waitMs, timerMsMax));
   }
 
   #onExpiry(): void {
     this.#loseIfExpired();
-    this.#watchExpiry();
+    this.#scheduleExpiry();
   }
 
   #loseIfExpired(): void {
-    if (performance.now() >= this.#surelyUntilMs) this.#lose(`it could not be kept alive for ${this.ttlMs} ms`);
+    if (performance.now() >= this.#validUntilMs) this.#lose(`it could not be kept alive for ${this.ttlMs} ms`);
   }
 
   #lose(why: string, code: ErrorCode = "LEASE_NOT_FOUND"): void {
@@ -156,8 +156,8 @@ export class HeldLease implements AsyncDisposable {
 
   #end(): void {
     this.#ended = true;
-    clearTimeout(this.#expiry);
-    clearTimeout(this.#next);
+    clearTimeout(this.#expiryTimer);
+    clearTimeout(this.#keepAliveTimer);
     this.#calls.abort(new BalsaError("LEASE_NOT_FOUND", `lease ${this.id} is no longer held`));
   }
 }

@@ -4,15 +4,15 @@
  */
 
 import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
-import { type ClusterLink, expectStatus, jsonAt, jsonBody } from "../call/cluster-link.ts";
+import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import type { ReadOptions } from "../call/range.ts";
 import { isObject, type JsonObject } from "../call/response.ts";
 import { checkCallOptions, checkReadOptions, checkWriteOptions } from "../check/call-options.ts";
 import { checkName, ttlMsOf } from "../check/value.ts";
 import { bytesOf, requiredBytesIn } from "../support/bytes.ts";
-import { about } from "../support/refusal.ts";
-import type { Answer } from "../transport/exchange.ts";
+import { runCall } from "../support/refusal.ts";
+import type { BufferedResponse } from "../transport/exchange.ts";
 import { type GrantedLease, HeldLease, type HoldOptions, type LeaseCalls } from "./held-lease.ts";
 import { arrayIn, numberIn, objectOf } from "./item.ts";
 
@@ -39,11 +39,11 @@ export class Leases {
    * await client.put("workers/a", "up", { lease: lease.id });
    */
   async grant(ttl: number | string, options: WriteOptions = {}): Promise<GrantedLease> {
-    return grantedOf(jsonAt(await this.#grant(ttl, options), 201));
+    return grantedOf(expectJson(await this.#grant(ttl, options), 201));
   }
 
-  async #grant(ttl: number | string, options: WriteOptions): Promise<Answer> {
-    return await about("leases.grant", ttl, async () => {
+  async #grant(ttl: number | string, options: WriteOptions): Promise<BufferedResponse> {
+    return await runCall("leases.grant", ttl, async () => {
       const body = jsonBody({ ttl: `${ttlMsOf(ttl)}ms` });
       checkWriteOptions("leases.grant", options);
       return expectStatus(await this.#link.write({ method: "POST", path: "/lease", body }, options), 201);
@@ -61,11 +61,11 @@ export class Leases {
   }
 
   async #keepAlive(id: string, options: CallOptions, cluster?: KnownCluster): Promise<GrantedLease> {
-    return await about("leases.keepAlive", id, async () => {
+    return await runCall("leases.keepAlive", id, async () => {
       checkCallOptions("leases.keepAlive", options);
       const { signal, timeoutMs } = options;
-      const call = { method: "POST", path: `${pathOf(id)}/keepalive`, repetition: idempotent, urgent: true } as const;
-      return grantedOf(jsonAt(await this.#link.call({ ...call, signal, timeoutMs, cluster })));
+      const call = { method: "POST", path: `${pathOf(id)}/keepalive`, retryPolicy: idempotent, urgent: true } as const;
+      return grantedOf(expectJson(await this.#link.call({ ...call, signal, timeoutMs, cluster })));
     });
   }
 
@@ -76,9 +76,9 @@ export class Leases {
    * const { remainingMs, keys } = await client.leases.get(lease.id);
    */
   async get(id: string, options: ReadOptions = {}): Promise<Lease> {
-    return await about("leases.get", id, async () => {
+    return await runCall("leases.get", id, async () => {
       checkReadOptions("leases.get", options);
-      return leaseOf(jsonAt(await this.#link.read(pathOf(id), [], options)));
+      return leaseOf(expectJson(await this.#link.read(pathOf(id), [], options)));
     });
   }
 
@@ -93,11 +93,11 @@ export class Leases {
     let cluster: KnownCluster | undefined;
     do {
       const pairs = typeof cursor === "string" ? [`cursor=${encodeURIComponent(cursor)}`] : [];
-      const page: JsonObject = await about("leases.list", undefined, async () => {
+      const page: JsonObject = await runCall("leases.list", undefined, async () => {
         checkReadOptions("leases.list", options);
-        const answer = await this.#link.read("/lease", pairs, options, { cluster });
-        cluster ??= this.#link.clusterOf(answer);
-        return jsonAt(answer);
+        const response = await this.#link.read("/lease", pairs, options, { cluster });
+        cluster ??= this.#link.clusterOf(response);
+        return expectJson(response);
       });
       for (const lease of arrayIn(page, "leases")) yield leaseOf(lease);
       cursor = page["cursor"];
@@ -115,7 +115,7 @@ export class Leases {
   }
 
   async #revoke(id: string, options: WriteOptions, cluster?: KnownCluster): Promise<void> {
-    await about("leases.revoke", id, async () => {
+    await runCall("leases.revoke", id, async () => {
       checkWriteOptions("leases.revoke", options);
       expectStatus(await this.#link.write({ method: "DELETE", path: pathOf(id), cluster }, options), 204);
     });
@@ -130,17 +130,17 @@ export class Leases {
    * await lease.release();
    */
   async hold(ttl: number | string, options: HoldOptions = {}): Promise<HeldLease> {
-    const fromMs = performance.now();
-    const answer = await this.#grant(ttl, options);
-    const { id } = grantedOf(jsonAt(answer, 201));
+    const sentAtMs = performance.now();
+    const response = await this.#grant(ttl, options);
+    const { id } = grantedOf(expectJson(response, 201));
     // In another cluster, the same id may be another program's lease.
-    const cluster = this.#link.clusterOf(answer);
+    const cluster = this.#link.clusterOf(response);
     const calls: LeaseCalls = {
       keepAlive: (limits) => this.#keepAlive(id, limits, cluster),
       revoke: () => this.#revoke(id, {}, cluster),
       replaced: cluster.replaced,
     };
-    const lease = new HeldLease(calls, { id, ttlMs: ttlMsOf(ttl) }, fromMs);
+    const lease = new HeldLease(calls, { id, ttlMs: ttlMsOf(ttl) }, sentAtMs);
     lease.lost.throwIfAborted();
     return lease;
   }

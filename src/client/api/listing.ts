@@ -5,7 +5,7 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
-import { type ClusterLink, expectStatus, jsonAt, storeRevisionOf } from "../call/cluster-link.ts";
+import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { type KeyRange, type Order, rangePairs } from "../call/range.ts";
 import { parseJson } from "../call/response.ts";
@@ -13,8 +13,8 @@ import { checkListOptions, checkPageOptions, type ListOptions, type PageOptions 
 import { checkRange } from "../check/range.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
 import { linesOf } from "../support/event-stream.ts";
-import { about, named } from "../support/refusal.ts";
-import type { Answer, OpenAnswer } from "../transport/exchange.ts";
+import { runCall, withCallName } from "../support/refusal.ts";
+import type { BufferedResponse, StreamingResponse } from "../transport/exchange.ts";
 import { arrayIn, headOf, type Item, itemOf, type KeyHead, numberIn } from "./item.ts";
 
 export interface Page<I> {
@@ -28,7 +28,7 @@ export interface Page<I> {
 type Parse<I> = (value: unknown) => I;
 
 /** A listing fails after this many consecutive streams break before their first item. */
-const fruitlessMax = 3;
+const emptyAttemptsMax = 3;
 /** The number of cursors whose cluster is remembered. Any other is assumed to belong to the current cluster. */
 const cursorsMax = 256;
 
@@ -58,18 +58,18 @@ export class Listings {
   }
 
   async #page<I>(range: KeyRange, options: PageOptions, { call, values, parse }: Shape<I>): Promise<Page<I>> {
-    return await about(call, range, async () => {
+    return await runCall(call, range, async () => {
       checkRange(call, range, { deletes: false });
       checkPageOptions(call, options);
       const pairs = [...rangePairs(range), ...shapePairs(options, values)];
       if (options.cursor !== undefined) pairs.push(`cursor=${encodeURIComponent(options.cursor)}`);
       const cluster = options.cursor === undefined ? undefined : this.#clusterOf(options.cursor);
-      const answer = await this.#link.read("/keys", pairs, options, { cluster });
-      const fields = jsonAt(answer);
+      const response = await this.#link.read("/keys", pairs, options, { cluster });
+      const fields = expectJson(response);
       const { cursor } = fields;
       const page = { revision: numberIn(fields, "revision"), items: arrayIn(fields, "items").map(parse) };
       if (typeof cursor !== "string") return page;
-      this.#remember(cursor, this.#link.clusterOf(answer));
+      this.#remember(cursor, this.#link.clusterOf(response));
       return { ...page, cursor };
     });
   }
@@ -94,49 +94,60 @@ export class Listings {
     options: ListOptions,
     shape: Shape<I>,
   ): AsyncGenerator<I, void, void> {
-    await about(shape.call, range, async () => {
+    await runCall(shape.call, range, async () => {
       checkRange(shape.call, range, { deletes: false });
       checkListOptions(shape.call, options);
     });
-    let rest = range;
-    let asked = options;
-    let fruitless = 0;
+    let remainingRange = range;
+    let remainingOptions = options;
+    let emptyAttempts = 0;
     let cluster: KnownCluster | undefined;
     for (;;) {
-      const answer = await about(shape.call, range, () => this.#open(rest, asked, shape.values, cluster));
-      cluster ??= this.#link.clusterOf(answer);
-      const revision = storeRevisionOf(answer);
+      const response = await runCall(shape.call, range, () =>
+        this.#open(remainingRange, remainingOptions, shape.values, cluster),
+      );
+      cluster ??= this.#link.clusterOf(response);
+      const revision = storeRevisionOf(response);
       let last: KeyHead | undefined;
-      let came = 0;
+      let received = 0;
       try {
-        for await (const line of linesOf(answer.chunks)) {
+        for await (const line of linesOf(response.chunks)) {
           last = shape.parse(parseJson(bytesOf(line)));
-          came += 1;
+          received += 1;
           yield last as I;
         }
         return;
       } catch (cause) {
         options.signal?.throwIfAborted();
-        if (cause instanceof BalsaError || !isError(cause)) throw named(cause, shape.call, range);
-        fruitless = last === undefined ? fruitless + 1 : 0;
-        if (fruitless === fruitlessMax)
-          throw named(new BalsaError("CONNECTION_LOST", `the listing was interrupted: ${cause.message}`), shape.call, range);
+        if (cause instanceof BalsaError || !isError(cause)) throw withCallName(cause, shape.call, range);
+        emptyAttempts = last === undefined ? emptyAttempts + 1 : 0;
+        if (emptyAttempts === emptyAttemptsMax)
+          throw withCallName(
+            new BalsaError("CONNECTION_LOST", `the listing was interrupted: ${cause.message}`),
+            shape.call,
+            range,
+          );
       } finally {
-        answer.close();
+        response.close();
       }
-      if (asked.limit !== undefined && asked.limit <= came) return;
-      const limit = asked.limit === undefined ? undefined : asked.limit - came;
-      if (last !== undefined) rest = behind(last.key, range, options.order ?? "asc");
-      asked = { ...options, revision, limit };
+      if (remainingOptions.limit !== undefined && remainingOptions.limit <= received) return;
+      const limit = remainingOptions.limit === undefined ? undefined : remainingOptions.limit - received;
+      if (last !== undefined) remainingRange = rangeAfter(last.key, range, options.order ?? "asc");
+      remainingOptions = { ...options, revision, limit };
     }
   }
 
-  async #open(range: KeyRange, options: ListOptions, values: boolean, cluster?: KnownCluster): Promise<OpenAnswer> {
+  async #open(
+    range: KeyRange,
+    options: ListOptions,
+    values: boolean,
+    cluster?: KnownCluster,
+  ): Promise<StreamingResponse> {
     const pairs = [...rangePairs(range), ...shapePairs(options, values)];
     const headers = { accept: "application/x-ndjson" };
-    const answer = await this.#link.open("/keys", pairs, options, { headers, cluster });
-    if ("chunks" in answer) return answer;
-    throw refusalOf(answer);
+    const response = await this.#link.open("/keys", pairs, options, { headers, cluster });
+    if ("chunks" in response) return response;
+    throw streamErrorOf(response);
   }
 }
 
@@ -155,14 +166,14 @@ function shapePairs({ order, limit }: ListOptions, values: boolean): string[] {
 }
 
 /** The part of the range that follows `key` in this order. */
-function behind(key: Uint8Array, range: KeyRange, order: Order): KeyRange {
-  const { start, end } = edgesOf(range);
+function rangeAfter(key: Uint8Array, range: KeyRange, order: Order): KeyRange {
+  const { start, end } = boundsOf(range);
   if (order === "desc") return start === undefined ? { end: key } : { start, end: key };
   const next = Uint8Array.from([...key, 0]);
   return end === undefined ? { start: next } : { start: next, end };
 }
 
-function edgesOf(range: KeyRange): { readonly start?: KeyLike | undefined; readonly end?: KeyLike | undefined } {
+function boundsOf(range: KeyRange): { readonly start?: KeyLike | undefined; readonly end?: KeyLike | undefined } {
   if (range.prefix === undefined) return range;
   const prefix = bytesOf(range.prefix);
   const end = afterPrefix(prefix);
@@ -178,7 +189,7 @@ function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
   return end;
 }
 
-function refusalOf(answer: Answer): BalsaError {
-  expectStatus(answer, 200);
+function streamErrorOf(response: BufferedResponse): BalsaError {
+  expectStatus(response, 200);
   return new BalsaError("INTERNAL", "the node's response to a listing has no stream");
 }

@@ -5,8 +5,8 @@
 
 import { type JsonObject, successOf } from "../call/response.ts";
 import { checkName } from "../check/value.ts";
-import { about } from "../support/refusal.ts";
-import type { Answer } from "../transport/exchange.ts";
+import { runCall } from "../support/refusal.ts";
+import type { BufferedResponse } from "../transport/exchange.ts";
 
 export type MemberRole = "voter" | "learner";
 
@@ -43,18 +43,18 @@ export interface MemberAddresses {
 }
 
 /** Sends one request and returns the response, whatever its status. */
-export type AskCluster = (
+export type SendRequest = (
   method: "GET" | "POST" | "PATCH" | "DELETE",
   path: string,
   body?: JsonObject,
-) => Promise<Answer>;
+) => Promise<BufferedResponse>;
 
 /** Every method throws only BalsaErrors, and is safe to call again. */
 export class Members {
-  readonly #ask: AskCluster;
+  readonly #send: SendRequest;
 
-  constructor(ask: AskCluster) {
-    this.#ask = ask;
+  constructor(send: SendRequest) {
+    this.#send = send;
   }
 
   /**
@@ -64,8 +64,8 @@ export class Members {
    * for (const member of await client.members.list()) console.log(member.id, member.role);
    */
   async list(): Promise<readonly ListedMember[]> {
-    return await about("members.list", undefined, async () => {
-      const { members } = successOf(await this.#ask("GET", "/cluster/members"));
+    return await runCall("members.list", undefined, async () => {
+      const { members } = successOf(await this.#send("GET", "/cluster/members"));
       return Array.isArray(members) ? members.map(listedMemberOf) : [];
     });
   }
@@ -78,8 +78,8 @@ export class Members {
    * await client.members.add({ id: "n4", httpAddr: "10.0.0.4:8091", raftAddr: "10.0.0.4:9091" });
    */
   async add(member: NewMember): Promise<Member> {
-    return await about("members.add", member?.id, async () =>
-      memberOf(successOf(await this.#ask("POST", "/cluster/members", { ...member }))),
+    return await runCall("members.add", member?.id, async () =>
+      memberOf(successOf(await this.#send("POST", "/cluster/members", { ...member }))),
     );
   }
 
@@ -90,7 +90,7 @@ export class Members {
    * await client.members.remove("n4");
    */
   async remove(id: string): Promise<void> {
-    await about("members.remove", id, async () => successOf(await this.#ask("DELETE", pathOf(id))));
+    await runCall("members.remove", id, async () => successOf(await this.#send("DELETE", pathOf(id))));
   }
 
   /**
@@ -100,8 +100,8 @@ export class Members {
    * await client.members.promote("n4");
    */
   async promote(id: string): Promise<Member> {
-    return await about("members.promote", id, async () =>
-      memberOf(successOf(await this.#ask("POST", `${pathOf(id)}/promote`))),
+    return await runCall("members.promote", id, async () =>
+      memberOf(successOf(await this.#send("POST", `${pathOf(id)}/promote`))),
     );
   }
 
@@ -112,8 +112,8 @@ export class Members {
    * await client.members.update("n4", { httpAddr: "10.0.0.5:8091", raftAddr: "10.0.0.5:9091" });
    */
   async update(id: string, addresses: MemberAddresses): Promise<Member> {
-    return await about("members.update", id, async () =>
-      memberOf(successOf(await this.#ask("PATCH", pathOf(id), { ...addresses }))),
+    return await runCall("members.update", id, async () =>
+      memberOf(successOf(await this.#send("PATCH", pathOf(id), { ...addresses }))),
     );
   }
 }

@@ -5,7 +5,7 @@
 
 import type { Call, WriteOptions } from "../call/call.ts";
 import { queryOf } from "../call/range.ts";
-import { lifeMsOf } from "../check/value.ts";
+import { ttlMsOfOptions } from "../check/value.ts";
 import { bytesOf, type KeyLike, keyPath } from "../support/bytes.ts";
 
 /**
@@ -30,9 +30,9 @@ export interface DeleteOptions extends WriteOptions {
   readonly condition?: Exclude<Condition, "absent"> | undefined;
 }
 
-export function putCall(key: KeyLike, value: KeyLike, options: PutOptions): Omit<Call, "repetition"> {
+export function putCall(key: KeyLike, value: KeyLike, options: PutOptions): Omit<Call, "retryPolicy"> {
   const { condition, lease } = options;
-  const ttlMs = lifeMsOf(options);
+  const ttlMs = ttlMsOfOptions(options);
   const pairs: string[] = [];
   if (ttlMs !== undefined) pairs.push(`ttl=${ttlMs}ms`);
   if (lease !== undefined) pairs.push(`lease=${encodeURIComponent(lease)}`);

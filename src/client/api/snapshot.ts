@@ -7,7 +7,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { type ClusterLink, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
 import type { ReadOptions } from "../call/range.ts";
-import type { OpenAnswer } from "../transport/exchange.ts";
+import type { StreamingResponse } from "../transport/exchange.ts";
 
 export interface SnapshotOptions extends Omit<ReadOptions, "revision"> {
   /** Whether to include the cluster's tokens: names, permissions and hashes, but no secrets. Default false. */
@@ -32,26 +32,29 @@ export interface Snapshot extends AsyncIterable<Uint8Array> {
 }
 
 export async function openSnapshot(link: ClusterLink, options: SnapshotOptions): Promise<Snapshot> {
-  const answer = await link.open("/snapshot", options.tokens === true ? ["tokens=true"] : [], options);
-  if (!("chunks" in answer)) {
-    expectStatus(answer, 200);
+  const response = await link.open("/snapshot", options.tokens === true ? ["tokens=true"] : [], options);
+  if (!("chunks" in response)) {
+    expectStatus(response, 200);
     throw new BalsaError("INTERNAL", "the node's response has no stream");
   }
   return {
-    revision: storeRevisionOf(answer),
-    close: () => answer.close(),
-    [Symbol.asyncIterator]: () => chunksOf(answer, options.signal),
+    revision: storeRevisionOf(response),
+    close: () => response.close(),
+    [Symbol.asyncIterator]: () => chunksOf(response, options.signal),
   };
 }
 
-async function* chunksOf(answer: OpenAnswer, signal: AbortSignal | undefined): AsyncGenerator<Uint8Array, void, void> {
+async function* chunksOf(
+  response: StreamingResponse,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Uint8Array, void, void> {
   try {
-    yield* answer.chunks;
+    yield* response.chunks;
   } catch (cause) {
     signal?.throwIfAborted();
     if (cause instanceof BalsaError || !isError(cause)) throw cause;
     throw new BalsaError("CONNECTION_LOST", `snapshot: the backup was interrupted: ${cause.message}`);
   } finally {
-    answer.close();
+    response.close();
   }
 }

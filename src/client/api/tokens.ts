@@ -5,8 +5,8 @@
 
 import { type JsonObject, successOf } from "../call/response.ts";
 import { checkName } from "../check/value.ts";
-import { about } from "../support/refusal.ts";
-import type { AskCluster } from "./members.ts";
+import { runCall } from "../support/refusal.ts";
+import type { SendRequest } from "./members.ts";
 
 export interface TokenRights {
   /** The key prefixes that the token may read. The empty prefix matches every key. */
@@ -33,10 +33,10 @@ export interface TokenInfo {
 
 /** Every method throws only BalsaErrors. */
 export class Tokens {
-  readonly #ask: AskCluster;
+  readonly #send: SendRequest;
 
-  constructor(ask: AskCluster) {
-    this.#ask = ask;
+  constructor(send: SendRequest) {
+    this.#send = send;
   }
 
   /**
@@ -45,9 +45,9 @@ export class Tokens {
    * @example
    * const { token } = await client.tokens.create("app", { read: ["app/"], write: ["app/"], ttl: "90d" });
    */
-  async create(name: string, rights: TokenRights): Promise<TokenInfo & { readonly token: string }> {
-    return await about("tokens.create", name, async () => {
-      const fields = successOf(await this.#ask("POST", "/token", { name, ...rights }));
+  async create(name: string, permissions: TokenRights): Promise<TokenInfo & { readonly token: string }> {
+    return await runCall("tokens.create", name, async () => {
+      const fields = successOf(await this.#send("POST", "/token", { name, ...permissions }));
       return { ...tokenOf(fields), token: String(fields["token"]) };
     });
   }
@@ -59,8 +59,8 @@ export class Tokens {
    * for (const { name, expiresAt } of await client.tokens.list()) console.log(name, expiresAt);
    */
   async list(): Promise<readonly TokenInfo[]> {
-    return await about("tokens.list", undefined, async () => {
-      const { tokens } = successOf(await this.#ask("GET", "/token"));
+    return await runCall("tokens.list", undefined, async () => {
+      const { tokens } = successOf(await this.#send("GET", "/token"));
       return Array.isArray(tokens) ? tokens.map(tokenOf) : [];
     });
   }
@@ -72,9 +72,9 @@ export class Tokens {
    * await client.tokens.revoke("app");
    */
   async revoke(name: string): Promise<void> {
-    await about("tokens.revoke", name, async () => {
+    await runCall("tokens.revoke", name, async () => {
       checkName("the name", name);
-      successOf(await this.#ask("DELETE", `/token/${encodeURIComponent(name)}`));
+      successOf(await this.#send("DELETE", `/token/${encodeURIComponent(name)}`));
     });
   }
 }

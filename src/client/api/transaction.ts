@@ -5,7 +5,7 @@
 
 import { type KeyRange, type Order, rangeFields } from "../call/range.ts";
 import type { JsonObject } from "../call/response.ts";
-import { lifeMsOf } from "../check/value.ts";
+import { ttlMsOfOptions } from "../check/value.ts";
 import { jsonField, type KeyLike } from "../support/bytes.ts";
 import { anyItemOf, arrayIn, type Item, itemOf, type KeyHead, numberIn, objectOf } from "./item.ts";
 
@@ -97,11 +97,11 @@ export function isReadOnly(transaction: Transaction): boolean {
 }
 
 export function transactionToWire(transaction: Transaction): JsonObject {
-  const { if: compares, then: held, else: failed } = transaction;
+  const { if: compares, then: onSuccess, else: onFailure } = transaction;
   return {
     ...(compares === undefined ? {} : { if: compares.map(compareToWire) }),
-    ...(held === undefined ? {} : { then: held.map(operationToWire) }),
-    ...(failed === undefined ? {} : { else: failed.map(operationToWire) }),
+    ...(onSuccess === undefined ? {} : { then: onSuccess.map(operationToWire) }),
+    ...(onFailure === undefined ? {} : { else: onFailure.map(operationToWire) }),
   };
 }
 
@@ -123,8 +123,8 @@ function operationToWire(operation: Operation): JsonObject {
   return { delete: "key" in target ? jsonField("key", target.key) : rangeFields(target) };
 }
 
-function putToWire({ key, value, lease, ...life }: PutOperation): JsonObject {
-  const ttlMs = lifeMsOf(life);
+function putToWire({ key, value, lease, ...ttlOptions }: PutOperation): JsonObject {
+  const ttlMs = ttlMsOfOptions(ttlOptions);
   const ttl = ttlMs === undefined ? undefined : `${ttlMs}ms`;
   return { ...jsonField("key", key), ...jsonField("value", value), ttl, lease };
 }

@@ -4,7 +4,7 @@
  */
 
 /** The id of the last change delivered, which filters out duplicates after a reconnect. */
-export class Place {
+export class WatchPosition {
   /** The value for `Last-Event-ID`; undefined until a node has reported where the watch starts. */
   id: string | undefined;
 
@@ -12,7 +12,7 @@ export class Place {
     this.id = since === undefined ? undefined : String(since);
   }
 
-  begin(revision: number): void {
+  startAt(revision: number): void {
     this.id ??= String(revision);
   }
 

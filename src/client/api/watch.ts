@@ -3,7 +3,7 @@
  * Watches: every change of a key or range, in order, without gaps or duplicates, from any node.
  */
 
-import { holdProgram } from "../../base/async/timer.ts";
+import { holdProcess } from "../../base/async/timer.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
 import { checkWatchOptions, type WatchOptions } from "../check/call-options.ts";
@@ -43,7 +43,7 @@ export class Watch implements AsyncGenerator<Change, void, void> {
     const { started } = this.#feed;
     if (!this.#startHeld) {
       this.#startHeld = true;
-      const release = holdProgram();
+      const release = holdProcess();
       started.then(release, release);
     }
     return started;
@@ -56,7 +56,7 @@ export class Watch implements AsyncGenerator<Change, void, void> {
    * const { done, value: change } = await changes.next();
    */
   async next(): Promise<IteratorResult<Change, void>> {
-    const release = this.#isBackground ? undefined : holdProgram();
+    const release = this.#isBackground ? undefined : holdProcess();
     try {
       const change = await this.#feed.take();
       return change === undefined ? { done: true, value: undefined } : { done: false, value: change };
@@ -107,8 +107,11 @@ function watchPath(watched: Watched, options: WatchOptions): string {
   checkWatchOptions(options);
   const pairs = isKey(watched) ? [queryPair("key", watched.key)] : rangePairs(watched);
   const { previous, maxAgeMs } = options;
-  const more = [previous === true ? "prev=true" : [], maxAgeMs === undefined ? [] : `max-age=${maxAgeMs}ms`].flat();
-  return queryOf("/watch", [...pairs, ...more]);
+  const optionPairs = [
+    previous === true ? "prev=true" : [],
+    maxAgeMs === undefined ? [] : `max-age=${maxAgeMs}ms`,
+  ].flat();
+  return queryOf("/watch", [...pairs, ...optionPairs]);
 }
 
 function isKey(watched: Watched): watched is { readonly key: KeyLike } {

@@ -8,7 +8,7 @@
 
 import { onAbort } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
-import { type CacheTally, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
+import { type CacheCounters, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { DeleteOptions, PutOptions } from "../api/put.ts";
 import type { BalsaClient, DeleteResult, PutResult } from "../balsa-client.ts";
@@ -65,21 +65,21 @@ interface Parsed<Value> {
 export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
   readonly #options: StoreCacheOptions<Value>;
   readonly #prefix: Uint8Array;
-  readonly #tally: CacheTally & { hits: number; loads: number } = {
+  readonly #counters: CacheCounters & { hits: number; loads: number } = {
     ...{ hits: 0, loads: 0, deduplicatedLoads: 0, evictions: 0 },
   };
   readonly #cache: ReadThrough<Parsed<Value>>;
-  readonly #ending = new AbortController();
+  readonly #cancellation = new AbortController();
   /** Whether the watch is connected. */
-  #isFollowing = false;
+  #isWatching = false;
 
   constructor(options: StoreCacheOptions<Value>) {
     this.#options = options;
     this.#prefix = bytesOf(options.prefix);
     const { bytesMax = bytesMaxDefault, ttlMs = ttlMsDefault } = options;
     const bounds = { bytesMax, ttlMs, staleMs: 0, missingMs: ttlMs };
-    this.#cache = new ReadThrough(bounds, { tally: this.#tally });
-    void this.#follow();
+    this.#cache = new ReadThrough(bounds, { counters: this.#counters });
+    void this.#watchChanges();
   }
 
   /**
@@ -90,7 +90,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
    */
   get counts(): StoreCacheCounts {
     const { entries, bytes } = this.#cache;
-    return { ...this.#tally, entries, bytes };
+    return { ...this.#counters, entries, bytes };
   }
 
   /**
@@ -102,16 +102,16 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
   async get(key: KeyLike, options: CallOptions = {}): Promise<Value | undefined> {
     const { signal, timeoutMs } = options;
     signal?.throwIfAborted();
-    const name = nameOf(key);
-    const kept = this.#cache.peek(name);
-    if (kept !== undefined) {
-      this.#tally.hits++;
-      return kept.value?.value;
+    const cacheKey = cacheKeyOf(key);
+    const cached = this.#cache.peek(cacheKey);
+    if (cached !== undefined) {
+      this.#counters.hits++;
+      return cached.value?.value;
     }
     checkKey(key);
     checkCallOptions("get", options);
     const loaded = await unlessAborted(
-      this.#cache.load(name, () => this.#load(key), timeoutMs),
+      this.#cache.load(cacheKey, () => this.#load(key), timeoutMs),
       signal,
     );
     return loaded.value?.value;
@@ -124,7 +124,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
    * await cache.put("ada", JSON.stringify({ name: "Ada" }));
    */
   async put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
-    return await this.#write(key, (whole) => this.#options.client.put(whole, value, options));
+    return await this.#write(key, (fullKey) => this.#options.client.put(fullKey, value, options));
   }
 
   /**
@@ -134,7 +134,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
    * await cache.delete("ada");
    */
   async delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
-    return await this.#write(key, (whole) => this.#options.client.delete(whole, options));
+    return await this.#write(key, (fullKey) => this.#options.client.delete(fullKey, options));
   }
 
   /**
@@ -144,67 +144,67 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
    * cache.close();
    */
   close(): void {
-    this.#ending.abort();
-    this.#setFollowing(false);
+    this.#cancellation.abort();
+    this.#setWatching(false);
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
   }
 
-  async #write<Result>(key: KeyLike, write: (whole: Uint8Array) => Promise<Result>): Promise<Result> {
+  async #write<Result>(key: KeyLike, write: (fullKey: Uint8Array) => Promise<Result>): Promise<Result> {
     checkKey(key);
     try {
-      return await write(this.#whole(key));
+      return await write(this.#fullKey(key));
     } finally {
       // Also after a failure: the write may have been applied.
-      this.#cache.forget(nameOf(key));
+      this.#cache.invalidate(cacheKeyOf(key));
     }
   }
 
   async #load(key: KeyLike): Promise<Loaded<Parsed<Value>>> {
-    this.#tally.loads++;
-    const isFollowing = this.#isFollowing;
-    const found = await this.#options.client.get(this.#whole(key));
-    const keeping = isFollowing ? {} : { keepMs: 0 };
-    if (found === undefined) return { value: null, bytes: 0, ...keeping };
+    this.#counters.loads++;
+    const isWatching = this.#isWatching;
+    const found = await this.#options.client.get(this.#fullKey(key));
+    const lifetime = isWatching ? {} : { keepMs: 0 };
+    if (found === undefined) return { value: null, bytes: 0, ...lifetime };
     const { parse } = this.#options;
     const value = parse === undefined ? (found.value as Value) : parse(found.value, key);
-    return { value: { value }, bytes: found.value.length, ...keeping };
+    return { value: { value }, bytes: found.value.length, ...lifetime };
   }
 
-  #whole(key: KeyLike): Uint8Array {
+  #fullKey(key: KeyLike): Uint8Array {
     const bytes = bytesOf(key);
-    const whole = new Uint8Array(this.#prefix.length + bytes.length);
-    whole.set(this.#prefix);
-    whole.set(bytes, this.#prefix.length);
-    return whole;
+    const fullKey = new Uint8Array(this.#prefix.length + bytes.length);
+    fullKey.set(this.#prefix);
+    fullKey.set(bytes, this.#prefix.length);
+    return fullKey;
   }
 
-  async #follow(): Promise<void> {
-    const { signal } = this.#ending;
+  async #watchChanges(): Promise<void> {
+    const { signal } = this.#cancellation;
     let maxAgeMs: number | undefined = watchAgeMsMax;
     while (!signal.aborted) {
       try {
-        const onConnection = (isOpen: boolean): void => this.#setFollowing(isOpen);
+        const onConnection = (isOpen: boolean): void => this.#setWatching(isOpen);
         const changes = this.#options.client.watch(
           { prefix: this.#prefix },
           { signal, background: true, onConnection, maxAgeMs },
         );
-        for await (const { key } of changes) this.#cache.forget(latin1Of(key.subarray(this.#prefix.length)));
+        for await (const { key } of changes) this.#cache.invalidate(latin1Of(key.subarray(this.#prefix.length)));
       } catch (cause) {
         // Reads and writes report errors of the client or store. Nodes of older releases reject a watch's `maxAgeMs`.
         maxAgeMs = cause instanceof BalsaError && cause.code === "BAD_REQUEST" ? undefined : watchAgeMsMax;
       }
-      this.#setFollowing(false);
+      this.#setWatching(false);
       await sleep(pauseMs, undefined, { background: true });
     }
   }
 
   /** Without a connection, changes are reported late, so nothing loaded before or during the gap may be served. */
-  #setFollowing(isFollowing: boolean): void {
-    this.#isFollowing = isFollowing && !this.#ending.signal.aborted;
-    if (!this.#isFollowing) this.#cache.forgetAll();
+  #setWatching(isWatching: boolean): void {
+    this.#isWatching = isWatching && !this.#cancellation.signal.aborted;
+    if (!this.#isWatching) this.#cache.invalidateAll();
   }
 }
 
@@ -218,7 +218,7 @@ function unlessAborted<Result>(loading: Promise<Result>, signal: AbortSignal | u
 }
 
 /** The cache key, one character per byte, so that a key has the same one as text and as bytes. */
-function nameOf(key: KeyLike): string {
+function cacheKeyOf(key: KeyLike): string {
   if (typeof key === "string" && plainText.test(key)) return key;
   return latin1Of(bytesOf(key));
 }

@@ -7,7 +7,7 @@ import type { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { Exchange } from "../transport/exchange.ts";
 import { clusterIdHeader, type KnownCluster } from "./known-cluster.ts";
-import { freshKey, type Repetition, type WriteNames } from "./write-names.ts";
+import { type RequestIds, type RetryPolicy, withGeneratedKey } from "./write-names.ts";
 
 /** Options that every call accepts. */
 export interface CallOptions {
@@ -38,11 +38,11 @@ export interface Call extends CallOptions {
   readonly urgent?: boolean | undefined;
   /** Whether the node holds the request until something else has happened, as with `minRevision`. Default false. */
   readonly waits?: boolean | undefined;
-  readonly repetition: Repetition;
+  readonly retryPolicy: RetryPolicy;
   /** Assigns the write a request id just before it is sent, which replaces `retryPolicy`. */
-  readonly names?: WriteNames | undefined;
+  readonly requestIds?: RequestIds | undefined;
   /** Awaited before the call is sent, for at most half of its timeout. */
-  readonly follows?: Promise<unknown> | undefined;
+  readonly waitFor?: Promise<unknown> | undefined;
   /** The only cluster in which the call is valid. Once that is replaced, the call fails with `COMPACTED`. */
   readonly cluster?: KnownCluster | undefined;
   /** The revision that the node must have applied before it reads. */
@@ -51,12 +51,12 @@ export interface Call extends CallOptions {
   readonly isMonotonic?: boolean | undefined;
 }
 
-export const read: Repetition = { kind: "read" };
-export const once: Repetition = { kind: "once" };
-export const idempotent: Repetition = { kind: "idempotent" };
+export const read: RetryPolicy = { kind: "read" };
+export const once: RetryPolicy = { kind: "once" };
+export const idempotent: RetryPolicy = { kind: "idempotent" };
 
 /** Errors that may not occur on another node, or on the same node a little later. */
-const passing: ReadonlySet<ErrorCode> = new Set([
+const transientCodes: ReadonlySet<ErrorCode> = new Set([
   "NO_LEADER",
   "OVERLOADED",
   "LEADERSHIP_LOST",
@@ -68,13 +68,13 @@ const passing: ReadonlySet<ErrorCode> = new Set([
 ] satisfies ErrorCode[]);
 
 /** Whether another node, or the same one a little later, may serve a request that failed with this error. */
-export function isPassing({ code }: BalsaError): boolean {
-  return passing.has(code);
+export function isTransient({ code }: BalsaError): boolean {
+  return transientCodes.has(code);
 }
 
 /** Whether the same request may be sent again without a risk of applying it twice. */
-export function mayRepeat({ kind }: Repetition, error: BalsaError): boolean {
-  return isPassing(error) && (kind !== "once" || error.outcome === "not-applied");
+export function mayRetry({ kind }: RetryPolicy, error: BalsaError): boolean {
+  return isTransient(error) && (kind !== "once" || error.outcome === "not-applied");
 }
 
 /**
@@ -84,29 +84,29 @@ export function mayRepeat({ kind }: Repetition, error: BalsaError): boolean {
  * back to a generated key, and a write with a generated key falls back to `once`. That is safe only if no earlier
  * attempt may have been applied.
  */
-export function after(repetition: Repetition, error: BalsaError, inDoubt: boolean): Repetition {
-  if (error.code !== "OVERLOADED" || inDoubt) return repetition;
-  if (repetition.kind === "numbered") return freshKey();
-  return repetition.kind === "keyed" && repetition.own ? once : repetition;
+export function nextRetryPolicy(retryPolicy: RetryPolicy, error: BalsaError, inDoubt: boolean): RetryPolicy {
+  if (error.code !== "OVERLOADED" || inDoubt) return retryPolicy;
+  if (retryPolicy.kind === "numbered") return withGeneratedKey();
+  return retryPolicy.kind === "keyed" && retryPolicy.isGenerated ? once : retryPolicy;
 }
 
 /** Errors that result from executing the command. Every attempt with the same request id gets the same one. */
-const outcomesOfCommands: ReadonlySet<ErrorCode> = new Set([
+const commandErrorCodes: ReadonlySet<ErrorCode> = new Set([
   "PRECONDITION_FAILED",
   "LEASE_NOT_FOUND",
   "COMPACTED",
 ] satisfies ErrorCode[]);
 
 /** Whether this error also decides an earlier attempt whose outcome is unknown. */
-export function settles({ kind }: Repetition, error: BalsaError): boolean {
-  return kind === "read" || ((kind === "keyed" || kind === "numbered") && outcomesOfCommands.has(error.code));
+export function isConclusive({ kind }: RetryPolicy, error: BalsaError): boolean {
+  return kind === "read" || ((kind === "keyed" || kind === "numbered") && commandErrorCodes.has(error.code));
 }
 
 /**
  * The headers that name the revision and the cluster which an attempt relies on. With the id, another cluster rejects the
  * request at once: it neither waits for a foreign revision nor touches a lease that has the same id.
  */
-export function expectationFields(call: Call, current: KnownCluster): Readonly<Record<string, string>> {
+export function expectationHeaders(call: Call, current: KnownCluster): Readonly<Record<string, string>> {
   const seen = call.isMonotonic === true ? current.revision : 0;
   const minRevision = Math.max(call.minRevision ?? 0, seen);
   const id = call.cluster?.id ?? (seen > 0 ? current.id : undefined);
@@ -117,8 +117,8 @@ export function expectationFields(call: Call, current: KnownCluster): Readonly<R
 }
 
 /** The headers that carry a write's request id. */
-export function nameFields(repetition: Repetition): Readonly<Record<string, string>> {
-  if (repetition.kind === "keyed") return { "idempotency-key": repetition.key };
-  if (repetition.kind === "numbered") return { "balsa-session": repetition.session.placeOf(repetition.number) };
+export function requestIdHeaders(retryPolicy: RetryPolicy): Readonly<Record<string, string>> {
+  if (retryPolicy.kind === "keyed") return { "idempotency-key": retryPolicy.key };
+  if (retryPolicy.kind === "numbered") return { "balsa-session": retryPolicy.session.headerOf(retryPolicy.number) };
   return {};
 }

@@ -7,21 +7,29 @@ import { Semaphore } from "../../base/async/semaphore.ts";
 import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { OptionError, shown } from "../support/refusal.ts";
+import { formatValue, OptionError } from "../support/refusal.ts";
 import { baseOf, basicAuthorization, type Endpoints, hasCredentials, leavesPrefix } from "../transport/endpoints.ts";
 import {
-  type Answer,
+  type BufferedResponse,
   type Exchange,
   ExchangeError,
   exchange,
-  type OpenAnswer,
   openExchange,
+  type StreamingResponse,
 } from "../transport/exchange.ts";
 import type { Transport } from "../transport/transport.ts";
-import { after, type Call, expectationFields, isPassing, mayRepeat, nameFields, settles } from "./call.ts";
+import {
+  type Call,
+  expectationHeaders,
+  isConclusive,
+  isTransient,
+  mayRetry,
+  nextRetryPolicy,
+  requestIdHeaders,
+} from "./call.ts";
 import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
 import { errorOf, gatewayFailureOf } from "./response.ts";
-import { freshKey, type Repetition } from "./write-names.ts";
+import { type RetryPolicy, withGeneratedKey } from "./write-names.ts";
 
 export interface CallerOptions {
   readonly transport: Transport;
@@ -37,7 +45,7 @@ export interface CallerOptions {
 const graceMs = 500;
 export const timeoutMsMax = 60_000;
 /** The minimum timeout of one attempt, if the call has that much time left. */
-const shareMsMin = 1_000;
+const attemptMsMin = 1_000;
 const redirectsMax = 3;
 /** The limit of calls in flight, each on its own connection. More would not raise the write throughput. */
 const callsMax = 128;
@@ -51,7 +59,7 @@ interface AuthorizedCall extends Call {
   readonly credentials?: Readonly<Record<string, string>>;
 }
 
-type Send<A> = (transport: Transport, asked: Exchange) => Promise<A>;
+type Send<A> = (transport: Transport, request: Exchange) => Promise<A>;
 
 export class Caller {
   readonly clusters: ClusterTracker = new ClusterTracker();
@@ -61,9 +69,9 @@ export class Caller {
   readonly #transport: Transport;
   readonly #credentials: Readonly<Record<string, string>>;
   readonly #closing = new AbortController();
-  readonly #places = new Semaphore(callsMax);
+  readonly #semaphore = new Semaphore(callsMax);
   /** For calls that wait by design, so that no other call queues behind them. */
-  readonly #waitingPlaces = new Semaphore(callsMax);
+  readonly #waitingSemaphore = new Semaphore(callsMax);
 
   constructor({ transport, endpoints, timeoutMs, roundsMax, token }: CallerOptions) {
     this.#transport = transport;
@@ -77,19 +85,19 @@ export class Caller {
    * Returns the first final response, which may be an error response. Throws a BalsaError if no node sends one in time,
    * or the reason of the call's signal.
    */
-  async call(call: Call): Promise<Answer> {
+  async call(call: Call): Promise<BufferedResponse> {
     const deadline = this.#deadlineOf(call);
     if (call.urgent === true) return await this.#run(call, deadline, exchange);
     const waits = call.waits === true || (call.minRevision ?? 0) > 0;
-    const places = waits ? this.#waitingPlaces : this.#places;
-    if (!places.tryAcquire() && !(await places.acquireWithin(deadline - performance.now(), call.signal))) {
+    const semaphore = waits ? this.#waitingSemaphore : this.#semaphore;
+    if (!semaphore.tryAcquire() && !(await semaphore.acquireWithin(deadline - performance.now(), call.signal))) {
       const detail = `timed out before the request was sent: ${callsMax} other calls of this client were in flight`;
       throw new BalsaError("TIMEOUT", detail, "not-applied");
     }
-    let hasPlace = true;
+    let hasPermit = true;
     const release = (): void => {
-      if (hasPlace) places.release();
-      hasPlace = false;
+      if (hasPermit) semaphore.release();
+      hasPermit = false;
     };
     const timer = waits ? startBackgroundTimer(release, waitingCountsMs) : undefined;
     try {
@@ -101,15 +109,15 @@ export class Caller {
   }
 
   /** Like `call`, but leaves the body of a 200 open for streaming. The signal also cancels the stream. */
-  async open(call: Call): Promise<Answer | OpenAnswer> {
+  async open(call: Call): Promise<BufferedResponse | StreamingResponse> {
     return await this.#run(call, this.#deadlineOf(call), openExchange);
   }
 
   /** Sends the call to this endpoint only. */
-  async callAt(endpoint: URL, call: Call): Promise<Answer> {
+  async callAt(endpoint: URL, call: Call): Promise<BufferedResponse> {
     const timeoutMs = checkedTimeout(call.timeoutMs ?? this.#timeoutMs);
     const current = this.#transport.tokenSource === undefined ? call : await this.#withCurrentToken(call);
-    return await this.#attempt(endpoint, current, { shareMs: timeoutMs, leftMs: timeoutMs }, exchange);
+    return await this.#attempt(endpoint, current, { attemptMs: timeoutMs, remainingMs: timeoutMs }, exchange);
   }
 
   get closed(): boolean {
@@ -119,24 +127,28 @@ export class Caller {
   close(): void {
     this.#closing.abort(new Error("this client is closed"));
     this.#transport.close();
-    this.#places.admitAll();
-    this.#waitingPlaces.admitAll();
+    this.#semaphore.admitAll();
+    this.#waitingSemaphore.admitAll();
   }
 
   #deadlineOf({ timeoutMs = this.#timeoutMs }: Call): number {
     return performance.now() + checkedTimeout(timeoutMs);
   }
 
-  async #run<A extends Answer | OpenAnswer>(given: Call, deadline: number, send: Send<A>): Promise<A> {
-    if (given.follows !== undefined) await this.#follow(given.follows, given);
-    const call = this.#transport.tokenSource === undefined ? given : await this.#withCurrentToken(given);
-    const { names } = call;
-    if (names === undefined) return await this.#repeat(call, deadline, send);
-    const repetition = names.take();
+  async #run<A extends BufferedResponse | StreamingResponse>(
+    original: Call,
+    deadline: number,
+    send: Send<A>,
+  ): Promise<A> {
+    if (original.waitFor !== undefined) await this.#awaitPrerequisite(original.waitFor, original);
+    const call = this.#transport.tokenSource === undefined ? original : await this.#withCurrentToken(original);
+    const { requestIds } = call;
+    if (requestIds === undefined) return await this.#sendWithRetries(call, deadline, send);
+    const retryPolicy = requestIds.assign();
     try {
-      return await this.#repeat({ ...call, repetition }, deadline, send);
+      return await this.#sendWithRetries({ ...call, retryPolicy }, deadline, send);
     } finally {
-      names.settle(repetition);
+      requestIds.settle(retryPolicy);
     }
   }
 
@@ -145,28 +157,39 @@ export class Caller {
     return { ...call, credentials: { authorization: `Bearer ${await this.#transport.tokenSource?.read()}` } };
   }
 
-  async #repeat<A extends Answer | OpenAnswer>(call: Call, deadline: number, send: Send<A>): Promise<A> {
+  async #sendWithRetries<A extends BufferedResponse | StreamingResponse>(
+    call: Call,
+    deadline: number,
+    send: Send<A>,
+  ): Promise<A> {
     const { first, count } = this.#endpoints;
     const failures = new Failures();
-    let { repetition, cluster } = call;
+    let { retryPolicy, cluster } = call;
     let pauseMs = 0;
     for (let attempt = 0; attempt < count * this.#roundsMax; attempt++) {
-      const leftMs = Math.ceil(deadline - performance.now() - pauseMs);
-      if (leftMs <= 0 || this.closed) break;
+      const remainingMs = Math.ceil(deadline - performance.now() - pauseMs);
+      if (remainingMs <= 0 || this.closed) break;
       if (pauseMs > 0) {
         await sleep(pauseMs, call.signal, call);
         call.signal?.throwIfAborted();
       }
-      const repeats = count > 1 && repetition.kind !== "once";
-      const shareMs = repeats ? Math.max(Math.ceil(leftMs / 2), Math.min(leftMs, shareMsMin)) : leftMs;
-      if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.doubt);
+      const canFailOver = count > 1 && retryPolicy.kind !== "once";
+      const attemptMs = canFailOver
+        ? Math.max(Math.ceil(remainingMs / 2), Math.min(remainingMs, attemptMsMin))
+        : remainingMs;
+      if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.uncertainError);
       const sentTo = this.clusters.current;
-      const ended = await this.#try(first + attempt, { ...call, repetition, cluster }, { shareMs, leftMs }, send);
-      const { answer, error } = ended;
-      if (answer !== undefined && cluster?.isForeign(answer) === true) {
-        if ("close" in answer) answer.close();
-        const mayBeApplied = repetition.kind !== "read" && error?.outcome !== "not-applied";
-        throw replacedError(call, cluster, failures.doubt, mayBeApplied);
+      const result = await this.#try(
+        first + attempt,
+        { ...call, retryPolicy, cluster },
+        { attemptMs, remainingMs },
+        send,
+      );
+      const { response, error } = result;
+      if (response !== undefined && cluster?.isForeign(response) === true) {
+        if ("close" in response) response.close();
+        const mayBeApplied = retryPolicy.kind !== "read" && error?.outcome !== "not-applied";
+        throw replacedError(call, cluster, failures.uncertainError, mayBeApplied);
       }
       if (call.isMonotonic === true && error !== undefined && sentTo.replaced.aborted) {
         // The read required a revision of the previous cluster. It starts over without that requirement.
@@ -174,58 +197,71 @@ export class Caller {
         pauseMs = 0;
         continue;
       }
-      const isForgotten = hasSessionEnded(repetition, error);
+      const isSessionUnknown = hasSessionEnded(retryPolicy, error);
       // The outcome of the earlier attempt can no longer be determined.
-      if (isForgotten && failures.doubt !== undefined && error?.code === "SESSION_EXPIRED") throw failures.doubt;
-      if (isForgotten && failures.doubt === undefined) {
+      if (isSessionUnknown && failures.uncertainError !== undefined && error?.code === "SESSION_EXPIRED")
+        throw failures.uncertainError;
+      if (isSessionUnknown && failures.uncertainError === undefined) {
         // The node cannot tell whether this is a retry. It is not, so it was not applied: resend it immediately.
-        repetition = freshKey();
+        retryPolicy = withGeneratedKey();
         attempt -= 1;
         pauseMs = 0;
         continue;
       }
-      if (error === undefined || !mayRepeat(repetition, error)) return settled(ended, repetition, failures.doubt);
-      failures.add(error, { answered: answer !== undefined, doubtful: repetition.kind !== "read" });
+      if (error === undefined || !mayRetry(retryPolicy, error))
+        return finalResponse(result, retryPolicy, failures.uncertainError);
+      failures.add(error, { responded: response !== undefined, isWrite: retryPolicy.kind !== "read" });
       // Only the cluster that may have applied the write can recognize a repeat. A restored one would apply it again.
-      if (failures.doubt !== undefined && repetition.kind !== "idempotent")
-        cluster ??= answer === undefined ? sentTo : this.clusters.of(answer);
-      repetition = after(repetition, error, failures.doubt !== undefined);
+      if (failures.uncertainError !== undefined && retryPolicy.kind !== "idempotent")
+        cluster ??= response === undefined ? sentTo : this.clusters.of(response);
+      retryPolicy = nextRetryPolicy(retryPolicy, error, failures.uncertainError !== undefined);
       const roundEnds = (attempt + 1) % count === 0;
-      pauseMs = roundEnds ? pauseAfter((attempt + 1) / count, answer) : 0;
+      pauseMs = roundEnds ? pauseAfter((attempt + 1) / count, response) : 0;
     }
-    throw failures.verdict(this.closed ? "this client is closed" : "timed out before the request was sent");
+    throw failures.finalError(this.closed ? "this client is closed" : "timed out before the request was sent");
   }
 
-  async #follow(follows: Promise<unknown>, { signal, timeoutMs = this.#timeoutMs }: Call): Promise<void> {
+  async #awaitPrerequisite(follows: Promise<unknown>, { signal, timeoutMs = this.#timeoutMs }: Call): Promise<void> {
     await sleep(timeoutMs / 2, signal, { until: follows });
     signal?.throwIfAborted();
   }
 
-  async #try<A extends Answer | OpenAnswer>(index: number, call: Call, times: Times, send: Send<A>): Promise<Ended<A>> {
+  async #try<A extends BufferedResponse | StreamingResponse>(
+    index: number,
+    call: Call,
+    timeouts: Timeouts,
+    send: Send<A>,
+  ): Promise<AttemptResult<A>> {
     try {
       const sentTo = this.clusters.current;
-      const answer = await this.#attempt(this.#endpoints.at(index), call, times, send);
-      this.clusters.observe(answer, sentTo);
-      const error = answer.status >= 400 && "body" in answer ? errorOf(answer) : undefined;
-      if (error === undefined || !mayRepeat(call.repetition, error)) this.#endpoints.prefer(index);
-      return { kind: "responded", answer, error };
+      const response = await this.#attempt(this.#endpoints.at(index), call, timeouts, send);
+      this.clusters.observe(response, sentTo);
+      const error = response.status >= 400 && "body" in response ? errorOf(response) : undefined;
+      if (error === undefined || !mayRetry(call.retryPolicy, error)) this.#endpoints.prefer(index);
+      return { kind: "responded", response, error };
     } catch (cause) {
       if (!(cause instanceof BalsaError)) throw cause;
-      if (isPassing(cause)) this.#endpoints.avoid(index);
-      return { kind: "failed", answer: undefined, error: cause };
+      if (isTransient(cause)) this.#endpoints.avoid(index);
+      return { kind: "failed", response: undefined, error: cause };
     }
   }
 
   /** Follows redirects among the endpoints. */
-  async #attempt<A extends Answer | OpenAnswer>(at: URL, call: Call, times: Times, send: Send<A>): Promise<A> {
+  async #attempt<A extends BufferedResponse | StreamingResponse>(
+    at: URL,
+    call: Call,
+    timeouts: Timeouts,
+    send: Send<A>,
+  ): Promise<A> {
     let endpoint = at;
     let { path } = call;
     for (let redirects = 0; ; redirects++) {
-      const answer = await this.#ask(endpoint, { ...call, path }, times, send);
-      const failure = "body" in answer ? gatewayFailureOf(answer, endpoint) : undefined;
+      const response = await this.#sendRequest(endpoint, { ...call, path }, timeouts, send);
+      const failure = "body" in response ? gatewayFailureOf(response, endpoint) : undefined;
       if (failure !== undefined) throw failure;
-      const location = answer.status === 307 || answer.status === 308 ? answer.headers.get("location") : undefined;
-      if (location === undefined) return answer;
+      const location =
+        response.status === 307 || response.status === 308 ? response.headers.get("location") : undefined;
+      if (location === undefined) return response;
       const target = this.#endpoints.redirectTarget(location, endpoint);
       if (target === undefined || redirects === redirectsMax) {
         throw new BalsaError(
@@ -242,117 +278,138 @@ export class Caller {
     { credentials = this.#credentials }: AuthorizedCall,
   ): Readonly<Record<string, string>> {
     if (hasCredentials(endpoint)) return { authorization: basicAuthorization(endpoint) };
-    return this.#endpoints.knows(endpoint) ? credentials : {};
+    return this.#endpoints.includes(endpoint) ? credentials : {};
   }
 
-  async #ask<A>(endpoint: URL, call: AuthorizedCall, { shareMs, leftMs }: Times, send: Send<A>): Promise<A> {
-    const { method, path, headers, body, repetition, signal, background } = call;
+  async #sendRequest<A>(
+    endpoint: URL,
+    call: AuthorizedCall,
+    { attemptMs, remainingMs }: Timeouts,
+    send: Send<A>,
+  ): Promise<A> {
+    const { method, path, headers, body, retryPolicy, signal, background } = call;
     signal?.throwIfAborted();
     if (leavesPrefix(endpoint, path))
       throw new BalsaError("BAD_REQUEST", `the .. segments of the key would lead out of ${baseOf(endpoint)}/`);
     const credentials = this.#credentialsFor(endpoint, call);
-    const expected = expectationFields(call, this.clusters.current);
-    const asked: Exchange = {
+    const expected = expectationHeaders(call, this.clusters.current);
+    const request: Exchange = {
       method,
       endpoint,
       path,
-      headers: { ...headers, ...credentials, ...expected, ...nameFields(repetition), "balsa-timeout": `${shareMs}ms` },
+      headers: {
+        ...headers,
+        ...credentials,
+        ...expected,
+        ...requestIdHeaders(retryPolicy),
+        "balsa-timeout": `${attemptMs}ms`,
+      },
       body,
-      timeoutMs: leftMs + graceMs,
-      headTimeoutMs: shareMs + graceMs,
+      timeoutMs: remainingMs + graceMs,
+      headTimeoutMs: attemptMs + graceMs,
       signals: [signal, this.#closing.signal],
       background,
     };
     try {
-      return await send(this.#transport, asked);
+      return await send(this.#transport, request);
     } catch (cause) {
       signal?.throwIfAborted();
-      throw cause instanceof ExchangeError ? uncertainty(cause, endpoint) : cause;
+      throw cause instanceof ExchangeError ? connectionErrorOf(cause, endpoint) : cause;
     }
   }
 }
 
-interface Times {
+interface Timeouts {
   /** The timeout of this attempt. */
-  readonly shareMs: number;
+  readonly attemptMs: number;
   /** The time until the call's deadline. */
-  readonly leftMs: number;
+  readonly remainingMs: number;
 }
 
 /** The result of one attempt. `error` is that of an error response, or the reason why there is no response. */
-type Ended<A> =
-  | { readonly kind: "responded"; readonly answer: A; readonly error: BalsaError | undefined }
-  | { readonly kind: "failed"; readonly answer: undefined; readonly error: BalsaError };
+type AttemptResult<A> =
+  | { readonly kind: "responded"; readonly response: A; readonly error: BalsaError | undefined }
+  | { readonly kind: "failed"; readonly response: undefined; readonly error: BalsaError };
 
 /**
  * Whether the node does not know the write's session; if so, closes the session for further writes. Either the cluster
  * has dropped it, or the node knows no sessions at all: it has just started, or the cluster was restored.
  */
-function hasSessionEnded(repetition: Repetition, error: BalsaError | undefined): boolean {
-  if (repetition.kind !== "numbered") return false;
+function hasSessionEnded(retryPolicy: RetryPolicy, error: BalsaError | undefined): boolean {
+  if (retryPolicy.kind !== "numbered") return false;
   if (error?.code !== "SESSION_EXPIRED" && error?.code !== "TOO_STALE") return false;
-  repetition.session.end();
+  retryPolicy.session.end();
   return true;
 }
 
 /** The error of a call whose cluster was replaced. Throws the reason of the call's signal, which the change may have fired. */
-function replacedError(call: Call, cluster: KnownCluster, doubt?: BalsaError, mayBeApplied = false): BalsaError {
+function replacedError(
+  call: Call,
+  cluster: KnownCluster,
+  uncertainError?: BalsaError,
+  mayBeApplied = false,
+): BalsaError {
   call.signal?.throwIfAborted();
   const why = messageOf(cluster.replaced.reason);
-  if (doubt !== undefined) return new BalsaError(doubt.code, `${doubt.message}; then ${why}`, "unknown");
+  if (uncertainError !== undefined)
+    return new BalsaError(uncertainError.code, `${uncertainError.message}; then ${why}`, "unknown");
   return new BalsaError("COMPACTED", why, mayBeApplied ? "unknown" : "not-applied");
 }
 
 /**
  * Returns or throws the result of the last attempt. `uncertainError` is from an earlier one that may have been applied.
  */
-function settled<A>(ended: Ended<A>, repetition: Repetition, doubt: BalsaError | undefined): A {
-  const { error } = ended;
-  if (error !== undefined && doubt !== undefined && !settles(repetition, error)) {
-    throw new BalsaError(error.code, `${error.message}; before that: ${doubt.message}`, "unknown");
+function finalResponse<A>(
+  result: AttemptResult<A>,
+  retryPolicy: RetryPolicy,
+  uncertainError: BalsaError | undefined,
+): A {
+  const { error } = result;
+  if (error !== undefined && uncertainError !== undefined && !isConclusive(retryPolicy, error)) {
+    throw new BalsaError(error.code, `${error.message}; before that: ${uncertainError.message}`, "unknown");
   }
-  if (ended.kind === "failed") throw ended.error;
-  return ended.answer;
+  if (result.kind === "failed") throw result.error;
+  return result.response;
 }
 
 /** The errors of a call's attempts so far. */
 class Failures {
   /** The first error after which the write may have been applied. */
-  doubt: BalsaError | undefined;
-  #answered: BalsaError | undefined;
-  #silent: BalsaError | undefined;
+  uncertainError: BalsaError | undefined;
+  #responseError: BalsaError | undefined;
+  #connectionError: BalsaError | undefined;
   readonly #unreachable = new Set<string>();
 
-  add(error: BalsaError, { answered, doubtful }: { readonly answered: boolean; readonly doubtful: boolean }): void {
-    if (doubtful && error.outcome === "unknown") this.doubt ??= error;
-    if (answered) this.#answered = error;
+  add(error: BalsaError, { responded, isWrite }: { readonly responded: boolean; readonly isWrite: boolean }): void {
+    if (isWrite && error.outcome === "unknown") this.uncertainError ??= error;
+    if (responded) this.#responseError = error;
     else if (error.code === "UNREACHABLE") this.#unreachable.add(error.message);
-    else this.#silent = error;
+    else this.#connectionError = error;
   }
 
   /** The error for the whole call. In order of preference: an unknown outcome, a node's error, a connection error. */
-  verdict(otherwise: string): BalsaError {
-    const known = this.doubt ?? this.#answered ?? this.#silent;
-    return known ?? new BalsaError("UNREACHABLE", [...this.#unreachable].join("; ") || otherwise);
+  finalError(fallbackMessage: string): BalsaError {
+    const error = this.uncertainError ?? this.#responseError ?? this.#connectionError;
+    return error ?? new BalsaError("UNREACHABLE", [...this.#unreachable].join("; ") || fallbackMessage);
   }
 }
 
-function uncertainty(cause: ExchangeError, endpoint: URL): BalsaError {
+function connectionErrorOf(cause: ExchangeError, endpoint: URL): BalsaError {
   const detail = `${baseOf(endpoint)}: ${cause.message}`;
   if (!cause.sent) return new BalsaError("UNREACHABLE", detail);
   return new BalsaError(cause.timedOut ? "TIMEOUT" : "CONNECTION_LOST", detail);
 }
 
 /** Exponential backoff per round, reduced by up to half at random so that clients do not all retry at once. */
-function pauseAfter(rounds: number, answer: Answer | OpenAnswer | undefined): number {
-  const wanted = Number(answer?.headers.get("retry-after") ?? 0) * 1000;
+function pauseAfter(rounds: number, response: BufferedResponse | StreamingResponse | undefined): number {
+  const retryAfterMs = Number(response?.headers.get("retry-after") ?? 0) * 1000;
   const backOffMs = Math.min(pauseMsMin * 2 ** (rounds - 1), pauseMsMax);
-  const leastMs = Number.isFinite(wanted) ? Math.min(wanted, pauseMsMax) : 0;
+  const leastMs = Number.isFinite(retryAfterMs) ? Math.min(retryAfterMs, pauseMsMax) : 0;
   return Math.ceil(Math.max(backOffMs * (1 - Math.random() / 2), leastMs));
 }
 
 /** Throws an OptionError. */
 function checkedTimeout(timeoutMs: number): number {
   if (typeof timeoutMs === "number" && timeoutMs >= 1 && timeoutMs <= timeoutMsMax) return timeoutMs;
-  throw new OptionError(`timeoutMs is ${shown(timeoutMs)}, and takes milliseconds from 1 to ${timeoutMsMax}`);
+  throw new OptionError(`timeoutMs is ${formatValue(timeoutMs)}, and takes milliseconds from 1 to ${timeoutMsMax}`);
 }

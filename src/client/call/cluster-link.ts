@@ -7,13 +7,13 @@
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { bytesOf } from "../support/bytes.ts";
-import type { Answer, OpenAnswer } from "../transport/exchange.ts";
+import type { BufferedResponse, StreamingResponse } from "../transport/exchange.ts";
 import { type Call, type CallOptions, once, read, type WriteOptions } from "./call.ts";
 import type { Caller } from "./caller.ts";
 import type { KnownCluster } from "./known-cluster.ts";
 import { levelPairs, queryOf, type ReadOptions } from "./range.ts";
 import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./response.ts";
-import { type Repetition, WriteNames } from "./write-names.ts";
+import { RequestIds, type RetryPolicy } from "./write-names.ts";
 
 export interface LinkOptions {
   /** Whether reads are monotonic: never older than the newest revision that this client has seen. */
@@ -22,19 +22,19 @@ export interface LinkOptions {
   readonly repeatWrites: boolean;
 }
 
-const followMsMax = 1_000;
+const watchStartMsMax = 1_000;
 
 export class ClusterLink {
   readonly #caller: Caller;
   readonly #options: LinkOptions;
-  readonly #names: WriteNames | undefined;
+  readonly #requestIds: RequestIds | undefined;
   /** Settles when all requested watches have started. */
-  #watchesBegin: Promise<unknown> | undefined;
+  #watchesStarted: Promise<unknown> | undefined;
 
   constructor(caller: Caller, options: LinkOptions) {
     this.#caller = caller;
     this.#options = options;
-    this.#names = options.repeatWrites ? new WriteNames(() => this.#openSession()) : undefined;
+    this.#requestIds = options.repeatWrites ? new RequestIds(() => this.#openSession()) : undefined;
   }
 
   /** Whether the client is closed. */
@@ -47,18 +47,27 @@ export class ClusterLink {
     return this.#caller.clusters.current;
   }
 
-  clusterOf(answer: Answer | OpenAnswer): KnownCluster {
-    return this.#caller.clusters.of(answer);
+  clusterOf(response: BufferedResponse | StreamingResponse): KnownCluster {
+    return this.#caller.clusters.of(response);
   }
 
   /** Returns the response, whatever its status. `path` does not include the read level. */
-  async read(path: string, pairs: readonly string[], options: ReadOptions, more: ReadExtras = {}): Promise<Answer> {
-    return this.#seen(await this.#caller.call(this.#readCall(path, pairs, options, more)));
+  async read(
+    path: string,
+    pairs: readonly string[],
+    options: ReadOptions,
+    extras: ReadExtras = {},
+  ): Promise<BufferedResponse> {
+    return this.#trackRevision(await this.#caller.call(this.#readCall(path, pairs, options, extras)));
   }
 
   /** A read without a read level. */
-  async get(path: string, { signal, timeoutMs }: CallOptions, more: Pick<Call, "waits"> = {}): Promise<Answer> {
-    return await this.ask({ method: "GET", path, ...more, ...this.freshness({}), signal, timeoutMs });
+  async get(
+    path: string,
+    { signal, timeoutMs }: CallOptions,
+    extras: Pick<Call, "waits"> = {},
+  ): Promise<BufferedResponse> {
+    return await this.sendRead({ method: "GET", path, ...extras, ...this.freshness({}), signal, timeoutMs });
   }
 
   /** Like `read`, but leaves a successful response open for streaming. */
@@ -66,37 +75,39 @@ export class ClusterLink {
     path: string,
     pairs: readonly string[],
     options: ReadOptions,
-    more: ReadExtras = {},
-  ): Promise<Answer | OpenAnswer> {
-    return this.#seen(await this.#caller.open(this.#readCall(path, pairs, options, more)));
+    extras: ReadExtras = {},
+  ): Promise<BufferedResponse | StreamingResponse> {
+    return this.#trackRevision(await this.#caller.open(this.#readCall(path, pairs, options, extras)));
   }
 
   /** Sends a read-only call unchanged. */
-  async ask(call: Omit<Call, "repetition">): Promise<Answer> {
-    return this.#seen(await this.#caller.call({ ...call, repetition: read }));
+  async sendRead(call: Omit<Call, "retryPolicy">): Promise<BufferedResponse> {
+    return this.#trackRevision(await this.#caller.call({ ...call, retryPolicy: read }));
   }
 
   /** Like `sendRead`, but leaves a successful response open for streaming. */
-  async openAs(call: Omit<Call, "repetition">): Promise<Answer | OpenAnswer> {
-    return this.#seen(await this.#caller.open({ ...call, repetition: read }));
+  async openRead(call: Omit<Call, "retryPolicy">): Promise<BufferedResponse | StreamingResponse> {
+    return this.#trackRevision(await this.#caller.open({ ...call, retryPolicy: read }));
   }
 
   /** Makes later writes wait, for a limited time, until a watch has started, so that it misses none of them. */
-  writesFollow(started: Promise<unknown>): void {
-    const begun = sleep(followMsMax, undefined, { background: true, until: started });
-    const all = Promise.all([this.#watchesBegin, begun]).then(() => {
-      if (this.#watchesBegin === all) this.#watchesBegin = undefined;
+  delayWritesUntil(started: Promise<unknown>): void {
+    const startedOrTimedOut = sleep(watchStartMsMax, undefined, { background: true, until: started });
+    const all = Promise.all([this.#watchesStarted, startedOrTimedOut]).then(() => {
+      if (this.#watchesStarted === all) this.#watchesStarted = undefined;
     });
-    this.#watchesBegin = all;
+    this.#watchesStarted = all;
   }
 
   /** Sends a write with the caller's idempotency key or a generated request id. */
-  async write(call: Omit<Call, "repetition">, options: WriteOptions): Promise<Answer> {
+  async write(call: Omit<Call, "retryPolicy">, options: WriteOptions): Promise<BufferedResponse> {
     const { idempotencyKey: key, signal, timeoutMs } = options;
-    const repetition: Repetition = key === undefined ? once : { kind: "keyed", key, own: false };
-    const names = key === undefined ? this.#names : undefined;
-    const follows = this.#watchesBegin;
-    return this.#seen(await this.#caller.call({ ...call, signal, timeoutMs, repetition, names, follows }));
+    const retryPolicy: RetryPolicy = key === undefined ? once : { kind: "keyed", key, isGenerated: false };
+    const requestIds = key === undefined ? this.#requestIds : undefined;
+    const waitFor = this.#watchesStarted;
+    return this.#trackRevision(
+      await this.#caller.call({ ...call, signal, timeoutMs, retryPolicy, requestIds, waitFor }),
+    );
   }
 
   /**
@@ -105,14 +116,14 @@ export class ClusterLink {
    */
   async #openSession(): Promise<string> {
     const headers = { "balsa-session": "new" };
-    const call = { method: "POST", path: "/session", headers, repetition: once } as const;
-    const { id } = jsonAt(await this.call({ ...call, urgent: true, background: true }), 201);
+    const call = { method: "POST", path: "/session", headers, retryPolicy: once } as const;
+    const { id } = expectJson(await this.call({ ...call, urgent: true, background: true }), 201);
     if (typeof id === "string") return id;
     throw new BalsaError("INTERNAL", "the node opened a session without an id");
   }
 
-  async call(call: Call): Promise<Answer> {
-    return this.#seen(await this.#caller.call(call));
+  async call(call: Call): Promise<BufferedResponse> {
+    return this.#trackRevision(await this.#caller.call(call));
   }
 
   /** The freshness requirements of a read. */
@@ -121,17 +132,17 @@ export class ClusterLink {
     return { minRevision, isMonotonic: this.#options.session && revision === undefined };
   }
 
-  #readCall(path: string, pairs: readonly string[], options: ReadOptions, more: ReadExtras): Call {
+  #readCall(path: string, pairs: readonly string[], options: ReadOptions, extras: ReadExtras): Call {
     const { signal, timeoutMs } = options;
-    const full = queryOf(path, [...pairs, ...levelPairs(options)]);
-    return { method: "GET", path: full, ...more, ...this.freshness(options), repetition: read, signal, timeoutMs };
+    const target = queryOf(path, [...pairs, ...levelPairs(options)]);
+    return { method: "GET", path: target, ...extras, ...this.freshness(options), retryPolicy: read, signal, timeoutMs };
   }
 
-  #seen<A extends Answer | OpenAnswer>(answer: A): A {
-    const text = answer.headers.get("balsa-revision");
-    const cluster = this.clusterOf(answer);
+  #trackRevision<A extends BufferedResponse | StreamingResponse>(response: A): A {
+    const text = response.headers.get("balsa-revision");
+    const cluster = this.clusterOf(response);
     if (text !== undefined && /^\d{1,15}$/.test(text)) cluster.revision = Math.max(cluster.revision, Number(text));
-    return answer;
+    return response;
   }
 }
 
@@ -142,18 +153,18 @@ export function jsonBody(value: unknown): Uint8Array {
 }
 
 /** Returns the response if it has this status; otherwise throws its error. */
-export function expectStatus(answer: Answer, status: number): Answer {
-  if (answer.status === status) return answer;
-  throw answer.status >= 400
-    ? errorOf(answer)
-    : new BalsaError("INTERNAL", `the node responded ${answer.status} instead of ${status}`);
+export function expectStatus(response: BufferedResponse, status: number): BufferedResponse {
+  if (response.status === status) return response;
+  throw response.status >= 400
+    ? errorOf(response)
+    : new BalsaError("INTERNAL", `the node responded ${response.status} instead of ${status}`);
 }
 
 /** The JSON body of a response with this status. Throws the error of any other response. */
-export function jsonAt(answer: Answer, status = 200): JsonObject {
-  return jsonObjectOf(expectStatus(answer, status));
+export function expectJson(response: BufferedResponse, status = 200): JsonObject {
+  return jsonObjectOf(expectStatus(response, status));
 }
 
-export function storeRevisionOf(answer: Pick<Answer, "status" | "headers">): number {
-  return revisionIn(answer, "balsa-revision");
+export function storeRevisionOf(response: Pick<BufferedResponse, "status" | "headers">): number {
+  return revisionIn(response, "balsa-revision");
 }

@@ -5,11 +5,11 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import type { Answer } from "../transport/exchange.ts";
+import type { BufferedResponse } from "../transport/exchange.ts";
 
 export const clusterIdHeader = "balsa-cluster-id";
 
-type ResponseHead = Pick<Answer, "headers">;
+type ResponseHead = Pick<BufferedResponse, "headers">;
 
 /** One cluster, from the client's first response from it until a response from another. */
 export class KnownCluster {

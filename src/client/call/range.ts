@@ -36,16 +36,16 @@ const names = ["prefix", "start", "end"] as const;
 
 export function rangePairs(range: KeyRange): string[] {
   return names.flatMap((name) => {
-    const edge = range[name];
-    return edge === undefined ? [] : [queryPair(name, edge)];
+    const bound = range[name];
+    return bound === undefined ? [] : [queryPair(name, bound)];
   });
 }
 
 export function rangeFields(range: KeyRange): Record<string, string> {
   const fields: Record<string, string> = {};
   for (const name of names) {
-    const edge = range[name];
-    if (edge !== undefined) Object.assign(fields, jsonField(name, edge));
+    const bound = range[name];
+    if (bound !== undefined) Object.assign(fields, jsonField(name, bound));
   }
   return fields;
 }

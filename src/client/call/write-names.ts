@@ -13,7 +13,7 @@ export const sessionNumbersMax = 4096;
 /** The number of writes with a key after which a session is worth opening. */
 const keyedWritesMin = 8;
 /** The delay before opening a session is retried after a failure. */
-const openAgainMs = 2_000;
+const openRetryMs = 2_000;
 /** The delay before a retry if the attempt never settles: some platforms drop background work. */
 const openingMsMax = 60_000;
 
@@ -26,9 +26,9 @@ const openingMsMax = 60_000;
  * - `numbered`: the cluster recognizes its number in this client's write session.
  * - `once`: it is retried only if it certainly was not applied.
  */
-export type Repetition =
+export type RetryPolicy =
   | { readonly kind: "read" | "idempotent" | "once" }
-  | { readonly kind: "keyed"; readonly key: string; readonly own: boolean }
+  | { readonly kind: "keyed"; readonly key: string; readonly isGenerated: boolean }
   | { readonly kind: "numbered"; readonly session: WriteSession; readonly number: number };
 
 const keyCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
@@ -42,7 +42,7 @@ let randomBytesUsed = randomBytes.length;
  * Generates an idempotency key of 96 random bits: short, since the cluster stores it for 10 minutes, yet
  * collision-free.
  */
-export function freshKey(): Repetition {
+export function withGeneratedKey(): RetryPolicy {
   if (randomBytesUsed === randomBytes.length) {
     crypto.getRandomValues(randomBytes);
     randomBytesUsed = 0;
@@ -50,7 +50,7 @@ export function freshKey(): Repetition {
   let key = "";
   for (const end = randomBytesUsed + keyLength; randomBytesUsed < end; randomBytesUsed++)
     key += keyCharacters.charAt((randomBytes[randomBytesUsed] ?? 0) % 64);
-  return { kind: "keyed", key, own: true };
+  return { kind: "keyed", key, isGenerated: true };
 }
 
 export class WriteSession {
@@ -58,7 +58,7 @@ export class WriteSession {
   #last = 0;
   /** The numbers of the writes in flight, ascending. */
   readonly #awaited = new Set<number>();
-  #isOver = false;
+  #isEnded = false;
 
   constructor(id: string) {
     this.#id = id;
@@ -66,11 +66,11 @@ export class WriteSession {
 
   /** Whether it can number another write. One write that stays in flight for long fills the window. */
   get isOpen(): boolean {
-    return !this.#isOver && this.#last + 1 - this.#lowest(this.#last + 1) < sessionNumbersMax;
+    return !this.#isEnded && this.#last + 1 - this.#lowest(this.#last + 1) < sessionNumbersMax;
   }
 
   /** Assigns the next number, which is awaited until `settle`. */
-  take(): number {
+  assign(): number {
     this.#last += 1;
     this.#awaited.add(this.#last);
     return this.#last;
@@ -83,21 +83,21 @@ export class WriteSession {
 
   /** Ends the session, because the cluster no longer knows it. */
   end(): void {
-    this.#isOver = true;
+    this.#isEnded = true;
   }
 
   /** The value of the `Balsa-Session` header for this write. */
-  placeOf(number: number): string {
+  headerOf(number: number): string {
     return `${this.#id}; number=${number}; awaited=${this.#lowest(number)}`;
   }
 
-  #lowest(otherwise: number): number {
+  #lowest(fallback: number): number {
     for (const number of this.#awaited) return number;
-    return otherwise;
+    return fallback;
   }
 }
 
-export class WriteNames {
+export class RequestIds {
   readonly #openSession: () => Promise<string>;
   #session: WriteSession | undefined;
   #keyedWrites = 0;
@@ -109,16 +109,16 @@ export class WriteNames {
   }
 
   /** Assigns a request id to a write that is about to be sent. Call `settle` afterwards. */
-  take(): Repetition {
+  assign(): RetryPolicy {
     const session = this.#session;
-    if (session?.isOpen === true) return { kind: "numbered", session, number: session.take() };
+    if (session?.isOpen === true) return { kind: "numbered", session, number: session.assign() };
     this.#keyedWrites += 1;
     if (this.#keyedWrites >= keyedWritesMin) void this.#open();
-    return freshKey();
+    return withGeneratedKey();
   }
 
-  settle(repetition: Repetition): void {
-    if (repetition.kind === "numbered") repetition.session.settle(repetition.number);
+  settle(retryPolicy: RetryPolicy): void {
+    if (retryPolicy.kind === "numbered") retryPolicy.session.settle(retryPolicy.number);
   }
 
   async #open(): Promise<void> {
@@ -129,7 +129,7 @@ export class WriteNames {
       this.#openFromMs = 0;
     } catch {
       // No node responds, or this cluster does not support sessions yet: writes continue with keys.
-      this.#openFromMs = performance.now() + openAgainMs;
+      this.#openFromMs = performance.now() + openRetryMs;
     }
   }
 }

@@ -8,9 +8,9 @@ import type { SnapshotOptions } from "../api/snapshot.ts";
 import type { CallOptions, WriteOptions } from "../call/call.ts";
 import type { Order, ReadOptions } from "../call/range.ts";
 import type { KeyLike } from "../support/bytes.ts";
-import { refusal, shown } from "../support/refusal.ts";
+import { badRequest, formatValue } from "../support/refusal.ts";
 import { checkOptions, namesOf, type OptionNames } from "./options.ts";
-import { checkBytes, checkChoice, checkName, checkWhole, isWhole, lifeMsOf } from "./value.ts";
+import { checkBytes, checkChoice, checkName, checkWholeNumber, isWholeNumber, ttlMsOfOptions } from "./value.ts";
 
 export interface ListOptions extends ReadOptions {
   /** The byte order of keys. Default `asc`. */
@@ -97,91 +97,108 @@ const transaction = namesOf<TransactionOptions>({
 });
 const queue = namesOf<QueueOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true });
 
-const toRevision = "use condition: { modRevision }";
-const toAbsent = 'use condition: "absent"';
-const toPresent = 'use condition: "present"';
-const toLife = 'use ttl: "30s", or ttlMs';
+const revisionHint = "use condition: { modRevision }";
+const absentHint = 'use condition: "absent"';
+const presentHint = 'use condition: "present"';
+const ttlHint = 'use ttl: "30s", or ttlMs';
 /** The names that other stores and HTTP use for conditions. */
-const conditions: Readonly<Record<string, string>> = {
+const conditionAliases: Readonly<Record<string, string>> = {
   ...{
-    modrevision: toRevision,
-    revision: toRevision,
-    version: toRevision,
-    ifmatch: toRevision,
-    ifrevision: toRevision,
+    modrevision: revisionHint,
+    revision: revisionHint,
+    version: revisionHint,
+    ifmatch: revisionHint,
+    ifrevision: revisionHint,
   },
-  ...{ etag: toRevision, cas: toRevision, prevvalue: toRevision },
-  ...{ absent: toAbsent, ifabsent: toAbsent, ifnonematch: toAbsent, ifnotexists: toAbsent, nx: toAbsent },
-  ...{ present: toPresent, ifpresent: toPresent, ifexists: toPresent, xx: toPresent },
+  ...{ etag: revisionHint, cas: revisionHint, prevvalue: revisionHint },
+  ...{ absent: absentHint, ifabsent: absentHint, ifnonematch: absentHint, ifnotexists: absentHint, nx: absentHint },
+  ...{ present: presentHint, ifpresent: presentHint, ifexists: presentHint, xx: presentHint },
 };
-const lives: Readonly<Record<string, string>> = {
-  ...{ expires: toLife, expiresin: toLife, expiry: toLife, expire: toLife, expiration: toLife, maxage: toLife },
-  ...{ ex: toLife, px: toLife, ttlseconds: toLife, leaseid: "use lease" },
+const ttlAliases: Readonly<Record<string, string>> = {
+  ...{ expires: ttlHint, expiresin: ttlHint, expiry: ttlHint, expire: ttlHint, expiration: ttlHint, maxage: ttlHint },
+  ...{ ex: ttlHint, px: ttlHint, ttlseconds: ttlHint, leaseid: "use lease" },
 };
 
-const resultBesideCondition = {
+const resultFieldsWithCondition = {
   fields: ["key", "value", "revision", "createRevision", "modRevision", "version", "lease", "deleted"],
   beside: "condition",
 };
 
 const inTransaction = "putAll takes no conditions and no time to live; txn does, with a put for each key";
 const wholeRange = "all keys of the range are deleted; a transaction can have conditions";
-const writeNames: OptionNames = { known: write, guarding: ["idempotencyKey"] };
+const writeNames: OptionNames = { known: write, critical: ["idempotencyKey"] };
 const putNames: OptionNames = {
   known: [
     ...write,
     ...namesOf<Omit<PutOptions, keyof WriteOptions>>({ condition: true, ttl: true, ttlMs: true, lease: true }),
   ],
-  guarding: ["condition", "ttl", "ttlMs", "lease", "idempotencyKey"],
-  refused: { ...conditions, ...lives },
-  spread: resultBesideCondition,
+  critical: ["condition", "ttl", "ttlMs", "lease", "idempotencyKey"],
+  rejected: { ...conditionAliases, ...ttlAliases },
+  spread: resultFieldsWithCondition,
 };
 /** The fields of a put in a transaction. Those of a listed item are allowed too, so that it can be passed unchanged. */
 export const putOperationNames: OptionNames = {
   known: ["key", "value", "ttl", "ttlMs", "lease", "createRevision", "modRevision", "version"],
-  guarding: ["key", "value", "ttl", "ttlMs", "lease"],
-  refused: { ...lives, condition: "conditions are in the transaction's if" },
+  critical: ["key", "value", "ttl", "ttlMs", "lease"],
+  rejected: { ...ttlAliases, condition: "conditions are in the transaction's if" },
 };
 const deleteNames: OptionNames = {
   known: [...write, ...namesOf<Omit<DeleteOptions, keyof WriteOptions>>({ condition: true })],
-  guarding: ["condition", "idempotencyKey"],
-  refused: conditions,
-  spread: resultBesideCondition,
+  critical: ["condition", "idempotencyKey"],
+  rejected: conditionAliases,
+  spread: resultFieldsWithCondition,
 };
 
-function refusedAs(why: string, names: readonly string[]): Readonly<Record<string, string>> {
+function rejectedWith(why: string, names: readonly string[]): Readonly<Record<string, string>> {
   return Object.fromEntries(names.map((name) => [name.toLowerCase(), why]));
 }
 
 const putAllNames: OptionNames = {
   ...writeNames,
-  refused: refusedAs(inTransaction, [
+  rejected: rejectedWith(inTransaction, [
     "condition",
     "ttl",
     "ttlMs",
     "lease",
-    ...Object.keys({ ...conditions, ...lives }),
+    ...Object.keys({ ...conditionAliases, ...ttlAliases }),
   ]),
 };
 const deleteRangeNames: OptionNames = {
   ...writeNames,
-  refused: refusedAs(wholeRange, [
-    ...["limit", "condition", "order", "prefix", "start", "end", "key", "filter", "dryRun", ...Object.keys(conditions)],
+  rejected: rejectedWith(wholeRange, [
+    ...[
+      "limit",
+      "condition",
+      "order",
+      "prefix",
+      "start",
+      "end",
+      "key",
+      "filter",
+      "dryRun",
+      ...Object.keys(conditionAliases),
+    ],
   ]),
 };
 const transactionNames: OptionNames = {
   known: transaction,
-  guarding: ["idempotencyKey"],
-  refused: refusedAs("conditions are in the transaction's own if", ["if", "compare", "condition", "conditions"]),
+  critical: ["idempotencyKey"],
+  rejected: rejectedWith("conditions are in the transaction's own if", ["if", "compare", "condition", "conditions"]),
 };
-const toSince = "use since";
+const sinceHint = "use since";
 const watchNames: OptionNames = {
   known: namesOf<WatchOptions>({
     ...{ since: true, previous: true, signal: true, patienceMs: true },
     ...{ maxAgeMs: true, background: true, onConnection: true },
   }),
-  guarding: ["since"],
-  refused: { revision: toSince, startrevision: toSince, from: toSince, after: toSince, lasteventid: toSince },
+  critical: ["since"],
+  rejected: {
+    revision: sinceHint,
+    startrevision: sinceHint,
+    from: sinceHint,
+    after: sinceHint,
+    lasteventid: sinceHint,
+  },
   spread: { fields: ["revision", "items", "cursor"], beside: "since" },
 };
 
@@ -192,9 +209,12 @@ export function checkCallOptions(what: string, options: unknown): void {
 export function checkWriteOptions(what: string, options: WriteOptions, names: OptionNames = writeNames): void {
   checkOptions(what, options, names);
   const { idempotencyKey: key } = options;
-  if (key === undefined || /^[\x21-\x7e]{1,128}$/.test(typeof key === "string" || isWhole(key) ? String(key) : ""))
+  if (
+    key === undefined ||
+    /^[\x21-\x7e]{1,128}$/.test(typeof key === "string" || isWholeNumber(key) ? String(key) : "")
+  )
     return;
-  throw refusal(`idempotencyKey is ${shown(key)}, and takes 1 to 128 visible ASCII characters`);
+  throw badRequest(`idempotencyKey is ${formatValue(key)}, and takes 1 to 128 visible ASCII characters`);
 }
 
 export function checkPutAllOptions(options: WriteOptions): void {
@@ -208,7 +228,7 @@ export function checkDeleteRangeOptions(options: WriteOptions): void {
 export function checkPutOptions(options: PutOptions): void {
   checkWriteOptions("put", options, putNames);
   checkCondition(options.condition, true);
-  checkLife(options);
+  checkTtlOrLease(options);
 }
 
 export function checkDeleteOptions(options: DeleteOptions): void {
@@ -217,58 +237,60 @@ export function checkDeleteOptions(options: DeleteOptions): void {
 }
 
 /** Allows a time to live or a lease, but not both. */
-export function checkLife(options: Pick<PutOptions, "ttl" | "ttlMs" | "lease">): void {
+export function checkTtlOrLease(options: Pick<PutOptions, "ttl" | "ttlMs" | "lease">): void {
   const { lease } = options;
-  if (lifeMsOf(options) !== undefined && lease !== undefined)
-    throw refusal("a time to live and a lease exclude each other");
+  if (ttlMsOfOptions(options) !== undefined && lease !== undefined)
+    throw badRequest("a time to live and a lease exclude each other");
   if (lease !== undefined) checkName("lease", lease);
 }
 
-function checkCondition(condition: unknown, puts: boolean): void {
-  if (condition === undefined || condition === "present" || (puts && condition === "absent")) return;
+function checkCondition(condition: unknown, isPut: boolean): void {
+  if (condition === undefined || condition === "present" || (isPut && condition === "absent")) return;
   if (typeof condition === "object" && condition !== null && "modRevision" in condition) {
-    if (isWhole(condition.modRevision)) return;
-    throw refusal(
-      `condition.modRevision is ${shown(condition.modRevision)}, and has to be the revision of the key's last put`,
+    if (isWholeNumber(condition.modRevision)) return;
+    throw badRequest(
+      `condition.modRevision is ${formatValue(condition.modRevision)}, and has to be the revision of the key's last put`,
     );
   }
-  throw refusal(`condition is ${shown(condition)}, and takes ${puts ? '"absent", ' : ""}"present" or { modRevision }`);
+  throw badRequest(
+    `condition is ${formatValue(condition)}, and takes ${isPut ? '"absent", ' : ""}"present" or { modRevision }`,
+  );
 }
 
 export function checkReadOptions(what: string, options: ReadOptions): void {
   checkOptions(what, options, { known: read });
-  checkReading(options);
+  checkReadValues(options);
 }
 
 export function checkSnapshotOptions(options: SnapshotOptions): void {
   checkOptions("snapshot", options, { known: snapshot });
-  checkReading(options);
+  checkReadValues(options);
 }
 
 export function checkListOptions(what: string, options: ListOptions): void {
   checkOptions(what, options, { known: list });
-  checkReading(options);
+  checkReadValues(options);
   checkOrder(options);
 }
 
 export function checkPageOptions(what: string, options: PageOptions): void {
   checkOptions(what, options, { known: page });
-  checkReading(options);
+  checkReadValues(options);
   checkOrder(options);
   if (options.cursor !== undefined) checkName("cursor", options.cursor);
 }
 
 export function checkOrder({ order, limit }: ListOptions): void {
   checkChoice("order", order, ["asc", "desc"]);
-  checkWhole("limit", limit);
+  checkWholeNumber("limit", limit);
 }
 
-function checkReading({ level, maxAgeMs, minRevision, revision }: ReadOptions): void {
+function checkReadValues({ level, maxAgeMs, minRevision, revision }: ReadOptions): void {
   checkChoice("level", level, ["linearizable", "lease", "stale", "consistent", "default"]);
-  checkWhole("maxAgeMs", maxAgeMs);
-  if (maxAgeMs !== undefined && level !== "stale") throw refusal('maxAgeMs belongs to level: "stale"');
-  checkWhole("minRevision", minRevision ?? undefined);
-  checkWhole("revision", revision);
+  checkWholeNumber("maxAgeMs", maxAgeMs);
+  if (maxAgeMs !== undefined && level !== "stale") throw badRequest('maxAgeMs belongs to level: "stale"');
+  checkWholeNumber("minRevision", minRevision ?? undefined);
+  checkWholeNumber("revision", revision);
 }
 
 export function checkTransactionOptions(options: TransactionOptions): void {
@@ -276,29 +298,29 @@ export function checkTransactionOptions(options: TransactionOptions): void {
 }
 
 /** Validates the read options of a read-only transaction. */
-export function checkTransactionReading({ level, maxAgeMs, minRevision }: TransactionOptions): void {
-  checkReading({ level, maxAgeMs, minRevision });
+export function checkTransactionReadValues({ level, maxAgeMs, minRevision }: TransactionOptions): void {
+  checkReadValues({ level, maxAgeMs, minRevision });
 }
 
 export function checkWatchOptions(options: WatchOptions): void {
   checkOptions("watch", options, watchNames);
   const { since, patienceMs, maxAgeMs } = options;
   if (since !== undefined && !/^\d{1,16}(\.\d{1,10})?$/.test(String(since)))
-    throw refusal(`since is ${shown(since)}, and takes a revision, or the id of a change`);
-  checkSpan("patienceMs", patienceMs);
-  checkWhole("maxAgeMs", maxAgeMs);
+    throw badRequest(`since is ${formatValue(since)}, and takes a revision, or the id of a change`);
+  checkDuration("patienceMs", patienceMs);
+  checkWholeNumber("maxAgeMs", maxAgeMs);
 }
 
 export function checkQueueOptions(what: "lock" | "elect", options: ElectionOptions): void {
   const known = what === "lock" ? queue : [...queue, "value"];
   checkOptions(what, options, { known });
-  lifeMsOf(options);
-  checkSpan("waitMs", options.waitMs);
+  ttlMsOfOptions(options);
+  checkDuration("waitMs", options.waitMs);
   if (options.value !== undefined && options.value !== null) checkBytes("value", options.value);
 }
 
 /** A negative time is accepted as 0: it is what remains of a deadline that has passed. */
-function checkSpan(name: string, ms: unknown): void {
+function checkDuration(name: string, ms: unknown): void {
   if (ms === undefined || ms === null || (typeof ms === "number" && !Number.isNaN(ms))) return;
-  throw refusal(`${name} is ${shown(ms)}, and takes milliseconds from 0`);
+  throw badRequest(`${name} is ${formatValue(ms)}, and takes milliseconds from 0`);
 }

@@ -3,7 +3,7 @@
  * Validates the options of the client's constructor.
  */
 
-import { isBytes, OptionError, shown } from "../support/refusal.ts";
+import { formatValue, isBytes, OptionError } from "../support/refusal.ts";
 import { checkOptions, namesOf } from "./options.ts";
 
 const example = '["http://127.0.0.1:8091"]';
@@ -48,26 +48,26 @@ export interface ClientOptions {
 const known = namesOf<ClientOptions>({
   ...{ endpoints: true, tls: true, token: true, timeoutMs: true, session: true, repeatWrites: true, roundsMax: true },
 });
-const knownOfTls = namesOf<TlsOptions>({ ca: true, cert: true, key: true });
+const knownTlsOptions = namesOf<TlsOptions>({ ca: true, cert: true, key: true });
 
 /** Throws an OptionError. */
 export function checkClientOptions(options: unknown): asserts options is ClientOptions {
   if (Object.prototype.toString.call(options) !== "[object Object]")
     throw new OptionError(
-      `a client is made with an object such as { endpoints: ${example} }, not with ${shown(options)}`,
+      `a client is made with an object such as { endpoints: ${example} }, not with ${formatValue(options)}`,
     );
   const { endpoints, tls, token, roundsMax } = options as Partial<ClientOptions>;
   checkOptions("a client", options, { known });
   if (!Array.isArray(endpoints))
-    throw new OptionError(`endpoints is ${shown(endpoints)}, and has to be an array such as ${example}`);
+    throw new OptionError(`endpoints is ${formatValue(endpoints)}, and has to be an array such as ${example}`);
   if (roundsMax !== undefined && !(roundsMax >= 1))
-    throw new OptionError(`roundsMax is 1 at least, not ${shown(roundsMax)}`);
+    throw new OptionError(`roundsMax is 1 at least, not ${formatValue(roundsMax)}`);
   if (tls !== undefined) checkTls(tls);
   if (token !== undefined) checkToken(token);
 }
 
 function checkTls(tls: unknown): void {
-  checkOptions("tls", tls, { known: knownOfTls });
+  checkOptions("tls", tls, { known: knownTlsOptions });
   const { ca, cert, key } = tls as TlsOptions;
   for (const [name, value] of Object.entries({ ca, cert, key })) {
     if (value !== undefined && !isBytes(value) && (typeof value !== "string" || value === ""))

@@ -5,15 +5,15 @@
  */
 
 import { nearest } from "../../base/errors/nearest.ts";
-import { refusal, shown } from "../support/refusal.ts";
+import { badRequest, formatValue } from "../support/refusal.ts";
 import { warnOnce } from "../support/warn.ts";
 
 export interface OptionNames {
   readonly known: readonly string[];
   /** Options whose misspelling could lose data, and is therefore rejected. */
-  readonly guarding?: readonly string[];
+  readonly critical?: readonly string[];
   /** Other stores' names for critical options, in lower case, each with a hint at the name used here. */
-  readonly refused?: Readonly<Record<string, string>>;
+  readonly rejected?: Readonly<Record<string, string>>;
   /** Fields of a result that was spread into the options. They are ignored if the option `beside` is given. */
   readonly spread?: { readonly fields: readonly string[]; readonly beside: string };
 }
@@ -28,9 +28,9 @@ export function checkOptions(what: string, options: unknown, names: OptionNames)
   if (options === undefined) return;
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
     // A read tolerates a number, such as the index that `Array.map` passes. For a write it may be meant as a condition.
-    if (names.guarding === undefined && typeof options === "number")
+    if (names.critical === undefined && typeof options === "number")
       return warnOnce(`the options of ${what} are a number, and have to be an object`);
-    throw refusal(`the options of ${what} are ${shown(options)}, and have to be an object`);
+    throw badRequest(`the options of ${what} are ${formatValue(options)}, and have to be an object`);
   }
   const { spread } = names;
   const ignored = spread !== undefined && Reflect.get(options, spread.beside) !== undefined ? spread.fields : [];
@@ -40,19 +40,21 @@ export function checkOptions(what: string, options: unknown, names: OptionNames)
   checkSignal(options);
 }
 
-function onUnknown(what: string, name: string, { known, guarding = [], refused = {} }: OptionNames): void {
-  const instead = Object.entries(refused).find(([other]) => other === name.toLowerCase())?.[1];
-  if (instead !== undefined) throw refusal(`${what} does not take ${name}; ${instead}`);
-  const meant = nearest(name, known);
-  const hint = meant === undefined ? `it takes ${known.join(", ")}` : `did you mean ${meant}?`;
-  const complaint = `${what} does not take ${name}; ${hint}`;
-  if (meant !== undefined && guarding.includes(meant)) throw refusal(complaint);
-  warnOnce(complaint);
+function onUnknown(what: string, name: string, { known, critical = [], rejected = {} }: OptionNames): void {
+  const instead = Object.entries(rejected).find(([other]) => other === name.toLowerCase())?.[1];
+  if (instead !== undefined) throw badRequest(`${what} does not take ${name}; ${instead}`);
+  const suggestion = nearest(name, known);
+  const hint = suggestion === undefined ? `it takes ${known.join(", ")}` : `did you mean ${suggestion}?`;
+  const message = `${what} does not take ${name}; ${hint}`;
+  if (suggestion !== undefined && critical.includes(suggestion)) throw badRequest(message);
+  warnOnce(message);
 }
 
 function checkSignal(options: { readonly signal?: unknown }): void {
   const { signal } = options;
   if (signal === undefined || signal === null) return;
   if (typeof signal === "object" && "aborted" in signal && "addEventListener" in signal) return;
-  throw refusal(`signal is ${shown(signal)}, and has to be an AbortSignal, such as the signal of an AbortController`);
+  throw badRequest(
+    `signal is ${formatValue(signal)}, and has to be an AbortSignal, such as the signal of an AbortController`,
+  );
 }

@@ -5,7 +5,7 @@
 
 import { nearest } from "../../base/errors/nearest.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
-import { refusal, shown } from "../support/refusal.ts";
+import { badRequest, formatValue } from "../support/refusal.ts";
 import { warnOnce } from "../support/warn.ts";
 import { checkBytes, checkKey } from "./value.ts";
 
@@ -16,29 +16,30 @@ export interface RangeUse {
   /** Whether the range is deleted. */
   readonly deletes: boolean;
   /** Other fields that are allowed next to the bounds. */
-  readonly beside?: readonly string[];
+  readonly extraFields?: readonly string[];
 }
 
-export function checkRange(what: string, range: unknown, { deletes, beside = [] }: RangeUse): void {
+export function checkRange(what: string, range: unknown, { deletes, extraFields = [] }: RangeUse): void {
   const fields = fieldsOf(range);
   const given = names.filter((name) => fields[name] !== undefined);
   for (const name of given) checkBytes(name, fields[name]);
-  checkUnknown(what, fields, { deletes, beside });
+  checkUnknown(what, fields, { deletes, extraFields });
   if (given.length === 0) {
-    if (!deletes && isUnbounded(fields, beside)) return;
+    if (!deletes && isUnbounded(fields, extraFields)) return;
     // For compatibility, an empty object means the whole store. An undefined prefix is a mistake.
-    if (deletes || Object.keys(fields).length > 0) throw refusal(`the range ${shown(range)} names no keys; ${allKeys}`);
+    if (deletes || Object.keys(fields).length > 0)
+      throw badRequest(`the range ${formatValue(range)} names no keys; ${allKeys}`);
     return warnOnce(`${what}({}) reads the whole store; make that explicit with { prefix: "" }`);
   }
-  if (given.length > 1 && given[0] === "prefix") throw refusal("the range has prefix beside start or end");
+  if (given.length > 1 && given[0] === "prefix") throw badRequest("the range has prefix beside start or end");
   const { start, end } = fields as Readonly<Record<string, KeyLike | undefined>>;
   if (start !== undefined && end !== undefined && isBefore(bytesOf(end), bytesOf(start)))
-    throw refusal("the end of the range lies before its start");
+    throw badRequest("the end of the range lies before its start");
 }
 
 /** Whether it is a range by `start` and `end` with both left open. `fields` has no defined bound. */
-function isUnbounded(fields: Readonly<Record<string, unknown>>, beside: readonly string[]): boolean {
-  const bounds = Object.keys(fields).filter((name) => !beside.includes(name));
+function isUnbounded(fields: Readonly<Record<string, unknown>>, extraFields: readonly string[]): boolean {
+  const bounds = Object.keys(fields).filter((name) => !extraFields.includes(name));
   return bounds.length > 0 && bounds.every((name) => name === "start" || name === "end");
 }
 
@@ -46,32 +47,33 @@ function isUnbounded(fields: Readonly<Record<string, unknown>>, beside: readonly
 export function checkWatched(watched: unknown): void {
   const { key, ...range } = fieldsOf(watched);
   if (key === undefined) {
-    if (names.every((name) => range[name] === undefined)) throw refusal(`${shown(watched)} names no keys; ${allKeys}`);
+    if (names.every((name) => range[name] === undefined))
+      throw badRequest(`${formatValue(watched)} names no keys; ${allKeys}`);
     return checkRange("watch", range, { deletes: false });
   }
   checkKey(key);
-  if (names.some((name) => range[name] !== undefined)) throw refusal("a watch takes a key or a range, and not both");
+  if (names.some((name) => range[name] !== undefined)) throw badRequest("a watch takes a key or a range, and not both");
 }
 
 export function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   if (typeof value === "string")
-    throw refusal(`the range is the string ${shown(value)}; use { prefix: ${shown(value)} }`);
+    throw badRequest(`the range is the string ${formatValue(value)}; use { prefix: ${formatValue(value)} }`);
   if (Object.prototype.toString.call(value) === "[object Object]") return value as Readonly<Record<string, unknown>>;
-  throw refusal(`the range is ${shown(value)}, and has to be an object such as { prefix: "a/" }`);
+  throw badRequest(`the range is ${formatValue(value)}, and has to be an object such as { prefix: "a/" }`);
 }
 
 function checkUnknown(
   what: string,
   fields: Readonly<Record<string, unknown>>,
-  { deletes, beside = [] }: RangeUse,
+  { deletes, extraFields = [] }: RangeUse,
 ): void {
-  const known: readonly string[] = [...names, ...beside];
+  const known: readonly string[] = [...names, ...extraFields];
   for (const [name, value] of Object.entries(fields)) {
     if (value === undefined || known.includes(name)) continue;
-    const complaint = `the range of ${what} has the field ${name}, which is unknown; it takes prefix, or start and end`;
+    const message = `the range of ${what} has the field ${name}, which is unknown; it takes prefix, or start and end`;
     // The intended field might have narrowed the range.
-    if (deletes || misspells(name)) throw refusal(complaint);
-    warnOnce(complaint);
+    if (deletes || isMisspeltBound(name)) throw badRequest(message);
+    warnOnce(message);
   }
 }
 
@@ -81,6 +83,6 @@ function isBefore(one: Uint8Array, other: Uint8Array): boolean {
   return differs < 0 ? one.length < other.length : (one[differs] ?? 0) < (other[differs] ?? -1);
 }
 
-function misspells(name: string): boolean {
+function isMisspeltBound(name: string): boolean {
   return nearest(name, names) !== undefined;
 }

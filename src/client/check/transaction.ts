@@ -4,8 +4,8 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { refusal, shown } from "../support/refusal.ts";
-import { checkLife, checkOrder, putOperationNames } from "./call-options.ts";
+import { badRequest, formatValue } from "../support/refusal.ts";
+import { checkOrder, checkTtlOrLease, putOperationNames } from "./call-options.ts";
 import { checkOptions, type OptionNames } from "./options.ts";
 import { checkRange } from "./range.ts";
 import { checkBytes, checkKey } from "./value.ts";
@@ -24,7 +24,7 @@ export function checkTransaction(transaction: unknown, where = ""): void {
   for (const [name, value] of Object.entries(fields)) {
     // Probably operations or conditions in another store's syntax. Ignoring them would look like success.
     if (!["if", "then", "else"].includes(name) && Array.isArray(value))
-      throw refusal(`${where === "" ? "the transaction" : where} does not take ${name}; it has if, then and else`);
+      throw badRequest(`${where === "" ? "the transaction" : where} does not take ${name}; it has if, then and else`);
   }
   const path = where === "" ? "" : `${where}.`;
   each(`${path}if`, fields["if"], checkCompare);
@@ -34,7 +34,7 @@ export function checkTransaction(transaction: unknown, where = ""): void {
 
 function each(where: string, list: unknown, check: (one: unknown, where: string) => void): void {
   if (list === undefined) return;
-  if (!Array.isArray(list)) throw refusal(`${where} is ${shown(list)}, and has to be an array`);
+  if (!Array.isArray(list)) throw badRequest(`${where} is ${formatValue(list)}, and has to be an array`);
   // Not forEach, which skips holes.
   for (const [at, one] of list.entries()) check(one, `${where}[${at}]`);
 }
@@ -43,46 +43,47 @@ function checkCompare(compare: unknown, where: string): void {
   const { key, target, op, operand } = fieldsIn(where, compare, ["key", "target", "op", "operand"]);
   at(where, () => checkKey(key));
   if (!targets.includes(String(target)))
-    throw refusal(`${where}.target is ${shown(target)}, and takes ${targets.join(", ")}`);
-  if (!operators.includes(String(op))) throw refusal(`${where}.op is ${shown(op)}, and takes ${operators.join(" ")}`);
+    throw badRequest(`${where}.target is ${formatValue(target)}, and takes ${targets.join(", ")}`);
+  if (!operators.includes(String(op)))
+    throw badRequest(`${where}.op is ${formatValue(op)}, and takes ${operators.join(" ")}`);
   if (target === "value") return checkBytes(`${where}.operand`, operand);
   if (typeof operand === "number" && Number.isSafeInteger(operand) && operand >= 0) return;
-  throw refusal(
-    `${where}.operand is ${shown(operand)}, and has to be a whole number, since the target is ${String(target)}`,
+  throw badRequest(
+    `${where}.operand is ${formatValue(operand)}, and has to be a whole number, since the target is ${String(target)}`,
   );
 }
 
 function checkOperation(operation: unknown, where: string): void {
   const fields = objectOf(where, operation);
   const [kind, more] = kinds.filter((one) => fields[one] !== undefined);
-  if (kind === undefined || more !== undefined) throw refusal(`${where} takes exactly one of ${kinds.join(", ")}`);
+  if (kind === undefined || more !== undefined) throw badRequest(`${where} takes exactly one of ${kinds.join(", ")}`);
   const inner = fields[kind];
-  const place = `${where}.${kind}`;
+  const path = `${where}.${kind}`;
   switch (kind) {
     case "put":
-      return checkPut(fieldsIn(place, inner, putOperationNames), place);
+      return checkPut(fieldsIn(path, inner, putOperationNames), path);
     case "get":
-      return at(place, () => checkKey(fieldsIn(place, inner, ["key"])["key"]));
+      return at(path, () => checkKey(fieldsIn(path, inner, ["key"])["key"]));
     case "range":
-      return checkRangeOperation(inner, place);
+      return checkRangeOperation(inner, path);
     case "delete":
-      return checkDelete(inner, place);
+      return checkDelete(inner, path);
     case "txn":
-      return checkTransaction(inner, place);
+      return checkTransaction(inner, path);
   }
 }
 
-function checkPut({ key, value, ...life }: Fields, where: string): void {
+function checkPut({ key, value, ...ttlOptions }: Fields, where: string): void {
   at(where, () => {
     checkKey(key);
     checkBytes("the value", value);
-    checkLife(life);
+    checkTtlOrLease(ttlOptions);
   });
 }
 
 function checkRangeOperation(range: unknown, where: string): void {
   at(where, () => {
-    checkRange("txn", range, { deletes: false, beside: ["order", "limit", "values"] });
+    checkRange("txn", range, { deletes: false, extraFields: ["order", "limit", "values"] });
     checkOrder(range as Fields);
   });
 }
@@ -92,7 +93,7 @@ function checkDelete(target: unknown, where: string): void {
   at(where, () => {
     if (key === undefined) return checkRange("txn", { prefix, start, end }, { deletes: true });
     checkKey(key);
-    if ([prefix, start, end].some((edge) => edge !== undefined)) throw refusal("it names a key beside a range");
+    if ([prefix, start, end].some((bound) => bound !== undefined)) throw badRequest("it names a key beside a range");
   });
 }
 
@@ -102,13 +103,13 @@ function checkDelete(target: unknown, where: string): void {
  */
 function fieldsIn(where: string, value: unknown, names: readonly string[] | OptionNames): Fields {
   const fields = objectOf(where, value);
-  checkOptions(where, fields, "known" in names ? names : { known: [...names, ...itemFields], guarding: names });
+  checkOptions(where, fields, "known" in names ? names : { known: [...names, ...itemFields], critical: names });
   return fields;
 }
 
 function objectOf(where: string, value: unknown): Fields {
   if (Object.prototype.toString.call(value) === "[object Object]") return value as Fields;
-  throw refusal(`${where} is ${shown(value)}, and has to be an object`);
+  throw badRequest(`${where} is ${formatValue(value)}, and has to be an object`);
 }
 
 /** Runs the check, and prefixes its error with `where`. */
@@ -117,6 +118,6 @@ function at(where: string, check: () => void): void {
     check();
   } catch (cause) {
     if (!(cause instanceof BalsaError) || cause.message.startsWith(where)) throw cause;
-    throw refusal(`${where}: ${cause.message}`);
+    throw badRequest(`${where}: ${cause.message}`);
   }
 }

@@ -4,50 +4,53 @@
  */
 
 import type { KeyLike } from "../support/bytes.ts";
-import { isBytes, refusal, shown } from "../support/refusal.ts";
+import { badRequest, formatValue, isBytes } from "../support/refusal.ts";
 
 /** Accepts a string or bytes, even empty ones. `name` is the argument's name in messages. */
 export function checkBytes(name: string, value: unknown): asserts value is KeyLike {
   if (typeof value === "string") {
-    if (!isWellFormed(value)) throw refusal(`${name} holds half a surrogate pair, which is no text`);
+    if (!isWellFormed(value)) throw badRequest(`${name} holds half a surrogate pair, which is no text`);
   } else if (!isBytes(value)) {
-    throw refusal(`${name} is ${shown(value)}, and has to be a string or a Uint8Array`);
+    throw badRequest(`${name} is ${formatValue(value)}, and has to be a string or a Uint8Array`);
   }
 }
 
 export function checkKey(key: unknown): asserts key is KeyLike {
   checkBytes("the key", key);
-  if (key.length === 0) throw refusal("the key is empty");
+  if (key.length === 0) throw badRequest("the key is empty");
 }
 
 /** Accepts a non-negative integer, also as a string, or undefined. */
-export function checkWhole(name: string, value: unknown): void {
-  if (value === undefined || isWhole(value)) return;
-  throw refusal(`${name} is ${shown(value)}, and has to be a whole number`);
+export function checkWholeNumber(name: string, value: unknown): void {
+  if (value === undefined || isWholeNumber(value)) return;
+  throw badRequest(`${name} is ${formatValue(value)}, and has to be a whole number`);
 }
 
 /** Like `checkWholeNumber`, but the value is required. */
 export function checkRevision(revision: unknown): void {
-  if (!isWhole(revision)) throw refusal(`the revision is ${shown(revision)}, and has to be a whole number`);
+  if (!isWholeNumber(revision))
+    throw badRequest(`the revision is ${formatValue(revision)}, and has to be a whole number`);
 }
 
-export function isWhole(value: unknown): boolean {
+export function isWholeNumber(value: unknown): boolean {
   return ["number", "string", "bigint"].includes(typeof value) && /^\d{1,16}$/.test(String(value));
 }
 
 /** Accepts one of the choices, undefined or null. */
 export function checkChoice(name: string, value: unknown, choices: readonly string[]): void {
   if (value === undefined || value === null || choices.some((choice) => choice === value)) return;
-  throw refusal(`${name} is ${shown(value)}, and takes ${choices.map((choice) => JSON.stringify(choice)).join(", ")}`);
+  throw badRequest(
+    `${name} is ${formatValue(value)}, and takes ${choices.map((choice) => JSON.stringify(choice)).join(", ")}`,
+  );
 }
 
 /** Accepts an id or a name: a non-empty string, or a whole number. */
 export function checkName(name: string, value: unknown): void {
-  if ((typeof value === "string" && value !== "") || isWhole(value)) return;
-  throw refusal(`${name} is ${shown(value)}, and has to be a string that is not empty`);
+  if ((typeof value === "string" && value !== "") || isWholeNumber(value)) return;
+  throw badRequest(`${name} is ${formatValue(value)}, and has to be a string that is not empty`);
 }
 
-export interface Life {
+export interface TtlOptions {
   /** The time to live, as `"30s"`: a whole number of ms, s, m, h or d; 1 s to a year. Excludes `ttlMs`. */
   readonly ttl?: string | undefined;
   /** Like `ttl`, in milliseconds. */
@@ -59,16 +62,16 @@ const ttlMsMin = 1_000;
 const ttlMsMax = 365 * 86_400_000;
 
 /** The time to live in milliseconds; undefined if neither option is given. */
-export function lifeMsOf({ ttl, ttlMs }: Life): number | undefined {
-  if (ttl !== undefined && ttlMs !== undefined) throw refusal("ttl and ttlMs exclude each other");
+export function ttlMsOfOptions({ ttl, ttlMs }: TtlOptions): number | undefined {
+  if (ttl !== undefined && ttlMs !== undefined) throw badRequest("ttl and ttlMs exclude each other");
   return ttl === undefined ? millisecondsOf(ttlMs) : durationMsOf("ttl", ttl);
 }
 
 /** Parses a time to live that is given in milliseconds or as a string such as `"30s"`. */
 export function ttlMsOf(ttl: number | string): number {
-  const isDuration = typeof ttl === "string" && !isWhole(ttl);
+  const isDuration = typeof ttl === "string" && !isWholeNumber(ttl);
   const ms = isDuration ? durationMsOf("the time to live", ttl) : millisecondsOf(ttl, "the time to live");
-  if (ms === undefined) throw refusal('the time to live is missing; it takes milliseconds, or text such as "30s"');
+  if (ms === undefined) throw badRequest('the time to live is missing; it takes milliseconds, or text such as "30s"');
   return ms;
 }
 
@@ -76,14 +79,16 @@ function durationMsOf(name: string, value: unknown): number {
   const [, count, unit = ""] = (typeof value === "string" && /^(\d{1,12})(ms|s|m|h|d)$/.exec(value)) || [];
   const ms = Number(count) * (unitMs[unit] ?? Number.NaN);
   if (ms >= ttlMsMin && ms <= ttlMsMax) return ms;
-  throw refusal(`${name} is ${shown(value)}, and takes a duration from "1s" to "365d", such as "30s" or "5m"`);
+  throw badRequest(`${name} is ${formatValue(value)}, and takes a duration from "1s" to "365d", such as "30s" or "5m"`);
 }
 
 function millisecondsOf(value: unknown, name = "ttlMs"): number | undefined {
   if (value === undefined) return undefined;
-  const ms = isWhole(value) ? Number(value) : Number.NaN;
+  const ms = isWholeNumber(value) ? Number(value) : Number.NaN;
   if (ms >= ttlMsMin && ms <= ttlMsMax) return ms;
-  throw refusal(`${name} is ${shown(value)}, and takes milliseconds from ${ttlMsMin} (1 s) to ${ttlMsMax} (a year)`);
+  throw badRequest(
+    `${name} is ${formatValue(value)}, and takes milliseconds from ${ttlMsMin} (1 s) to ${ttlMsMax} (a year)`,
+  );
 }
 
 const loneSurrogate = /\p{Surrogate}/u;
@@ -97,13 +102,13 @@ function isWellFormed(text: string & { isWellFormed?: () => boolean }): boolean 
 export function checkPairs(pairs: unknown): void {
   const isObject = typeof pairs === "object" && pairs !== null && !Array.isArray(pairs);
   if (!isObject || Symbol.iterator in pairs)
-    throw refusal(`the pairs are ${shown(pairs)}, and have to be an object such as { key: "value" }`);
+    throw badRequest(`the pairs are ${formatValue(pairs)}, and have to be an object such as { key: "value" }`);
   const entries = Object.entries(pairs);
-  if (entries.length === 0) throw refusal("the pairs name no key");
+  if (entries.length === 0) throw badRequest("the pairs name no key");
   for (const [key, value] of entries) {
     checkKey(key);
     if (typeof value !== "string")
-      throw refusal(`the value of ${shown(key)} is ${shown(value)}, and has to be a string`);
-    checkBytes(`the value of ${shown(key)}`, value);
+      throw badRequest(`the value of ${formatValue(key)} is ${formatValue(value)}, and has to be a string`);
+    checkBytes(`the value of ${formatValue(key)}`, value);
   }
 }

@@ -8,9 +8,9 @@ import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { checkQueueOptions, type ElectionOptions } from "../check/call-options.ts";
 import type { KeyLike } from "../support/bytes.ts";
-import { about } from "../support/refusal.ts";
-import { type HeldPlace, heldCompare, putPlace } from "./held-key.ts";
-import { lineOf, type RecipeClient, standInLine } from "./wait-queue.ts";
+import { runCall } from "../support/refusal.ts";
+import { type HeldKey, heldCompare, putQueueKey } from "./held-key.ts";
+import { queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
 
 export interface Leader {
   readonly value: Uint8Array;
@@ -28,16 +28,16 @@ export class Leadership implements AsyncDisposable {
   /** The fencing revision, which increases with each leader. */
   readonly fence: number;
   readonly #link: ClusterLink;
-  readonly #held: HeldPlace;
+  readonly #held: HeldKey;
   #modRevision: number;
 
-  constructor(link: ClusterLink, name: string, held: HeldPlace) {
+  constructor(link: ClusterLink, name: string, held: HeldKey) {
     this.name = name;
-    this.key = held.place.key;
-    this.fence = held.place.fence;
+    this.key = held.queueKey.key;
+    this.fence = held.queueKey.fence;
     this.#link = link;
     this.#held = held;
-    this.#modRevision = held.place.fence;
+    this.#modRevision = held.queueKey.fence;
   }
 
   /**
@@ -69,8 +69,8 @@ export class Leadership implements AsyncDisposable {
    */
   async proclaim(value: KeyLike): Promise<void> {
     const options = { condition: { modRevision: this.#modRevision } };
-    this.#modRevision = await about("proclaim", this.name, () =>
-      putPlace(this.#link, this.#held.place, value, options),
+    this.#modRevision = await runCall("proclaim", this.name, () =>
+      putQueueKey(this.#link, this.#held.queueKey, value, options),
     );
   }
 
@@ -96,18 +96,18 @@ export async function elect(
   name: string,
   options: ElectionOptions,
 ): Promise<Leadership> {
-  return await about("elect", name, async () => {
-    const line = lineOf("election", name);
+  return await runCall("elect", name, async () => {
+    const prefix = queuePrefixOf("election", name);
     checkQueueOptions("elect", options);
-    const place = await standInLine(client, link, line, options.value ?? "", options);
-    return new Leadership(link, name, place);
+    const held = await waitInQueue(client, link, prefix, options.value ?? "", options);
+    return new Leadership(link, name, held);
   });
 }
 
 /** The current leader; undefined if there is no candidate. */
 export async function leaderOf(client: RecipeClient, name: string): Promise<Leader | undefined> {
   let leader: Item | undefined;
-  for await (const item of client.list({ prefix: lineOf("election", name) })) {
+  for await (const item of client.list({ prefix: queuePrefixOf("election", name) })) {
     if (leader === undefined || item.createRevision < leader.createRevision) leader = item;
   }
   return leader && { value: leader.value, fence: leader.createRevision };

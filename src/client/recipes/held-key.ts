@@ -10,7 +10,7 @@ import type { HeldLease } from "../api/held-lease.ts";
 import { itemOf } from "../api/item.ts";
 import { type PutOptions, putCall } from "../api/put.ts";
 import type { Compare } from "../api/transaction.ts";
-import { type ClusterLink, expectStatus, jsonAt, storeRevisionOf } from "../call/cluster-link.ts";
+import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { queryOf } from "../call/range.ts";
 import { revisionIn } from "../call/response.ts";
@@ -19,7 +19,7 @@ import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { type KeyLike, keyPath, queryPair } from "../support/bytes.ts";
 
 /** A key in a wait queue, with its lease. */
-export interface Place {
+export interface QueueKey {
   readonly key: string;
   /** The key's create revision. Later arrivals have a higher one. */
   readonly fence: number;
@@ -29,9 +29,9 @@ export interface Place {
 }
 
 /** Puts a queue key with its lease, and returns its `modRevision`. Fails with `LEASE_NOT_FOUND` in another cluster. */
-export async function putPlace(
+export async function putQueueKey(
   link: ClusterLink,
-  { key, lease, cluster }: Omit<Place, "fence">,
+  { key, lease, cluster }: Omit<QueueKey, "fence">,
   value: KeyLike,
   options: Pick<PutOptions, "condition" | "signal">,
 ): Promise<number> {
@@ -47,7 +47,7 @@ export async function putPlace(
 }
 
 /** A transaction compare that is true while the key is still held. */
-export function heldCompare({ key, fence }: Pick<Place, "key" | "fence">): Compare {
+export function heldCompare({ key, fence }: Pick<QueueKey, "key" | "fence">): Compare {
   return { key, target: "createRevision", op: "=", operand: fence };
 }
 
@@ -55,20 +55,20 @@ export function heldCompare({ key, fence }: Pick<Place, "key" | "fence">): Compa
  * The key of a lock's holder or an election's leader. It is lost with its lease, or when it is deleted: the next waiter
  * then takes over, although the lease still exists.
  */
-export class HeldPlace {
-  readonly place: Place;
+export class HeldKey {
+  readonly queueKey: QueueKey;
   readonly #link: ClusterLink;
   /** Reading the lease's signal fires it if the lease has expired, and that fires this one. */
-  readonly #lost = new AwaitedSignal(() => void this.place.lease.lost.aborted);
-  readonly #ending = new AbortController();
-  readonly #unlink: () => void = () => undefined;
+  readonly #lost = new AwaitedSignal(() => void this.queueKey.lease.lost.aborted);
+  readonly #cancellation = new AbortController();
+  readonly #unsubscribe: () => void = () => undefined;
 
   /** `since`: a revision at which the key existed. */
-  constructor(link: ClusterLink, place: Place, since: number) {
-    this.place = place;
+  constructor(link: ClusterLink, queueKey: QueueKey, since: number) {
+    this.queueKey = queueKey;
     this.#link = link;
-    const { lost } = place.lease;
-    this.#unlink = onAbort(lost, () => this.#lose(lost.reason));
+    const { lost } = queueKey.lease;
+    this.#unsubscribe = onAbort(lost, () => this.#lose(lost.reason));
     this.#watchKey(since).catch((cause: unknown) => {
       // After any other failure, such as a missing permission or a closed client, the lease still counts.
       if (cause instanceof BalsaError && cause.code === "UNAUTHENTICATED") this.#giveUp(cause);
@@ -83,14 +83,14 @@ export class HeldPlace {
   async release(): Promise<void> {
     this.#end();
     this.#lost.retire();
-    await this.place.lease.release();
+    await this.queueKey.lease.release();
   }
 
   async #watchKey(from: number): Promise<void> {
-    const { key } = this.place;
+    const { key } = this.queueKey;
     const path = queryOf("/watch", [queryPair("key", key)]);
     for (let since: number | undefined = from; since !== undefined; ) {
-      const feed = new ChangeFeed(this.#link, () => path, { since, signal: this.#ending.signal });
+      const feed = new ChangeFeed(this.#link, () => path, { since, signal: this.#cancellation.signal });
       try {
         for (let change = await feed.take(); change !== undefined; change = await feed.take()) {
           if (change.kind === "delete") return this.#onDeleted();
@@ -98,40 +98,40 @@ export class HeldPlace {
         return;
       } catch (cause) {
         if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
-        since = await this.#revisionIfThere();
+        since = await this.#revisionIfHeld();
       }
     }
     this.#onDeleted();
   }
 
   /** A revision at which this key still exists; undefined if it was deleted or recreated. */
-  async #revisionIfThere(): Promise<number | undefined> {
-    const { key, fence } = this.place;
-    const { signal } = this.#ending;
-    const answer = await this.#link.read(keyPath(key), [], { signal }, { headers: { accept: "application/json" } });
-    if (answer.status === 404) return undefined;
-    return itemOf(jsonAt(answer)).createRevision === fence ? storeRevisionOf(answer) : undefined;
+  async #revisionIfHeld(): Promise<number | undefined> {
+    const { key, fence } = this.queueKey;
+    const { signal } = this.#cancellation;
+    const response = await this.#link.read(keyPath(key), [], { signal }, { headers: { accept: "application/json" } });
+    if (response.status === 404) return undefined;
+    return itemOf(expectJson(response)).createRevision === fence ? storeRevisionOf(response) : undefined;
   }
 
   #onDeleted(): void {
     this.#giveUp(
-      new BalsaError("LEASE_NOT_FOUND", `the key ${this.place.key} was deleted: another client may have taken over`),
+      new BalsaError("LEASE_NOT_FOUND", `the key ${this.queueKey.key} was deleted: another client may have taken over`),
     );
   }
 
   #giveUp(reason: BalsaError): void {
     this.#lose(reason);
-    this.place.lease.release().catch(() => undefined);
+    this.queueKey.lease.release().catch(() => undefined);
   }
 
   #lose(reason: unknown): void {
-    if (this.#ending.signal.aborted) return;
+    if (this.#cancellation.signal.aborted) return;
     this.#end();
     this.#lost.fire(reason);
   }
 
   #end(): void {
-    this.#ending.abort();
-    this.#unlink();
+    this.#cancellation.abort();
+    this.#unsubscribe();
   }
 }

@@ -6,9 +6,9 @@
 import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { checkQueueOptions, type QueueOptions } from "../check/call-options.ts";
-import { about } from "../support/refusal.ts";
-import { type HeldPlace, heldCompare } from "./held-key.ts";
-import { lineOf, type RecipeClient, standInLine } from "./wait-queue.ts";
+import { runCall } from "../support/refusal.ts";
+import { type HeldKey, heldCompare } from "./held-key.ts";
+import { queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
 
 /**
  * A lock, held until `release`, the end of an `await using`, or `lost`.
@@ -23,12 +23,12 @@ export class Lock implements AsyncDisposable {
   readonly key: string;
   /** The fencing revision, which increases with each holder. */
   readonly fence: number;
-  readonly #held: HeldPlace;
+  readonly #held: HeldKey;
 
-  constructor(name: string, held: HeldPlace) {
+  constructor(name: string, held: HeldKey) {
     this.name = name;
-    this.key = held.place.key;
-    this.fence = held.place.fence;
+    this.key = held.queueKey.key;
+    this.fence = held.queueKey.fence;
     this.#held = held;
   }
 
@@ -76,9 +76,9 @@ export async function lock(
   name: string,
   options: QueueOptions,
 ): Promise<Lock> {
-  return await about("lock", name, async () => {
-    const line = lineOf("lock", name);
+  return await runCall("lock", name, async () => {
+    const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
-    return new Lock(name, await standInLine(client, link, line, "", options));
+    return new Lock(name, await waitInQueue(client, link, prefix, "", options));
   });
 }

@@ -13,10 +13,10 @@ import type { Watch, Watched } from "../api/watch.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import type { KeyRange } from "../call/range.ts";
 import type { PageOptions, QueueOptions, WatchOptions } from "../check/call-options.ts";
-import { checkBytes, checkName, lifeMsOf } from "../check/value.ts";
+import { checkBytes, checkName, ttlMsOfOptions } from "../check/value.ts";
 import { type KeyLike, textOf } from "../support/bytes.ts";
 import { OptionError } from "../support/refusal.ts";
-import { HeldPlace, type Place, putPlace } from "./held-key.ts";
+import { HeldKey, putQueueKey, type QueueKey } from "./held-key.ts";
 
 /** The part of the client that locks and elections are built on. */
 export interface RecipeClient {
@@ -29,7 +29,7 @@ export interface RecipeClient {
 const ttlMsDefault = 10_000;
 
 /** The key prefix of the queue for `name`. The name is escaped, so that no queue's prefix contains another's. */
-export function lineOf(kind: "lock" | "election", name: string): string {
+export function queuePrefixOf(kind: "lock" | "election", name: string): string {
   if (name === "") throw new OptionError(`a ${kind} needs a name`);
   checkName(`the name of the ${kind}`, name);
   checkBytes("the name", String(name));
@@ -37,72 +37,76 @@ export function lineOf(kind: "lock" | "election", name: string): string {
 }
 
 /** Joins the queue, and resolves when this key is first. Leaves the queue if it throws. */
-export async function standInLine(
+export async function waitInQueue(
   client: RecipeClient,
   link: ClusterLink,
-  line: string,
+  prefix: string,
   value: KeyLike,
   options: QueueOptions,
-): Promise<HeldPlace> {
-  const untilMs = performance.now() + (options.waitMs ?? Number.POSITIVE_INFINITY);
-  const lease = await client.leases.hold(lifeMsOf(options) ?? ttlMsDefault, { signal: options.signal });
+): Promise<HeldKey> {
+  const deadlineMs = performance.now() + (options.waitMs ?? Number.POSITIVE_INFINITY);
+  const lease = await client.leases.hold(ttlMsOfOptions(options) ?? ttlMsDefault, { signal: options.signal });
   // Unless the lease is lost already, the current cluster granted it.
-  const own = { key: `${line}${lease.id}`, lease, cluster: link.cluster };
-  const ending = joinSignals([lease.lost, options.signal]);
+  const own = { key: `${prefix}${lease.id}`, lease, cluster: link.cluster };
+  const cancellation = joinSignals([lease.lost, options.signal]);
   try {
-    const { signal } = ending;
-    const place = { ...own, fence: await putPlace(link, own, value, { condition: "absent", signal }) };
+    const { signal } = cancellation;
+    const queueKey = { ...own, fence: await putQueueKey(link, own, value, { condition: "absent", signal }) };
     for (;;) {
-      const { revision, before } = await lookAhead(client, line, place, signal);
+      const { revision, predecessor } = await findPredecessor(client, prefix, queueKey, signal);
       lease.lost.throwIfAborted();
-      if (before === undefined) return new HeldPlace(link, place, revision);
-      await untilGone(client, before, { since: revision, untilMs, signal });
+      if (predecessor === undefined) return new HeldKey(link, queueKey, revision);
+      await waitForDeletion(client, predecessor, { since: revision, deadlineMs, signal });
     }
   } catch (cause) {
     await lease.release();
     throw cause;
   } finally {
-    ending.release();
+    cancellation.release();
   }
 }
 
 /** The key directly ahead of this one, and the revision of the read. Throws if this key no longer exists. */
-async function lookAhead(
+async function findPredecessor(
   client: RecipeClient,
-  line: string,
-  { key, fence, lease }: Place,
+  prefix: string,
+  { key, fence, lease }: QueueKey,
   signal: AbortSignal,
-): Promise<{ readonly revision: number; readonly before: KeyHead | undefined }> {
-  let before: KeyHead | undefined;
-  let own = false;
-  let page = await client.keysPage({ prefix: line }, { signal });
+): Promise<{ readonly revision: number; readonly predecessor: KeyHead | undefined }> {
+  let predecessor: KeyHead | undefined;
+  let hasOwnKey = false;
+  let page = await client.keysPage({ prefix }, { signal });
   const { revision } = page;
   for (;;) {
     for (const head of page.items) {
-      if (head.createRevision === fence) own = true;
-      if (head.createRevision < fence && head.createRevision > (before?.createRevision ?? 0)) before = head;
+      if (head.createRevision === fence) hasOwnKey = true;
+      if (head.createRevision < fence && head.createRevision > (predecessor?.createRevision ?? 0)) predecessor = head;
     }
     if (page.cursor === undefined) break;
-    page = await client.keysPage({ prefix: line }, { cursor: page.cursor, signal });
+    page = await client.keysPage({ prefix }, { cursor: page.cursor, signal });
   }
-  if (own) return { revision, before };
+  if (hasOwnKey) return { revision, predecessor };
   throw new BalsaError("LEASE_NOT_FOUND", `the key ${key} and lease ${lease.id} no longer exist`);
 }
 
-interface Waiting {
+interface WaitOptions {
   readonly since: number;
-  readonly untilMs: number;
+  readonly deadlineMs: number;
   readonly signal: AbortSignal;
 }
 
 /** Resolves when the key may have been deleted; the caller checks again. */
-async function untilGone(client: RecipeClient, { key }: KeyHead, { since, untilMs, signal }: Waiting): Promise<void> {
-  const leftMs = untilMs - performance.now();
-  if (leftMs <= 0) throw new BalsaError("TIMEOUT", `${textOf(key)} is still ahead in the queue`, "not-applied");
+async function waitForDeletion(
+  client: RecipeClient,
+  { key }: KeyHead,
+  { since, deadlineMs, signal }: WaitOptions,
+): Promise<void> {
+  const remainingMs = deadlineMs - performance.now();
+  if (remainingMs <= 0) throw new BalsaError("TIMEOUT", `${textOf(key)} is still ahead in the queue`, "not-applied");
   const changes = client.watch({ key }, { since, signal });
   // A timer cannot wait longer than `timerMsMax`.
-  const timer = Number.isFinite(leftMs)
-    ? setTimeout(() => void changes.return(), Math.min(Math.ceil(leftMs), timerMsMax))
+  const timer = Number.isFinite(remainingMs)
+    ? setTimeout(() => void changes.return(), Math.min(Math.ceil(remainingMs), timerMsMax))
     : undefined;
   try {
     for await (const change of changes) if (change.kind === "delete") return;

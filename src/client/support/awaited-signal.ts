@@ -3,8 +3,8 @@
  * Abort signals that keep the process alive while they have listeners.
  */
 
-import { isShared, onAbort } from "../../base/async/abort.ts";
-import { holdProgram } from "../../base/async/timer.ts";
+import { isSharedListener, onAbort } from "../../base/async/abort.ts";
+import { holdProcess } from "../../base/async/timer.ts";
 
 /**
  * An AbortController whose signal keeps the process alive while it has listeners, as a MessagePort does. Otherwise a
@@ -20,7 +20,7 @@ export class AwaitedSignal {
   /** `refresh` runs before each read of the signal's state, and may fire it: a blocked program has run no timers. */
   constructor(refresh: () => void) {
     this.signal = this.#controller.signal;
-    this.#count(this.signal);
+    this.#trackListeners(this.signal);
     refreshBeforeReads(this.signal, refresh);
   }
 
@@ -33,23 +33,23 @@ export class AwaitedSignal {
   retire(): void {
     this.#ended = true;
     this.#listeners.clear();
-    this.#onCounted();
+    this.#onListenersChanged();
   }
 
   /** Tracks listeners by wrapping the add and remove methods: no platform exposes their number. */
-  #count(signal: AbortSignal): void {
+  #trackListeners(signal: AbortSignal): void {
     const add = signal.addEventListener.bind(signal) as EventMethod;
     const remove = signal.removeEventListener.bind(signal) as EventMethod;
     const addEventListener: EventMethod = (type, listener, options) => {
       add(type, listener, options);
-      if (type !== "abort" || this.#ended || waitsForAnswer(listener)) return;
+      if (type !== "abort" || this.#ended || isRequestListener(listener)) return;
       this.#listeners.add(listener);
-      if (typeof options === "object") onAbort(options.signal, () => this.#forget(listener));
-      this.#onCounted();
+      if (typeof options === "object") onAbort(options.signal, () => this.#untrack(listener));
+      this.#onListenersChanged();
     };
     const removeEventListener: EventMethod = (type, listener, options) => {
       remove(type, listener, options);
-      if (type === "abort") this.#forget(listener);
+      if (type === "abort") this.#untrack(listener);
     };
     Object.defineProperties(signal, {
       addEventListener: { value: addEventListener, configurable: true, writable: true },
@@ -57,14 +57,14 @@ export class AwaitedSignal {
     });
   }
 
-  #forget(listener: unknown): void {
+  #untrack(listener: unknown): void {
     this.#listeners.delete(listener);
-    this.#onCounted();
+    this.#onListenersChanged();
   }
 
-  #onCounted(): void {
+  #onListenersChanged(): void {
     if (this.#listeners.size > 0) {
-      this.#release ??= holdProgram();
+      this.#release ??= holdProcess();
     } else {
       this.#release?.();
       this.#release = undefined;
@@ -92,8 +92,8 @@ function refreshBeforeReads(signal: AbortSignal, refresh: () => void): void {
  * Whether the listener only cancels a request. Such a request keeps the process alive by itself. Node's fetch also
  * leaves its listener behind when it ends, and only the stack trace identifies that listener.
  */
-function waitsForAnswer(listener: unknown): boolean {
-  return isShared(listener) || /\bundici\b/.test(new Error("stack probe").stack ?? "");
+function isRequestListener(listener: unknown): boolean {
+  return isSharedListener(listener) || /\bundici\b/.test(new Error("stack probe").stack ?? "");
 }
 
 type EventMethod = (

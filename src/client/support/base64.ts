@@ -13,12 +13,12 @@ const padding = "=".charCodeAt(0);
 export function base64Of(bytes: Uint8Array): string {
   const text = new Uint8Array(Math.ceil(bytes.length / 3) * 4).fill(padding);
   for (let from = 0, to = 0; from < bytes.length; from += 3) {
-    const left = bytes.length - from;
+    const remaining = bytes.length - from;
     const bits = (at(bytes, from) << 16) | (at(bytes, from + 1) << 8) | at(bytes, from + 2);
     text[to++] = at(codes, bits >> 18);
     text[to++] = at(codes, (bits >> 12) & 63);
-    if (left > 1) text[to++] = at(codes, (bits >> 6) & 63);
-    if (left > 2) text[to++] = at(codes, bits & 63);
+    if (remaining > 1) text[to++] = at(codes, (bits >> 6) & 63);
+    if (remaining > 2) text[to++] = at(codes, bits & 63);
   }
   return new TextDecoder().decode(text);
 }

@@ -21,7 +21,7 @@ export class EventStreamReader {
   #data: string[] = [];
 
   /** Consumes a line, and returns the block that it completes, if any. */
-  take(line: string): StreamEvent | undefined {
+  readLine(line: string): StreamEvent | undefined {
     if (line === "") return this.#end();
     const colon = line.indexOf(":");
     const name = colon < 0 ? line : line.slice(0, colon);

@@ -10,7 +10,7 @@ import { quoted } from "../../base/errors/secret.ts";
 const lengthMax = 100;
 const fieldsMax = 4;
 
-export function refusal(why: string): BalsaError {
+export function badRequest(why: string): BalsaError {
   return new BalsaError("BAD_REQUEST", why);
 }
 
@@ -21,49 +21,51 @@ export class OptionError extends RangeError {
 }
 
 /** Each error's message without the call prefix. */
-const ownWords = new WeakMap<BalsaError | OptionError, string>();
+const bareMessages = new WeakMap<BalsaError | OptionError, string>();
 
 /**
  * Prefixes the error's message with the call and its argument: `put("visits"): …`. For nested calls only the outermost
  * is named, since that is the one in the user's code.
  */
-export function named(cause: unknown, call: string, given?: unknown): unknown {
+export function withCallName(cause: unknown, call: string, given?: unknown): unknown {
   if (!(cause instanceof BalsaError || cause instanceof OptionError)) return cause;
-  const name = given === undefined ? call : `${call}(${shown(given)})`;
+  const name = given === undefined ? call : `${call}(${formatValue(given)})`;
   if (cause.message.startsWith(name)) return cause;
-  const words = ownWords.get(cause) ?? cause.message;
-  const message = `${name}: ${words}`;
+  const bareMessage = bareMessages.get(cause) ?? cause.message;
+  const message = `${name}: ${bareMessage}`;
   const error =
     cause instanceof OptionError ? new OptionError(message) : new BalsaError(cause.code, message, cause.outcome);
-  ownWords.set(error, words);
+  bareMessages.set(error, bareMessage);
   return error;
 }
 
 /** The error's message without the call prefix, for users of the command line. */
 export function withoutCall(error: BalsaError): string {
-  return ownWords.get(error) ?? error.message;
+  return bareMessages.get(error) ?? error.message;
 }
 
 /** Runs `work`, and prefixes its errors with the call. */
-export async function about<T>(call: string, given: unknown, work: () => Promise<T>): Promise<T> {
+export async function runCall<T>(call: string, given: unknown, work: () => Promise<T>): Promise<T> {
   try {
     return await work();
   } catch (cause) {
-    throw named(cause, call, given);
+    throw withCallName(cause, call, given);
   }
 }
 
 /** Formats a value for a message: as in source code, shortened, and without possible secrets. */
-export function shown(value: unknown): string {
+export function formatValue(value: unknown): string {
   if (typeof value === "string") return quoted(value, lengthMax);
   if (typeof value === "function") return "a function";
   if (typeof value !== "object" || value === null) return String(value);
-  if (isBytes(value)) return shownBytes(value);
+  if (isBytes(value)) return formatBytes(value);
   if (Array.isArray(value)) return "an array";
   const tag = Object.prototype.toString.call(value).slice(8, -1);
   if (tag !== "Object") return `${/^[AEIOU]/.test(tag) ? "an" : "a"} ${tag}`;
   const fields = Object.entries(value).filter(([, field]) => field !== undefined);
-  const texts = fields.slice(0, fieldsMax).map(([name, field]) => `${name}: ${isPlain(field) ? "{…}" : shown(field)}`);
+  const texts = fields
+    .slice(0, fieldsMax)
+    .map(([name, field]) => `${name}: ${isPlain(field) ? "{…}" : formatValue(field)}`);
   return texts.length === 0 ? "{}" : `{ ${texts.join(", ")}${fields.length > fieldsMax ? ", …" : ""} }`;
 }
 
@@ -76,9 +78,9 @@ function isPlain(value: unknown): boolean {
   return Object.prototype.toString.call(value) === "[object Object]";
 }
 
-function shownBytes(bytes: Uint8Array): string {
+function formatBytes(bytes: Uint8Array): string {
   try {
-    return shown(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
+    return formatValue(new TextDecoder("utf-8", { fatal: true }).decode(bytes));
   } catch {
     const head = [...bytes.subarray(0, 16)].map((byte) => byte.toString(16).padStart(2, "0")).join("");
     return `<${head}${bytes.length > 16 ? "…" : ""}>`;

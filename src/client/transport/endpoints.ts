@@ -4,7 +4,7 @@
  */
 
 import { base64Of } from "../support/base64.ts";
-import { OptionError, shown } from "../support/refusal.ts";
+import { formatValue, OptionError } from "../support/refusal.ts";
 
 /** Endpoints are tried in list order, starting with the one that responded last. */
 export class Endpoints {
@@ -43,7 +43,7 @@ export class Endpoints {
   }
 
   /** Whether the URL is one of these endpoints. No other server may see tokens or stored data. */
-  knows(url: URL): boolean {
+  includes(url: URL): boolean {
     return this.urls.some((own) => isSameServer(own, url) && prefixOf(own) === prefixOf(url));
   }
 
@@ -135,7 +135,7 @@ function parseEndpoint(given: string, protocols: readonly string[], { tls, token
   const full = text.includes("://") ? text : `${isSecure ? "https" : "http"}://${text}`;
   const url = URL.canParse(full) ? new URL(full) : undefined;
   // With a scheme, a password is recognized and hidden.
-  const name = shown(text.includes("@") ? full : text);
+  const name = formatValue(text.includes("@") ? full : text);
   if (url === undefined || !protocols.includes(url.protocol))
     throw new OptionError(`${name} is not an endpoint as http://127.0.0.1:8091`);
   if (url.search !== "" || url.hash !== "")

@@ -8,12 +8,12 @@ import { startBackgroundTimer, type Timer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import {
-  Ending,
+  Cancellation,
+  describeError,
   type Transport,
-  type TransportAnswer,
   TransportError,
   type TransportRequest,
-  wordsOf,
+  type TransportResponse,
 } from "./transport.ts";
 
 export interface Exchange extends Pick<TransportRequest, "method" | "endpoint" | "path" | "headers" | "body"> {
@@ -27,12 +27,12 @@ export interface Exchange extends Pick<TransportRequest, "method" | "endpoint" |
   readonly background?: boolean | undefined;
 }
 
-export interface Answer extends Pick<TransportAnswer, "status" | "headers"> {
+export interface BufferedResponse extends Pick<TransportResponse, "status" | "headers"> {
   readonly body: Uint8Array;
 }
 
 /** A response whose body has not been read yet. Its owner must call `close`. */
-export interface OpenAnswer extends Pick<TransportAnswer, "status" | "headers" | "chunks"> {
+export interface StreamingResponse extends Pick<TransportResponse, "status" | "headers" | "chunks"> {
   close(): void;
 }
 
@@ -50,13 +50,13 @@ export class ExchangeError extends Error {
 }
 
 /** Larger than any response of a node: the largest value as base64 in JSON, plus a margin. */
-const answerBytesMax = 128 * 1024 * 1024;
+const responseBytesMax = 128 * 1024 * 1024;
 
 /** Throws an ExchangeError, or a BalsaError for a request that cannot be sent. */
-export async function exchange(transport: Transport, asked: Exchange): Promise<Answer> {
-  const attempt = new Attempt(transport, asked);
+export async function exchange(transport: Transport, request: Exchange): Promise<BufferedResponse> {
+  const attempt = new Attempt(transport, request);
   try {
-    attempt.endAfter(asked.timeoutMs);
+    attempt.cancelAfter(request.timeoutMs);
     return await attempt.collect(await attempt.head());
   } finally {
     attempt.release();
@@ -64,15 +64,18 @@ export async function exchange(transport: Transport, asked: Exchange): Promise<A
 }
 
 /** Like `exchange`, but leaves the body of a 200 open for streaming. */
-export async function openExchange(transport: Transport, asked: Exchange): Promise<Answer | OpenAnswer> {
-  const attempt = new Attempt(transport, { ...asked, headTimeoutMs: asked.headTimeoutMs ?? asked.timeoutMs });
+export async function openExchange(
+  transport: Transport,
+  request: Exchange,
+): Promise<BufferedResponse | StreamingResponse> {
+  const attempt = new Attempt(transport, { ...request, headTimeoutMs: request.headTimeoutMs ?? request.timeoutMs });
   try {
-    const answer = await attempt.head();
-    if (answer.status === 200) return attempt.leaveOpen(answer);
-    attempt.endAfter(asked.timeoutMs);
-    const whole = await attempt.collect(answer);
+    const response = await attempt.head();
+    if (response.status === 200) return attempt.leaveOpen(response);
+    attempt.cancelAfter(request.timeoutMs);
+    const buffered = await attempt.collect(response);
     attempt.release();
-    return whole;
+    return buffered;
   } catch (cause) {
     attempt.release();
     throw cause;
@@ -82,33 +85,35 @@ export async function openExchange(transport: Transport, asked: Exchange): Promi
 /** One request in flight. */
 class Attempt {
   readonly #transport: Transport;
-  readonly #asked: Exchange;
-  readonly #ending = new Ending();
-  readonly #unlink: readonly (() => void)[];
+  readonly #request: Exchange;
+  readonly #cancellation = new Cancellation();
+  readonly #unsubscribers: readonly (() => void)[];
   readonly #timers: Timer[] = [];
   #timedOut = false;
 
-  constructor(transport: Transport, asked: Exchange) {
+  constructor(transport: Transport, request: Exchange) {
     this.#transport = transport;
-    this.#asked = asked;
-    this.#unlink = (asked.signals ?? []).map((signal) => onAbort(signal, () => this.#end(messageOf(signal?.reason))));
+    this.#request = request;
+    this.#unsubscribers = (request.signals ?? []).map((signal) =>
+      onAbort(signal, () => this.#cancel(messageOf(signal?.reason))),
+    );
   }
 
-  endAfter(timeoutMs: number): Timer {
-    const start = this.#asked.background === true ? startBackgroundTimer : setTimeout;
+  cancelAfter(timeoutMs: number): Timer {
+    const start = this.#request.background === true ? startBackgroundTimer : setTimeout;
     const timer = start(() => {
       this.#timedOut = true;
-      this.#end(`no response within ${timeoutMs} ms`);
+      this.#cancel(`no response within ${timeoutMs} ms`);
     }, timeoutMs);
     this.#timers.push(timer);
     return timer;
   }
 
-  async head(): Promise<TransportAnswer> {
-    const { method, endpoint, path, headers, body, headTimeoutMs, background = false } = this.#asked;
-    const timer = headTimeoutMs === undefined ? undefined : this.endAfter(headTimeoutMs);
+  async head(): Promise<TransportResponse> {
+    const { method, endpoint, path, headers, body, headTimeoutMs, background = false } = this.#request;
+    const timer = headTimeoutMs === undefined ? undefined : this.cancelAfter(headTimeoutMs);
     try {
-      const ending = this.#ending;
+      const ending = this.#cancellation;
       return await this.#transport.request({ method, endpoint, path, headers, body, background, ending });
     } catch (cause) {
       throw this.#failure(cause);
@@ -117,38 +122,38 @@ class Attempt {
     }
   }
 
-  async collect(answer: TransportAnswer): Promise<Answer> {
+  async collect(response: TransportResponse): Promise<BufferedResponse> {
     try {
-      const { status, headers } = answer;
-      return { status, headers, body: await answer.whole(answerBytesMax) };
+      const { status, headers } = response;
+      return { status, headers, body: await response.whole(responseBytesMax) };
     } catch (cause) {
       throw this.#failure(cause);
     }
   }
 
-  leaveOpen({ status, headers, chunks }: TransportAnswer): OpenAnswer {
+  leaveOpen({ status, headers, chunks }: TransportResponse): StreamingResponse {
     const close = (): void => {
       this.release();
-      this.#end("it was closed");
+      this.#cancel("it was closed");
     };
     return { status, headers, chunks, close };
   }
 
   /** Removes the signal listeners and the timers. */
   release(): void {
-    for (const unlink of this.#unlink) unlink();
+    for (const unsubscribe of this.#unsubscribers) unsubscribe();
     for (const timer of this.#timers) clearTimeout(timer);
   }
 
-  #end(reason: string): void {
-    this.#ending.end(new Error(reason));
+  #cancel(reason: string): void {
+    this.#cancellation.end(new Error(reason));
   }
 
   #failure(cause: unknown): unknown {
     if (cause instanceof BalsaError || !isError(cause)) return cause;
-    const why = this.#ending.reason ?? cause;
+    const why = this.#cancellation.reason ?? cause;
     // Any other error is a local failure, after which the request may have been sent.
     const sent = cause instanceof TransportError ? cause.sent : true;
-    return new ExchangeError(wordsOf(why), { sent, timedOut: this.#timedOut });
+    return new ExchangeError(describeError(why), { sent, timedOut: this.#timedOut });
   }
 }

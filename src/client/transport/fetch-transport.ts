@@ -7,20 +7,26 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { clusterIdHeader } from "../call/known-cluster.ts";
 import { baseOf } from "./endpoints.ts";
-import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
+import {
+  describeError,
+  type Transport,
+  TransportError,
+  type TransportRequest,
+  type TransportResponse,
+} from "./transport.ts";
 
 export class FetchTransport implements Transport {
   readonly protocols = ["http:", "https:"] as const;
   /** Endpoints that know `Balsa-Cluster-Id`. A node of an older release would fail a browser's preflight for it. */
   readonly #endpointsWithId = new Set<string>();
 
-  async request(asked: TransportRequest): Promise<TransportAnswer> {
-    const { method, endpoint, path, body, ending } = asked;
-    const headers = { ...asked.headers };
+  async request(request: TransportRequest): Promise<TransportResponse> {
+    const { method, endpoint, path, body, ending } = request;
+    const headers = { ...request.headers };
     const base = baseOf(endpoint);
     if (!this.#endpointsWithId.has(base)) delete headers[clusterIdHeader];
-    const aborting = new AbortController();
-    ending.onEnd(() => aborting.abort(ending.reason));
+    const controller = new AbortController();
+    ending.onEnd(() => controller.abort(ending.reason));
     if (typeof fetch !== "function")
       throw new BalsaError(
         "BAD_REQUEST",
@@ -28,7 +34,7 @@ export class FetchTransport implements Transport {
       );
     const url = urlOf(base, path);
     // A cached response may be stale, so caching is off. The client follows redirects itself.
-    const options = { method, headers, signal: aborting.signal, redirect: "manual", ...cacheOption } as const;
+    const options = { method, headers, signal: controller.signal, redirect: "manual", ...cacheOption } as const;
     let response: Response;
     try {
       response = await fetch(url, body === undefined ? options : { ...options, body: body as Uint8Array<ArrayBuffer> });
@@ -39,7 +45,7 @@ export class FetchTransport implements Transport {
       throw new BalsaError("INTERNAL", `${base} redirects, and a browser does not say where to`);
     if (response.headers.has(clusterIdHeader)) this.#endpointsWithId.add(base);
     else if (response.ok) this.#endpointsWithId.delete(base);
-    return new FetchAnswer(response);
+    return new FetchResponse(response);
   }
 
   /** Does nothing: the platform manages the connections. */
@@ -51,7 +57,7 @@ export class FetchTransport implements Transport {
 /** Some platforms have no cache, and reject the option. */
 const cacheOption = typeof Request === "function" && "cache" in Request.prototype ? { cache: "no-store" } : {};
 
-class FetchAnswer implements TransportAnswer {
+class FetchResponse implements TransportResponse {
   readonly status: number;
   readonly headers: ReadonlyMap<string, string>;
   readonly #response: Response;
@@ -97,7 +103,7 @@ async function* chunksOf({ body }: Response): AsyncGenerator<Uint8Array, void, v
       yield value;
     }
   } catch (cause) {
-    throw new TransportError(isError(cause) ? wordsOf(cause) : String(cause), true);
+    throw new TransportError(isError(cause) ? describeError(cause) : String(cause), true);
   } finally {
     reader.cancel().catch(() => undefined);
   }
@@ -113,9 +119,9 @@ function urlOf(base: string, target: string): string {
   const [path = "", query] = target.split("?", 2);
   const end = query === undefined ? "" : `?${query}`;
   if (!dots.test(path)) return `${base}${path}${end}`;
-  const [, family = "", rest = ""] = /^(\/[^/]*\/)(.*)$/.exec(path) ?? [];
+  const [, route = "", rest = ""] = /^(\/[^/]*\/)(.*)$/.exec(path) ?? [];
   if (!rest.includes("/")) throw new BalsaError("BAD_REQUEST", "fetch cannot request the keys . and ..");
-  return `${base}${family}${rest.replaceAll("/", "%2F")}${end}`;
+  return `${base}${route}${rest.replaceAll("/", "%2F")}${end}`;
 }
 
 /** The codes with which Node, Bun and Deno report that no connection was made. Browsers do not report it. */
@@ -127,9 +133,9 @@ function failureOf(error: unknown): unknown {
   const cause: Error = isError(error.cause) ? error.cause : error;
   const code = "code" in cause ? String(cause.code) : "";
   const call = "syscall" in cause ? String(cause.syscall) : "";
-  const why = wordsOf(cause);
+  const why = describeError(cause);
   const unsent = neverConnected.test(code) || connecting.test(call) || /\(Connect\)/.test(why);
-  const isBrowsers = cause === error && code === "";
+  const isBrowserError = cause === error && code === "";
   const hint = "; is the node up, and does its --cors-origin name the origin of this page?";
-  return new TransportError(isBrowsers ? `${why}${hint}` : why, !unsent);
+  return new TransportError(isBrowserError ? `${why}${hint}` : why, !unsent);
 }

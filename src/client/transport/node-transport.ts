@@ -8,11 +8,17 @@ import type { AgentOptions, Agent as SecureAgent } from "node:https";
 import type { SecureContext } from "node:tls";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { fileErrorReason, shownPath } from "../../base/errors/secret.ts";
+import { fileErrorReason, pathForMessage } from "../../base/errors/secret.ts";
 import type { TlsOptions } from "../check/client-options.ts";
 import { portOf, prefixOf } from "./endpoints.ts";
-import { isTlsAnswer, refusesClient, tlsFailureOf } from "./tls-failure.ts";
-import { type Transport, type TransportAnswer, TransportError, type TransportRequest, wordsOf } from "./transport.ts";
+import { isClientCertificateRejected, isTlsResponse, tlsFailureOf } from "./tls-failure.ts";
+import {
+  describeError,
+  type Transport,
+  TransportError,
+  type TransportRequest,
+  type TransportResponse,
+} from "./transport.ts";
 
 /** The connect timeout: a machine that is down does not refuse a connection, it never responds. */
 const connectMsMax = 1_000;
@@ -30,17 +36,17 @@ export class NodeTransport implements Transport {
     this.#agent = new Agent(this.#options);
   }
 
-  request(asked: TransportRequest): Promise<TransportAnswer> {
-    if (asked.endpoint.protocol === "http:") return send(asked, this.#agent);
-    this.#secureAgent ??= makeSecureAgent(this.#options, this.#tls).catch((cause: unknown) => {
+  request(request: TransportRequest): Promise<TransportResponse> {
+    if (request.endpoint.protocol === "http:") return send(request, this.#agent);
+    this.#secureAgent ??= createSecureAgent(this.#options, this.#tls).catch((cause: unknown) => {
       this.#secureAgent = undefined; // The files may exist by the next request.
       throw cause;
     });
     return this.#secureAgent.then(async (agent) => {
       try {
-        return await send(asked, agent);
+        return await send(request, agent);
       } catch (cause) {
-        if (cause instanceof TransportError && !cause.sent) await readAgain(agent, this.#tls);
+        if (cause instanceof TransportError && !cause.sent) await reloadCertificates(agent, this.#tls);
         throw cause;
       }
     });
@@ -53,7 +59,7 @@ export class NodeTransport implements Transport {
 }
 
 /** Rejects with a BalsaError `BAD_REQUEST` for certificates and keys that cannot be used. */
-async function makeSecureAgent(options: AgentOptions, tls: TlsOptions): Promise<SecureAgent> {
+async function createSecureAgent(options: AgentOptions, tls: TlsOptions): Promise<SecureAgent> {
   const https = await import("node:https");
   try {
     // Read once, not for each connection.
@@ -67,7 +73,7 @@ async function makeSecureAgent(options: AgentOptions, tls: TlsOptions): Promise<
  * Reloads the TLS files after a failed connection: the cluster may have a new CA, and the files may have been replaced.
  * New connections use them, unless they are invalid.
  */
-async function readAgain(agent: SecureAgent, tls: TlsOptions): Promise<void> {
+async function reloadCertificates(agent: SecureAgent, tls: TlsOptions): Promise<void> {
   if (![tls.ca, tls.cert, tls.key].some(isPath)) return;
   agent.options.secureContext = await readContext(tls).catch(() => agent.options.secureContext);
 }
@@ -89,7 +95,7 @@ async function pemOf(source: string | Uint8Array | undefined): Promise<string | 
 async function readPath(path: string): Promise<Buffer> {
   const { readFile } = await import("node:fs/promises");
   return await readFile(path).catch((cause: unknown) => {
-    throw new Error(`${fileErrorReason(cause) ?? "it cannot be read"}: ${shownPath(path)}`);
+    throw new Error(`${fileErrorReason(cause) ?? "it cannot be read"}: ${pathForMessage(path)}`);
   });
 }
 
@@ -97,21 +103,21 @@ function isPath(source: string | Uint8Array | undefined): source is string {
   return typeof source === "string" && !source.includes("-----BEGIN ");
 }
 
-function send(asked: TransportRequest, agent: Agent): Promise<TransportAnswer> {
+function send(options: TransportRequest, agent: Agent): Promise<TransportResponse> {
   return new Promise((resolve, reject) => {
-    const isSecure = asked.endpoint.protocol === "https:";
-    const request = start(asked, agent);
+    const isSecure = options.endpoint.protocol === "https:";
+    const request = start(options, agent);
     let sent = false;
     // Both listeners stay for the life of the request, so that a late error is still handled.
-    request.on("error", (error) => reject(failureOf(error, asked.endpoint, sent)));
-    request.on("response", (response) => resolve(new NodeAnswer(response)));
+    request.on("error", (error) => reject(failureOf(error, options.endpoint, sent)));
+    request.on("response", (response) => resolve(new NodeResponse(response)));
     const connecting = setTimeout(() => {
       if (!sent) request.destroy(new Error(`no connection within ${connectMsMax} ms`));
     }, connectMsMax);
-    if (asked.background) connecting.unref();
+    if (options.background) connecting.unref();
     request.on("close", () => clearTimeout(connecting));
     request.on("socket", (socket) => {
-      if (asked.background) socket.unref();
+      if (options.background) socket.unref();
       const connected = (): void => {
         sent = true;
         clearTimeout(connecting);
@@ -126,9 +132,9 @@ function send(asked: TransportRequest, agent: Agent): Promise<TransportAnswer> {
       // A socket that failed immediately, for example without a network, was never connected.
       else if (!socket.destroyed) connected();
     });
-    asked.ending.onEnd(() => void request.destroy(asked.ending.reason));
+    options.ending.onEnd(() => void request.destroy(options.ending.reason));
     try {
-      request.end(asked.body);
+      request.end(options.body);
     } catch (cause) {
       request.destroy();
       throw new BalsaError("BAD_REQUEST", `the body cannot be sent: ${String(cause)}`);
@@ -153,12 +159,15 @@ function hostOf({ hostname }: URL): string {
 
 function failureOf(error: Error, endpoint: URL, sent: boolean): TransportError {
   if (endpoint.protocol === "https:")
-    return new TransportError(tlsFailureOf(error, hostOf(endpoint)) ?? wordsOf(error), sent && !refusesClient(error));
-  if (isTlsAnswer(error)) return new TransportError("this port speaks TLS: its endpoint begins with https://", false);
-  return new TransportError(wordsOf(error), sent);
+    return new TransportError(
+      tlsFailureOf(error, hostOf(endpoint)) ?? describeError(error),
+      sent && !isClientCertificateRejected(error),
+    );
+  if (isTlsResponse(error)) return new TransportError("this port speaks TLS: its endpoint begins with https://", false);
+  return new TransportError(describeError(error), sent);
 }
 
-class NodeAnswer implements TransportAnswer {
+class NodeResponse implements TransportResponse {
   readonly status: number;
   readonly headers: ReadonlyMap<string, string>;
   readonly chunks: AsyncIterable<Uint8Array>;
@@ -180,7 +189,7 @@ class NodeAnswer implements TransportAnswer {
     const response = this.#response;
     return new Promise((resolve, reject) => {
       const fail = (): void => {
-        const why = this.#failure === undefined ? "the response was interrupted" : wordsOf(this.#failure);
+        const why = this.#failure === undefined ? "the response was interrupted" : describeError(this.#failure);
         reject(new TransportError(why, true));
       };
       if (response.destroyed) return fail();

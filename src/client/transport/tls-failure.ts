@@ -16,8 +16,7 @@ const untrusted: ReadonlySet<string> = new Set([
 const byCode: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED:
     "the certificate of the node or of its CA has expired: renew it, or set the clock of this machine right",
-  CERT_NOT_YET_VALID:
-    "the certificate of the node or of its CA is not valid yet: is the clock of this machine right?",
+  CERT_NOT_YET_VALID: "the certificate of the node or of its CA is not valid yet: is the clock of this machine right?",
   INVALID_PURPOSE: "the certificate of the node is one for clients: the node needs its own",
 };
 
@@ -32,19 +31,19 @@ export function tlsFailureOf(error: Error, host: string): string | undefined {
   }
   if (/wrong version number|packet length too long|record layer failure|unknown protocol/.test(error.message))
     return "this port speaks plain HTTP and no TLS: its endpoint begins with http://";
-  if (refusesClient(error)) return "the node rejects the certificate of this client, or requires one";
+  if (isClientCertificateRejected(error)) return "the node rejects the certificate of this client, or requires one";
   return error.message.startsWith("Client network socket disconnected before secure TLS")
     ? "the connection ended before TLS had begun"
     : undefined;
 }
 
 /** Whether the node aborted the handshake over the client's certificate. It has then read no request. */
-export function refusesClient(error: Error): boolean {
+export function isClientCertificateRejected(error: Error): boolean {
   return /\balert (?:bad certificate|certificate|unknown ca|access denied|unsupported certificate)/.test(error.message);
 }
 
 /** Whether the response to a plain HTTP request is a TLS alert. */
-export function isTlsAnswer(error: Error): boolean {
+export function isTlsResponse(error: Error): boolean {
   const packet: unknown = "rawPacket" in error ? error.rawPacket : undefined;
   return typeof packet === "object" && packet !== null && "0" in packet && packet[0] === alertRecord;
 }

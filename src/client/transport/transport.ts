@@ -4,7 +4,7 @@
  */
 
 /** Cancels one request, like an AbortSignal but much cheaper. */
-export class Ending {
+export class Cancellation {
   #reason: Error | undefined;
   #onEnd: (() => void) | undefined;
 
@@ -41,11 +41,11 @@ export interface TransportRequest {
   /** Whether the process may exit while this request is in flight. Only Node makes that distinction. */
   readonly background: boolean;
   /** Cancels the request, including the response's body. */
-  readonly ending: Ending;
+  readonly ending: Cancellation;
 }
 
 /** A response's head, and its body, which is read with either `whole` or `chunks`. */
-export interface TransportAnswer {
+export interface TransportResponse {
   readonly status: number;
   /** Names in lower case; a repeated header's first value. */
   readonly headers: ReadonlyMap<string, string>;
@@ -64,7 +64,7 @@ export interface Transport {
    * Resolves with the response's head. Rejects with a TransportError, or with a BalsaError `BAD_REQUEST` if the request
    * cannot be sent.
    */
-  request(asked: TransportRequest): Promise<TransportAnswer>;
+  request(request: TransportRequest): Promise<TransportResponse>;
   /** Closes the pooled connections. */
   close(): void;
 }
@@ -82,7 +82,7 @@ export class TransportError extends Error {
 }
 
 /** The error's message, with a fallback for errors that have none, such as a failure at each of a host's addresses. */
-export function wordsOf(error: Error): string {
+export function describeError(error: Error): string {
   if (error.message !== "") return error.message;
   const code = "code" in error ? String(error.code) : "";
   return "errors" in error && Array.isArray(error.errors) ? error.errors.map(String).join(", ") : code || error.name;

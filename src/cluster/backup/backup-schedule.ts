@@ -8,7 +8,7 @@
 
 import { readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import type { Board } from "../../actors/runtime/shared-counters.ts";
+import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
@@ -20,7 +20,7 @@ export interface BackupSource {
   readonly nodeId: string;
   /** Requests a backup from the cluster. */
   readonly request: () => Promise<AsyncIterable<Uint8Array>>;
-  readonly say: (level: LogLine["level"], message: string, fields: LogLine["fields"]) => void;
+  readonly logMessage: (level: LogLine["level"], message: string, fields: LogLine["fields"]) => void;
   /** Receives the newest backup's time, in Unix milliseconds, after each scan of the directory. */
   readonly onNewest: (timeMs: number) => void;
   /** Stops the schedule, even during a backup. */
@@ -43,49 +43,50 @@ const processClock: WallClock = {
 const retryMs = 60_000;
 /** Bounds one sleep: the wall clock may be adjusted meanwhile, and timers overflow after 24 days. */
 const pauseMsMax = 60 * 60 * 1000;
-const ending = ".balsa";
+const extension = ".balsa";
 
 /** Runs scheduled backups from when the node is ready until it stops. */
 export function scheduleBackups(
-  node: BalsaNode & { readonly board: Board; makeClient(): BalsaClient },
+  node: BalsaNode & { readonly counters: SharedCounters; makeClient(): BalsaClient },
   plan: BackupPlan,
   log: (line: LogLine) => void,
 ): void {
-  const { board } = node;
-  board.set("backupsScheduled", 1);
-  const onNewest = (timeMs: number): void => board.set("backupAtMs", timeMs);
-  const ending = new AbortController();
-  const { signal } = ending;
-  const end = (): void => ending.abort();
-  node.closed.then(end, end);
+  const { counters } = node;
+  counters.set("backupsScheduled", 1);
+  const onNewest = (timeMs: number): void => counters.set("backupAtMs", timeMs);
+  const cancellation = new AbortController();
+  const { signal } = cancellation;
+  const cancel = (): void => cancellation.abort();
+  node.closed.then(cancel, cancel);
   const client = node.makeClient();
   const request = (): Promise<AsyncIterable<Uint8Array>> => client.snapshot({ signal, tokens: plan.tokens === true });
-  const say: BackupSource["say"] = (level, message, fields) => log({ level, actor: "main", message, fields });
+  const logMessage: BackupSource["logMessage"] = (level, message, fields) =>
+    log({ level, actor: "main", message, fields });
   node
     .ready()
-    .then(() => keepBackups(plan, { nodeId: node.id, request, say, onNewest, signal }))
+    .then(() => runBackupSchedule(plan, { nodeId: node.id, request, logMessage, onNewest, signal }))
     // A node that stops before it is ready reports the cause itself.
     .catch(() => undefined)
     .finally(() => client.close());
 }
 
 /** Resolves once the signal has aborted; never rejects. */
-export async function keepBackups(
+export async function runBackupSchedule(
   plan: BackupPlan,
   source: BackupSource,
   clock: WallClock = processClock,
 ): Promise<void> {
-  const { signal, say } = source;
+  const { signal, logMessage } = source;
   // A directory that is missing or unusable is handled below.
   await warnIfOpen(plan, source, clock).catch(() => undefined);
   while (!signal.aborted) {
     let pauseMs = 0;
     try {
-      pauseMs = await untilDue(plan, source, clock);
+      pauseMs = await msUntilDue(plan, source, clock);
       if (pauseMs <= 0) await backUp(plan, source, clock);
     } catch (cause) {
       if (signal.aborted) return;
-      say("error", `no backup could be made in ${plan.directory}: ${messageOf(cause)}`, { retryMs });
+      logMessage("error", `no backup could be made in ${plan.directory}: ${messageOf(cause)}`, { retryMs });
       pauseMs = retryMs;
     }
     if (pauseMs > 0) await clock.pause(Math.min(pauseMs, pauseMsMax), signal);
@@ -93,19 +94,23 @@ export async function keepBackups(
 }
 
 /** Logs one warning for the directory, and one for the first of this node's backups that other users can access. */
-async function warnIfOpen({ directory }: BackupPlan, { nodeId, say }: BackupSource, clock: WallClock): Promise<void> {
+async function warnIfOpen(
+  { directory }: BackupPlan,
+  { nodeId, logMessage }: BackupSource,
+  clock: WallClock,
+): Promise<void> {
   const backups = await backupsIn(directory, nodeId, clock);
-  const ofDirectory = openModeWarning(`the backup directory ${directory}`, await stat(directory));
-  if (ofDirectory !== null) say("warn", ofDirectory, {});
+  const directoryWarning = openModeWarning(`the backup directory ${directory}`, await stat(directory));
+  if (directoryWarning !== null) logMessage("warn", directoryWarning, {});
   for (const { name } of backups) {
     const path = join(directory, name);
     const warning = openModeWarning(`the backup ${path}`, await stat(path));
-    if (warning !== null) return say("warn", warning, {});
+    if (warning !== null) return logMessage("warn", warning, {});
   }
 }
 
 /** Milliseconds until the next backup is due. Zero or less means now. */
-async function untilDue(
+async function msUntilDue(
   { directory, everyMs }: BackupPlan,
   { nodeId, onNewest }: BackupSource,
   clock: WallClock,
@@ -118,18 +123,18 @@ async function untilDue(
 }
 
 async function backUp({ directory, keep }: BackupPlan, source: BackupSource, clock: WallClock): Promise<void> {
-  const { nodeId, request, say } = source;
+  const { nodeId, request, logMessage } = source;
   await removeUnfinished(directory, nodeId);
   const path = join(directory, nameOf(nodeId, clock.now()));
   const { revision, keys, bytes } = await saveBackup(path, request);
-  say("info", `a backup of revision ${revision} was written to ${path}`, { keys, bytes });
+  logMessage("info", `a backup of revision ${revision} was written to ${path}`, { keys, bytes });
   for (const { name } of (await backupsIn(directory, nodeId, clock)).slice(0, -keep)) await rm(join(directory, name));
 }
 
 /** For example `n1-20260102T030405Z.balsa`. The id lets nodes share a directory. */
 function nameOf(nodeId: string, timeMs: number): string {
   const time = new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, "");
-  return `${nodeId}-${time}${ending}`;
+  return `${nodeId}-${time}${extension}`;
 }
 
 interface FoundBackup {

@@ -11,15 +11,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { applyWholeLog } from "../../actors/raft/whole-log.ts";
 import { LostDataError, StartError, StorageError } from "../../base/errors/balsa-error.ts";
-import type { WholeBackup } from "../../storage/backup/backup-file.ts";
-import { backupPieces } from "../../storage/backup/pieces.ts";
-import { layOut, readIdentity, recoveryIn } from "../../storage/directory/data-directory.ts";
+import type { VerifiedBackup } from "../../storage/backup/backup-file.ts";
+import { backupChunks } from "../../storage/backup/pieces.ts";
+import { readIdentity, recoveryPathOf, resolveLayout } from "../../storage/directory/data-directory.ts";
 import { copyPart, errorCode } from "../../storage/disk/files.ts";
 import { restoreLostIdentity } from "../../storage/log/lost-identity.ts";
 import { readRecord } from "../heal/record.ts";
-import { whileAtRest } from "../host/directory-claim.ts";
-import { type LogHere, withLogHere } from "../offline/inline-log.ts";
-import { withStoreHere } from "../offline/inline-store.ts";
+import { withStoppedNode } from "../host/directory-claim.ts";
+import { type InlineLog, withInlineLog } from "../offline/inline-log.ts";
+import { withInlineStore } from "../offline/inline-store.ts";
 import { defaults } from "../options/defaults.ts";
 import { type BackupTarget, saveBackup } from "./save-backup.ts";
 
@@ -33,7 +33,7 @@ export interface OfflineBackupOptions {
   readonly signal: AbortSignal;
 }
 
-export interface OfflineBackup extends WholeBackup {
+export interface OfflineBackup extends VerifiedBackup {
   /** The damage because of which the backup may lack writes that the node acknowledged. Null if there is none. */
   readonly loss: string | null;
 }
@@ -47,12 +47,12 @@ const copiedParts = ["identity.json", "begun", "watermark", "log", "state", "sna
  */
 export async function saveOfflineBackup(options: OfflineBackupOptions): Promise<OfflineBackup> {
   const { data, path } = options;
-  const beside = typeof path === "string" ? path : join(tmpdir(), "balsa");
-  const copy = await mkdtemp(`${beside}.copy-`).catch((cause: unknown) => {
-    throw new StorageError(`cannot write ${beside}: ${errorCode(cause)}`, { cause });
+  const copyPrefix = typeof path === "string" ? path : join(tmpdir(), "balsa");
+  const copy = await mkdtemp(`${copyPrefix}.copy-`).catch((cause: unknown) => {
+    throw new StorageError(`cannot write ${copyPrefix}: ${errorCode(cause)}`, { cause });
   });
   try {
-    const recordedLoss = await whileAtRest(data, async (root) => {
+    const recordedLoss = await withStoppedNode(data, async (root) => {
       await copyNode(root, copy, options.signal);
       return (await readRecord(root)).loss;
     });
@@ -64,7 +64,7 @@ export async function saveOfflineBackup(options: OfflineBackupOptions): Promise<
 }
 
 async function copyNode(root: string, copy: string, signal: AbortSignal): Promise<void> {
-  if ((await readIdentity(recoveryIn(root))) !== null)
+  if ((await readIdentity(recoveryPathOf(root))) !== null)
     throw new StartError(`a recovery of ${root} was interrupted: run balsa recover --data ${root} again`);
   for (const name of copiedParts) {
     if (existsSync(join(root, name))) await copyPart(join(root, name), join(copy, name), signal);
@@ -77,25 +77,25 @@ async function saveCopy(copy: string, options: OfflineBackupOptions): Promise<Of
   await restoreLostIdentity(copy);
   const identity = await readIdentity(copy);
   if (identity === null) throw new StartError(`${data} holds no node: identity.json is missing`);
-  const { logDirectory, watermarkFile, stateDirectory, snapshotDirectory } = await layOut(copy, identity);
+  const { logDirectory, watermarkFile, stateDirectory, snapshotDirectory } = await resolveLayout(copy, identity);
   const { historyBytesMax } = defaults;
   const storeConfig = { identity, stateDirectory, snapshotDirectory, logDirectory, origin: 0, historyBytesMax };
   const onBytes = (bytes: number): void => {
     signal.throwIfAborted();
     options.onBytes(bytes);
   };
-  const saveWith = (log: LogHere | null, loss: string | null): Promise<OfflineBackup> =>
-    withStoreHere(storeConfig, async (store) => {
+  const saveWith = (log: InlineLog | null, loss: string | null): Promise<OfflineBackup> =>
+    withInlineStore(storeConfig, async (store) => {
       if (log !== null) await applyWholeLog(log, store);
-      return await store.withMoment(async (moment) => {
-        if (moment.appliedIndex === 0) throw new StartError(`${data} holds no data: ${loss ?? "its log is empty"}`);
-        const pieces = backupPieces(moment, { clusterId: identity.clusterId, withTokens });
+      return await store.withReadView(async (view) => {
+        if (view.appliedIndex === 0) throw new StartError(`${data} holds no data: ${loss ?? "its log is empty"}`);
+        const pieces = backupChunks(view, { clusterId: identity.clusterId, withTokens });
         return { ...(await saveBackup(path, async () => pieces, onBytes)), loss };
       });
     });
   try {
     const logConfig = { identity, dataDirectory: copy, directory: logDirectory, watermarkFile };
-    return await withLogHere(logConfig, (log) => saveWith(log, null));
+    return await withInlineLog(logConfig, (log) => saveWith(log, null));
   } catch (cause) {
     if (!(cause instanceof LostDataError)) throw cause;
     return await saveWith(null, cause.message.replaceAll(copy, data));

@@ -6,7 +6,7 @@
 import { randomBytes } from "node:crypto";
 import { type FileHandle, open, rm, stat } from "node:fs/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
-import { copyBackup, readBackup, type WholeBackup } from "../../storage/backup/backup-file.ts";
+import { copyBackup, readBackup, type VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { orStorageError, privateFileMode, renameDurably } from "../../storage/disk/files.ts";
 
 /** Matches the suffix of a backup's temporary file. */
@@ -31,13 +31,13 @@ export async function saveBackup(
   target: BackupTarget,
   request: BackupRequest,
   onBytes: (bytes: number) => void = () => undefined,
-): Promise<WholeBackup> {
+): Promise<VerifiedBackup> {
   if (typeof target === "string") return await saveToFile(target, request, onBytes);
-  const pieces = await request();
+  const chunks = await request();
   let bytes = 0;
-  const saved = await copyBackup({ name: "the backup", read: () => pieces }, async (piece) => {
-    await target.write(piece);
-    bytes += piece.byteLength;
+  const saved = await copyBackup({ name: "the backup", read: () => chunks }, async (chunk) => {
+    await target.write(chunk);
+    bytes += chunk.byteLength;
     onBytes(bytes);
   });
   target.sync();
@@ -52,14 +52,14 @@ async function saveToFile(
   path: string,
   request: BackupRequest,
   onBytes: (bytes: number) => void,
-): Promise<WholeBackup> {
+): Promise<VerifiedBackup> {
   const found = await stat(path).catch(() => undefined);
   if (found?.isFile() === false) throw new StorageError(`cannot write ${path}: it is no file`);
   const temporary = `${path}.${randomBytes(4).toString("hex")}.unfinished`;
   const file = await orStorageError(`cannot write ${path}`, () => open(temporary, "wx", privateFileMode));
   try {
     try {
-      await fill(path, file, await request(), onBytes);
+      await writeChunks(path, file, await request(), onBytes);
     } finally {
       await file.close();
     }
@@ -72,16 +72,16 @@ async function saveToFile(
   }
 }
 
-async function fill(
+async function writeChunks(
   path: string,
   file: FileHandle,
-  pieces: AsyncIterable<Uint8Array>,
+  chunks: AsyncIterable<Uint8Array>,
   onBytes: (bytes: number) => void,
 ): Promise<void> {
   let bytes = 0;
-  for await (const piece of pieces) {
-    await orStorageError(`cannot write ${path}`, () => file.writeFile(piece));
-    bytes += piece.byteLength;
+  for await (const chunk of chunks) {
+    await orStorageError(`cannot write ${path}`, () => file.writeFile(chunk));
+    bytes += chunk.byteLength;
     onBytes(bytes);
   }
   await orStorageError(`cannot write ${path}`, () => file.sync());

@@ -9,10 +9,10 @@ import { sleep } from "../../base/async/timer.ts";
 import { diskSpaceOf, isDiskFull, reserveOf } from "../../storage/disk/disk-space.ts";
 import { isLoss } from "../host/end-cause.ts";
 
-const lookMs = 1_000;
+const pollMs = 1_000;
 
 /** Whether a node stopped, or failed to start, only because a disk is full. Its data is then intact. */
-export function isForWantOfSpace(cause: unknown): boolean {
+export function isOutOfSpace(cause: unknown): boolean {
   return isDiskFull(cause) && !isLoss(cause);
 }
 
@@ -27,19 +27,20 @@ async function missingBytes(directory: string): Promise<number> {
 /**
  * Resolves once enough space is free, after at least `waitMs`, or when `signal` aborts. Logs once if space is missing.
  */
-export async function spaceIn(
+export async function waitForSpace(
   directory: string,
   signal: AbortSignal,
-  say: (message: string) => void,
-  waitMs: number = lookMs,
+  logMessage: (message: string) => void,
+  waitMs: number = pollMs,
 ): Promise<void> {
-  let isTold = false;
+  let isLogged = false;
   while (!signal.aborted) {
     await sleep(waitMs, signal);
     const missing = await missingBytes(directory);
     if (missing === 0) return;
     const mebibytes = Math.ceil(missing / 1024 / 1024);
-    if (!isTold) say(`free ${mebibytes} MiB more on the disk of ${directory}: then this node starts again by itself`);
-    isTold = true;
+    if (!isLogged)
+      logMessage(`free ${mebibytes} MiB more on the disk of ${directory}: then this node starts again by itself`);
+    isLogged = true;
   }
 }

@@ -11,19 +11,19 @@ import { join } from "node:path";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { SnapshotMetadata } from "../../raft/types.ts";
 import type { DataDirectory, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
-import { WitnessFile } from "../../storage/directory/witness-file.ts";
+import { PeerRecordFile } from "../../storage/directory/witness-file.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { listsOwner } from "../../storage/state/ownership.ts";
-import { beginLogAfter } from "../offline/inline-log.ts";
-import { withStoreHere } from "../offline/inline-store.ts";
+import { createLogAfter } from "../offline/inline-log.ts";
+import { withInlineStore } from "../offline/inline-store.ts";
 import { defaults } from "../options/defaults.ts";
 import { threadEntry } from "../package-files.ts";
-import { noteLoss } from "./record.ts";
+import { recordLoss } from "./record.ts";
 import { putLogAside } from "./set-aside.ts";
 
 /** From this cluster version on, the other members record this node's durable position. */
-const levelMin = 2;
+const clusterVersionMin = 2;
 
 /**
  * Returns false and changes nothing if the state is lost too, there is no other voter, or an earlier rollback is
@@ -31,16 +31,16 @@ const levelMin = 2;
  */
 export async function keepState(directory: DataDirectory, identity: DirectoryIdentity, loss: string): Promise<boolean> {
   const { path: dataDirectory, logDirectory, watermarkFile } = directory;
-  const witness = new WitnessFile(join(dataDirectory, "witness.json"), identity.incarnation);
-  const known = await witness.read();
-  if (known === null || known.isSetBack) return false;
+  const peerRecordFile = new PeerRecordFile(join(dataDirectory, "witness.json"), identity.incarnation);
+  const peerRecords = await peerRecordFile.read();
+  if (peerRecords === null || peerRecords.isRolledBack) return false;
   const snapshot = await snapshotOfState(directory, identity);
   if (snapshot === null) return false;
   // Recorded first, so that a restart before the last step does not mistake the new log for the old one.
-  await noteLoss(dataDirectory, loss);
+  await recordLoss(dataDirectory, loss);
   await putLogAside(directory);
-  await beginLogAfter(snapshot, { identity, dataDirectory, directory: logDirectory, watermarkFile });
-  await witness.write({ ...known, isSetBack: true });
+  await createLogAfter(snapshot, { identity, dataDirectory, directory: logDirectory, watermarkFile });
+  await peerRecordFile.write({ ...peerRecords, isRolledBack: true });
   return true;
 }
 
@@ -54,13 +54,13 @@ async function snapshotOfState(
   const config = { identity, stateDirectory, snapshotDirectory, logDirectory, origin: 0, historyBytesMax };
   const jobs = new PoolJobs(threadEntry("job").href);
   try {
-    const opened = await withStoreHere(config, async (store) => {
+    const opened = await withInlineStore(config, async (store) => {
       // Does nothing if that snapshot already exists.
-      await store.ask("snapshotTaken", [{ kind: "takeSnapshot" }]);
+      await store.request("snapshotTaken", [{ kind: "takeSnapshot" }]);
       return store.opened;
     });
     const { configuration, appliedIndex } = opened;
-    if ((configuration.level ?? 1) < levelMin || configuration.voters.every((id) => id === identity.nodeId))
+    if ((configuration.level ?? 1) < clusterVersionMin || configuration.voters.every((id) => id === identity.nodeId))
       return null;
     const snapshots = await SnapshotDirectory.open(snapshotDirectory);
     const { newest } = await snapshots.newestValid(jobs, (found) => listsOwner(found.configuration, identity));

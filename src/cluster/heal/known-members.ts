@@ -8,15 +8,15 @@ import type { Configuration } from "../../raft/types.ts";
 import type { DataDirectory, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { generationPath, readCurrentGeneration, stateDatabaseOptions } from "../../storage/state/generation.ts";
-import type { NodePlace } from "../join/node-calls.ts";
+import type { NodeEndpoint } from "../join/node-calls.ts";
 import { loadLevel } from "../package-files.ts";
 
 /** Returns each endpoint once. */
-export async function knownPlaces(
+export async function knownEndpoints(
   directory: DataDirectory,
   { nodeId, begin }: DirectoryIdentity,
   peers: readonly string[],
-): Promise<readonly NodePlace[]> {
+): Promise<readonly NodeEndpoint[]> {
   const members = await membersInState(directory.stateDirectory).catch(() => null); // The state may be the damaged part.
   const addresses = Object.entries(members ?? {}).flatMap(([id, { httpAddr }]) => (id === nodeId ? [] : [httpAddr]));
   const joined = begin.kind === "join" ? [begin.url] : [];

@@ -7,15 +7,20 @@ import { readFile, realpath } from "node:fs/promises";
 import { join } from "node:path";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { type Beginning, type DataDirectory, layOut, newIncarnation } from "../../storage/directory/data-directory.ts";
+import {
+  type DataDirectory,
+  type NodeOrigin,
+  newIncarnation,
+  resolveLayout,
+} from "../../storage/directory/data-directory.ts";
 import { requireReadable } from "../../storage/directory/readable.ts";
 import { findLostIdentity, isIdentityLost, restoreLostIdentity } from "../../storage/log/lost-identity.ts";
 import type { NodeCalls } from "../join/node-calls.ts";
-import { findCluster, placeIn } from "../join/other-cluster.ts";
+import { findCluster, rejoinPlan } from "../join/other-cluster.ts";
 import { addressesOf } from "../options/addresses.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
-import { knownPlaces } from "./known-members.ts";
-import { beginAnew, keepIntactLog } from "./set-aside.ts";
+import { knownEndpoints } from "./known-members.ts";
+import { keepIntactLog, resetDirectory } from "./set-aside.ts";
 
 const pollMs = 500;
 
@@ -30,35 +35,35 @@ export async function healIdentity(options: NodeOptions, calls: NodeCalls): Prom
   const { id, data, heal: mayHeal } = options;
   if (!(await isIdentityLost(data))) return false;
   requireReadable(data); // Files that belong to another user are unreadable, not lost.
-  const say = (level: LogLine["level"], message: string): void =>
+  const logMessage = (level: LogLine["level"], message: string): void =>
     options.log({ level, actor: "main", message, fields: {} });
-  const what = `identity.json in ${data} is missing or damaged`;
+  const problem = `identity.json in ${data} is missing or damaged`;
   if (!mayHeal) {
     if ((await findLostIdentity(data)) === null) return false;
-    throw new StartError(`${what}. Without --no-heal (heal: false) the node would restore it`);
+    throw new StartError(`${problem}. Without --no-heal (heal: false) the node would restore it`);
   }
   if (await restoreLostIdentity(data)) {
-    say("warn", `${what}: it was restored from the watermark`);
+    logMessage("warn", `${problem}: it was restored from the watermark`);
     return false;
   }
-  if (await namesAnother(data, id)) return false;
-  const directory = await layOut(await realpath(data), null);
-  const found = await findPlace(directory, options, calls, () =>
-    say("warn", `${what}: waiting for a leader of its cluster`),
+  if (await belongsToOtherNode(data, id)) return false;
+  const directory = await resolveLayout(await realpath(data), null);
+  const found = await findMembership(directory, options, calls, () =>
+    logMessage("warn", `${problem}: waiting for a leader of its cluster`),
   );
   if (found === null) return false;
   await requireUnused(directory);
-  await keepIntactLog(directory, (message) => say("warn", message));
-  await beginAnew(directory, { nodeId: id, incarnation: newIncarnation(), ...found });
-  say(
+  await keepIntactLog(directory, (message) => logMessage("warn", message));
+  await resetDirectory(directory, { nodeId: id, incarnation: newIncarnation(), ...found });
+  logMessage(
     "error",
-    `${what}, and so is the watermark: ${id} joins as a new member; what was damaged is kept as *.damaged until it is ready`,
+    `${problem}, and so is the watermark: ${id} joins as a new member; what was damaged is kept as *.damaged until it is ready`,
   );
   return true;
 }
 
 /** Whether the readable part of the file shows that the directory belongs to another node. */
-async function namesAnother(data: string, id: string): Promise<boolean> {
+async function belongsToOtherNode(data: string, id: string): Promise<boolean> {
   const text = await readFile(join(data, "identity.json"), "utf8").catch(() => "");
   const named = /"nodeId": "([^"]+)"/.exec(text)?.[1];
   return named !== undefined && named !== id;
@@ -68,23 +73,23 @@ async function namesAnother(data: string, id: string): Promise<boolean> {
  * Returns null if no endpoint is known, or the cluster does not list this node at these addresses. Waits while no node
  * responds or there is no leader.
  */
-async function findPlace(
+async function findMembership(
   directory: DataDirectory,
   options: NodeOptions,
   calls: NodeCalls,
   onWait: () => void,
-): Promise<{ readonly clusterId: string; readonly begin: Beginning } | null> {
+): Promise<{ readonly clusterId: string; readonly begin: NodeOrigin } | null> {
   const { id, peers = [], signal } = options;
-  const begin: Beginning = options.begin.kind === "join" ? options.begin : { kind: "bootstrap" };
-  const places = await knownPlaces(directory, { nodeId: id, clusterId: "", incarnation: "", begin }, peers);
+  const begin: NodeOrigin = options.begin.kind === "join" ? options.begin : { kind: "bootstrap" };
+  const endpoints = await knownEndpoints(directory, { nodeId: id, clusterId: "", incarnation: "", begin }, peers);
   const { httpAdvertise: httpAddr, raftAdvertise: raftAddr } = addressesOf(options);
-  for (let isSaid = false; places.length > 0; isSaid = true) {
+  for (let isLogged = false; endpoints.length > 0; isLogged = true) {
     signal?.throwIfAborted();
-    const found = await findCluster(calls, places, null);
-    const place = found === null ? null : placeIn(found, { id, httpAddr, raftAddr });
-    if (found !== null && place === null) return null;
-    if (found?.hasLeader === true && place !== null) return { clusterId: found.clusterId, begin: place };
-    if (!isSaid) onWait();
+    const found = await findCluster(calls, endpoints, null);
+    const rejoin = found === null ? null : rejoinPlan(found, { id, httpAddr, raftAddr });
+    if (found !== null && rejoin === null) return null;
+    if (found?.hasLeader === true && rejoin !== null) return { clusterId: found.clusterId, begin: rejoin };
+    if (!isLogged) onWait();
     await sleep(pollMs, signal);
   }
   return null;

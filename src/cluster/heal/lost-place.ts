@@ -8,14 +8,14 @@ import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { detailOf } from "../join/http-exchange.ts";
 import { type JoinRequest, join } from "../join/join.ts";
-import type { CallLimits, NodeCalls, NodePlace } from "../join/node-calls.ts";
+import type { CallLimits, NodeCalls, NodeEndpoint } from "../join/node-calls.ts";
 import type { HealingRecord } from "./record.ts";
 
-export interface Surroundings {
+export interface ResyncDependencies {
   readonly calls: NodeCalls;
   /** The configured URLs of other nodes. */
   readonly peers: readonly string[];
-  readonly say: (level: "info" | "warn" | "error", message: string) => void;
+  readonly logMessage: (level: "info" | "warn" | "error", message: string) => void;
   readonly signal?: AbortSignal | undefined;
   /** How long the old member must be unresponsive. Doubles with each resync within a day. */
   readonly silenceMs: number;
@@ -29,7 +29,7 @@ export interface Claimant {
 }
 
 const pollMs = 500;
-const askTimeoutMs = 5_000;
+const requestTimeoutMs = 5_000;
 const removeTimeoutMs = 40_000;
 
 /** A member, as another node lists it. */
@@ -56,97 +56,101 @@ export function obstacleFor(id: string, members: readonly ListedMember[]): strin
   const joining = others.find((member) => member.joining && member.healthy);
   if (joining !== undefined) return `${joining.id} is catching up, and one member at a time is resynced`;
   const voters = members.filter(({ role }) => role === "voter");
-  const silent = others.filter(({ role, healthy }) => role === "voter" && !healthy);
-  const answering = voters.filter((voter) => voter.id !== id && voter.healthy);
-  if (own?.role !== "voter" || answering.length * 2 > voters.length) return null;
-  const names = silent.map((member) => member.id).join(", ");
+  const unresponsive = others.filter(({ role, healthy }) => role === "voter" && !healthy);
+  const responsive = voters.filter((voter) => voter.id !== id && voter.healthy);
+  if (own?.role !== "voter" || responsive.length * 2 > voters.length) return null;
+  const names = unresponsive.map((member) => member.id).join(", ");
   return names === "" ? "the others alone are no quorum" : `without ${names} the others are no quorum`;
 }
 
 /** The members, and the URL that listed them. */
-interface View {
+interface MemberListing {
   readonly url: string;
   readonly members: readonly ListedMember[];
 }
 
 /** The member that this directory was, as its cluster sees it. */
-export class LostPlace {
+export class LostMember {
   readonly #identity: Claimant;
-  readonly #places: readonly NodePlace[];
-  readonly #surroundings: Surroundings;
-  #said = "";
+  readonly #endpoints: readonly NodeEndpoint[];
+  readonly #dependencies: ResyncDependencies;
+  #lastLogged = "";
   /** Why a node denied the latest request for the members, if one did. */
   #denial: string | null = null;
 
-  constructor(identity: Claimant, places: readonly NodePlace[], surroundings: Surroundings) {
+  constructor(identity: Claimant, endpoints: readonly NodeEndpoint[], dependencies: ResyncDependencies) {
     this.#identity = identity;
-    this.#places = places;
-    this.#surroundings = surroundings;
+    this.#endpoints = endpoints;
+    this.#dependencies = dependencies;
   }
 
   /** Returns the member as the cluster lists it. Undefined if it is not listed or no node responds. */
   async find(): Promise<ListedMember | undefined> {
-    return (await this.#view())?.members.find(({ id }) => id === this.#identity.nodeId);
+    return (await this.#fetchListing())?.members.find(({ id }) => id === this.#identity.nodeId);
   }
 
   /**
    * Resolves once removal has been safe for `silenceMs`. `before` is the removal that an earlier process requested, if
    * any.
    */
-  async awaitConsent(
+  async waitUntilRemovable(
     before: HealingRecord["givenUp"],
     silenceMs: number,
   ): Promise<{ readonly url: string; readonly learner: boolean }> {
     const { nodeId } = this.#identity;
-    let freeSince: number | null = null;
+    let removableSince: number | null = null;
     for (;;) {
-      this.#surroundings.signal?.throwIfAborted();
-      const view = await this.#view();
-      const own = view?.members.find(({ id }) => id === nodeId);
+      this.#dependencies.signal?.throwIfAborted();
+      const listing = await this.#fetchListing();
+      const own = listing?.members.find(({ id }) => id === nodeId);
       // Without a leader, a node may have applied too little to list this member.
-      if (view !== null && own === undefined && isLed(view)) {
-        if (before !== null) return { url: view.url, learner: before.learner };
-        throw new StartError(
-          `${nodeId} was removed from its cluster, and its data is damaged: it cannot be resynced`,
-        );
+      if (listing !== null && own === undefined && hasLeader(listing)) {
+        if (before !== null) return { url: listing.url, learner: before.learner };
+        throw new StartError(`${nodeId} was removed from its cluster, and its data is damaged: it cannot be resynced`);
       }
       const obstacle =
-        view === null
-          ? (this.#denial ?? `none of ${this.#places.join(", ")} responds`)
-          : obstacleFor(nodeId, view.members);
+        listing === null
+          ? (this.#denial ?? `none of ${this.#endpoints.join(", ")} responds`)
+          : obstacleFor(nodeId, listing.members);
       // The process that responds under this id may be its replacement.
-      if (view !== null && own?.healthy === true) await this.#isOwn(view.url, own);
-      if (view === null || own === undefined || obstacle !== null) {
-        freeSince = null;
-        this.#tell(`waiting to be refilled: ${obstacle}`);
+      if (listing !== null && own?.healthy === true) await this.#isOwn(listing.url, own);
+      if (listing === null || own === undefined || obstacle !== null) {
+        removableSince = null;
+        this.#logIfChanged(`waiting to be refilled: ${obstacle}`);
       } else {
-        freeSince ??= performance.now();
-        this.#tell(`waiting until no process has responded as ${nodeId} for ${silenceMs / 1_000} s`);
-        if (performance.now() - freeSince >= silenceMs && (await this.#isOwn(view.url, own))) {
-          return { url: view.url, learner: own.role === "learner" && !own.joining };
+        removableSince ??= performance.now();
+        this.#logIfChanged(`waiting until no process has responded as ${nodeId} for ${silenceMs / 1_000} s`);
+        if (performance.now() - removableSince >= silenceMs && (await this.#isOwn(listing.url, own))) {
+          return { url: listing.url, learner: own.role === "learner" && !own.joining };
         }
       }
-      await sleep(pollMs, this.#surroundings.signal);
+      await sleep(pollMs, this.#dependencies.signal);
     }
   }
 
   /** Resolves once the cluster has removed the old incarnation. */
-  async giveUp(url: string): Promise<void> {
+  async remove(url: string): Promise<void> {
     const { nodeId } = this.#identity;
     for (;;) {
-      this.#surroundings.signal?.throwIfAborted();
-      const why = await this.#post(url, { id: nodeId });
-      if (why === null) return;
-      this.#tell(`waiting to be refilled: ${why}`);
-      await sleep(pollMs, this.#surroundings.signal);
+      this.#dependencies.signal?.throwIfAborted();
+      const reason = await this.#requestRemoval(url, { id: nodeId });
+      if (reason === null) return;
+      this.#logIfChanged(`waiting to be refilled: ${reason}`);
+      await sleep(pollMs, this.#dependencies.signal);
     }
   }
 
-  async #post(url: string, body: object): Promise<string | null> {
+  async #requestRemoval(url: string, body: object): Promise<string | null> {
     try {
-      const answer = await this.#surroundings.calls.ask("POST", url, "/remove", body, this.#within(removeTimeoutMs));
-      if (answer.status === 200 || answer.body["code"] === "MEMBER_NOT_FOUND") return null;
-      return detailOf(answer);
+      const response = await this.#dependencies.calls.request(
+        "POST",
+        url,
+        "/remove",
+        body,
+        this.#limits(removeTimeoutMs),
+      );
+      if (response.status === 200 || response.body["code"] === "MEMBER_NOT_FOUND") return null;
+      return detailOf(response);
     } catch (cause) {
       return messageOf(cause);
     }
@@ -161,47 +165,49 @@ export class LostPlace {
     const { nodeId, incarnation } = this.#identity;
     if (incarnation === null) return true;
     const body = { httpAddr, raftAddr, incarnation };
-    const { calls } = this.#surroundings;
-    const asked = calls.ask("PATCH", url, `/cluster/members/${nodeId}`, body, this.#within(askTimeoutMs));
-    const answer = await asked.catch(() => null);
-    if (answer?.body["code"] === "MEMBER_EXISTS") {
+    const { calls } = this.#dependencies;
+    const pending = calls.request("PATCH", url, `/cluster/members/${nodeId}`, body, this.#limits(requestTimeoutMs));
+    const response = await pending.catch(() => null);
+    if (response?.body["code"] === "MEMBER_EXISTS") {
       throw new StartError(
         `another data directory is ${nodeId} in its cluster by now, and this one is damaged: it cannot be resynced`,
       );
     }
-    return answer?.status === 200;
+    return response?.status === 200;
   }
 
   /** Returns the first listing from this cluster that has a leader, else any listing from this cluster. */
-  async #view(): Promise<View | null> {
+  async #fetchListing(): Promise<MemberListing | null> {
     this.#denial = null;
-    const views = await Promise.all(this.#places.map((place) => this.#viewAt(place).catch(() => null)));
-    const found = views.filter((view) => view !== null);
-    return found.find(isLed) ?? found[0] ?? null;
+    const listings = await Promise.all(
+      this.#endpoints.map((endpoint) => this.#fetchListingAt(endpoint).catch(() => null)),
+    );
+    const found = listings.filter((listing) => listing !== null);
+    return found.find(hasLeader) ?? found[0] ?? null;
   }
 
-  async #viewAt(place: NodePlace): Promise<View | null> {
-    const { calls } = this.#surroundings;
-    const status = await calls.ask("GET", place, "/status", undefined, this.#within(askTimeoutMs));
+  async #fetchListingAt(endpoint: NodeEndpoint): Promise<MemberListing | null> {
+    const { calls } = this.#dependencies;
+    const status = await calls.request("GET", endpoint, "/status", undefined, this.#limits(requestTimeoutMs));
     if (status.status === 401) this.#denial = `${status.url} rejects this node: ${detailOf(status)}`;
     if (status.body["clusterId"] !== this.#identity.clusterId) return null;
     const { url } = status;
-    const { body } = await calls.ask("GET", url, "/cluster/members", undefined, this.#within(askTimeoutMs));
+    const { body } = await calls.request("GET", url, "/cluster/members", undefined, this.#limits(requestTimeoutMs));
     const members = body["members"];
     return Array.isArray(members) ? { url, members: members.map(listedOf) } : null;
   }
 
-  #within(timeoutMs: number): CallLimits {
-    return { timeoutMs, signal: this.#surroundings.signal };
+  #limits(timeoutMs: number): CallLimits {
+    return { timeoutMs, signal: this.#dependencies.signal };
   }
 
-  #tell(what: string): void {
-    if (what !== this.#said) this.#surroundings.say("warn", what);
-    this.#said = what;
+  #logIfChanged(message: string): void {
+    if (message !== this.#lastLogged) this.#dependencies.logMessage("warn", message);
+    this.#lastLogged = message;
   }
 }
 
-function isLed({ members }: View): boolean {
+function hasLeader({ members }: MemberListing): boolean {
   return members.some(({ matchIndex }) => matchIndex !== null);
 }
 
@@ -226,20 +232,21 @@ export async function joinOrReclaim(
   url: string,
   request: JoinRequest,
   clusterId: string,
-  surroundings: Surroundings & { readonly signal: AbortSignal; readonly onLost: () => void },
+  dependencies: ResyncDependencies & { readonly signal: AbortSignal; readonly onLost: () => void },
 ): Promise<void> {
-  const { calls, peers, say, signal, silenceMs } = surroundings;
-  const ask = (): Promise<void> => join(calls, url, request, signal, (why) => say("info", `not joined yet: ${why}`));
+  const { calls, peers, logMessage, signal, silenceMs } = dependencies;
+  const requestJoin = (): Promise<void> =>
+    join(calls, url, request, signal, (reason) => logMessage("info", `not joined yet: ${reason}`));
   try {
-    await ask();
-  } catch (refusal) {
+    await requestJoin();
+  } catch (error) {
     const { id, httpAddr, raftAddr } = request;
-    const place = new LostPlace({ nodeId: id, clusterId, incarnation: null }, [url, ...peers], surroundings);
-    const known = await place.find();
-    if (known?.httpAddr !== httpAddr || known.raftAddr !== raftAddr) throw refusal;
-    say("warn", `${id} is a member of this cluster with another directory, which seems to be lost`);
-    surroundings.onLost();
-    await place.giveUp((await place.awaitConsent(null, silenceMs)).url);
-    await ask();
+    const member = new LostMember({ nodeId: id, clusterId, incarnation: null }, [url, ...peers], dependencies);
+    const listed = await member.find();
+    if (listed?.httpAddr !== httpAddr || listed.raftAddr !== raftAddr) throw error;
+    logMessage("warn", `${id} is a member of this cluster with another directory, which seems to be lost`);
+    dependencies.onLost();
+    await member.remove((await member.waitUntilRemovable(null, silenceMs)).url);
+    await requestJoin();
   }
 }

@@ -37,12 +37,12 @@ export async function writeRecord(directory: string, record: HealingRecord): Pro
 }
 
 /** Records a loss that a running node has detected, for its next start. */
-export async function noteLoss(directory: string, loss: string): Promise<void> {
+export async function recordLoss(directory: string, loss: string): Promise<void> {
   await writeRecord(directory, { ...(await readRecord(directory)), loss });
 }
 
 /** Records a divergence, which blocks all later starts. */
-export async function noteDivergence(directory: string, divergence: string): Promise<void> {
+export async function recordDivergence(directory: string, divergence: string): Promise<void> {
   await writeRecord(directory, { ...(await readRecord(directory)), divergence });
 }
 

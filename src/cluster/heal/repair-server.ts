@@ -13,7 +13,7 @@ import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
 import type { PortTls } from "../../base/tls/mode.ts";
 import { onFirstByte, SecureServer } from "../../base/tls/secure-server.ts";
 import { peerField } from "../../server/cache/peers.ts";
-import { takeConnections } from "../../server/http/connection/speak-http.ts";
+import { interceptConnections } from "../../server/http/connection/speak-http.ts";
 import { problemBody, problemType, rawProblem } from "../../server/http/exchange/problem.ts";
 import { Guard } from "../../server/http/guard/guard.ts";
 import { addressesOf } from "../options/addresses.ts";
@@ -52,7 +52,7 @@ export class RepairServer {
       this.#onRequest(request, response),
     );
     this.#server.maxConnections = connectionsMax;
-    const accept = acceptorOf(tls, takeConnections(this.#server));
+    const accept = acceptorOf(tls, interceptConnections(this.#server));
     this.#server.on("connection", (socket) => {
       const timer = setTimeout(() => socket.destroy(), connectionMsMax);
       this.#sockets.add(socket);
@@ -125,14 +125,14 @@ export class RepairServer {
 }
 
 /** Returns the function that passes a new connection to `serveHttp`, with TLS as the port's mode demands. */
-function acceptorOf(tls: PortTls, speakHttp: (socket: Socket) => void): (socket: Socket) => void {
-  if (tls.mode === "off") return speakHttp;
+function acceptorOf(tls: PortTls, serveHttp: (socket: Socket) => void): (socket: Socket) => void {
+  if (tls.mode === "off") return serveHttp;
   const { cert, key } = tls.credentials;
   const secure = new SecureServer({ cert, key, minVersion: "TLSv1.2" }, () => undefined);
   return (socket) =>
     onFirstByte(socket, (isTls) => {
-      if (isTls) secure.accept(socket, speakHttp);
-      else if (tls.mode === "both") speakHttp(socket);
+      if (isTls) secure.accept(socket, serveHttp);
+      else if (tls.mode === "both") serveHttp(socket);
       else socket.resume().end(rawProblem("BAD_REQUEST", "this port accepts only TLS: use https://"));
     });
 }

@@ -26,22 +26,22 @@ export async function setAside(directory: DataDirectory): Promise<void> {
 
 /** Moves only the log aside. The state and the snapshots stay. */
 export async function putLogAside(directory: DataDirectory): Promise<void> {
-  for (const path of keptOf(directory)) await moveAside(path);
+  for (const path of logPathsOf(directory)) await moveAside(path);
   await makeDirectoryDurably(directory.logDirectory);
 }
 
 /** Deletes the damaged parts, once the node has caught up. */
 export async function removeSetAside(directory: DataDirectory): Promise<void> {
-  for (const path of keptOf(directory)) await removeDurably(asideOf(path));
+  for (const path of logPathsOf(directory)) await removeDurably(damagedPathOf(path));
 }
 
 /** Empties the directory and gives it a new identity. Until the last step it keeps the old identity. */
-export async function beginAnew(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
+export async function resetDirectory(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
   await setAside(directory);
   await writeLostIdentity(directory.path, identity, false);
 }
 
-function keptOf({ path, logDirectory, watermarkFile }: DataDirectory): readonly string[] {
+function logPathsOf({ path, logDirectory, watermarkFile }: DataDirectory): readonly string[] {
   return [logDirectory, watermarkFile, join(path, "begun")];
 }
 
@@ -53,11 +53,11 @@ async function moveAside(path: string): Promise<void> {
     if (errorCode(cause) === "ENOENT") return;
     throw cause;
   }
-  await removeDurably(asideOf(path));
-  await renameDurably(path, asideOf(path));
+  await removeDurably(damagedPathOf(path));
+  await renameDurably(path, damagedPathOf(path));
 }
 
-function asideOf(path: string): string {
+function damagedPathOf(path: string): string {
   return `${path}.damaged`;
 }
 

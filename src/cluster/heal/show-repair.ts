@@ -14,7 +14,7 @@ import type { RepairServer } from "./repair-server.ts";
  * Runs `repair` with options whose `log` also publishes each line as the repair's status. The port opens at the first
  * line, so a start without a repair pays nothing. It is closed again when this settles.
  */
-export async function showingRepair<Result>(
+export async function withRepairStatus<Result>(
   options: NodeOptions,
   credentials: Pick<NodeCredentials, "of">,
   repair: (options: NodeOptions) => Promise<Result>,

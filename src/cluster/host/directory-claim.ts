@@ -17,13 +17,13 @@ const key = Symbol.for("balsa.directories");
 const global = globalThis as { [key]?: Map<string, string> };
 
 /** Node ids by real path. Older releases in the same process use this map, and no system lock. */
-function nodesHere(): Map<string, string> {
+function nodesInProcess(): Map<string, string> {
   return (global[key] ??= new Map<string, string>());
 }
 
 /** Locks the directory of this real path for a node. Throws a StartError while it is in use. */
 export async function claimDirectory(path: string, nodeId: string): Promise<SystemLock> {
-  const claimed = nodesHere();
+  const claimed = nodesInProcess();
   const owner = claimed.get(path);
   if (owner !== undefined) {
     throw new StartError(
@@ -54,14 +54,17 @@ export async function claimDirectory(path: string, nodeId: string): Promise<Syst
  * @example
  * await withStoppedNode("./data", (root) => cp(root, copy, { recursive: true }));
  */
-export async function whileAtRest<Result>(directory: string, work: (root: string) => Promise<Result>): Promise<Result> {
+export async function withStoppedNode<Result>(
+  directory: string,
+  work: (root: string) => Promise<Result>,
+): Promise<Result> {
   const names = await readdir(directory).catch((cause: unknown) => {
     throw new StartError(`${directory} cannot be read: ${errorCode(cause)}`, { cause });
   });
   if (names.length === 0) throw new StartError(`${directory} is empty`);
   const root = await realpath(directory);
   const inUse = (): StartError => new StartError(`a node runs on ${directory}: stop it first`);
-  const lock = nodesHere().has(root) ? null : await tryLockDirectory(root);
+  const lock = nodesInProcess().has(root) ? null : await tryLockDirectory(root);
   if (lock === null) throw inUse();
   try {
     for (const database of lockedByOlderReleases) if (await isLevelLocked(join(root, database))) throw inUse();

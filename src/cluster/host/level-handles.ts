@@ -11,15 +11,15 @@ import { explainOpenFailure } from "../../storage/directory/data-directory.ts";
 import { stateDatabaseOptions } from "../../storage/state/generation.ts";
 import { loadLevel } from "../package-files.ts";
 
-export class Keepers {
-  readonly #kept = new Map<string, Level<Uint8Array, Uint8Array>>();
+export class LevelHandles {
+  readonly #databases = new Map<string, Level<Uint8Array, Uint8Array>>();
 
   /** Throws a StartError if another process has the database open, and a StorageError for other failures. */
-  async keep(realPath: string): Promise<void> {
-    if (this.#kept.has(realPath)) return;
+  async acquire(realPath: string): Promise<void> {
+    if (this.#databases.has(realPath)) return;
     const Database = loadLevel();
     const database = new Database<Uint8Array, Uint8Array>(realPath, stateDatabaseOptions);
-    this.#kept.set(realPath, database);
+    this.#databases.set(realPath, database);
     try {
       await database.open();
     } catch (cause) {
@@ -28,12 +28,12 @@ export class Keepers {
   }
 
   async release(realPath: string): Promise<void> {
-    const database = this.#kept.get(realPath);
-    this.#kept.delete(realPath);
+    const database = this.#databases.get(realPath);
+    this.#databases.delete(realPath);
     await database?.close();
   }
 
   async releaseAll(): Promise<void> {
-    await Promise.all([...this.#kept.keys()].map((realPath) => this.release(realPath)));
+    await Promise.all([...this.#databases.keys()].map((realPath) => this.release(realPath)));
   }
 }

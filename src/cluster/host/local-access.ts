@@ -23,7 +23,7 @@ export function newLocalToken(): string {
 }
 
 /** The URL and the local token of a node on this machine. */
-export interface LocalDoor {
+export interface LocalEndpoint {
   readonly url: string;
   readonly token: string;
 }
@@ -41,7 +41,7 @@ export class LocalAccess {
   }
 
   /** Writes the file that `readLocalEndpoint` reads while the node runs. Only its owner can read it. */
-  async show(directory: string, url: string): Promise<void> {
+  async publish(directory: string, url: string): Promise<void> {
     const path = join(directory, fileName);
     try {
       // A file from an earlier run may belong to another user.
@@ -60,9 +60,9 @@ export class LocalAccess {
 }
 
 /** Throws a StartError when no node runs on the directory, or this user may not read it. */
-export function readLocalDoor(directory: string): LocalDoor {
+export function readLocalEndpoint(directory: string): LocalEndpoint {
   try {
-    const { url, token } = parseDoor(readFileSync(join(directory, fileName), "utf8"));
+    const { url, token } = parseEndpoint(readFileSync(join(directory, fileName), "utf8"));
     if (typeof url === "string" && typeof token === "string") return { url, token };
     throw new Error(`${fileName} is damaged: restart the node`);
   } catch (cause) {
@@ -71,7 +71,7 @@ export function readLocalDoor(directory: string): LocalDoor {
 }
 
 /** Empty if the text is not JSON. The error of `JSON.parse` would quote the token. */
-function parseDoor(text: string): Partial<LocalDoor> {
+function parseEndpoint(text: string): Partial<LocalEndpoint> {
   try {
     return JSON.parse(text) ?? {};
   } catch {
@@ -83,6 +83,6 @@ function parseDoor(text: string): Partial<LocalDoor> {
  * Skips certificate verification. The traffic stays on this machine, and the certificates may be for external names and
  * from any CA.
  */
-export function makeOwnClient(options: Omit<ClientOptions, "tls">): BalsaClient {
+export function makeLocalClient(options: Omit<ClientOptions, "tls">): BalsaClient {
   return new BalsaClient(options, new NodeTransport({ rejectUnauthorized: false }));
 }

@@ -7,7 +7,7 @@ import { isLoopback, isUnspecified, parseAddress } from "../../base/address/addr
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isTrustedBy } from "../../base/tls/chain.ts";
 import { type Credentials, isForHost } from "../../base/tls/credentials.ts";
-import { type Judge, KeptCredentials } from "../../base/tls/kept-credentials.ts";
+import { ReloadingCredentials, type ValidateCredentials } from "../../base/tls/kept-credentials.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { certificatesIn } from "../../base/tls/node-callers.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
@@ -15,54 +15,59 @@ import type { NodeOptions } from "../options/options.ts";
 
 export class NodeCredentials {
   readonly #options: Pick<NodeOptions, "tls" | "peerTls">;
-  readonly #kept: ReadonlyMap<TlsPort, KeptCredentials>;
+  readonly #byPort: ReadonlyMap<TlsPort, ReloadingCredentials>;
 
-  private constructor(options: NodeOptions, kept: ReadonlyMap<TlsPort, KeptCredentials>) {
+  private constructor(options: NodeOptions, byPort: ReadonlyMap<TlsPort, ReloadingCredentials>) {
     this.#options = options;
-    this.#kept = kept;
+    this.#byPort = byPort;
   }
 
   /** Throws a StartError that names the file and the cause. */
   static async read(options: NodeOptions): Promise<NodeCredentials> {
     const { tls, peerTls, log } = options;
-    const kept = new Map<TlsPort, KeptCredentials>();
-    const say = (level: "info" | "warn" | "error", message: string): void =>
+    const byPort = new Map<TlsPort, ReloadingCredentials>();
+    const logMessage = (level: "info" | "warn" | "error", message: string): void =>
       log({ level, actor: "main", message, fields: {} });
     for (const [port, files] of [["http", tls] as const, ["peer", peerTls] as const]) {
       if (files === undefined || files.mode === "off") continue;
-      const judge: Judge = (shown) =>
-        port === "peer" ? peerFaultOf(options.id, shown) : clientFaultOf(options, shown);
-      const found = await KeptCredentials.read(files, say, judge, port === "peer" ? ["server", "client"] : ["server"]);
-      const fault = port === "peer" ? ownCertificateFault(options.id, found.newest.cert) : undefined;
+      const validate: ValidateCredentials = (presented) =>
+        port === "peer" ? peerFaultOf(options.id, presented) : clientFaultOf(options, presented);
+      const loaded = await ReloadingCredentials.read(
+        files,
+        logMessage,
+        validate,
+        port === "peer" ? ["server", "client"] : ["server"],
+      );
+      const fault = port === "peer" ? ownCertificateFault(options.id, loaded.newest.cert) : undefined;
       if (fault !== undefined) throw new StartError(fault);
-      const doubt = judge(found.newest);
-      if (doubt !== undefined) say("warn", doubt);
-      kept.set(port, found);
+      const warning = validate(loaded.newest);
+      if (warning !== undefined) logMessage("warn", warning);
+      byPort.set(port, loaded);
     }
-    return new NodeCredentials(options, kept);
+    return new NodeCredentials(options, byPort);
   }
 
   /** Returns the port's TLS mode and its latest credentials. */
   of(port: TlsPort): PortTls {
-    const kept = this.#kept.get(port);
+    const source = this.#byPort.get(port);
     const { mode = "required" } = (port === "http" ? this.#options.tls : this.#options.peerTls) ?? {};
-    return kept === undefined || mode === "off" ? { mode: "off" } : { mode, credentials: kept.newest };
+    return source === undefined || mode === "off" ? { mode: "off" } : { mode, credentials: source.newest };
   }
 
   /** Calls `onRenewed` after each reload, until `close`. */
   watch(onRenewed: (port: TlsPort, credentials: Credentials) => void): void {
-    for (const [port, kept] of this.#kept) kept.watch((credentials) => onRenewed(port, credentials));
+    for (const [port, source] of this.#byPort) source.watch((credentials) => onRenewed(port, credentials));
   }
 
   close(): void {
-    for (const kept of this.#kept.values()) kept.close();
+    for (const source of this.#byPort.values()) source.close();
   }
 }
 
 /** Returns why clients would reject the certificate at the advertised host, or undefined. */
-function clientFaultOf(options: NodeOptions, shown: Credentials): string | undefined {
+function clientFaultOf(options: NodeOptions, presented: Credentials): string | undefined {
   const host = hostForClients(options);
-  if (host === undefined || isForHost(shown, host)) return undefined;
+  if (host === undefined || isForHost(presented, host)) return undefined;
   return `clients are told to reach this node at ${host}, and its certificate for them does not name that`;
 }
 

@@ -15,11 +15,11 @@ export interface ConnectionBounds {
    * HTTP connections beyond `connectionsMax`. Each may send one request, which is rejected unless it asks for the
    * node's health or status.
    */
-  readonly refusedConnectionsMax: number;
+  readonly overflowConnectionsMax: number;
   readonly watchesMax: number;
   readonly peerConnectionsMax: number;
   /** Peer connections that have not completed the handshake. */
-  readonly peerStrangersMax: number;
+  readonly unidentifiedConnectionsMax: number;
   /** Outgoing connections of cache groups, to key owners and HTTP origins. */
   readonly cacheConnectionsMax: number;
 }
@@ -36,19 +36,19 @@ export interface OpenFiles {
 /** The bounds when the descriptor limit is high enough. */
 export const fullBounds: ConnectionBounds = {
   connectionsMax: 12_000,
-  refusedConnectionsMax: 1_000,
+  overflowConnectionsMax: 1_000,
   watchesMax: 10_000,
   peerConnectionsMax: 64,
-  peerStrangersMax: 32,
+  unidentifiedConnectionsMax: 32,
   cacheConnectionsMax: 512,
 };
 
 /** Descriptors for threads, two compacting databases, one incoming and one outgoing snapshot. */
-const ownFiles = 72;
+const reservedFiles = 72;
 /** LevelDB uses this share of the limit for open tables (`MaxOpenFiles` in its env_posix.cc). */
 const tablesShare = 1 / 5;
 /** Overflow connections that are reserved before served connections are allotted. */
-const refusedConnectionsMin = 64;
+const overflowConnectionsMin = 64;
 /** With fewer connections the node would be unusable. */
 const connectionsMin = 16;
 const peerConnectionsMin = 8;
@@ -58,24 +58,28 @@ const cacheShare = 1 / 20;
 
 /** Returns the largest bounds that leave the node enough descriptors for its own files. */
 export function boundsWithin({ limit, open, nodes }: OpenFiles): ConnectionBounds {
-  const room = ((1 - tablesShare) * limit - open) / nodes - ownFiles;
-  const { connectionsMax, refusedConnectionsMax, watchesMax, peerConnectionsMax, peerStrangersMax } = fullBounds;
+  const capacity = ((1 - tablesShare) * limit - open) / nodes - reservedFiles;
+  const { connectionsMax, overflowConnectionsMax, watchesMax, peerConnectionsMax, unidentifiedConnectionsMax } =
+    fullBounds;
   // Each peer may have two connections: one accepted and one dialled.
-  const peerShare = Math.min(1, room / 4 / (2 * peerConnectionsMax + peerStrangersMax));
+  const peerShare = Math.min(1, capacity / 4 / (2 * peerConnectionsMax + unidentifiedConnectionsMax));
   const peers = Math.max(peerConnectionsMin, Math.floor(peerConnectionsMax * peerShare));
-  const strangers = Math.max(peerConnectionsMin / 2, Math.floor(peerStrangersMax * peerShare));
-  const caches = Math.max(cacheConnectionsMin, Math.min(fullBounds.cacheConnectionsMax, Math.floor(room * cacheShare)));
-  const httpRoom = room - 2 * peers - strangers - caches;
-  const refusedMin = Math.max(connectionsMin / 4, Math.min(refusedConnectionsMin, Math.floor(httpRoom / 10)));
+  const unidentified = Math.max(peerConnectionsMin / 2, Math.floor(unidentifiedConnectionsMax * peerShare));
+  const caches = Math.max(
+    cacheConnectionsMin,
+    Math.min(fullBounds.cacheConnectionsMax, Math.floor(capacity * cacheShare)),
+  );
+  const httpCapacity = capacity - 2 * peers - unidentified - caches;
+  const overflowMin = Math.max(connectionsMin / 4, Math.min(overflowConnectionsMin, Math.floor(httpCapacity / 10)));
   // Counted twice, because some overflow connections are still closing while new ones arrive.
-  const served = Math.max(connectionsMin, Math.min(connectionsMax, Math.floor(httpRoom - 2 * refusedMin)));
-  const refused = Math.max(refusedMin, Math.min(refusedConnectionsMax, Math.floor((httpRoom - served) / 2)));
+  const served = Math.max(connectionsMin, Math.min(connectionsMax, Math.floor(httpCapacity - 2 * overflowMin)));
+  const overflow = Math.max(overflowMin, Math.min(overflowConnectionsMax, Math.floor((httpCapacity - served) / 2)));
   return {
     connectionsMax: served,
-    refusedConnectionsMax: refused,
+    overflowConnectionsMax: overflow,
     watchesMax: Math.floor((watchesMax / connectionsMax) * served),
     peerConnectionsMax: peers,
-    peerStrangersMax: strangers,
+    unidentifiedConnectionsMax: unidentified,
     cacheConnectionsMax: caches,
   };
 }

@@ -3,7 +3,7 @@
  * The process that hosts nodes: which runtime it is, whether it runs tests, and how it exits.
  */
 
-import { endThreads } from "../../actors/runtime/terminate.ts";
+import { terminateAllThreads } from "../../actors/runtime/terminate.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 
 // Bun and Deno implement worker threads and native addons only in part, and some versions crash.
@@ -36,6 +36,6 @@ export function isTestRunner(): boolean {
  * `threadsMsMax`, the process kills itself with SIGKILL instead of exiting with `code`.
  */
 export async function endProcess(code: number, threadsMsMax: number): Promise<never> {
-  if (!(await endThreads(threadsMsMax))) process.kill(process.pid, "SIGKILL");
+  if (!(await terminateAllThreads(threadsMsMax))) process.kill(process.pid, "SIGKILL");
   process.exit(code);
 }

@@ -4,23 +4,23 @@
  */
 
 import { roleNumbers } from "../../actors/protocol/status.ts";
-import type { Board } from "../../actors/runtime/shared-counters.ts";
+import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import type { LogLine, NodeStanding } from "../options/options.ts";
 
 const roles: readonly NodeStanding["role"][] = ["follower", "preCandidate", "candidate", "leader"];
 
-export function standingOn(board: Board): NodeStanding {
-  const number = board.get("role");
+export function readNodeStatus(counters: SharedCounters): NodeStanding {
+  const number = counters.get("role");
   return {
     role: roles.find((role) => roleNumbers[role] === number) ?? "follower",
-    term: board.get("term"),
-    commitIndex: board.get("commitIndex"),
-    appliedIndex: board.get("appliedIndex"),
-    snapshotIndex: board.get("snapshotIndex"),
+    term: counters.get("term"),
+    commitIndex: counters.get("commitIndex"),
+    appliedIndex: counters.get("appliedIndex"),
+    snapshotIndex: counters.get("snapshotIndex"),
   };
 }
 
 /** The fields for a log line of the main thread. Empty until the node has a term. */
-export function standingFields({ term, commitIndex }: NodeStanding): LogLine["fields"] {
+export function statusLogFields({ term, commitIndex }: NodeStanding): LogLine["fields"] {
   return term === 0 ? {} : { term, index: commitIndex };
 }

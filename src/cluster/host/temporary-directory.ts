@@ -8,25 +8,25 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-const removal = { recursive: true, force: true, maxRetries: 3 };
-const present = new Set<string>();
+const removeOptions = { recursive: true, force: true, maxRetries: 3 };
+const directories = new Set<string>();
 
 export async function temporaryDirectory(): Promise<string> {
   const path = await mkdtemp(join(tmpdir(), "balsa-"));
-  if (present.size === 0) process.on("exit", removeAll);
-  present.add(path);
+  if (directories.size === 0) process.on("exit", removeAll);
+  directories.add(path);
   return path;
 }
 
 export async function removeDirectory(path: string): Promise<void> {
-  await rm(path, removal);
-  if (present.delete(path) && present.size === 0) process.off("exit", removeAll);
+  await rm(path, removeOptions);
+  if (directories.delete(path) && directories.size === 0) process.off("exit", removeAll);
 }
 
 function removeAll(): void {
-  for (const path of present) {
+  for (const path of directories) {
     try {
-      rmSync(path, removal);
+      rmSync(path, removeOptions);
     } catch {
       // A thread may still be writing there. The OS cleans its temporary directory later.
     }

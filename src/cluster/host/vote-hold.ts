@@ -13,9 +13,9 @@ import { readTextIfPresent, removeDurably, writeFileDurably } from "../../storag
  * Throws a StorageError if the stored length cannot be read.
  */
 export async function renewVoteHold(file: string, voteHoldMs: number): Promise<void> {
-  const before = await readVoteHold(file);
-  if (before === voteHoldMs) return;
-  await sleep(before);
+  const previousMs = await readVoteHold(file);
+  if (previousMs === voteHoldMs) return;
+  await sleep(previousMs);
   if (voteHoldMs === 0) await removeDurably(file);
   else await writeFileDurably(file, Buffer.from(`${voteHoldMs}\n`));
 }

@@ -4,39 +4,39 @@
  * moved.
  */
 
-import type { PeerPlace } from "../../actors/runtime/context.ts";
+import type { PeerAddress } from "../../actors/runtime/context.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { LogLine } from "../options/options.ts";
 import { detailOf } from "./http-exchange.ts";
-import { type KnownMember, membersIn, type NodeCalls, type NodePlace } from "./node-calls.ts";
+import { type MemberEndpoints, membersIn, type NodeCalls, type NodeEndpoint } from "./node-calls.ts";
 
 const pollMs = 200;
 const retryMs = 500;
-const askTimeoutMs = 2_000;
+const requestTimeoutMs = 2_000;
 /** After this long without success, the node logs the command that an operator can run. */
-const patienceMs = 5_000;
+const adviceDelayMs = 5_000;
 
-export interface Whereabouts {
+export interface NodeLocation {
   readonly id: string;
   readonly httpAddr: string;
   readonly raftAddr: string;
   readonly incarnation: string;
 }
 
-export interface Surroundings {
+export interface AnnounceDependencies {
   readonly clusterId: string;
   readonly calls: NodeCalls;
   /** This node's own HTTP endpoint. */
-  readonly own: NodePlace;
+  readonly own: NodeEndpoint;
   /** The current URLs of other nodes, which may differ from the configuration. */
   readonly peerUrls: readonly string[];
   /** Makes the transport dial these peers at the given addresses. */
-  readonly expectPeers: (places: readonly PeerPlace[]) => Promise<void>;
+  readonly expectPeers: (peerAddresses: readonly PeerAddress[]) => Promise<void>;
   readonly signal: AbortSignal;
-  readonly say: Say;
+  readonly logMessage: Logger;
 }
 
-type Say = (level: LogLine["level"], message: string) => void;
+type Logger = (level: LogLine["level"], message: string) => void;
 
 /**
  * Sends this node's addresses to the cluster: first through this node, then through each other known member. Resolves
@@ -51,29 +51,32 @@ type Say = (level: LogLine["level"], message: string) => void;
  * The applied configuration may predate an update that this node sent before its restart. So matching addresses count
  * only once the node has caught up.
  */
-export async function announce(here: Whereabouts, surroundings: Surroundings): Promise<void> {
-  const { calls, own: ownPlace, signal, say } = surroundings;
+export async function announce(localNode: NodeLocation, dependencies: AnnounceDependencies): Promise<void> {
+  const { calls, own: ownEndpoint, signal, logMessage } = dependencies;
   const startedAt = performance.now();
   let isCaughtUp = false;
-  let said = "";
+  let lastLogged = "";
   while (!signal.aborted) {
-    const members = await membersKnownAt(calls, ownPlace, signal);
-    const own = members.find(({ id }) => id === here.id);
-    if (own !== undefined && (own.httpAddr !== here.httpAddr || own.raftAddr !== here.raftAddr)) {
-      await expectThem(members, here.id, surroundings);
-      const others = members.filter(({ id }) => id !== here.id).map(({ httpAddr }) => httpAddr);
-      const why = (await hearsLeader(calls, ownPlace, signal))
-        ? await tryAll([ownPlace, ...others], here, surroundings)
-        : `${here.id} has no leader, and the cluster knows it at ${own.httpAddr} / ${own.raftAddr}`;
-      if (why === null || signal.aborted) return;
-      if (performance.now() - startedAt >= patienceMs && said !== why) {
-        say("error", `${why}. Run: ${command(here)} --endpoints URL-OF-A-MEMBER`);
-        said = why;
+    const members = await waitForMembers(calls, ownEndpoint, signal);
+    const ownMember = members.find(({ id }) => id === localNode.id);
+    if (
+      ownMember !== undefined &&
+      (ownMember.httpAddr !== localNode.httpAddr || ownMember.raftAddr !== localNode.raftAddr)
+    ) {
+      await dialMovedPeers(members, localNode.id, dependencies);
+      const others = members.filter(({ id }) => id !== localNode.id).map(({ httpAddr }) => httpAddr);
+      const reason = (await hasLeader(calls, ownEndpoint, signal))
+        ? await trySendAddresses([ownEndpoint, ...others], localNode, dependencies)
+        : `${localNode.id} has no leader, and the cluster knows it at ${ownMember.httpAddr} / ${ownMember.raftAddr}`;
+      if (reason === null || signal.aborted) return;
+      if (performance.now() - startedAt >= adviceDelayMs && lastLogged !== reason) {
+        logMessage("error", `${reason}. Run: ${updateCommand(localNode)} --endpoints URL-OF-A-MEMBER`);
+        lastLogged = reason;
       }
     } else if (isCaughtUp) {
       return;
     }
-    isCaughtUp = await isReady(calls, ownPlace, signal);
+    isCaughtUp = await isReady(calls, ownEndpoint, signal);
     await sleep(retryMs, signal);
   }
 }
@@ -82,84 +85,92 @@ export async function announce(here: Whereabouts, surroundings: Surroundings): P
  * Gives a joining node the members' addresses, read from one member's `/status`, before it has a configuration. Only
  * certificates without a node URI need this, so a failure is ignored.
  */
-export async function meetMembers(
-  { calls, expectPeers, signal }: Pick<Surroundings, "calls" | "expectPeers" | "signal">,
-  node: NodePlace,
+export async function discoverMembers(
+  { calls, expectPeers, signal }: Pick<AnnounceDependencies, "calls" | "expectPeers" | "signal">,
+  node: NodeEndpoint,
 ): Promise<void> {
-  const asked = calls.ask("GET", node, "/status", undefined, { timeoutMs: askTimeoutMs, signal });
-  await expectPeers(membersIn(await asked.catch(() => null)).map(({ id, raftAddr }) => ({ id, raftAddr })));
+  const pending = calls.request("GET", node, "/status", undefined, { timeoutMs: requestTimeoutMs, signal });
+  await expectPeers(membersIn(await pending.catch(() => null)).map(({ id, raftAddr }) => ({ id, raftAddr })));
 }
 
 /** Queries the peer URLs, and dials the members whose Raft address differs from the configuration. */
-async function expectThem(members: readonly KnownMember[], ownId: string, surroundings: Surroundings): Promise<void> {
-  const { calls, clusterId, peerUrls, expectPeers, signal } = surroundings;
-  const asked = peerUrls.map((url) => {
-    return calls.ask("GET", url, "/status", undefined, { timeoutMs: askTimeoutMs, signal });
+async function dialMovedPeers(
+  members: readonly MemberEndpoints[],
+  ownId: string,
+  dependencies: AnnounceDependencies,
+): Promise<void> {
+  const { calls, clusterId, peerUrls, expectPeers, signal } = dependencies;
+  const pending = peerUrls.map((url) => {
+    return calls.request("GET", url, "/status", undefined, { timeoutMs: requestTimeoutMs, signal });
   });
-  const places: PeerPlace[] = [];
-  for (const answer of await Promise.allSettled(asked)) {
-    if (answer.status === "rejected" || answer.value.body["clusterId"] !== clusterId) continue;
-    const { id, raftAddr } = answer.value.body;
-    const known = members.find((member) => member.id === id);
-    if (known === undefined || known.id === ownId || typeof raftAddr !== "string") continue;
-    if (raftAddr !== known.raftAddr) places.push({ id: known.id, raftAddr });
+  const peerAddresses: PeerAddress[] = [];
+  for (const response of await Promise.allSettled(pending)) {
+    if (response.status === "rejected" || response.value.body["clusterId"] !== clusterId) continue;
+    const { id, raftAddr } = response.value.body;
+    const configured = members.find((member) => member.id === id);
+    if (configured === undefined || configured.id === ownId || typeof raftAddr !== "string") continue;
+    if (raftAddr !== configured.raftAddr) peerAddresses.push({ id: configured.id, raftAddr });
   }
-  if (places.length > 0) await expectPeers(places);
+  if (peerAddresses.length > 0) await expectPeers(peerAddresses);
 }
 
-async function hearsLeader(calls: NodeCalls, node: NodePlace, signal: AbortSignal): Promise<boolean> {
-  const asked = calls.ask("GET", node, "/status", undefined, { timeoutMs: askTimeoutMs, signal });
-  return ((await asked.catch(() => null))?.body["leader"] ?? null) !== null;
+async function hasLeader(calls: NodeCalls, node: NodeEndpoint, signal: AbortSignal): Promise<boolean> {
+  const pending = calls.request("GET", node, "/status", undefined, { timeoutMs: requestTimeoutMs, signal });
+  return ((await pending.catch(() => null))?.body["leader"] ?? null) !== null;
 }
 
-async function isReady(calls: NodeCalls, node: NodePlace, signal: AbortSignal): Promise<boolean> {
-  const asked = calls.ask("GET", node, "/readyz", undefined, { timeoutMs: askTimeoutMs, signal });
-  return (await asked.catch(() => null))?.status === 200;
+async function isReady(calls: NodeCalls, node: NodeEndpoint, signal: AbortSignal): Promise<boolean> {
+  const pending = calls.request("GET", node, "/readyz", undefined, { timeoutMs: requestTimeoutMs, signal });
+  return (await pending.catch(() => null))?.status === 200;
 }
 
 /**
  * Sends the update to each node in turn. Returns null once it is accepted or permanently rejected, else the reason to
  * retry.
  */
-async function tryAll(
-  nodes: readonly NodePlace[],
-  here: Whereabouts,
-  { calls, signal, say }: Surroundings,
+async function trySendAddresses(
+  nodes: readonly NodeEndpoint[],
+  localNode: NodeLocation,
+  { calls, signal, logMessage }: AnnounceDependencies,
 ): Promise<string | null> {
-  const { id, httpAddr, raftAddr, incarnation } = here;
+  const { id, httpAddr, raftAddr, incarnation } = localNode;
   const failures: string[] = [];
   for (const node of nodes) {
-    const asked = calls.ask(
+    const pending = calls.request(
       "PATCH",
       node,
       `/cluster/members/${id}`,
       { httpAddr, raftAddr, incarnation },
-      { timeoutMs: askTimeoutMs, signal },
+      { timeoutMs: requestTimeoutMs, signal },
     );
-    const answer = await asked.catch((cause: Error): string => cause.message);
-    if (typeof answer === "object" && answer.status === 200) {
-      say("info", `told the cluster through ${answer.url} that this node is at ${httpAddr} / ${raftAddr} now`);
+    const response = await pending.catch((cause: Error): string => cause.message);
+    if (typeof response === "object" && response.status === 200) {
+      logMessage("info", `told the cluster through ${response.url} that this node is at ${httpAddr} / ${raftAddr} now`);
       return null;
     }
-    if (typeof answer === "object" && answer.status < 500) {
-      say("error", `the cluster rejects ${httpAddr} / ${raftAddr} for ${id}: ${detailOf(answer)}`);
+    if (typeof response === "object" && response.status < 500) {
+      logMessage("error", `the cluster rejects ${httpAddr} / ${raftAddr} for ${id}: ${detailOf(response)}`);
       return null;
     }
-    failures.push(`${node}: ${typeof answer === "string" ? answer : detailOf(answer)}`);
+    failures.push(`${node}: ${typeof response === "string" ? response : detailOf(response)}`);
   }
   return `could not tell the cluster that ${id} is at ${httpAddr} / ${raftAddr} now (${failures.join("; ")})`;
 }
 
-function command({ id, httpAddr, raftAddr }: Whereabouts): string {
+function updateCommand({ id, httpAddr, raftAddr }: NodeLocation): string {
   return `balsa member update ${id} --http ${httpAddr} --raft ${raftAddr}`;
 }
 
 /** Polls the node until it lists members, as it has applied them. Returns none if `signal` aborts first. */
-async function membersKnownAt(calls: NodeCalls, node: NodePlace, signal: AbortSignal): Promise<readonly KnownMember[]> {
+async function waitForMembers(
+  calls: NodeCalls,
+  node: NodeEndpoint,
+  signal: AbortSignal,
+): Promise<readonly MemberEndpoints[]> {
   while (!signal.aborted) {
-    const asked = calls.ask("GET", node, "/status", undefined, { timeoutMs: askTimeoutMs, signal });
-    const answer = await asked.catch(() => null);
-    const members = membersIn(answer);
+    const pending = calls.request("GET", node, "/status", undefined, { timeoutMs: requestTimeoutMs, signal });
+    const response = await pending.catch(() => null);
+    const members = membersIn(response);
     if (members.length > 0) return members;
     await sleep(pollMs, signal);
   }

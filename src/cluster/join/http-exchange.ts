@@ -6,7 +6,7 @@
 import { request as startRequest } from "node:http";
 import { type Agent, request as startSecureRequest } from "node:https";
 
-export interface JsonAnswer {
+export interface JsonResponse {
   readonly status: number;
   /** Empty when the body is not a JSON object. */
   readonly body: Readonly<Record<string, unknown>>;
@@ -22,17 +22,17 @@ export interface ExchangeOptions {
   readonly agent?: Agent;
 }
 
-const answerBytesMax = 1 << 20;
+const responseBytesMax = 1 << 20;
 
 /** Rejects if no response arrives within `timeoutMs`, the connection breaks, or `signal` aborts. */
 export function exchangeJson(
   method: Method,
   url: string,
   body: unknown,
-  { timeoutMs, signal: abandon, token, agent }: ExchangeOptions,
-): Promise<JsonAnswer> {
+  { timeoutMs, signal: callerSignal, token, agent }: ExchangeOptions,
+): Promise<JsonResponse> {
   const timeout = AbortSignal.timeout(timeoutMs);
-  const signal = abandon === undefined ? timeout : AbortSignal.any([timeout, abandon]);
+  const signal = callerSignal === undefined ? timeout : AbortSignal.any([timeout, callerSignal]);
   return new Promise((resolve, reject) => {
     const text = body === undefined ? undefined : JSON.stringify(body);
     const headers = {
@@ -45,7 +45,7 @@ export function exchangeJson(
       let bytes = 0;
       response.on("data", (chunk: Buffer) => {
         bytes += chunk.byteLength;
-        if (bytes > answerBytesMax) response.destroy(new Error("the response is too large"));
+        if (bytes > responseBytesMax) response.destroy(new Error("the response is too large"));
         chunks.push(chunk);
       });
       response.on("end", () => resolve({ status: response.statusCode ?? 0, body: parseObject(Buffer.concat(chunks)) }));
@@ -57,7 +57,7 @@ export function exchangeJson(
 }
 
 /** Returns an error response's `detail`, or its status if it has none. */
-export function detailOf({ status, body }: JsonAnswer): string {
+export function detailOf({ status, body }: JsonResponse): string {
   return typeof body["detail"] === "string" ? body["detail"] : `status ${status}`;
 }
 

@@ -6,18 +6,18 @@
 import { randomBytes } from "node:crypto";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import {
-  type Beginning,
   type DataDirectory,
   type DirectoryIdentity,
+  type NodeOrigin,
   newIncarnation,
   writeIdentity,
 } from "../../storage/directory/data-directory.ts";
 import { addressesOf } from "../options/addresses.ts";
-import type { Words } from "../options/option-names.ts";
+import type { OptionSyntax } from "../options/option-names.ts";
 import type { NodeOptions } from "../options/options.ts";
 import { clusterIdAt } from "./join.ts";
-import type { NodeCalls, NodePlace } from "./node-calls.ts";
-import { findCluster, placeIn, refusalOf } from "./other-cluster.ts";
+import type { NodeCalls, NodeEndpoint } from "./node-calls.ts";
+import { existingClusterError, findCluster, rejoinPlan } from "./other-cluster.ts";
 
 /**
  * An empty directory bootstraps a cluster only on request: otherwise a wiped disk would start a second cluster beside
@@ -26,13 +26,13 @@ import { findCluster, placeIn, refusalOf } from "./other-cluster.ts";
 export async function identify(
   directory: DataDirectory,
   options: NodeOptions,
-  words: Words,
+  syntax: OptionSyntax,
   calls: NodeCalls,
 ): Promise<DirectoryIdentity> {
   if (directory.identity !== null) return directory.identity;
-  const begin = await unlessInCluster(beginningOf(options, words), options, words, calls);
+  const begin = await rejoinIfMember(beginningOf(options, syntax), options, syntax, calls);
   const clusterId =
-    begin.kind === "bootstrap" ? randomBytes(16).toString("hex") : await clusterOf(begin.url, options, calls);
+    begin.kind === "bootstrap" ? randomBytes(16).toString("hex") : await fetchClusterId(begin.url, options, calls);
   const identity = { nodeId: options.id, clusterId, incarnation: newIncarnation(), begin };
   await writeIdentity(directory, identity);
   return identity;
@@ -42,36 +42,36 @@ export async function identify(
  * Turns a bootstrap into a join if an existing cluster lists this node at the same addresses: the node has lost its
  * directory. Throws a StartError for any other existing cluster, or if `heal` is off.
  */
-async function unlessInCluster(
-  begin: Beginning,
+async function rejoinIfMember(
+  begin: NodeOrigin,
   options: NodeOptions,
-  words: Words,
+  syntax: OptionSyntax,
   calls: NodeCalls,
-): Promise<Beginning> {
-  const found = begin.kind === "bootstrap" ? await findCluster(calls, knownPlaces(options), null) : null;
+): Promise<NodeOrigin> {
+  const found = begin.kind === "bootstrap" ? await findCluster(calls, knownEndpoints(options), null) : null;
   if (found === null) return begin;
   const { httpAdvertise: httpAddr, raftAdvertise: raftAddr } = addressesOf(options);
-  const place = options.heal ? placeIn(found, { id: options.id, httpAddr, raftAddr }) : null;
-  if (place === null) throw refusalOf(options.id, found, words);
+  const rejoin = options.heal ? rejoinPlan(found, { id: options.id, httpAddr, raftAddr }) : null;
+  if (rejoin === null) throw existingClusterError(options.id, found, syntax);
   const message = `${options.id} is a member of the cluster at ${found.url}, and its directory is empty: it joins again`;
   options.log({ level: "warn", actor: "main", message, fields: {} });
-  return place;
+  return rejoin;
 }
 
-async function clusterOf(url: string, { log, signal }: NodeOptions, calls: NodeCalls): Promise<string> {
-  const say = (message: string): void => log({ level: "info", actor: "main", message, fields: {} });
-  return await clusterIdAt(calls, url, say, signal);
+async function fetchClusterId(url: string, { log, signal }: NodeOptions, calls: NodeCalls): Promise<string> {
+  const logMessage = (message: string): void => log({ level: "info", actor: "main", message, fields: {} });
+  return await clusterIdAt(calls, url, logMessage, signal);
 }
 
 /**
  * Where an existing cluster might respond: the peers, and the advertised address, on which this node does not listen
  * yet.
  */
-function knownPlaces({ peers = [], advertiseHttp }: NodeOptions): readonly NodePlace[] {
+function knownEndpoints({ peers = [], advertiseHttp }: NodeOptions): readonly NodeEndpoint[] {
   return advertiseHttp === undefined ? peers : [...peers, advertiseHttp];
 }
 
-function beginningOf({ begin, data }: NodeOptions, words: Words): Beginning {
+function beginningOf({ begin, data }: NodeOptions, syntax: OptionSyntax): NodeOrigin {
   switch (begin.kind) {
     case "bootstrap":
       return begin;
@@ -80,8 +80,8 @@ function beginningOf({ begin, data }: NodeOptions, words: Words): Beginning {
       return { kind: "join", url: begin.url.replace(/\/+$/, ""), learner: begin.learner === true };
     case "continue":
       throw new StartError(
-        `${data} is empty, and this node was not told how to begin: say ${words.bootstrap} to start a new cluster with ` +
-          `this node alone, or ${words.join("http://127.0.0.1:8091")} to become a member of the cluster at that URL`,
+        `${data} is empty, and this node was not told how to begin: say ${syntax.bootstrap} to start a new cluster with ` +
+          `this node alone, or ${syntax.join("http://127.0.0.1:8091")} to become a member of the cluster at that URL`,
       );
   }
 }

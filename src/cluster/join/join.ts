@@ -8,14 +8,14 @@ import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import { detailOf } from "./http-exchange.ts";
-import { adviceOn, type NodeCalls, TlsCallError } from "./node-calls.ts";
+import { authAdvice, type NodeCalls, TlsCallError } from "./node-calls.ts";
 
 const retryMs = 200;
 /** An unchanged reason is logged again after this time. */
 const repeatMs = 5_000;
 const joinTimeoutMs = 60_000;
 /** The response comes only once the node is a member. Until then, progress is logged at this interval. */
-const quietMsMax = 3_000;
+const progressIntervalMs = 3_000;
 const statusTimeoutMs = 5_000;
 /** How long to wait for the seed node if the caller passes no signal. */
 const seedWaitMs = 60_000;
@@ -29,58 +29,58 @@ export interface JoinRequest {
 }
 
 /** Logs why an operation has not finished yet. */
-type Say = (why: string) => void;
+type Logger = (reason: string) => void;
 
 /**
  * Returns the id of the cluster at `url`. Nodes often start together, so this retries while nothing responds, or only a
  * proxy without a backend: until `signal` aborts, or for a minute without a signal. Throws a StartError on timeout, and
  * immediately if the server is not a Balsa node.
  */
-export async function clusterIdAt(calls: NodeCalls, url: string, log: Say, signal?: AbortSignal): Promise<string> {
-  const end = signal ?? AbortSignal.timeout(seedWaitMs);
-  const say = withoutRepeats(log);
-  let lastWhy = "it was not asked";
-  while (!end.aborted) {
-    const answer = await askForClusterId(calls, url, end);
-    if ("clusterId" in answer) return answer.clusterId;
-    if (end.aborted) break;
-    lastWhy = answer.whyNot;
-    say(`no node responds at ${url}, which this node was told to join (${lastWhy}); trying again`);
-    await sleep(retryMs, end);
+export async function clusterIdAt(calls: NodeCalls, url: string, log: Logger, signal?: AbortSignal): Promise<string> {
+  const deadline = signal ?? AbortSignal.timeout(seedWaitMs);
+  const logMessage = withoutRepeats(log);
+  let lastReason = "it was not asked";
+  while (!deadline.aborted) {
+    const response = await requestClusterId(calls, url, deadline);
+    if ("clusterId" in response) return response.clusterId;
+    if (deadline.aborted) break;
+    lastReason = response.retryReason;
+    logMessage(`no node responds at ${url}, which this node was told to join (${lastReason}); trying again`);
+    await sleep(retryMs, deadline);
   }
-  throw new StartError(`no node responded at ${url}, which this node was told to join: ${lastWhy}`);
+  throw new StartError(`no node responded at ${url}, which this node was told to join: ${lastReason}`);
 }
 
 /** Throws a StartError if a retry cannot help. */
-async function askForClusterId(
+async function requestClusterId(
   calls: NodeCalls,
   url: string,
   signal: AbortSignal,
-): Promise<{ readonly clusterId: string } | { readonly whyNot: string }> {
-  const answer = await calls
-    .ask("GET", url, "/status", undefined, { timeoutMs: statusTimeoutMs, signal })
+): Promise<{ readonly clusterId: string } | { readonly retryReason: string }> {
+  const response = await calls
+    .request("GET", url, "/status", undefined, { timeoutMs: statusTimeoutMs, signal })
     .catch((cause: unknown) => {
       if (cause instanceof TlsCallError) {
         throw new StartError(`${url}, which this node was told to join: ${cause.message}`, { cause });
       }
-      if (isForGood(cause)) {
+      if (isPermanent(cause)) {
         throw new StartError(`${url}, which this node was told to join, is no node: ${messageOf(cause)}`, { cause });
       }
       return messageOf(cause);
     });
-  if (typeof answer === "string") return { whyNot: answer };
-  const { status, body } = answer;
+  if (typeof response === "string") return { retryReason: response };
+  const { status, body } = response;
   const clusterId = body["clusterId"];
   if (status === 200 && typeof clusterId === "string") return { clusterId };
-  if (body["role"] === "repairing") return { whyNot: "it waits for its own resync" };
+  if (body["role"] === "repairing") return { retryReason: "it waits for its own resync" };
   const detail = typeof body["detail"] === "string" ? `: ${body["detail"]}` : "";
-  if (status >= 500) return { whyNot: `status ${status}${detail}` };
-  if (typeof body["code"] === "string") throw new StartError(`${url} rejects this node${detail}${adviceOn(status)}`);
+  if (status >= 500) return { retryReason: `status ${status}${detail}` };
+  if (typeof body["code"] === "string") throw new StartError(`${url} rejects this node${detail}${authAdvice(status)}`);
   throw new StartError(`the server at ${url} is not a node of a Balsa cluster (status ${status}${detail})`);
 }
 
 /** An invalid URL or a response that is not HTTP will not change on a retry. */
-function isForGood(cause: unknown): boolean {
+function isPermanent(cause: unknown): boolean {
   const code = isError(cause) && "code" in cause ? String(cause.code) : "";
   return /^(ERR_INVALID_|HPE_)/.test(code);
 }
@@ -94,29 +94,29 @@ export async function join(
   url: string,
   request: JoinRequest,
   signal: AbortSignal,
-  log: Say,
+  log: Logger,
 ): Promise<void> {
-  const say = withoutRepeats(log);
+  const logMessage = withoutRepeats(log);
   while (!signal.aborted) {
-    const slow = setInterval(
-      () => say(`${url} has not responded yet: this node is catching up, or the cluster has no leader`),
-      quietMsMax,
+    const progressTimer = setInterval(
+      () => logMessage(`${url} has not responded yet: this node is catching up, or the cluster has no leader`),
+      progressIntervalMs,
     );
-    const why = await tryToJoin(calls, url, request, signal).finally(() => clearInterval(slow));
-    if (why === null) return;
-    if (!signal.aborted) say(why);
+    const reason = await tryToJoin(calls, url, request, signal).finally(() => clearInterval(progressTimer));
+    if (reason === null) return;
+    if (!signal.aborted) logMessage(reason);
     await sleep(retryMs, signal);
   }
 }
 
 /** Logs a new reason immediately, and an unchanged one every `repeatMs`. */
-function withoutRepeats(log: Say): Say {
+function withoutRepeats(log: Logger): Logger {
   let last = { why: "", atMs: 0 };
-  return (why) => {
+  return (reason) => {
     const nowMs = performance.now();
-    if (why === last.why && nowMs - last.atMs < repeatMs) return;
-    last = { why, atMs: nowMs };
-    log(why);
+    if (reason === last.why && nowMs - last.atMs < repeatMs) return;
+    last = { why: reason, atMs: nowMs };
+    log(reason);
   };
 }
 
@@ -128,12 +128,12 @@ async function tryToJoin(
   signal: AbortSignal,
 ): Promise<string | null> {
   try {
-    const answer = await calls.ask("POST", url, "/join", request, { timeoutMs: joinTimeoutMs, signal });
-    const { status, body } = answer;
+    const response = await calls.request("POST", url, "/join", request, { timeoutMs: joinTimeoutMs, signal });
+    const { status, body } = response;
     if (status === 200) return null;
-    const detail = detailOf(answer);
+    const detail = detailOf(response);
     if (status < 500 && body["code"] !== "CONFIG_CHANGE_PENDING")
-      throw new StartError(`${url} rejects this node: ${detail}${adviceOn(status)}`);
+      throw new StartError(`${url} rejects this node: ${detail}${authAdvice(status)}`);
     return detail;
   } catch (cause) {
     if (cause instanceof StartError) throw cause;

@@ -7,16 +7,16 @@
 
 import { Agent } from "node:https";
 import { isError } from "../../base/errors/caught.ts";
-import { isPlainAnswer, NodeAgents } from "../../base/tls/node-agents.ts";
+import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
 import { tlsFailureOf } from "../../client/transport/tls-failure.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
-import { exchangeJson, type JsonAnswer, type Method } from "./http-exchange.ts";
+import { exchangeJson, type JsonResponse, type Method } from "./http-exchange.ts";
 
 /** A node's URL as a user wrote it, or its `host:port` from the configuration. */
-export type NodePlace = string;
+export type NodeEndpoint = string;
 
-export interface NodeAnswer extends JsonAnswer {
+export interface NodeResponse extends JsonResponse {
   /** The base URL that responded. */
   readonly url: string;
 }
@@ -32,10 +32,10 @@ export class TlsCallError extends Error {
 }
 
 /** OpenSSL's error codes for a certificate from an untrusted CA. */
-const unknownAuthority = /^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|CERT_SIGNATURE_FAILURE|CERT_UNTRUSTED)/;
+const untrustedCaCodes = /^(UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_|CERT_SIGNATURE_FAILURE|CERT_UNTRUSTED)/;
 
 /** Advice for the operator after a 401 or 403. Empty for other statuses. */
-export function adviceOn(status: number): string {
+export function authAdvice(status: number): string {
   if (status !== 401 && status !== 403) return "";
   return ". A node authenticates with its certificate (--peer-tls-cert, at an https:// URL), or with an admin's token (--token-file)";
 }
@@ -45,7 +45,7 @@ export class NodeCalls {
   readonly #token: string | undefined;
   readonly #tokenFile: TokenFile | undefined;
   readonly #agents: NodeAgents;
-  #own: { readonly place: NodePlace; readonly token: string | undefined } | null = null;
+  #own: { readonly endpoint: NodeEndpoint; readonly token: string | undefined } | null = null;
 
   /** `token` is sent to other nodes. `tokenPath` is its file, which is read again for each call. */
   constructor(credentials: Pick<NodeCredentials, "of">, token?: string, tokenPath?: string) {
@@ -56,8 +56,8 @@ export class NodeCalls {
   }
 
   /** Sets this node's own endpoint, and the token that is sent only there. */
-  setOwn(place: NodePlace, token?: string): void {
-    this.#own = { place, token };
+  setOwn(endpoint: NodeEndpoint, token?: string): void {
+    this.#own = { endpoint, token };
   }
 
   /**
@@ -65,18 +65,24 @@ export class NodeCalls {
    * mode of this node's HTTP port selects the scheme; with `both`, TLS is tried first. A rejected plaintext request is
    * retried with TLS, but an `https:` URL is never downgraded.
    */
-  async ask(method: Method, node: NodePlace, path: string, body: unknown, limits: CallLimits): Promise<NodeAnswer> {
-    const isOwn = node === this.#own?.place;
+  async request(
+    method: Method,
+    node: NodeEndpoint,
+    path: string,
+    body: unknown,
+    limits: CallLimits,
+  ): Promise<NodeResponse> {
+    const isOwn = node === this.#own?.endpoint;
     const urls = this.#urlsOf(node, isOwn);
     for (const [at, url] of urls.entries()) {
       try {
-        const answer = await this.#exchange(method, url, path, body, { ...limits, isOwn });
+        const response = await this.#exchange(method, url, path, body, { ...limits, isOwn });
         // A URL in a unit file or in this node's identity may predate the other node's switch to TLS.
-        if (isOwn || answer.status !== 400 || !url.startsWith("http:")) return answer;
+        if (isOwn || response.status !== 400 || !url.startsWith("http:")) return response;
         const secureUrl = url.replace("http:", "https:");
-        return await this.#exchange(method, secureUrl, path, body, { ...limits, isOwn }).catch(() => answer);
+        return await this.#exchange(method, secureUrl, path, body, { ...limits, isOwn }).catch(() => response);
       } catch (cause) {
-        if (!isPlainAnswer(cause) || at + 1 === urls.length) throw inWords(cause, url);
+        if (!isPlainResponse(cause) || at + 1 === urls.length) throw explainTlsError(cause, url);
       }
     }
     throw new RangeError(`there is no way to ask ${node}`);
@@ -88,17 +94,17 @@ export class NodeCalls {
     path: string,
     body: unknown,
     { timeoutMs, signal, isOwn }: CallLimits & { readonly isOwn: boolean },
-  ): Promise<NodeAnswer> {
-    const answer = await exchangeJson(method, `${url}${path}`, body, {
+  ): Promise<NodeResponse> {
+    const response = await exchangeJson(method, `${url}${path}`, body, {
       timeoutMs,
       ...(signal === undefined ? {} : { signal }),
       token: isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token),
       ...(url.startsWith("https:") ? { agent: isOwn ? ownAgent : this.#agents.agent } : {}),
     });
-    return { ...answer, url };
+    return { ...response, url };
   }
 
-  #urlsOf(node: NodePlace, isOwn: boolean): readonly string[] {
+  #urlsOf(node: NodeEndpoint, isOwn: boolean): readonly string[] {
     if (/^https?:/i.test(node))
       return [node.replace(/^https?:/i, (scheme) => scheme.toLowerCase()).replace(/\/+$/, "")];
     const schemes = isOwn && this.#credentials.of("http").mode === "both" ? ["http:"] : this.#agents.schemes;
@@ -112,14 +118,14 @@ export class NodeCalls {
  */
 const ownAgent = new Agent({ rejectUnauthorized: false });
 
-function inWords(cause: unknown, url: string): unknown {
+function explainTlsError(cause: unknown, url: string): unknown {
   if (!isError(cause) || !url.startsWith("https:")) return cause;
-  if ("code" in cause && unknownAuthority.test(String(cause.code))) {
-    const words = "no CA that this node trusts has signed the certificate there: name it with --peer-tls-ca";
-    return new TlsCallError(words, { cause });
+  if ("code" in cause && untrustedCaCodes.test(String(cause.code))) {
+    const message = "no CA that this node trusts has signed the certificate there: name it with --peer-tls-ca";
+    return new TlsCallError(message, { cause });
   }
-  const words = tlsFailureOf(cause, new URL(url).hostname);
-  return words === undefined ? cause : new TlsCallError(words, { cause });
+  const message = tlsFailureOf(cause, new URL(url).hostname);
+  return message === undefined ? cause : new TlsCallError(message, { cause });
 }
 
 // Readiness polls back off: a node may wait for its peers for hours, and each poll opens a connection, with a TLS
@@ -128,27 +134,27 @@ function inWords(cause: unknown, url: string): unknown {
 const pauseMsMin = 10;
 const pauseMsMax = 200;
 /** The pause as a fraction of the time waited so far. It bounds how late readiness is noticed. */
-const part = 0.1;
+const pauseFraction = 0.1;
 
 /** The pause before the next poll. */
 export function pollPauseMs(waitedMs: number): number {
-  return Math.min(Math.max(pauseMsMin, waitedMs * part), pauseMsMax);
+  return Math.min(Math.max(pauseMsMin, waitedMs * pauseFraction), pauseMsMax);
 }
 
 /** A member as `/status` and `/cluster/members` list it. */
-export interface KnownMember {
+export interface MemberEndpoints {
   readonly id: string;
   readonly httpAddr: string;
   readonly raftAddr: string;
 }
 
 /** Empty if there is no response, or it lists no members. */
-export function membersIn(answer: JsonAnswer | null): readonly KnownMember[] {
-  const members = answer?.body["members"];
+export function membersIn(response: JsonResponse | null): readonly MemberEndpoints[] {
+  const members = response?.body["members"];
   return Array.isArray(members) ? members.filter(isMember) : [];
 }
 
-function isMember(value: unknown): value is KnownMember {
+function isMember(value: unknown): value is MemberEndpoints {
   if (typeof value !== "object" || value === null) return false;
   const { id, httpAddr, raftAddr } = value as Readonly<Record<string, unknown>>;
   return typeof id === "string" && typeof httpAddr === "string" && typeof raftAddr === "string";

@@ -6,15 +6,15 @@
 
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import type { Beginning } from "../../storage/directory/data-directory.ts";
-import { LostFounderError } from "../host/end-cause.ts";
-import type { Words } from "../options/option-names.ts";
-import type { Whereabouts } from "./announce.ts";
+import type { NodeOrigin } from "../../storage/directory/data-directory.ts";
+import { LostBootstrapNodeError } from "../host/end-cause.ts";
+import type { OptionSyntax } from "../options/option-names.ts";
+import type { NodeLocation } from "./announce.ts";
 import { detailOf } from "./http-exchange.ts";
-import { adviceOn, type NodeCalls, type NodePlace, TlsCallError } from "./node-calls.ts";
+import { authAdvice, type NodeCalls, type NodeEndpoint, TlsCallError } from "./node-calls.ts";
 
 /** Short, so that a peer that is down does not delay a new cluster. */
-const askTimeoutMs = 2_000;
+const requestTimeoutMs = 2_000;
 /** A node that has just started does not list its members yet. */
 const membersWaitMsMax = 5_000;
 const pollMs = 500;
@@ -35,33 +35,36 @@ export interface FoundCluster {
  */
 export async function findCluster(
   calls: NodeCalls,
-  nodes: readonly NodePlace[],
+  nodes: readonly NodeEndpoint[],
   ownClusterId: string | null,
 ): Promise<FoundCluster | null> {
-  const endMs = performance.now() + membersWaitMsMax;
+  const deadlineMs = performance.now() + membersWaitMsMax;
   for (;;) {
-    const asked = await Promise.allSettled(nodes.map((node) => clusterAt(calls, node)));
-    const closed = asked.find((answer) => answer.status === "rejected" && answer.reason instanceof StartError);
-    const answers = asked.map((answer) => (answer.status === "fulfilled" ? answer.value : null));
-    const others = answers.filter((answer) => answer !== null).filter(({ clusterId }) => clusterId !== ownClusterId);
-    const named = others.find(({ members }) => members.length > 0);
+    const results = await Promise.allSettled(nodes.map((node) => clusterAt(calls, node)));
+    const denied = results.find((response) => response.status === "rejected" && response.reason instanceof StartError);
+    const responses = results.map((response) => (response.status === "fulfilled" ? response.value : null));
+    const others = responses
+      .filter((response) => response !== null)
+      .filter(({ clusterId }) => clusterId !== ownClusterId);
+    const withMembers = others.find(({ members }) => members.length > 0);
     const [found] = others;
-    if (named === undefined && closed?.status === "rejected") throw closed.reason;
-    if (named !== undefined || found === undefined || performance.now() >= endMs) return named ?? found ?? null;
+    if (withMembers === undefined && denied?.status === "rejected") throw denied.reason;
+    if (withMembers !== undefined || found === undefined || performance.now() >= deadlineMs)
+      return withMembers ?? found ?? null;
     await sleep(pollMs);
   }
 }
 
 /** Throws a StartError if the endpoint denies access, because it may belong to a cluster. */
-async function clusterAt(calls: NodeCalls, node: NodePlace): Promise<FoundCluster | null> {
-  const answer = await calls
-    .ask("GET", node, "/status", undefined, { timeoutMs: askTimeoutMs })
+async function clusterAt(calls: NodeCalls, node: NodeEndpoint): Promise<FoundCluster | null> {
+  const response = await calls
+    .request("GET", node, "/status", undefined, { timeoutMs: requestTimeoutMs })
     .catch((cause: unknown) => {
-      throw cause instanceof TlsCallError ? closedTo(node, cause.message) : cause;
+      throw cause instanceof TlsCallError ? accessDeniedError(node, cause.message) : cause;
     });
-  const { status, body, url } = answer;
-  const isRefusal = [401, 403, 421].includes(status) || (status === 400 && typeof body["code"] === "string");
-  if (isRefusal) throw closedTo(url, `${detailOf(answer)}${adviceOn(status)}`);
+  const { status, body, url } = response;
+  const isDenied = [401, 403, 421].includes(status) || (status === 400 && typeof body["code"] === "string");
+  if (isDenied) throw accessDeniedError(url, `${detailOf(response)}${authAdvice(status)}`);
   const { clusterId, members, revision, leader, lastLogIndex, appliedIndex } = body;
   if (typeof clusterId !== "string") return null;
   return {
@@ -74,43 +77,47 @@ async function clusterAt(calls: NodeCalls, node: NodePlace): Promise<FoundCluste
   };
 }
 
-function closedTo(node: NodePlace, why: string): StartError {
-  return new StartError(`a cluster may be known at ${node}, which rejects this node: ${why}`);
+function accessDeniedError(node: NodeEndpoint, reason: string): StartError {
+  return new StartError(`a cluster may be known at ${node}, which rejects this node: ${reason}`);
 }
 
 /**
  * Returns how to rejoin if the cluster lists this id at exactly these addresses, else null. So a mistyped id cannot
  * replace another member.
  */
-export function placeIn(
+export function rejoinPlan(
   { url, members }: FoundCluster,
-  { id, httpAddr, raftAddr }: Pick<Whereabouts, "id" | "httpAddr" | "raftAddr">,
-): Beginning | null {
+  { id, httpAddr, raftAddr }: Pick<NodeLocation, "id" | "httpAddr" | "raftAddr">,
+): NodeOrigin | null {
   const own = members.find((member) => member["id"] === id);
   if (own === undefined || own["httpAddr"] !== httpAddr || own["raftAddr"] !== raftAddr) return null;
   return { kind: "join", url, learner: own["role"] === "learner" && own["joining"] !== true };
 }
 
 /** The error for a bootstrap beside an existing cluster. It explains how to join, or how to replace a member. */
-export function refusalOf(id: string, { url, clusterId, members }: FoundCluster, words: Words): StartError {
-  const known = `${url} belongs to cluster ${clusterId}, and ${words.bootstrap} would begin a second one beside it: `;
+export function existingClusterError(
+  id: string,
+  { url, clusterId, members }: FoundCluster,
+  syntax: OptionSyntax,
+): StartError {
+  const problem = `${url} belongs to cluster ${clusterId}, and ${syntax.bootstrap} would begin a second one beside it: `;
   return new StartError(
     members.some((member) => member["id"] === id)
-      ? `${known}${id} is a member there. Give it its old directory; or, when that is lost for good, start it with ` +
-          `${words.join(url)}, and run: balsa member replace ${id}`
-      : `${known}say ${words.join(url)} to become a member`,
+      ? `${problem}${id} is a member there. Give it its old directory; or, when that is lost for good, start it with ` +
+          `${syntax.join(url)}, and run: balsa member replace ${id}`
+      : `${problem}say ${syntax.join(url)} to become a member`,
   );
 }
 
-export interface Founder {
-  readonly here: Whereabouts;
+export interface BootstrapNode {
+  readonly localNode: NodeLocation;
   readonly clusterId: string;
   readonly calls: NodeCalls;
-  readonly own: NodePlace;
+  readonly own: NodeEndpoint;
   readonly peers: readonly string[];
   readonly mayHeal: boolean;
   readonly signal: AbortSignal;
-  readonly say: (message: string) => void;
+  readonly logMessage: (message: string) => void;
 }
 
 /**
@@ -120,27 +127,27 @@ export interface Founder {
  * Throws a LostBootstrapNodeError if an older cluster lists this node at the same addresses, and a StartError for any
  * other older cluster.
  */
-export async function yieldToOlderCluster(founder: Founder): Promise<void> {
-  const { here, clusterId, calls, own: ownPlace, peers, mayHeal, signal, say } = founder;
-  let isSaid = false;
+export async function yieldToOlderCluster(bootstrapNode: BootstrapNode): Promise<void> {
+  const { localNode, clusterId, calls, own: ownEndpoint, peers, mayHeal, signal, logMessage } = bootstrapNode;
+  let isLogged = false;
   while (!signal.aborted) {
     // Members of this node's own cluster may also deny access.
     const found = await findCluster(calls, peers, clusterId).catch(() => null);
-    const own = await clusterAt(calls, ownPlace).catch(() => null);
-    const isKnown = own !== null && own.members.length > 0 && own.isApplied;
-    if (isKnown && (own.revision > 0 || own.members.length * 2 > peers.length + 1)) return;
-    if (isKnown && found !== null && (found.revision > 0 || found.members.length > 1)) {
-      const place = mayHeal ? placeIn(found, here) : null;
-      const known = `${found.url} belongs to the older cluster ${found.clusterId}`;
-      if (place !== null)
-        throw new LostFounderError(`${known}, which has ${here.id} as a member`, found.clusterId, place);
+    const own = await clusterAt(calls, ownEndpoint).catch(() => null);
+    const hasOwnStatus = own !== null && own.members.length > 0 && own.isApplied;
+    if (hasOwnStatus && (own.revision > 0 || own.members.length * 2 > peers.length + 1)) return;
+    if (hasOwnStatus && found !== null && (found.revision > 0 || found.members.length > 1)) {
+      const rejoin = mayHeal ? rejoinPlan(found, localNode) : null;
+      const problem = `${found.url} belongs to the older cluster ${found.clusterId}`;
+      if (rejoin !== null)
+        throw new LostBootstrapNodeError(`${problem}, which has ${localNode.id} as a member`, found.clusterId, rejoin);
       throw new StartError(
-        `${known}: this node bootstrapped one that is empty. Remove its directory, and join the older one`,
+        `${problem}: this node bootstrapped one that is empty. Remove its directory, and join the older one`,
       );
     }
-    if (found?.members.length === 1 && !isSaid) {
-      isSaid = true;
-      say(
+    if (found?.members.length === 1 && !isLogged) {
+      isLogged = true;
+      logMessage(
         `${found.url} has bootstrapped a cluster too, so neither takes requests: start only one node with --bootstrap, and the ` +
           "other on an empty directory with --join",
       );

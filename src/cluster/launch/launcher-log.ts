@@ -7,9 +7,9 @@ export type LauncherLevel = "info" | "warn" | "error";
 
 export interface LauncherLog {
   /** Logs a line of the launcher itself, optionally about one node. */
-  say(level: LauncherLevel, message: string, node?: string): void;
+  write(level: LauncherLevel, message: string, node?: string): void;
   /** Forwards a line from a node's stderr. */
-  pass(node: string, line: string): void;
+  forward(node: string, line: string): void;
 }
 
 type Write = (text: string) => void;
@@ -24,12 +24,12 @@ export class PrefixedLog implements LauncherLog {
     this.#colours = colours;
   }
 
-  say(_level: LauncherLevel, message: string, node?: string): void {
+  write(_level: LauncherLevel, message: string, node?: string): void {
     if (node === undefined) this.#write(`balsa: ${message}\n`);
-    else this.pass(node, message);
+    else this.forward(node, message);
   }
 
-  pass(node: string, line: string): void {
+  forward(node: string, line: string): void {
     const colour = 31 + (Number(node.slice(1)) % 6);
     const prefix = this.#colours ? `\u001b[${colour}m${node} |\u001b[0m` : `${node} |`;
     this.#write(`${prefix} ${line}\n`);
@@ -45,12 +45,12 @@ export class JsonLog implements LauncherLog {
   }
 
   /** A line about no single node has `node: "cluster"`, so that log readers can rely on the field. */
-  say(level: LauncherLevel, message: string, node = "cluster"): void {
+  write(level: LauncherLevel, message: string, node = "cluster"): void {
     this.#put(level, node, "launcher", message);
   }
 
   /** Passes a node's JSON through, and wraps plain text, which comes from early startup or from Node.js itself. */
-  pass(node: string, line: string): void {
+  forward(node: string, line: string): void {
     if (line.trim() === "") return;
     if (isLogLine(line)) this.#write(`${line}\n`);
     else this.#put(line.startsWith("balsa: ") ? "error" : "warn", node, "main", line.replace(/^balsa: /, ""));

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import type { LauncherLog } from "./launcher-log.ts";
-import { describeEnd, NodeProcess } from "./node-process.ts";
+import { describeExit, NodeProcess } from "./node-process.ts";
 import { withProgress } from "./progress.ts";
 import { onStopSignal } from "./stop-signal.ts";
 
@@ -55,7 +55,7 @@ export async function launch(options: LaunchOptions): Promise<number> {
   await requireFreePorts(plans);
   const fleet = new Fleet(options);
   const signalled = onSignal(fleet, options.log);
-  adviseOn(options.nodes, options.log);
+  warnIfEven(options.nodes, options.log);
   try {
     const early = await Promise.race([startAll(plans, fleet), signalled]);
     if (early === undefined) {
@@ -105,7 +105,7 @@ function requireMajority(plans: readonly Plan[], absent: readonly string[], log:
     );
   }
   const [has, is, each] = absent.length === 1 ? ["has", "is", "it"] : ["have", "are", "each"];
-  log.say(
+  log.write(
     "warn",
     `${names} ${has} data in this directory and ${is} not started: unless removed, ${each} counts as a member that is ` +
       `down. --nodes ${highest(absent)} starts all`,
@@ -116,12 +116,12 @@ function highest(ids: readonly string[]): number {
   return Math.max(...ids.map((id) => Number(id.slice(1))));
 }
 
-function adviseOn(nodes: number, log: LauncherLog): void {
+function warnIfEven(nodes: number, log: LauncherLog): void {
   if (nodes % 2 === 1) return;
   const survives = nodes / 2 - 1;
   const fewer = nodes === 2 ? "1 does" : `${nodes - 1} do`;
   const why = "an odd number costs less and is as safe";
-  log.say("warn", `${nodes} nodes survive the loss of ${survives}, as ${fewer}: ${why}`);
+  log.write("warn", `${nodes} nodes survive the loss of ${survives}, as ${fewer}: ${why}`);
 }
 
 function isUsed(directory: string): boolean {
@@ -165,21 +165,21 @@ async function requireFreePort(port: number, flag: string): Promise<void> {
  */
 async function startAll(plans: readonly Plan[], fleet: Fleet): Promise<undefined> {
   const used = plans.filter((node) => node.used);
-  const founders = used.length > 0 ? used : plans.slice(0, 1);
-  const door = founders[0];
+  const firstNodes = used.length > 0 ? used : plans.slice(0, 1);
+  const seed = firstNodes[0];
   // The ports may have changed since the last run, so each node gets the others' current addresses.
   const peersOf = (node: Plan): readonly string[] =>
     used.filter((other) => other !== node).flatMap((other) => ["--peer", other.url]);
-  await fleet.start(founders, (node) => [...(node === door ? ["--bootstrap"] : joining(door)), ...peersOf(node)]);
+  await fleet.start(firstNodes, (node) => [...(node === seed ? ["--bootstrap"] : joinArgs(seed)), ...peersOf(node)]);
   await fleet.start(
-    plans.filter((node) => !founders.includes(node)),
-    () => joining(door),
+    plans.filter((node) => !firstNodes.includes(node)),
+    () => joinArgs(seed),
   );
   return undefined;
 }
 
-function joining(door: Plan | undefined): readonly string[] {
-  return door === undefined ? [] : ["--join", door.url];
+function joinArgs(seed: Plan | undefined): readonly string[] {
+  return seed === undefined ? [] : ["--join", seed.url];
 }
 
 function announce(plans: readonly Plan[], curl: string): void {
@@ -210,17 +210,17 @@ class Fleet {
   }
 
   /** Resolves when all of them are ready. Throws a StartError for the first that fails. */
-  async start(plans: readonly Plan[], begin: (node: Plan) => readonly string[]): Promise<void> {
-    const nodes = plans.map((node) => this.#spawn(node, begin(node)));
+  async start(plans: readonly Plan[], startArgs: (node: Plan) => readonly string[]): Promise<void> {
+    const nodes = plans.map((node) => this.#spawn(node, startArgs(node)));
     const waiting = new Set(nodes.map(({ id }) => id));
     const ready = nodes.map((node) => node.ready.then(() => waiting.delete(node.id)));
     let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<never>((_, reject) => {
+    const timeout = new Promise<never>((_, reject) => {
       timer = setTimeout(() => reject(new StartError(`not ready after ${readyMsMax / 1000} s`)), readyMsMax);
     });
     try {
       const text = (): string => `waiting until ${[...waiting].join(", ")} can serve requests`;
-      await withProgress(text, () => Promise.race([Promise.all(ready), late]));
+      await withProgress(text, () => Promise.race([Promise.all(ready), timeout]));
     } catch (cause) {
       throw new StartError(messageOf(cause), { cause });
     } finally {
@@ -244,19 +244,19 @@ class Fleet {
     await Promise.all(this.#nodes.map((node) => node.stop(stopMsMax)));
   }
 
-  #spawn(node: Plan, begin: readonly string[]): NodeProcess {
+  #spawn(node: Plan, startArgs: readonly string[]): NodeProcess {
     const child = new NodeProcess({
       id: node.id,
       args: [
         ...["--id", node.id, "--data", node.directory],
         ...["--http", `127.0.0.1:${node.httpPort}`, "--raft", `127.0.0.1:${node.raftPort}`],
         ...this.#common,
-        ...begin,
+        ...startArgs,
       ],
-      onLog: (line) => this.#log.pass(node.id, line),
+      onLog: (line) => this.#log.forward(node.id, line),
     });
     const addresses = `http 127.0.0.1:${node.httpPort}, raft 127.0.0.1:${node.raftPort}`;
-    this.#log.say("info", `started, pid ${child.pid}, ${addresses}`, node.id);
+    this.#log.write("info", `started, pid ${child.pid}, ${addresses}`, node.id);
     let isReady = false;
     child.ready.then(
       () => (isReady = true),
@@ -265,7 +265,7 @@ class Fleet {
     void child.ended.then((end) => {
       if (this.#stopping) return;
       const how = isReady ? "ended unexpectedly" : "not started";
-      this.#log.say("error", `${how}: it ${describeEnd(end)}${isReady ? "; the others keep running" : ""}`, node.id);
+      this.#log.write("error", `${how}: it ${describeExit(end)}${isReady ? "; the others keep running" : ""}`, node.id);
     });
     this.#nodes.push(child);
     return child;
@@ -281,11 +281,11 @@ function onSignal(fleet: Fleet, log: LauncherLog): Promise<NodeJS.Signals> {
   return new Promise((resolve) => {
     onStopSignal({
       stop: (signal) => {
-        log.say("info", `${signal}: ending all nodes`);
+        log.write("info", `${signal}: ending all nodes`);
         resolve(signal);
       },
       stopAtOnce: (signal) => {
-        log.say("error", `second ${signal}: ending at once`);
+        log.write("error", `second ${signal}: ending at once`);
         fleet.signal("SIGKILL"); // A hung node would not notice that its parent has exited.
         process.exit(1);
       },

@@ -28,7 +28,7 @@ export interface Ready {
 }
 
 /** How a process ended: its exit code, or the signal that ended it. */
-export interface ProcessEnd {
+export interface ProcessExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
 }
@@ -44,9 +44,9 @@ export class NodeProcess {
   readonly pid: number;
   /** Resolves with the fields of the `ready` line; rejects if the process exits first. */
   readonly ready: Promise<Ready>;
-  readonly ended: Promise<ProcessEnd>;
+  readonly ended: Promise<ProcessExit>;
   readonly #child: ChildProcess;
-  #end: ProcessEnd | undefined;
+  #end: ProcessExit | undefined;
   #lastLog = "";
 
   constructor(options: NodeProcessOptions) {
@@ -67,7 +67,7 @@ export class NodeProcess {
     this.#child = child;
     this.pid = child.pid ?? 0;
     this.ended = new Promise((resolve) => {
-      const finish = (end: ProcessEnd): void => {
+      const finish = (end: ProcessExit): void => {
         this.#end = end;
         resolve(end);
       };
@@ -103,7 +103,7 @@ export class NodeProcess {
   }
 
   /** Sends SIGTERM, then SIGKILL after `graceMs`. Resolves when the process has exited. */
-  async stop(graceMs: number): Promise<ProcessEnd> {
+  async stop(graceMs: number): Promise<ProcessExit> {
     this.signal("SIGTERM");
     const kill = setTimeout(() => this.signal("SIGKILL"), graceMs);
     const end = await this.ended;
@@ -124,12 +124,12 @@ export class NodeProcess {
           if (id !== undefined && http !== undefined && raft !== undefined) resolve({ id, http, raft });
         });
       }
-      void this.ended.then((end) => reject(new Error(`${this.id} ${describeEnd(end)}: ${this.#lastLog}`)));
+      void this.ended.then((end) => reject(new Error(`${this.id} ${describeExit(end)}: ${this.#lastLog}`)));
     });
   }
 }
 
-export function describeEnd({ code, signal }: ProcessEnd): string {
+export function describeExit({ code, signal }: ProcessExit): string {
   if (signal !== null) return `was ended by ${signal}`;
   return code === null ? "could not be started" : `exited with code ${code}`;
 }

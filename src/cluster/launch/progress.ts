@@ -44,7 +44,7 @@ class ProgressLine {
   /** The text on screen; empty if there is none. */
   #drawn = "";
   /** Whether the cursor is at the start of a line. */
-  #free = true;
+  #isAtLineStart = true;
 
   constructor(text: () => string, { stdout, stderr }: Screen) {
     this.#text = text;
@@ -61,14 +61,14 @@ class ProgressLine {
     for (const restore of this.#restore) restore();
   }
 
-  #show(known: number): void {
-    const passedMs = performance.now() - this.#startedAt;
+  #show(columns: number): void {
+    const elapsedMs = performance.now() - this.#startedAt;
     const what = withoutSecrets(stripVTControlCharacters(this.#text()));
-    if (!this.#free || what === "" || passedMs < shownAfterMs) return;
-    const passed = ` (${Math.floor(passedMs / 1_000)} s)`;
+    if (!this.#isAtLineStart || what === "" || elapsedMs < shownAfterMs) return;
+    const elapsed = ` (${Math.floor(elapsedMs / 1_000)} s)`;
     // Some terminals report no width. A full line would wrap.
-    const room = (known > 0 ? known : 80) - 1 - passed.length;
-    const cut = `${what.length <= room ? what : `${what.slice(0, room - 1)}…`}${passed}`;
+    const width = (columns > 0 ? columns : 80) - 1 - elapsed.length;
+    const cut = `${what.length <= width ? what : `${what.slice(0, width - 1)}…`}${elapsed}`;
     if (cut !== this.#drawn) this.#draw(`${clearLine}${cut}`);
     this.#drawn = cut;
   }
@@ -84,7 +84,8 @@ class ProgressLine {
     const above = (...args: Parameters<typeof write>): boolean => {
       this.#clear();
       const [chunk] = args;
-      if (chunk.length > 0) this.#free = typeof chunk === "string" ? chunk.endsWith("\n") : chunk.at(-1) === 10;
+      if (chunk.length > 0)
+        this.#isAtLineStart = typeof chunk === "string" ? chunk.endsWith("\n") : chunk.at(-1) === 10;
       return write.apply(stream, args);
     };
     stream.write = above as typeof write;

@@ -3,23 +3,23 @@
  * Request and response calls over a channel to an actor that runs on the calling thread.
  */
 
-import type { Edge } from "../../actors/runtime/channel.ts";
+import type { Channel } from "../../actors/runtime/channel.ts";
 
-interface Waiting<Received> {
-  take(message: Received): void;
+interface Waiter<Received> {
+  receive(message: Received): void;
   reject(cause: unknown): void;
 }
 
 /** `Received` is the type of the actor's messages, and `Sent` the type of the messages to it. */
-export class Conversation<Received extends { readonly kind: string }, Sent> {
-  readonly #edge: Edge<Received, Sent>;
-  readonly #waiting = new Set<Waiting<Received>>();
+export class ActorClient<Received extends { readonly kind: string }, Sent> {
+  readonly #channel: Channel<Received, Sent>;
+  readonly #waiters = new Set<Waiter<Received>>();
   #failure: { readonly cause: unknown } | null = null;
 
-  constructor(edge: Edge<Received, Sent>) {
-    this.#edge = edge;
-    edge.onMessages((messages) => {
-      for (const message of messages) for (const one of this.#waiting) one.take(message);
+  constructor(channel: Channel<Received, Sent>) {
+    this.#channel = channel;
+    channel.onMessages((messages) => {
+      for (const message of messages) for (const waiter of this.#waiters) waiter.receive(message);
     });
   }
 
@@ -27,36 +27,36 @@ export class Conversation<Received extends { readonly kind: string }, Sent> {
   next<Kind extends Received["kind"]>(kind: Kind): Promise<Extract<Received, { readonly kind: Kind }>> {
     return new Promise((resolve, reject) => {
       if (this.#failure !== null) return reject(this.#failure.cause);
-      const one: Waiting<Received> = {
-        take: (message) => {
+      const waiter: Waiter<Received> = {
+        receive: (message) => {
           if (message.kind !== kind) return;
-          this.#waiting.delete(one);
+          this.#waiters.delete(waiter);
           resolve(message as Extract<Received, { readonly kind: Kind }>);
         },
         reject,
       };
-      this.#waiting.add(one);
+      this.#waiters.add(waiter);
     });
   }
 
   /** Sends the messages, and resolves with the next message of this kind. */
-  ask<Kind extends Received["kind"]>(
+  request<Kind extends Received["kind"]>(
     kind: Kind,
     messages: readonly Sent[],
   ): Promise<Extract<Received, { readonly kind: Kind }>> {
-    const answer = this.next(kind);
-    this.#edge.send(messages);
-    return answer;
+    const response = this.next(kind);
+    this.#channel.send(messages);
+    return response;
   }
 
   /** Rejects all pending and future calls, because the actor has failed. */
   fail(cause: unknown): void {
     this.#failure ??= { cause };
-    for (const one of this.#waiting) one.reject(cause);
-    this.#waiting.clear();
+    for (const waiter of this.#waiters) waiter.reject(cause);
+    this.#waiters.clear();
   }
 
   close(): void {
-    this.#edge.close();
+    this.#channel.close();
   }
 }

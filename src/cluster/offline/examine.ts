@@ -23,10 +23,10 @@ import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts"
 import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { StateGenerations } from "../../storage/state-generations.ts";
 import { readRecord } from "../heal/record.ts";
-import { whileAtRest } from "../host/directory-claim.ts";
-import { Keepers } from "../host/level-handles.ts";
+import { withStoppedNode } from "../host/directory-claim.ts";
+import { LevelHandles } from "../host/level-handles.ts";
 import { threadEntry } from "../package-files.ts";
-import { withLogHere } from "./inline-log.ts";
+import { withInlineLog } from "./inline-log.ts";
 
 export type Part = "identity" | "log" | "state" | "snapshots";
 
@@ -46,7 +46,7 @@ export interface Examination {
 /** Throws a StartError if the directory is missing or empty, or a node runs on it. */
 export async function examine(data: string): Promise<Examination> {
   const original = resolve(data);
-  return await whileAtRest(original, () => copyAndExamine(original));
+  return await withStoppedNode(original, () => copyAndExamine(original));
 }
 
 async function copyAndExamine(original: string): Promise<Examination> {
@@ -66,14 +66,14 @@ async function copyAndExamine(original: string): Promise<Examination> {
 async function makeCopy(original: string): Promise<string> {
   const parts = [...nodeParts, "recovery"].filter((name) => existsSync(join(original, name)));
   const failures: string[] = [];
-  for (const place of [dirname(original), tmpdir(), original]) {
+  for (const parent of [dirname(original), tmpdir(), original]) {
     let copy: string | undefined;
     try {
-      copy = await mkdtemp(join(await realpath(place), ".balsa-doctor-"));
+      copy = await mkdtemp(join(await realpath(parent), ".balsa-doctor-"));
       for (const name of parts) await copyPart(join(original, name), join(copy, name));
       return copy;
     } catch (cause) {
-      failures.push(`${place}: ${errorCode(cause)}`);
+      failures.push(`${parent}: ${errorCode(cause)}`);
       if (copy !== undefined) await rm(copy, { recursive: true, force: true });
     }
   }
@@ -91,7 +91,7 @@ async function examineCopy(copy: string, original: string): Promise<Examination>
   if (typeof owner === "string") {
     add("identity", owner, true);
     const isRestorable = (await findLostIdentity(copy)) !== null;
-    const advice = isRestorable ? "start the node: it restores identity.json from the watermark" : replaceWords("ID");
+    const advice = isRestorable ? "start the node: it restores identity.json from the watermark" : replaceAdvice("ID");
     return { findings, advice };
   }
   const { directory, identity } = owner;
@@ -130,27 +130,32 @@ async function examineLog(
   identity: DirectoryIdentity,
 ): Promise<LogOpened> {
   const config = { identity, dataDirectory, directory: logDirectory, watermarkFile };
-  return await withLogHere(config, async ({ opened }) => opened);
+  return await withInlineLog(config, async ({ opened }) => opened);
 }
 
-type Add = (part: Part, text: string, isDamaged?: boolean) => void;
+type AddFinding = (part: Part, text: string, isDamaged?: boolean) => void;
 
 /** Returns the ids of the other members in the state's configuration. */
 async function examineState(
   directory: DataDirectory,
   owner: DirectoryIdentity,
   log: LogOpened | null,
-  add: Add,
+  add: AddFinding,
 ): Promise<readonly string[]> {
   const jobs = new PoolJobs(threadEntry("job").href);
-  const keepers = new Keepers();
+  const levelHandles = new LevelHandles();
   try {
     const snapshots = await SnapshotDirectory.open(directory.snapshotDirectory);
     for (const id of await snapshots.list()) {
       const { reason } = await jobs.inspectSnapshot(snapshots.pathOf(id));
       add("snapshots", `up to entry ${id.index}${reason === null ? "" : `: ${reason}`}`, reason !== null);
     }
-    const generations = new StateGenerations({ directory: directory.stateDirectory, owner }, snapshots, keepers, jobs);
+    const generations = new StateGenerations(
+      { directory: directory.stateDirectory, owner },
+      snapshots,
+      levelHandles,
+      jobs,
+    );
     const opened = await generations.open();
     for (const warning of opened.warnings) add("state", warning, true);
     const { appliedIndex, revision } = opened.meta;
@@ -158,13 +163,17 @@ async function examineState(
     if (opened.warnings.length === 0) add("state", `entries up to ${appliedIndex} are applied, revision ${revision}`);
     await generations.close(opened);
     if (log !== null && appliedIndex > log.lastIndex)
-      add("log", `it ends at entry ${log.lastIndex}, and ${appliedIndex} is applied: log and state are from different times`, true);
+      add(
+        "log",
+        `it ends at entry ${log.lastIndex}, and ${appliedIndex} is applied: log and state are from different times`,
+        true,
+      );
     return members.filter((id) => id !== directory.identity?.nodeId);
   } catch (cause) {
     add("state", messageOf(cause), true);
     return [];
   } finally {
-    await keepers.releaseAll();
+    await levelHandles.releaseAll();
     await jobs.close();
   }
 }
@@ -173,9 +182,9 @@ function adviceFor(nodeId: string, isLogLost: boolean, isDamaged: boolean, other
   if (!isDamaged) return "nothing is wrong: start the node as it is";
   if (!isLogLost) return "start the node: it rebuilds its state from the intact files";
   if (others.length === 0) return "no other member is known: restore a backup with balsa snapshot restore";
-  return `start the node while ${others.join(", ")} run: they resync it. Or: ${replaceWords(nodeId)}`;
+  return `start the node while ${others.join(", ")} run: they resync it. Or: ${replaceAdvice(nodeId)}`;
 }
 
-function replaceWords(nodeId: string): string {
+function replaceAdvice(nodeId: string): string {
   return `balsa member replace ${nodeId}, and start it on an empty directory with --join`;
 }

@@ -7,27 +7,32 @@ import { MessageChannel } from "node:worker_threads";
 import { startLog } from "../../actors/log/start.ts";
 import type { LogConfig } from "../../actors/protocol/config.ts";
 import type { LogOpened, LogToRaft, RaftToLog } from "../../actors/protocol/raft-log.ts";
-import { Edge } from "../../actors/runtime/channel.ts";
+import { Channel } from "../../actors/runtime/channel.ts";
 import type { ActorContext } from "../../actors/runtime/context.ts";
-import { Board, createBoardMemory } from "../../actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import type { SnapshotMetadata } from "../../raft/types.ts";
-import { Conversation } from "./conversation.ts";
+import { ActorClient } from "./conversation.ts";
 
-export interface LogHere extends Pick<Conversation<LogToRaft, RaftToLog>, "request"> {
+export interface InlineLog extends Pick<ActorClient<LogToRaft, RaftToLog>, "request"> {
   readonly opened: LogOpened;
 }
 
 /** Opens the log, runs `work`, and closes the log. Propagates errors from opening it. */
-export async function withLogHere<Result>(config: LogConfig, work: (log: LogHere) => Promise<Result>): Promise<Result> {
-  const board = new Board(createBoardMemory());
+export async function withInlineLog<Result>(
+  config: LogConfig,
+  work: (log: InlineLog) => Promise<Result>,
+): Promise<Result> {
+  const counters = new SharedCounters(createCounterMemory());
   const channel = new MessageChannel();
-  const raft = new Conversation<LogToRaft, RaftToLog>(new Edge(channel.port1, board, { own: "raft", peer: "log" }));
+  const raft = new ActorClient<LogToRaft, RaftToLog>(
+    new Channel(channel.port1, counters, { own: "raft", peer: "log" }),
+  );
   const context: ActorContext<LogConfig> = {
     name: "log",
     config,
-    board,
-    edge: () => new Edge(channel.port2, board, { own: "log", peer: "raft" }),
-    supervisor: { keep: done, release: done, listening: () => undefined, log: () => undefined },
+    counters,
+    channel: () => new Channel(channel.port2, counters, { own: "log", peer: "raft" }),
+    supervisor: { acquire: noop, release: noop, listening: () => undefined, log: () => undefined },
     fail: (cause) => raft.fail(cause),
   };
   try {
@@ -35,7 +40,7 @@ export async function withLogHere<Result>(config: LogConfig, work: (log: LogHere
     const log = await startLog(context);
     try {
       const opened = await opening;
-      return await work({ opened, ask: (kind, messages) => raft.ask(kind, messages) });
+      return await work({ opened, request: (kind, messages) => raft.request(kind, messages) });
     } finally {
       await log.stop();
     }
@@ -44,18 +49,18 @@ export async function withLogHere<Result>(config: LogConfig, work: (log: LogHere
   }
 }
 
-async function done(): Promise<void> {}
+async function noop(): Promise<void> {}
 
 /**
  * Creates a log that starts after the snapshot, in the snapshot's term. Durable when it resolves. Throws a
  * StorageError.
  */
-export async function beginLogAfter(snapshot: SnapshotMetadata, config: LogConfig): Promise<void> {
-  await withLogHere(config, async (log) => {
+export async function createLogAfter(snapshot: SnapshotMetadata, config: LogConfig): Promise<void> {
+  await withInlineLog(config, async (log) => {
     const hardState = { currentTerm: snapshot.lastIncludedTerm, votedFor: null };
-    const nothing = { firstIndex: 1, entries: new Uint8Array(0), term: 0, lastIndex: 0 };
-    await log.ask("resetDone", [
-      { kind: "append", writeId: 1, hardState, ...nothing },
+    const noEntries = { firstIndex: 1, entries: new Uint8Array(0), term: 0, lastIndex: 0 };
+    await log.request("resetDone", [
+      { kind: "append", writeId: 1, hardState, ...noEntries },
       { kind: "reset", snapshot },
     ]);
   });

@@ -8,9 +8,9 @@ import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Configuration } from "../../raft/types.ts";
 import { exchangeJson } from "../join/http-exchange.ts";
 
-const askTimeoutMs = 2_000;
+const requestTimeoutMs = 2_000;
 /** Skips certificate verification: the request carries no secret, and only reads the cluster id. */
-const anyNode = new Agent({ rejectUnauthorized: false });
+const unverifiedAgent = new Agent({ rejectUnauthorized: false });
 
 export interface OtherVoter {
   readonly id: string;
@@ -29,15 +29,15 @@ export function otherVoters(nodeId: string, configurations: readonly Configurati
 }
 
 /** Probes all voters concurrently. Throws a StartError that names those that respond. */
-export async function refuseIfAnyRuns(
+export async function requireNoneRunning(
   { nodeId, clusterId }: { readonly nodeId: string; readonly clusterId: string },
   voters: readonly OtherVoter[],
 ): Promise<void> {
-  const asked = voters.map(async ({ id, httpAddr }) => {
-    return (await mayRun(httpAddr, clusterId)) ? [`${id} responds at ${httpAddr}`] : [];
+  const probes = voters.map(async ({ id, httpAddr }) => {
+    return (await mayBeRunning(httpAddr, clusterId)) ? [`${id} responds at ${httpAddr}`] : [];
   });
-  const answers = await Promise.allSettled(asked);
-  const running = answers.flatMap((answer) => (answer.status === "fulfilled" ? answer.value : []));
+  const responses = await Promise.allSettled(probes);
+  const running = responses.flatMap((response) => (response.status === "fulfilled" ? response.value : []));
   if (running.length === 0) return;
   throw new StartError(
     `${running.join(", ")}: if a majority can still be started, start ${nodeId} with it. If not, compare the revisions ` +
@@ -46,11 +46,14 @@ export async function refuseIfAnyRuns(
 }
 
 /** Also true if a node responds there but does not reveal its cluster id without authentication. */
-async function mayRun(httpAddr: string, clusterId: string): Promise<boolean> {
-  const plain = await exchangeJson("GET", `http://${httpAddr}/status`, undefined, { timeoutMs: askTimeoutMs });
-  const takesTls = plain.status === 400;
-  const { body } = takesTls
-    ? await exchangeJson("GET", `https://${httpAddr}/status`, undefined, { timeoutMs: askTimeoutMs, agent: anyNode })
+async function mayBeRunning(httpAddr: string, clusterId: string): Promise<boolean> {
+  const plain = await exchangeJson("GET", `http://${httpAddr}/status`, undefined, { timeoutMs: requestTimeoutMs });
+  const requiresTls = plain.status === 400;
+  const { body } = requiresTls
+    ? await exchangeJson("GET", `https://${httpAddr}/status`, undefined, {
+        timeoutMs: requestTimeoutMs,
+        agent: unverifiedAgent,
+      })
     : plain;
   return typeof body["clusterId"] === "string" ? body["clusterId"] === clusterId : typeof body["code"] === "string";
 }

@@ -10,15 +10,15 @@ import { randomBytes } from "node:crypto";
 import { join } from "node:path";
 import { applyWholeLog } from "../../actors/raft/whole-log.ts";
 import { LostDataError, StartError } from "../../base/errors/balsa-error.ts";
-import type { BackupFile, WholeBackup } from "../../storage/backup/backup-file.ts";
-import { backupPieces } from "../../storage/backup/pieces.ts";
+import type { BackupFile, VerifiedBackup } from "../../storage/backup/backup-file.ts";
+import { backupChunks } from "../../storage/backup/pieces.ts";
 import {
   type DataDirectory,
   type DirectoryIdentity,
   newIncarnation,
   openDataDirectory,
   readIdentity,
-  recoveryIn,
+  recoveryPathOf,
   writeIdentity,
 } from "../../storage/directory/data-directory.ts";
 import { copyPart, makeDirectoryDurably, removeDurably } from "../../storage/disk/files.ts";
@@ -26,16 +26,16 @@ import { lockDirectory } from "../../storage/log/directory-lock.ts";
 import { restoreLostIdentity } from "../../storage/log/lost-identity.ts";
 import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
 import { saveBackup } from "../backup/save-backup.ts";
-import { whileAtRest } from "../host/directory-claim.ts";
+import { withStoppedNode } from "../host/directory-claim.ts";
 import { defaults } from "../options/defaults.ts";
-import { type LogHere, withLogHere } from "./inline-log.ts";
-import { withStoreHere } from "./inline-store.ts";
-import { otherVoters, refuseIfAnyRuns } from "./other-voters.ts";
+import { type InlineLog, withInlineLog } from "./inline-log.ts";
+import { withInlineStore } from "./inline-store.ts";
+import { otherVoters, requireNoneRunning } from "./other-voters.ts";
 import { type Restored, saveRevocations } from "./restore.ts";
-import { backupIn, forgetReplaced, switchOver } from "./switch-over.ts";
+import { backupIn, removeReplaced, switchOver } from "./switch-over.ts";
 
 /** The surviving node's data, for the operator's decision. */
-export interface Survivor extends WholeBackup {
+export interface Survivor extends VerifiedBackup {
   readonly nodeId: string;
   /** The cluster's other voters. Writes that only they had are lost. */
   readonly others: readonly string[];
@@ -48,7 +48,7 @@ export interface RecoverOptions {
   /** If set, the directory must belong to this node. */
   readonly nodeId: string | undefined;
   /** Called before anything changes. Returning false cancels the recovery. */
-  readonly mayGoOn: (survivor: Survivor) => Promise<boolean>;
+  readonly shouldProceed: (survivor: Survivor) => Promise<boolean>;
   /** Called for each block while the backup is verified. */
   readonly onRead: (file: BackupFile) => void;
 }
@@ -63,16 +63,16 @@ export interface Recovered extends Restored {
  * starts on it until `recover` is called again.
  */
 export async function recover(options: RecoverOptions): Promise<Recovered | null> {
-  return await whileAtRest(options.data, (root) => recoverAtRest(root, options));
+  return await withStoppedNode(options.data, (root) => recoverLocked(root, options));
 }
 
-async function recoverAtRest(root: string, options: RecoverOptions): Promise<Recovered | null> {
+async function recoverLocked(root: string, options: RecoverOptions): Promise<Recovered | null> {
   await restoreLostIdentity(root);
-  const recovery = recoveryIn(root);
+  const recovery = recoveryPathOf(root);
   await makeDirectoryDurably(recovery);
   const release = await lockDirectory(join(recovery, "in-use"), root);
   try {
-    const identity = (await readIdentity(recovery)) ?? (await decide(root, options));
+    const identity = (await readIdentity(recovery)) ?? (await prepare(root, options));
     if (identity === null) return null;
     return { ...(await switchOver(root, identity, options.onRead)), nodeId: identity.nodeId };
   } finally {
@@ -82,28 +82,28 @@ async function recoverAtRest(root: string, options: RecoverOptions): Promise<Rec
 }
 
 /** Writes the backup and, after confirmation, the new identity. Returns null if the confirmation is declined. */
-async function decide(root: string, { nodeId, mayGoOn }: RecoverOptions): Promise<DirectoryIdentity | null> {
+async function prepare(root: string, { nodeId, shouldProceed }: RecoverOptions): Promise<DirectoryIdentity | null> {
   const old = await readIdentity(root);
   if (old === null) throw new StartError(`${root} holds no node: identity.json is missing`);
   const directory = await openDataDirectory(root, { nodeId: nodeId ?? old.nodeId });
   const { path: dataDirectory, logDirectory, watermarkFile } = directory;
   const config = { identity: old, dataDirectory, directory: logDirectory, watermarkFile };
-  const decideWith = async (log: LogHere | null, logLoss: string | null): Promise<DirectoryIdentity | null> => {
+  const prepareWith = async (log: InlineLog | null, logLoss: string | null): Promise<DirectoryIdentity | null> => {
     const survivor = { ...(await saveAll(directory, old, log)), logLoss };
     requireClockAbove(survivor, Date.now()); // Checked now, while the old directory is still usable.
-    if (!(await mayGoOn(survivor))) return null;
-    await forgetReplaced(root);
+    if (!(await shouldProceed(survivor))) return null;
+    await removeReplaced(root);
     const clusterId = randomBytes(16).toString("hex");
     const identity = { ...old, clusterId, incarnation: newIncarnation(), begin: { kind: "bootstrap" } } as const;
-    await writeIdentity({ ...directory, path: recoveryIn(root) }, identity);
+    await writeIdentity({ ...directory, path: recoveryPathOf(root) }, identity);
     return identity;
   };
   try {
     // The log stays open, and thus locked, until the new identity prevents nodes from starting here.
-    return await withLogHere(config, (log) => decideWith(log, null));
+    return await withInlineLog(config, (log) => prepareWith(log, null));
   } catch (cause) {
     if (!(cause instanceof LostDataError)) throw cause;
-    return await decideWith(null, cause.message);
+    return await prepareWith(null, cause.message);
   }
 }
 
@@ -111,26 +111,26 @@ async function decide(root: string, { nodeId, mayGoOn }: RecoverOptions): Promis
 async function saveAll(
   directory: DataDirectory,
   old: DirectoryIdentity,
-  log: LogHere | null,
+  log: InlineLog | null,
 ): Promise<Omit<Survivor, "logLoss">> {
   const { path, stateDirectory, snapshotDirectory, logDirectory } = directory;
   const { nodeId, clusterId } = old;
-  const copy = join(recoveryIn(path), "state");
+  const copy = join(recoveryPathOf(path), "state");
   await removeDurably(copy);
   await copyPart(stateDirectory, copy);
   const { historyBytesMax } = defaults;
   const config = { identity: old, stateDirectory: copy, snapshotDirectory, logDirectory, origin: 0, historyBytesMax };
-  const survivor = await withStoreHere(config, async (store) => {
-    const known = log === null ? [store.opened.configuration] : await applyWholeLog(log, store);
-    const others = otherVoters(nodeId, known);
+  const survivor = await withInlineStore(config, async (store) => {
+    const configurations = log === null ? [store.opened.configuration] : await applyWholeLog(log, store);
+    const others = otherVoters(nodeId, configurations);
     if (others.length === 0)
       throw new StartError(`${nodeId} is the only voter of its cluster, so nothing is lost: start it as it is`);
-    await refuseIfAnyRuns(old, others);
-    await saveRevocations(path, known.at(-1) ?? {});
-    const whole = await store.withMoment((moment) =>
-      saveBackup(backupIn(path), async () => backupPieces(moment, { clusterId, withTokens: true })),
+    await requireNoneRunning(old, others);
+    await saveRevocations(path, configurations.at(-1) ?? {});
+    const backup = await store.withReadView((view) =>
+      saveBackup(backupIn(path), async () => backupChunks(view, { clusterId, withTokens: true })),
     );
-    return { ...whole, nodeId, others: others.map(({ id }) => id) };
+    return { ...backup, nodeId, others: others.map(({ id }) => id) };
   });
   await removeDurably(copy);
   return survivor;

@@ -9,7 +9,7 @@ import { readdir, readFile, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { StartError, StorageError } from "../../base/errors/balsa-error.ts";
 import type { Configuration } from "../../raft/types.ts";
-import type { BackupFile, WholeBackup } from "../../storage/backup/backup-file.ts";
+import type { BackupFile, VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import type { BackupInput } from "../../storage/backup/source.ts";
 import {
   type DataDirectory,
@@ -17,16 +17,16 @@ import {
   makeDataDirectory,
   newIncarnation,
   openDataDirectory,
-  recoveryIn,
+  recoveryPathOf,
   writeIdentity,
 } from "../../storage/directory/data-directory.ts";
 import { errorCode, writeFileDurably } from "../../storage/disk/files.ts";
-import { restoreAsSnapshot, type SurveyedBackup, surveyBackup } from "../../storage/snapshot/backup-state.ts";
+import { restoreAsSnapshot, type ScannedBackup, scanBackup } from "../../storage/snapshot/backup-state.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { claimDirectory } from "../host/directory-claim.ts";
 import { threadEntry } from "../package-files.ts";
-import { beginLogAfter } from "./inline-log.ts";
+import { createLogAfter } from "./inline-log.ts";
 
 export interface RestoreOptions {
   readonly backup: BackupInput;
@@ -41,7 +41,7 @@ export interface RestoreOptions {
   readonly onVerified: () => void;
 }
 
-export interface Restored extends WholeBackup {
+export interface Restored extends VerifiedBackup {
   readonly newClusterId: string;
   /** The new cluster's first revision. All earlier revisions are compacted. */
   readonly newRevision: number;
@@ -57,7 +57,7 @@ export interface Restored extends WholeBackup {
 export async function restoreCluster(options: RestoreOptions): Promise<Restored> {
   const { data, nodeId } = options;
   await requireEmpty(data);
-  const survey = await surveyBackup(options.backup, options.withTokens, options.onRead);
+  const survey = await scanBackup(options.backup, options.withTokens, options.onRead);
   options.onVerified();
   const lock = await claimDirectory(await makeDataDirectory(data), nodeId);
   try {
@@ -68,7 +68,7 @@ export async function restoreCluster(options: RestoreOptions): Promise<Restored>
   }
 }
 
-async function restoreInto(directory: DataDirectory, survey: SurveyedBackup, nodeId: string): Promise<Restored> {
+async function restoreInto(directory: DataDirectory, survey: ScannedBackup, nodeId: string): Promise<Restored> {
   const clusterId = randomBytes(16).toString("hex");
   const identity = { nodeId, clusterId, incarnation: newIncarnation(), begin: { kind: "bootstrap" } } as const;
   try {
@@ -76,14 +76,14 @@ async function restoreInto(directory: DataDirectory, survey: SurveyedBackup, nod
     await writeIdentity(directory, identity);
   } catch (cause) {
     for (const name of await readdir(directory.path))
-      if (!isNothing(name)) await rm(join(directory.path, name), { recursive: true, force: true });
+      if (!isLostAndFound(name)) await rm(join(directory.path, name), { recursive: true, force: true });
     throw cause;
   }
   return restoredFrom(survey, clusterId);
 }
 
-export function restoredFrom({ whole, meta, tokens }: SurveyedBackup, newClusterId: string): Restored {
-  return { ...whole, newClusterId, newRevision: meta.revision, tokens };
+export function restoredFrom({ verified, meta, tokens }: ScannedBackup, newClusterId: string): Restored {
+  return { ...verified, newClusterId, newRevision: meta.revision, tokens };
 }
 
 /**
@@ -92,7 +92,7 @@ export function restoredFrom({ whole, meta, tokens }: SurveyedBackup, newCluster
  */
 export async function fillFromBackup(
   directory: DataDirectory,
-  survey: SurveyedBackup,
+  survey: ScannedBackup,
   identity: DirectoryIdentity,
   revocations: Revocations = {},
 ): Promise<void> {
@@ -106,7 +106,7 @@ export async function fillFromBackup(
     learnersNext: [],
     autoLeave: false,
     members: { [nodeId]: member },
-    ...(survey.level > 1 ? { level: survey.level } : {}),
+    ...(survey.clusterVersion > 1 ? { level: survey.clusterVersion } : {}),
     ...revocations,
   };
   const jobs = new PoolJobs(threadEntry("job").href);
@@ -114,7 +114,7 @@ export async function fillFromBackup(
     const snapshots = await SnapshotDirectory.open(directory.snapshotDirectory);
     const snapshot = await restoreAsSnapshot(survey, configuration, snapshots, jobs);
     const { path: dataDirectory, logDirectory, watermarkFile } = directory;
-    await beginLogAfter(snapshot, { identity, dataDirectory, directory: logDirectory, watermarkFile });
+    await createLogAfter(snapshot, { identity, dataDirectory, directory: logDirectory, watermarkFile });
   } finally {
     await jobs.close();
   }
@@ -129,7 +129,7 @@ async function requireEmpty(data: string): Promise<void> {
     if (errorCode(cause) === "ENOENT") return;
     throw new StartError(`${data} cannot be used: ${errorCode(cause)}`, { cause });
   }
-  const found = names.find((name) => !isNothing(name));
+  const found = names.find((name) => !isLostAndFound(name));
   if (found === undefined) return;
   throw new StartError(
     `${data} is not empty: it holds ${found}. A restore begins a new cluster in a directory of its own; name one that is empty, or not there yet`,
@@ -137,7 +137,7 @@ async function requireEmpty(data: string): Promise<void> {
 }
 
 /** Whether a new file system contains this entry by itself. */
-function isNothing(name: string): boolean {
+function isLostAndFound(name: string): boolean {
   return name === "lost+found";
 }
 
@@ -165,5 +165,5 @@ export async function readRevocations(root: string): Promise<Revocations> {
 }
 
 function pathIn(root: string): string {
-  return join(recoveryIn(root), "revoked.json");
+  return join(recoveryPathOf(root), "revoked.json");
 }

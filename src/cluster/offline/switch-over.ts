@@ -8,20 +8,20 @@
 
 import { join } from "node:path";
 import type { BackupFile } from "../../storage/backup/backup-file.ts";
-import { type DirectoryIdentity, layOut, recoveryIn } from "../../storage/directory/data-directory.ts";
+import { type DirectoryIdentity, recoveryPathOf, resolveLayout } from "../../storage/directory/data-directory.ts";
 import { isAccessible, removeDurably, renameDurably } from "../../storage/disk/files.ts";
-import { surveyBackup } from "../../storage/snapshot/backup-state.ts";
+import { scanBackup } from "../../storage/snapshot/backup-state.ts";
 import { fillFromBackup, type Restored, readRevocations, restoredFrom } from "./restore.ts";
 
-const ending = ".replaced";
+const replacedSuffix = ".replaced";
 
 export function backupIn(root: string): string {
-  return join(recoveryIn(root), "backup.balsa");
+  return join(recoveryPathOf(root), "backup.balsa");
 }
 
 /** Removes the `*.replaced` files of an earlier recovery, which `switchOver` would mistake for its own. */
-export async function forgetReplaced(root: string): Promise<void> {
-  for (const path of await replacedPaths(root)) await removeDurably(`${path}${ending}`);
+export async function removeReplaced(root: string): Promise<void> {
+  for (const path of await replacedPaths(root)) await removeDurably(`${path}${replacedSuffix}`);
 }
 
 /** Idempotent, so it can be repeated after a crash. */
@@ -30,23 +30,23 @@ export async function switchOver(
   identity: DirectoryIdentity,
   onRead: (file: BackupFile) => void,
 ): Promise<Restored> {
-  const survey = await surveyBackup(backupIn(root), true, onRead);
+  const survey = await scanBackup(backupIn(root), true, onRead);
   const revocations = await readRevocations(root);
   for (const path of await replacedPaths(root)) await putAside(path);
-  await fillFromBackup(await layOut(root, null), survey, identity, revocations);
-  await renameDurably(join(recoveryIn(root), "identity.json"), join(root, "identity.json"));
+  await fillFromBackup(await resolveLayout(root, null), survey, identity, revocations);
+  await renameDurably(join(recoveryPathOf(root), "identity.json"), join(root, "identity.json"));
   return restoredFrom(survey, identity.clusterId);
 }
 
 /** The paths that belong to the old cluster. `vote-hold` is not among them, because the hold still applies. */
 async function replacedPaths(root: string): Promise<readonly string[]> {
-  const { logDirectory, watermarkFile, stateDirectory, snapshotDirectory } = await layOut(root, null);
+  const { logDirectory, watermarkFile, stateDirectory, snapshotDirectory } = await resolveLayout(root, null);
   const files = ["identity.json", "begun", "healing.json", "witness.json"].map((name) => join(root, name));
   return [...files, watermarkFile, logDirectory, stateDirectory, snapshotDirectory];
 }
 
 /** If an earlier attempt moved the path aside, the current file is that attempt's partial output, and is removed. */
 async function putAside(path: string): Promise<void> {
-  if (await isAccessible(`${path}${ending}`)) await removeDurably(path);
-  else if (await isAccessible(path)) await renameDurably(path, `${path}${ending}`);
+  if (await isAccessible(`${path}${replacedSuffix}`)) await removeDurably(path);
+  else if (await isAccessible(path)) await renameDurably(path, `${path}${replacedSuffix}`);
 }

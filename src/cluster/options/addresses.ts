@@ -10,8 +10,8 @@ import {
   formatAddress,
   isLoopback,
   isUnspecified,
+  localAddressOf,
   parseAddress,
-  reachableHere,
 } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import type { TlsMode } from "../../base/tls/mode.ts";
@@ -22,9 +22,9 @@ import type { NodeOptions } from "./options.ts";
  * loopback.
  */
 export function addressesOf(options: NodeOptions): Addresses {
-  const isClosed = isClosedTo(options);
-  const http = listenAddress("http", options.http, options.insecure || isClosed.http);
-  const raft = listenAddress("raft", options.raft, options.insecure || isClosed.raft);
+  const isSecured = securedPorts(options);
+  const http = listenAddress("http", options.http, options.insecure || isSecured.http);
+  const raft = listenAddress("raft", options.raft, options.insecure || isSecured.raft);
   return {
     httpListen: formatAddress(http),
     raftListen: formatAddress(raft),
@@ -34,7 +34,7 @@ export function addressesOf(options: NodeOptions): Addresses {
 }
 
 /** Returns which ports require both TLS and authentication. */
-export function isClosedTo({ tls, peerTls, tokens }: Pick<NodeOptions, "tls" | "peerTls" | "tokens">): {
+export function securedPorts({ tls, peerTls, tokens }: Pick<NodeOptions, "tls" | "peerTls" | "tokens">): {
   readonly http: boolean;
   readonly raft: boolean;
 } {
@@ -45,42 +45,42 @@ export function isClosedTo({ tls, peerTls, tokens }: Pick<NodeOptions, "tls" | "
 
 /** Replaces port 0 by the port that the actor's listener was assigned. */
 export function withPorts(addresses: Addresses, ports: ReadonlyMap<ActorName, number>): Addresses {
-  const of = (text: string, actor: ActorName): string => {
+  const withPort = (text: string, actor: ActorName): string => {
     const address = parseAddress(text);
     return address?.port === 0 ? formatAddress({ ...address, port: ports.get(actor) ?? 0 }) : text;
   };
   return {
-    httpListen: of(addresses.httpListen, "ingress"),
-    raftListen: of(addresses.raftListen, "raft"),
-    httpAdvertise: of(addresses.httpAdvertise, "ingress"),
-    raftAdvertise: of(addresses.raftAdvertise, "raft"),
+    httpListen: withPort(addresses.httpListen, "ingress"),
+    raftListen: withPort(addresses.raftListen, "raft"),
+    httpAdvertise: withPort(addresses.httpAdvertise, "ingress"),
+    raftAdvertise: withPort(addresses.raftAdvertise, "raft"),
   };
 }
 
 /** Returns the address to advertise. Port 0 is replaced later by `withPorts`. */
-function advertisedAddress(option: string, text: string | undefined, listens: Address): string {
-  const told = text ?? formatAddress(listens);
-  const address = parseAddress(told);
-  if (address !== null && !isUnspecified(address.host)) return told;
-  throw new StartError(`others cannot reach this node at ${told}: tell them where with ${option}: "host:port"`);
+function advertisedAddress(option: string, text: string | undefined, listenAt: Address): string {
+  const advertised = text ?? formatAddress(listenAt);
+  const address = parseAddress(advertised);
+  if (address !== null && !isUnspecified(address.host)) return advertised;
+  throw new StartError(`others cannot reach this node at ${advertised}: tell them where with ${option}: "host:port"`);
 }
 
 /** The URL at which this machine reaches a listener. A port in mode `both` is reached without TLS, as in mode `off`. */
-export function urlHere(listens: string, mode: TlsMode): string {
-  return `${mode === "required" ? "https" : "http"}://${addressHere(listens)}`;
+export function localUrl(listenAt: string, mode: TlsMode): string {
+  return `${mode === "required" ? "https" : "http"}://${localAddress(listenAt)}`;
 }
 
 /** The `host:port` at which this machine reaches a listener. */
-export function addressHere(listens: string): string {
-  const address = parseAddress(listens);
-  return address === null ? listens : formatAddress(reachableHere(address));
+export function localAddress(listenAt: string): string {
+  const address = parseAddress(listenAt);
+  return address === null ? listenAt : formatAddress(localAddressOf(address));
 }
 
 /** `allowsNonLoopback` permits an address outside loopback. */
-function listenAddress(option: "http" | "raft", text: string, isAllowed: boolean): Address {
+function listenAddress(option: "http" | "raft", text: string, allowsNonLoopback: boolean): Address {
   const address = parseAddress(text);
   if (address === null) throw new StartError(`${option} is "${text}", and has to be host:port, as "127.0.0.1:8091"`);
-  if (!isLoopback(address.host) && !isAllowed) {
+  if (!isLoopback(address.host) && !allowsNonLoopback) {
     const needed = option === "http" ? 'tls and tokens: "required"' : "peerTls";
     throw new StartError(
       `${option} is "${text}", which is not a loopback address, and needs ${needed}; ` +

@@ -5,36 +5,38 @@
  */
 
 import { type ActorName, actorNames, type LinkCuts } from "../../actors/runtime/context.ts";
-import { isListOfText, shown } from "./expectation.ts";
+import { describeValue, isStringList } from "./expectation.ts";
 
 export function checkActor(name: unknown): asserts name is ActorName {
   if (actorNames.some((actor) => actor === name)) return;
-  throw new RangeError(`there is no actor ${shown(name)}: a node has ${actorNames.join(", ")}`);
+  throw new RangeError(`there is no actor ${describeValue(name)}: a node has ${actorNames.join(", ")}`);
 }
 
 export function checkDuration(milliseconds: unknown): asserts milliseconds is number {
   if (typeof milliseconds === "number" && milliseconds >= 0) return;
-  throw new RangeError(`the time is ${shown(milliseconds)}, and has to be a number of milliseconds`);
+  throw new RangeError(`the time is ${describeValue(milliseconds)}, and has to be a number of milliseconds`);
 }
 
 export function checkCuts(cuts: unknown): asserts cuts is LinkCuts {
   const { to, from } = fieldsOf(cuts);
-  if (isListOfText(to) && isListOfText(from)) return;
+  if (isStringList(to) && isStringList(from)) return;
   throw new RangeError('setCuts takes lists of node ids, as { to: ["n2"], from: [] }');
 }
 
 /** Checks only the type. The cluster checks that the node exists. */
 export function checkId(id: unknown): asserts id is string {
   if (typeof id === "string") return;
-  const { id: meant } = fieldsOf(id);
-  const hint = typeof meant === "string" ? `: pass its id, ${shown(meant)}` : "";
-  throw new RangeError(`a node is named by its id, as "n1", not by ${shown(id)}${hint}`);
+  const { id: nodeId } = fieldsOf(id);
+  const hint = typeof nodeId === "string" ? `: pass its id, ${describeValue(nodeId)}` : "";
+  throw new RangeError(`a node is named by its id, as "n1", not by ${describeValue(id)}${hint}`);
 }
 
 export function checkGroups(groups: readonly unknown[]): asserts groups is readonly (readonly string[])[] {
-  const wrong = groups.find((group) => !isListOfText(group));
+  const wrong = groups.find((group) => !isStringList(group));
   if (wrong === undefined) return;
-  throw new RangeError(`partition takes lists of node ids, as partition(["n1"], ["n2", "n3"]), not ${shown(wrong)}`);
+  throw new RangeError(
+    `partition takes lists of node ids, as partition(["n1"], ["n2", "n3"]), not ${describeValue(wrong)}`,
+  );
 }
 
 export function checkLink(link: unknown): asserts link is { readonly from: string; readonly to: string } {

@@ -16,17 +16,17 @@ import {
   aFunction,
   aNumber,
   anAddress,
+  anInteger,
   aSignal,
   aUrl,
-  aWholeNumber,
+  describeValue,
   type Expectation,
   folderUrls,
   oneOf,
-  shown,
-  textsAs,
+  stringsLike,
   urls,
 } from "./expectation.ts";
-import { checkNames, meantBy, warnOnce } from "./option-names.ts";
+import { checkNames, suggestOption, warnOnce } from "./option-names.ts";
 import { backupEveryMsMin, type StartOptions } from "./options.ts";
 import { isCaches } from "./program-caches.ts";
 import { tokenModes } from "./token-mode.ts";
@@ -34,7 +34,7 @@ import { tokenModes } from "./token-mode.ts";
 type Expectations<Options> = Readonly<Record<keyof Required<Options>, Expectation>>;
 
 const { tickMsMin, tickMsMax, electionTimeoutTicksMin, electionTimeoutTicksMax, valueBytesMaxMax } = nodeLimits;
-const beginnings =
+const beginExamples =
   '{ kind: "bootstrap" }, { kind: "join", url: "http://127.0.0.1:8091", learner: false } or { kind: "continue" }';
 
 const nodeExpectations: Expectations<StartOptions> = {
@@ -42,7 +42,7 @@ const nodeExpectations: Expectations<StartOptions> = {
   http: anAddress,
   raft: anAddress,
   data: oneOf('the path of a directory, as "./data"', (value) => typeof value === "string" && value !== ""),
-  begin: oneOf(beginnings, (value) => ["bootstrap", "join", "continue"].includes(String(fieldOf(value, "kind")))),
+  begin: oneOf(beginExamples, (value) => ["bootstrap", "join", "continue"].includes(String(fieldOf(value, "kind")))),
   peers: urls,
   advertiseHttp: anAddress,
   advertiseRaft: anAddress,
@@ -50,15 +50,15 @@ const nodeExpectations: Expectations<StartOptions> = {
   insecure: aBoolean,
   tls: oneOf('{ cert: "node.pem", key: "node.key" }', isObject),
   peerTls: oneOf('{ cert: "node.pem", key: "node.key", ca: "ca.pem" }', isObject),
-  allowedHosts: textsAs("balsa.example"),
-  corsOrigins: textsAs("https://app.example"),
+  allowedHosts: stringsLike("balsa.example"),
+  corsOrigins: stringsLike("https://app.example"),
   nodeToken: oneOf("what balsa token create prints", (value) => /^[\x21-\x7e]+$/.test(String(value))),
   tokens: oneOf('"off", "accepted" or "required"', (value) => tokenModes.some((mode) => mode === value)),
   cacheOrigins: folderUrls,
   caches: oneOf("{ thumbnails: (key) => valueOf(key) }, or { thumbnails: { load, ttlMs: 60_000 } }", isCaches),
   valueBytesMax: aNumber(0, valueBytesMaxMax),
-  tickMs: aWholeNumber(tickMsMin, tickMsMax),
-  electionTimeoutTicks: aWholeNumber(electionTimeoutTicksMin, electionTimeoutTicksMax),
+  tickMs: anInteger(tickMsMin, tickMsMax),
+  electionTimeoutTicks: anInteger(electionTimeoutTicksMin, electionTimeoutTicksMax),
   leaseReads: aBoolean,
   historyBytesMax: aNumber(0, Number.POSITIVE_INFINITY),
   snapshotLogBytes: aNumber(0, Number.POSITIVE_INFINITY),
@@ -87,7 +87,7 @@ const tlsExpectations: Readonly<Record<string, Expectation>> = {
   mode: oneOf(tlsModes.map((mode) => `"${mode}"`).join(" or "), (value) => tlsModes.some((mode) => mode === value)),
 };
 
-const ofEachNode: readonly Exclude<OfEachNode, "data" | "peerTls" | "log">[] = [
+const perNodeOptions: readonly Exclude<OfEachNode, "data" | "peerTls" | "log">[] = [
   "id",
   "http",
   "raft",
@@ -103,7 +103,7 @@ export function checkNodeOptions(options: StartOptions): void {
   checkNames("startNode", options, Object.keys(nodeExpectations));
   checkValues("", options, nodeExpectations);
   if (fieldOf(options.begin, "kind") === "join") {
-    if (fieldOf(options.begin, "url") === undefined) refuse("begin.url", undefined, aUrl(undefined) ?? "");
+    if (fieldOf(options.begin, "url") === undefined) rejectOption("begin.url", undefined, aUrl(undefined) ?? "");
     checkValues("begin.", options.begin ?? {}, joinExpectations);
   }
   checkTls("tls", options.tls, ["cert", "key"]);
@@ -125,7 +125,7 @@ function checkCredentials({ begin, peers = [], nodeToken }: StartOptions): void 
 export function checkClusterOptions(options: ClusterOptions): void {
   requireObject("startCluster", options, "{ nodes: 3 }");
   const names = [...Object.keys(nodeExpectations), "nodes"];
-  const directory = Object.keys(options).find((name) => meantBy(name, names) === "data");
+  const directory = Object.keys(options).find((name) => suggestOption(name, names) === "data");
   if (directory !== undefined && fieldOf(options, directory) !== undefined) {
     throw new StartError(
       `startCluster does not take ${directory}: its nodes are in a temporary directory that is removed when the cluster ` +
@@ -138,7 +138,7 @@ export function checkClusterOptions(options: ClusterOptions): void {
         "loopback; start nodes of several machines with startNode",
     );
   }
-  for (const name of ofEachNode) {
+  for (const name of perNodeOptions) {
     if (fieldOf(options, name) !== undefined)
       warnOnce(`startCluster does not take ${name}: it chooses one for each node`);
   }
@@ -149,38 +149,39 @@ export function checkClusterOptions(options: ClusterOptions): void {
 }
 
 /** Rejects unknown names: an ignored option such as `requestCert` would give a false sense of security. */
-function checkTls(option: string, tls: object | undefined, needed: readonly string[]): void {
+function checkTls(option: string, tls: object | undefined, requiredNames: readonly string[]): void {
   if (tls === undefined) return;
   const known = Object.keys(tlsExpectations);
   const unknown = Object.keys(tls).find((name) => !known.includes(name) && fieldOf(tls, name) !== undefined);
   if (unknown !== undefined) throw new StartError(`${option} does not take ${unknown}: it takes ${known.join(", ")}`);
   checkValues(`${option}.`, tls, tlsExpectations);
-  const missing = fieldOf(tls, "mode") === "off" ? undefined : needed.find((name) => fieldOf(tls, name) === undefined);
-  if (missing !== undefined) refuse(`${option}.${missing}`, undefined, pemSource(undefined) ?? "");
+  const missing =
+    fieldOf(tls, "mode") === "off" ? undefined : requiredNames.find((name) => fieldOf(tls, name) === undefined);
+  if (missing !== undefined) rejectOption(`${option}.${missing}`, undefined, pemSource(undefined) ?? "");
 }
 
 /** Reports an explicit `data: undefined`. An unset environment variable would otherwise lose a store silently. */
 function checkData(options: StartOptions): void {
   if (options.data !== undefined || !Object.hasOwn(options, "data")) return;
   const temporary = "without a directory, the store is in a temporary one that is removed when the node closes";
-  if (options.begin !== undefined) refuse("data", undefined, `the path of a directory: ${temporary}`);
+  if (options.begin !== undefined) rejectOption("data", undefined, `the path of a directory: ${temporary}`);
   warnOnce(`data is undefined: ${temporary}`);
 }
 
 function requireObject(caller: string, options: unknown, example: string): void {
   if (isObject(options)) return;
-  throw new StartError(`${caller} takes its options as an object, as ${example}, not ${shown(options)}`);
+  throw new StartError(`${caller} takes its options as an object, as ${example}, not ${describeValue(options)}`);
 }
 
 function checkValues(prefix: string, options: object, expectations: Readonly<Record<string, Expectation>>): void {
   for (const [name, value] of Object.entries(options)) {
     const expected = value === undefined ? null : expectations[name]?.(value);
-    if (typeof expected === "string") refuse(`${prefix}${name}`, value, expected);
+    if (typeof expected === "string") rejectOption(`${prefix}${name}`, value, expected);
   }
 }
 
-function refuse(name: string, value: unknown, expected: string): never {
-  throw new StartError(`${name} is ${shown(value)}, and has to be ${expected}`);
+function rejectOption(name: string, value: unknown, expected: string): never {
+  throw new StartError(`${name} is ${describeValue(value)}, and has to be ${expected}`);
 }
 
 function isBackupPlan(value: unknown): boolean {

@@ -4,7 +4,7 @@
  */
 
 import type { RaftOptions } from "../../raft/options.ts";
-import { levelMax } from "../../storage/format/level.ts";
+import { clusterVersionMax } from "../../storage/format/level.ts";
 
 const mebibyte = 1024 * 1024;
 
@@ -62,22 +62,22 @@ export const nodeLimits: NodeLimits = {
   electionTimeoutTicksMax: 1_000,
 };
 
-interface Pace {
+interface Timing {
   readonly tickMs: number;
   readonly electionTimeoutTicks: number;
   readonly leaseReads: boolean;
 }
 
 /** The log retained for lagging members, as a multiple of `snapshotLogBytes`. */
-const laggardLogs = 8;
+const laggardLogFactor = 8;
 
 /** One election timeout: after that long without a leader, nodes would start an election anyway. */
-export function voteHoldMs({ tickMs, electionTimeoutTicks, leaseReads }: Pace): number {
+export function voteHoldMs({ tickMs, electionTimeoutTicks, leaseReads }: Timing): number {
   return leaseReads ? tickMs * electionTimeoutTicks : 0;
 }
 
 /** How long a member must be unresponsive before a node that has lost its data may rejoin under its id. */
-export function healSilenceMs({ tickMs, electionTimeoutTicks }: Pace): number {
+export function healSilenceMs({ tickMs, electionTimeoutTicks }: Timing): number {
   return 10 * tickMs * electionTimeoutTicks;
 }
 
@@ -85,18 +85,22 @@ export function healSilenceMs({ tickMs, electionTimeoutTicks }: Pace): number {
  * A healthy node confirms its state every two to four ticks, and may learn of a commit two ticks late. The minimum is
  * one second, because below that machine pauses matter more than ticks.
  */
-export function stateAgeMsMax({ tickMs }: Pick<Pace, "tickMs">): number {
+export function stateAgeMsMax({ tickMs }: Pick<Timing, "tickMs">): number {
   return Math.max(1_000, 10 * tickMs);
 }
 
-export function raftOptions(id: string, seed: number, pace: Pace & { readonly snapshotLogBytes: number }): RaftOptions {
-  const { tickMs, electionTimeoutTicks } = pace;
+export function raftOptions(
+  id: string,
+  seed: number,
+  timing: Timing & { readonly snapshotLogBytes: number },
+): RaftOptions {
+  const { tickMs, electionTimeoutTicks } = timing;
   return {
     id,
     seed,
     tickMs,
     electionTimeoutTicks,
-    voteHoldMs: voteHoldMs(pace),
+    voteHoldMs: voteHoldMs(timing),
     heartbeatTicks: 1,
     /** At least five heartbeats per election timeout. */
     idleHeartbeatTicks: electionTimeoutTicks >= 10 ? 2 : 1,
@@ -116,9 +120,9 @@ export function raftOptions(id: string, seed: number, pace: Pace & { readonly sn
     pendingReadsMax: 10_000,
     trailingEntries: 10_000,
     trailingBytesMax: 64 * mebibyte,
-    laggardBytesMax: laggardLogs * pace.snapshotLogBytes,
+    laggardBytesMax: laggardLogFactor * timing.snapshotLogBytes,
     commitNotice: "withEntries",
-    readConfirmation: "asker",
-    levelMax,
+    readConfirmation: "requester",
+    clusterVersionMax,
   };
 }

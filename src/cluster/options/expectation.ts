@@ -11,7 +11,7 @@ import { quoted } from "../../base/errors/secret.ts";
 export type Expectation = (value: unknown) => string | null;
 
 /** Formats an invalid value for an error message. */
-export function shown(value: unknown): string {
+export function describeValue(value: unknown): string {
   if (typeof value === "string") return quoted(value, 60);
   if (typeof value === "function") return "a function";
   if (Array.isArray(value)) return value.length === 0 ? "an empty list" : "a list";
@@ -19,8 +19,8 @@ export function shown(value: unknown): string {
   return String(value);
 }
 
-export function oneOf(expected: string, isRight: (value: unknown) => boolean): Expectation {
-  return (value) => (isRight(value) ? null : expected);
+export function oneOf(expected: string, isValid: (value: unknown) => boolean): Expectation {
+  return (value) => (isValid(value) ? null : expected);
 }
 
 export const aBoolean: Expectation = oneOf("true or false", (value) => typeof value === "boolean");
@@ -49,29 +49,27 @@ export const folderUrls: Expectation = oneOf(
 );
 
 /** Expects a list of strings. `example` is one item, for the message. */
-export function textsAs(example: string): Expectation {
-  return oneOf(`a list of strings, as ["${example}"]`, isListOfText);
+export function stringsLike(example: string): Expectation {
+  return oneOf(`a list of strings, as ["${example}"]`, isStringList);
 }
 
 /** Both bounds are inclusive. */
-export function aNumber(least: number, most: number): Expectation {
-  const expected =
-    most === Number.POSITIVE_INFINITY ? `a number from ${least} up` : `a number from ${least} to ${most}`;
-  return oneOf(expected, (value) => typeof value === "number" && value >= least && value <= most);
+export function aNumber(min: number, max: number): Expectation {
+  const expected = max === Number.POSITIVE_INFINITY ? `a number from ${min} up` : `a number from ${min} to ${max}`;
+  return oneOf(expected, (value) => typeof value === "number" && value >= min && value <= max);
 }
 
-export function aWholeNumber(least: number, most: number): Expectation {
-  const isRight = (value: unknown): boolean =>
-    Number.isInteger(value) && Number(value) >= least && Number(value) <= most;
-  return oneOf(`a whole number from ${least} to ${most}`, isRight);
+export function anInteger(min: number, max: number): Expectation {
+  const isValid = (value: unknown): boolean => Number.isInteger(value) && Number(value) >= min && Number(value) <= max;
+  return oneOf(`a whole number from ${min} to ${max}`, isValid);
 }
 
-export function isListOfText(value: unknown): value is readonly string[] {
+export function isStringList(value: unknown): value is readonly string[] {
   return isListOf(value, (item) => typeof item === "string");
 }
 
-function isListOf(value: unknown, isRight: (item: unknown) => boolean): boolean {
-  return Array.isArray(value) && value.every(isRight);
+function isListOf(value: unknown, isValid: (item: unknown) => boolean): boolean {
+  return Array.isArray(value) && value.every(isValid);
 }
 
 function isUrl(value: unknown): boolean {

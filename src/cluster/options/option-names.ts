@@ -11,7 +11,7 @@ import { nearest } from "../../base/errors/nearest.ts";
 import type { NodeOptions } from "./options.ts";
 
 /** The options whose misspelling is an error, each with the reason. */
-const guarding: Partial<Record<keyof NodeOptions, string>> = {
+const criticalOptions: Partial<Record<keyof NodeOptions, string>> = {
   data: "without it, the store is in a temporary directory that is removed when the node closes",
   begin: "without it, the node begins a cluster of its own",
   peers: "without it, a second cluster may begin beside the one of these nodes",
@@ -22,7 +22,7 @@ const guarding: Partial<Record<keyof NodeOptions, string>> = {
 };
 
 /** Option names in other stores and frameworks, in lower case, and their equivalents here. */
-const otherNames: Readonly<Record<string, keyof NodeOptions>> = {
+const aliases: Readonly<Record<string, keyof NodeOptions>> = {
   databasepath: "data",
   datadir: "data",
   datadirectory: "data",
@@ -58,7 +58,7 @@ const otherNames: Readonly<Record<string, keyof NodeOptions>> = {
 };
 
 /** Names that suggest authentication. */
-const protection: ReadonlySet<string> = new Set([
+const authLikeNames: ReadonlySet<string> = new Set([
   "auth",
   "credentials",
   "password",
@@ -75,35 +75,36 @@ const warned = new Set<string>();
 export function checkNames(caller: string, options: object, known: readonly string[]): void {
   for (const [name, value] of Object.entries(options)) {
     if (value === undefined || known.includes(name)) continue;
-    if (protection.has(plainOf(name))) {
+    if (authLikeNames.has(normalizeName(name))) {
       throw new StartError(
         `${caller} does not take ${name}, which would protect nothing. Tokens are made in the cluster (balsa token ` +
           'create), and tokens: "required" asks clients for them',
       );
     }
-    const meant = meantBy(name, known);
-    const loss = meant === undefined || Object.hasOwn(options, meant) ? undefined : lossWithout(meant);
-    if (loss !== undefined) throw new StartError(`${caller} does not take ${name}. Did you mean ${meant}? ${loss}`);
+    const suggestion = suggestOption(name, known);
+    const risk = suggestion === undefined || Object.hasOwn(options, suggestion) ? undefined : riskWithout(suggestion);
+    if (risk !== undefined)
+      throw new StartError(`${caller} does not take ${name}. Did you mean ${suggestion}? ${risk}`);
     warnOnce(
-      `${caller} does not take ${name}. ${meant === undefined ? `It takes ${known.join(", ")}` : `Did you mean ${meant}?`}`,
+      `${caller} does not take ${name}. ${suggestion === undefined ? `It takes ${known.join(", ")}` : `Did you mean ${suggestion}?`}`,
     );
   }
 }
 
 /** Returns the known option with this name or alias, or the closest match. */
-export function meantBy(name: string, known: readonly string[]): string | undefined {
+export function suggestOption(name: string, known: readonly string[]): string | undefined {
   if (known.includes(name)) return name;
-  const other = otherNames[plainOf(name)];
+  const other = aliases[normalizeName(name)];
   return other !== undefined && known.includes(other) ? other : nearest(name, known);
 }
 
-function plainOf(name: string): string {
+function normalizeName(name: string): string {
   return name.toLowerCase().replace(/[^a-z]/g, "");
 }
 
-function lossWithout(name: string): string | undefined {
-  const loss = Object.entries(guarding).find(([option]) => option === name)?.[1];
-  return loss === undefined ? undefined : `${loss.charAt(0).toUpperCase()}${loss.slice(1)}`;
+function riskWithout(name: string): string | undefined {
+  const risk = Object.entries(criticalOptions).find(([option]) => option === name)?.[1];
+  return risk === undefined ? undefined : `${risk.charAt(0).toUpperCase()}${risk.slice(1)}`;
 }
 
 /** Only warns, because existing programs pass such options and must keep working. */
@@ -114,17 +115,17 @@ export function warnOnce(text: string): void {
 }
 
 /** How an error message names an option: a program sets options, an operator passes flags. */
-export interface Words {
+export interface OptionSyntax {
   readonly bootstrap: string;
   readonly join: (url: string) => string;
 }
 
-export const programWords: Words = {
+export const programSyntax: OptionSyntax = {
   bootstrap: 'begin: { kind: "bootstrap" }',
   join: (url) => `begin: { kind: "join", url: "${url}", learner: false }`,
 };
 
-export const flagWords: Words = {
+export const flagSyntax: OptionSyntax = {
   bootstrap: "--bootstrap",
   join: (url) => `--join ${url}`,
 };

@@ -21,33 +21,33 @@ function isCache(value: unknown): boolean {
   if (typeof value === "function") return true;
   if (typeof value !== "object" || value === null || !("load" in value)) return false;
   const { load, ...bounds } = value;
-  const known = { bytesMax: 1, ttlMs: 1, staleWhileRevalidateMs: 0, timeoutMs: 1 };
+  const minimums = { bytesMax: 1, ttlMs: 1, staleWhileRevalidateMs: 0, timeoutMs: 1 };
   const isBound = ([name, bound]: [string, unknown]): boolean => {
     if (bound === undefined) return true;
-    const least = Object.entries(known).find(([each]) => each === name)?.[1];
-    const most = name === "timeoutMs" ? timeoutMsMax : Number.MAX_SAFE_INTEGER;
-    const isInRange = typeof bound === "number" && least !== undefined && bound >= least && bound <= most;
+    const min = Object.entries(minimums).find(([each]) => each === name)?.[1];
+    const max = name === "timeoutMs" ? timeoutMsMax : Number.MAX_SAFE_INTEGER;
+    const isInRange = typeof bound === "number" && min !== undefined && bound >= min && bound <= max;
     return isInRange && (name !== "bytesMax" || Number.isInteger(bound));
   };
   return typeof load === "function" && Object.entries(bounds).every(isBound);
 }
 
 export function programCachesOf(caches: ProgramCaches): readonly ProgramCache[] {
-  return Object.entries(caches).map(([name, given]) => {
-    const options: Partial<CacheOptions> = typeof given === "function" ? {} : given;
+  return Object.entries(caches).map(([name, cache]) => {
+    const options: Partial<CacheOptions> = typeof cache === "function" ? {} : cache;
     const { bytesMax = 64 * 1024 * 1024, ttlMs, staleWhileRevalidateMs: staleMs = 0, timeoutMs = 5_000 } = options;
     return { name, bytesMax, ...(ttlMs === undefined ? {} : { ttlMs }), staleMs, timeoutMs };
   });
 }
 
 /** Each group logs at most one failure per interval. */
-const failuresApartMs = 1_000;
+const failureLogIntervalMs = 1_000;
 
 /** Calls the program's load functions for ingress. */
-export class ProgramValues {
+export class ProgramLoader {
   readonly #caches: ProgramCaches;
   readonly #options: Pick<NodeOptions, "valueBytesMax" | "log">;
-  readonly #toldAtMs = new Map<string, number>();
+  readonly #loggedAtMs = new Map<string, number>();
 
   constructor(caches: ProgramCaches, options: Pick<NodeOptions, "valueBytesMax" | "log">) {
     this.#caches = caches;
@@ -55,22 +55,22 @@ export class ProgramValues {
   }
 
   /** Never rejects. A failed load is logged and returned as `valueFailed`. */
-  async answer({ loadId, group, key }: IngressToMain): Promise<MainToIngress> {
+  async handleLoad({ loadId, group, key }: IngressToMain): Promise<MainToIngress> {
     try {
       const value = await load(this.#caches[group], key);
       const [bytes, bytesMax] = [value?.length ?? 0, this.#options.valueBytesMax];
       if (bytes <= bytesMax) return { kind: "valueLoaded", loadId, value };
       throw new RangeError(`the value has ${bytes} bytes, and valueBytesMax is ${bytesMax}`);
     } catch (cause) {
-      this.#tell(group, messageOf(cause));
+      this.#logFailure(group, messageOf(cause));
       return { kind: "valueFailed", loadId };
     }
   }
 
-  #tell(group: string, failure: string): void {
+  #logFailure(group: string, failure: string): void {
     const nowMs = performance.now();
-    if (nowMs - (this.#toldAtMs.get(group) ?? Number.NEGATIVE_INFINITY) < failuresApartMs) return;
-    this.#toldAtMs.set(group, nowMs);
+    if (nowMs - (this.#loggedAtMs.get(group) ?? Number.NEGATIVE_INFINITY) < failureLogIntervalMs) return;
+    this.#loggedAtMs.set(group, nowMs);
     const message = `cache group ${group}: ${failure}`;
     this.#options.log({ level: "warn", actor: "main", message, fields: { group } });
   }

@@ -12,10 +12,12 @@ import { intendedPath, isLiteralPath } from "./user-path.ts";
 
 /** Without `data`, creates a temporary directory that the node must remove. Undefined options count as omitted. */
 export async function completeOptions(
-  asked: StartOptions,
+  startOptions: StartOptions,
 ): Promise<{ readonly options: NodeOptions; readonly temporary: boolean }> {
-  const given: StartOptions = Object.fromEntries(Object.entries(asked).filter(([, value]) => value !== undefined));
-  const temporary = given.data === undefined;
+  const defined: StartOptions = Object.fromEntries(
+    Object.entries(startOptions).filter(([, value]) => value !== undefined),
+  );
+  const temporary = defined.data === undefined;
   const options: NodeOptions = {
     id: "n1",
     http: "127.0.0.1:0",
@@ -31,10 +33,10 @@ export async function completeOptions(
     leaseReads: false,
     historyBytesMax: defaults.historyBytesMax,
     slowRequestMs: defaults.slowRequestMs,
-    ...given,
-    ...intendedPaths(given),
-    log: (line) => given.log?.(lineWithoutSecrets(line)),
-    data: given.data === undefined ? await temporaryDirectory() : intendedPath(given.data, "data"),
+    ...defined,
+    ...intendedPaths(defined),
+    log: (line) => defined.log?.(lineWithoutSecrets(line)),
+    data: defined.data === undefined ? await temporaryDirectory() : intendedPath(defined.data, "data"),
   };
   if (isLiteralPath(options.data)) {
     const message =

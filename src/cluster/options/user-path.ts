@@ -33,13 +33,13 @@ export function unquote(text: string): string {
  * @example
  * intendedPath("~/balsa\r", "data"); // /home/ada/balsa
  */
-export function intendedPath(given: string, setting: string): string {
-  const exists = existsSync(given);
-  if (exists && !isEmptyDirectory(given)) return given;
-  const path = expandHome(unquote(given));
+export function intendedPath(input: string, setting: string): string {
+  const exists = existsSync(input);
+  if (exists && !isEmptyDirectory(input)) return input;
+  const path = expandHome(unquote(input));
   const problem = problemOf(path);
   // An empty directory under the literal name must not hide the intended one.
-  if (exists) return problem === undefined && existsSync(path) ? path : given;
+  if (exists) return problem === undefined && existsSync(path) ? path : input;
   if (problem !== undefined) throw new StartError(`${setting}: ${problem}`);
   return path;
 }

@@ -8,14 +8,21 @@
 
 import type { Condition, KeyValue, Operation } from "../command.ts";
 import { operationsMax } from "../limits.ts";
-import type { Refusal, Result } from "../result.ts";
+import type { Rejection, Result } from "../result.ts";
 import { attachmentScan, currentScan } from "../rows/keys.ts";
 import type { ValueRecord } from "../rows/record.ts";
 import type { Scan } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import { changesKeyTwice, type Transaction } from "../transaction.ts";
 import { ownerOfNewLeases } from "./authorize.ts";
-import { type Execution, type ExecutionOutcome, isRest, type Staging, staged, unchanged } from "./execution.ts";
+import {
+  type Execution,
+  type ExecutionOutcome,
+  runStaging,
+  type Staging,
+  shouldYield,
+  unchanged,
+} from "./execution.ts";
 import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
 import { leaseBytesOf } from "./staged-batch.ts";
 import { type Draft, draftTransaction } from "./transaction-run.ts";
@@ -71,11 +78,11 @@ export function executeSmall(execution: Execution, operation: SmallOperation): E
     case "leaseGrant":
       return grantLease(execution, operation.ttlMs);
     case "leaseKeepAlive":
-      return keepLeases(execution, operation.leaseIds);
+      return renewLeases(execution, operation.leaseIds);
     case "sessionOpen":
       return { result: execution.writeSessions.open(operation.sessionId, execution.time), changed: false };
-    case "setting":
-      return { result: execution.settings.change(operation, execution.index), changed: false };
+    case "metadata":
+      return { result: execution.metadata.change(operation, execution.index), changed: false };
     case "compact":
       return { result: compact(execution, operation.revision), changed: false };
   }
@@ -93,7 +100,7 @@ export function* prepare(execution: Execution, operation: Operation): Steps<Stag
       const transaction = { compares: [], success: [operation], failure: [] };
       const staging = yield* prepareTransaction(execution, transaction);
       return function* () {
-        const { result, changed } = yield* staged(staging);
+        const { result, changed } = yield* runStaging(staging);
         const [deletion] = result.kind === "txn" && result.results !== null ? result.results : [];
         if (deletion?.kind !== "delete") return { result, changed };
         return { result: { kind: "deleted", deleted: deletion.deleted }, changed };
@@ -114,7 +121,7 @@ function* putAll(
   pairs: readonly KeyValue[],
 ): Steps<ExecutionOutcome> {
   for (const [ordinal, { key, value }] of pairs.entries()) {
-    if (isRest(ordinal, itemsPerStep)) yield null;
+    if (shouldYield(ordinal, itemsPerStep)) yield null;
     batch.put(key, value, 0, { revision, ordinal }, time);
   }
   return { result: { kind: "putAll" }, changed: true };
@@ -124,8 +131,8 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
   const { batch, revision, time } = execution;
   const { key, value, leaseId, ttlMs, condition } = operation;
   if (condition.kind !== "none") {
-    const present = batch.present(key);
-    if (!holds(condition, present)) return conditionFailed(present);
+    const current = batch.present(key);
+    if (!holds(condition, current)) return conditionFailed(current);
   }
   const position = { revision, ordinal: 0 };
   if (ttlMs !== undefined) {
@@ -135,8 +142,8 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
     return { result: { kind: "put", modRevision: revision, leaseId: granted }, changed: true };
   }
   if (leaseId !== 0) {
-    const refusal = leaseRefusal(execution, [{ key, value, leaseId }]);
-    if (refusal !== null) return { result: refusal, changed: false };
+    const rejection = validateLeasedPuts(execution, [{ key, value, leaseId }]);
+    if (rejection !== null) return { result: rejection, changed: false };
   }
   batch.put(key, value, leaseId, position, time);
   return { result: { kind: "put", modRevision: revision }, changed: true };
@@ -144,10 +151,10 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
 
 function executeDelete(execution: Execution, operation: Extract<Operation, { kind: "delete" }>): ExecutionOutcome {
   const { batch, revision, time } = execution;
-  const present = batch.present(operation.key);
-  if (!holds(operation.condition, present)) return conditionFailed(present);
-  if (present === undefined) return { result: { kind: "deleted", deleted: 0 }, changed: false };
-  batch.delete(operation.key, present.row, { revision, ordinal: 0 }, time);
+  const current = batch.present(operation.key);
+  if (!holds(operation.condition, current)) return conditionFailed(current);
+  if (current === undefined) return { result: { kind: "deleted", deleted: 0 }, changed: false };
+  batch.delete(operation.key, current.row, { revision, ordinal: 0 }, time);
   return { result: { kind: "deleted", deleted: 1 }, changed: true };
 }
 
@@ -157,18 +164,18 @@ function grantLease(execution: Execution, ttlMs: number): ExecutionOutcome {
   return { result: { kind: "leaseGranted", leaseId, ttlMs }, changed: false };
 }
 
-function keepLeases({ batch, time }: Execution, leaseIds: readonly number[]): ExecutionOutcome {
+function renewLeases({ batch, time }: Execution, leaseIds: readonly number[]): ExecutionOutcome {
   const leases = leaseIds.map((leaseId) => {
     const lease = batch.leases.get(leaseId);
     if (lease !== undefined) batch.leases.renew(leaseId, lease, time);
     return { leaseId, ttlMs: lease?.ttlMs ?? 0 };
   });
-  return { result: { kind: "leasesKept", leases }, changed: false };
+  return { result: { kind: "leasesRenewed", leases }, changed: false };
 }
 
 function compact(execution: Execution, compactedRevision: number): Result {
-  const present = execution.revision - 1;
-  if (compactedRevision === 0 || compactedRevision > present) return { kind: "wrongRevision", revision: present };
+  const current = execution.revision - 1;
+  if (compactedRevision === 0 || compactedRevision > current) return { kind: "wrongRevision", revision: current };
   if (compactedRevision <= execution.compactedRevision)
     return { kind: "alreadyCompacted", compactedRevision: execution.compactedRevision };
   execution.compactedRevision = compactedRevision;
@@ -190,18 +197,18 @@ function* prepareTransaction(execution: Execution, transaction: Transaction): St
   for (const change of draft.changes)
     if (change.kind === "put" && change.ttlMs === 0 && change.record.leaseId !== 0)
       puts.push({ key: change.key, value: change.record.value, leaseId: change.record.leaseId });
-  const refusal = leaseRefusal(execution, puts);
-  return refusal === null ? () => stageDraft(execution, draft) : unchanged(refusal);
+  const rejection = validateLeasedPuts(execution, puts);
+  return rejection === null ? () => stageDraft(execution, draft) : unchanged(rejection);
 }
 
 function* stageDraft(execution: Execution, draft: Draft): Steps<ExecutionOutcome> {
   const { batch, itemsPerStep, revision, time } = execution;
-  batch.expect(draft.changedKeys);
+  batch.expectChanges(draft.changedKeys);
   let ordinal = 0;
   for (const change of draft.changes) {
     if (change.kind === "delete") {
       for (const { key, value: row } of change.rows) {
-        if (isRest(ordinal, itemsPerStep)) yield null;
+        if (shouldYield(ordinal, itemsPerStep)) yield null;
         batch.delete(key, row, { revision, ordinal: ordinal++ }, time);
       }
       continue;
@@ -222,35 +229,35 @@ interface LeasedPut {
 }
 
 /** Returns why these keys cannot all be attached to their leases; null if they can. */
-function leaseRefusal({ batch, limits }: Execution, puts: readonly LeasedPut[]): Refusal | null {
+function validateLeasedPuts({ batch, limits }: Execution, puts: readonly LeasedPut[]): Rejection | null {
   const added = new Map<number, { keys: number; bytes: number }>();
   for (const { key, value, leaseId } of puts) {
     const lease = batch.leases.get(leaseId);
     if (lease === undefined) return { kind: "leaseNotFound", leaseId };
     const sum = added.get(leaseId) ?? { keys: lease.keys, bytes: lease.bytes };
     added.set(leaseId, sum);
-    const present = batch.present(key);
-    const isAttached = present?.leaseId === leaseId;
+    const current = batch.present(key);
+    const isAttached = current?.leaseId === leaseId;
     if (!isAttached) sum.keys++;
-    sum.bytes += isAttached ? value.length - present.value.length : leaseBytesOf(key, value.length);
+    sum.bytes += isAttached ? value.length - current.value.length : leaseBytesOf(key, value.length);
     if (sum.keys > limits.leaseKeysMax || sum.bytes > limits.leaseBytesMax) return { kind: "leaseFull", leaseId };
   }
   return null;
 }
 
-function holds(condition: Condition, present: ValueRecord | undefined): boolean {
+function holds(condition: Condition, current: ValueRecord | undefined): boolean {
   switch (condition.kind) {
     case "none":
       return true;
     case "absent":
-      return present === undefined;
+      return current === undefined;
     case "present":
-      return present !== undefined;
+      return current !== undefined;
     case "modRevision":
-      return present?.modRevision === condition.revision;
+      return current?.modRevision === condition.revision;
   }
 }
 
-function conditionFailed(present: ValueRecord | undefined): ExecutionOutcome {
-  return { result: { kind: "conditionFailed", modRevision: present?.modRevision ?? 0 }, changed: false };
+function conditionFailed(current: ValueRecord | undefined): ExecutionOutcome {
+  return { result: { kind: "conditionFailed", modRevision: current?.modRevision ?? 0 }, changed: false };
 }

@@ -8,7 +8,7 @@ import type { Principal } from "../command.ts";
 import type { MachineLimits } from "../limits.ts";
 import type { Result } from "../result.ts";
 import type { Steps } from "../rows/steps.ts";
-import type { SettingTable } from "../setting.ts";
+import type { MetadataTable } from "../setting.ts";
 import type { ResultCodec } from "./idempotency.ts";
 import type { StagedBatch } from "./staged-batch.ts";
 import type { WriteSessions } from "./write-session.ts";
@@ -17,7 +17,7 @@ import type { WriteSessions } from "./write-session.ts";
 export interface Execution {
   readonly batch: StagedBatch;
   readonly writeSessions: WriteSessions;
-  readonly settings: SettingTable;
+  readonly metadata: MetadataTable;
   readonly codec: ResultCodec;
   readonly limits: MachineLimits;
   /** The number of keys read or changed between two yields. */
@@ -44,9 +44,9 @@ export interface ExecutionOutcome {
 export type Staging = () => ExecutionOutcome | Steps<ExecutionOutcome>;
 
 /** Runs a `Staging` to completion. */
-export function* staged(staging: Staging): Steps<ExecutionOutcome> {
-  const made = staging();
-  return "result" in made ? made : yield* made;
+export function* runStaging(staging: Staging): Steps<ExecutionOutcome> {
+  const outcome = staging();
+  return "result" in outcome ? outcome : yield* outcome;
 }
 
 export function unchanged(result: Result): Staging {
@@ -54,6 +54,6 @@ export function unchanged(result: Result): Staging {
 }
 
 /** Whether enough changes were staged since the last yield to yield again. */
-export function isRest(ordinal: number, itemsPerStep: number): boolean {
+export function shouldYield(ordinal: number, itemsPerStep: number): boolean {
   return ordinal > 0 && ordinal % itemsPerStep === 0;
 }

@@ -14,7 +14,14 @@
 import type { Idempotency } from "../command.ts";
 import { type MachineLimits, requestHashBytes } from "../limits.ts";
 import { type Result, resultFromWire, resultToWire } from "../result.ts";
-import { compareBytes, readWhole, sessionKey, sessionQueueKey, viewOf, writeWhole } from "../rows/keys.ts";
+import {
+  compareBytes,
+  idempotencyQueueKey,
+  idempotencyRecordKey,
+  readUint64,
+  viewOf,
+  writeUint64,
+} from "../rows/keys.ts";
 import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { StagedRows } from "../rows/staged-rows.ts";
 
@@ -24,27 +31,27 @@ export interface ResultCodec {
   decode(bytes: Uint8Array): unknown;
 }
 
-export interface SessionCounters {
+export interface IdempotencyCounters {
   /** The number of the oldest record. */
-  readonly sessionsFrom: number;
+  readonly idempotencyFrom: number;
   /** The number of the next record. */
-  readonly sessionsEnd: number;
+  readonly idempotencyEnd: number;
   /** The size of all record rows and queue rows. */
-  readonly sessionBytes: number;
+  readonly idempotencyBytes: number;
 }
 
-export interface Remembered {
+export interface SavedResult {
   readonly result: Result;
   readonly revision: number;
 }
 
 /** Saves the results of commands that may be retried. */
-export interface Memory<Repeatable extends Idempotency> {
+export interface ResultStore<Repeatable extends Idempotency> {
   /** The command's first result, or why it must not run; undefined if it should run. */
-  find(command: Repeatable, time: number): Remembered | "mismatch" | "forgotten" | undefined;
+  find(command: Repeatable, time: number): SavedResult | "mismatch" | "forgotten" | undefined;
   /** Whether there is capacity for this command's result. Called only for a command that is about to run. */
   admit(command: Repeatable, time: number): boolean;
-  remember(command: Repeatable, executed: Remembered, time: number): void;
+  save(command: Repeatable, executed: SavedResult, time: number): void;
 }
 
 const formatVersion = 1;
@@ -54,7 +61,7 @@ const queueHeaderBytes = 12;
 const expiredPerCommand = 4;
 const expiredPerCommandMax = 64;
 
-export class SessionTable implements Memory<Idempotency> {
+export class IdempotencyTable implements ResultStore<Idempotency> {
   readonly #rows: StagedRows;
   readonly #crc32: Crc32;
   readonly #codec: ResultCodec;
@@ -65,25 +72,25 @@ export class SessionTable implements Memory<Idempotency> {
 
   constructor(
     rows: StagedRows,
-    counters: SessionCounters,
+    counters: IdempotencyCounters,
     { crc32, codec, limits }: { readonly crc32: Crc32; readonly codec: ResultCodec; readonly limits: MachineLimits },
   ) {
     this.#rows = rows;
     this.#crc32 = crc32;
     this.#codec = codec;
     this.#limits = limits;
-    this.#from = counters.sessionsFrom;
-    this.#end = counters.sessionsEnd;
-    this.#bytes = counters.sessionBytes;
+    this.#from = counters.idempotencyFrom;
+    this.#end = counters.idempotencyEnd;
+    this.#bytes = counters.idempotencyBytes;
   }
 
-  get counters(): SessionCounters {
-    return { sessionsFrom: this.#from, sessionsEnd: this.#end, sessionBytes: this.#bytes };
+  get counters(): IdempotencyCounters {
+    return { idempotencyFrom: this.#from, idempotencyEnd: this.#end, idempotencyBytes: this.#bytes };
   }
 
   /** The first result for this key; "mismatch" if the key was used for another request. */
-  find({ key, requestHash }: Idempotency): Remembered | "mismatch" | undefined {
-    const rowKey = sessionKey(key);
+  find({ key, requestHash }: Idempotency): SavedResult | "mismatch" | undefined {
+    const rowKey = idempotencyRecordKey(key);
     const row = this.#rows.get(rowKey);
     if (row === undefined) return undefined;
     const view = this.#verified(rowKey, row, headerBytes);
@@ -91,24 +98,24 @@ export class SessionTable implements Memory<Idempotency> {
     if (compareBytes(row.subarray(5, 5 + requestHashBytes), requestHash) !== 0) return "mismatch";
     const wire = this.#codec.decode(row.subarray(headerBytes));
     if (!Array.isArray(wire)) throw new RecordFormatError("an idempotency record without a result");
-    return { result: resultFromWire(wire), revision: readWhole(view, 13 + requestHashBytes) };
+    return { result: resultFromWire(wire), revision: readUint64(view, 13 + requestHashBytes) };
   }
 
   /** Expires old records. The last record admitted may exceed the limit. */
   admit(_command: Idempotency, time: number): boolean {
     this.#expire(time);
-    return this.#hasRoom();
+    return this.#hasCapacity();
   }
 
   #expire(time: number): void {
-    for (let gone = 0; gone < expiredPerCommandMax && this.#from < this.#end; gone++) {
-      if (gone >= expiredPerCommand && this.#hasRoom()) return;
-      const queueKey = sessionQueueKey(this.#from);
+    for (let expired = 0; expired < expiredPerCommandMax && this.#from < this.#end; expired++) {
+      if (expired >= expiredPerCommand && this.#hasCapacity()) return;
+      const queueKey = idempotencyQueueKey(this.#from);
       const queued = this.#rows.get(queueKey);
       if (queued === undefined) throw new RecordFormatError(`idempotency record ${this.#from} is not in the queue`);
       const view = this.#verified(queueKey, queued, queueHeaderBytes);
-      if (readWhole(view, 4) > time - this.#limits.sessionAgeMin) return;
-      const rowKey = sessionKey(queued.subarray(queueHeaderBytes));
+      if (readUint64(view, 4) > time - this.#limits.sessionAgeMin) return;
+      const rowKey = idempotencyRecordKey(queued.subarray(queueHeaderBytes));
       const row = this.#rows.get(rowKey);
       if (row === undefined) throw new RecordFormatError(`idempotency record ${this.#from} is not there`);
       this.#bytes -= bytesOf(rowKey, row) + bytesOf(queueKey, queued);
@@ -118,26 +125,26 @@ export class SessionTable implements Memory<Idempotency> {
     }
   }
 
-  #hasRoom(): boolean {
-    return this.#bytes < this.#limits.sessionBytesMax;
+  #hasCapacity(): boolean {
+    return this.#bytes < this.#limits.idempotencyBytesMax;
   }
 
-  remember({ key, requestHash }: Idempotency, { result, revision }: Remembered, time: number): void {
+  save({ key, requestHash }: Idempotency, { result, revision }: SavedResult, time: number): void {
     const number = this.#end++;
-    const bytes = keptResult(result, this.#codec, this.#limits.sessionResultBytesMax);
-    const rowKey = sessionKey(key);
+    const bytes = encodeSavedResult(result, this.#codec, this.#limits.sessionResultBytesMax);
+    const rowKey = idempotencyRecordKey(key);
     const row = new Uint8Array(headerBytes + bytes.length);
     const view = viewOf(row);
     row[4] = formatVersion;
     row.set(requestHash, 5);
-    writeWhole(view, 5 + requestHashBytes, number);
-    writeWhole(view, 13 + requestHashBytes, revision);
+    writeUint64(view, 5 + requestHashBytes, number);
+    writeUint64(view, 13 + requestHashBytes, revision);
     row.set(bytes, headerBytes);
     view.setUint32(0, this.#crc32(row.subarray(4), this.#crc32(rowKey)));
-    const queueKey = sessionQueueKey(number);
+    const queueKey = idempotencyQueueKey(number);
     const queued = new Uint8Array(queueHeaderBytes + key.length);
     const queueView = viewOf(queued);
-    writeWhole(queueView, 4, time);
+    writeUint64(queueView, 4, time);
     queued.set(key, queueHeaderBytes);
     queueView.setUint32(0, this.#crc32(queued.subarray(4), this.#crc32(queueKey)));
     this.#rows.set(rowKey, row);
@@ -154,7 +161,7 @@ export class SessionTable implements Memory<Idempotency> {
 }
 
 /** Encodes a result for saving. Only transactions return stored data; every other result is small. */
-export function keptResult(result: Result, codec: ResultCodec, bytesMax: number): Uint8Array {
+export function encodeSavedResult(result: Result, codec: ResultCodec, bytesMax: number): Uint8Array {
   const bytes = codec.encode(resultToWire(result));
   if (result.kind !== "txn" || bytes.length <= bytesMax) return bytes;
   return codec.encode(resultToWire({ ...result, results: null }));

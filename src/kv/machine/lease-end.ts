@@ -6,10 +6,10 @@
 import type { DueLease, Operation } from "../command.ts";
 import { RecordFormatError } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
-import { type Execution, isRest, type Staging, unchanged } from "./execution.ts";
+import { type Execution, type Staging, shouldYield, unchanged } from "./execution.ts";
 import { dueTimeOf, type LeaseRecord } from "./lease.ts";
 
-interface Ending {
+interface EndedLease {
   readonly leaseId: number;
   readonly lease: LeaseRecord;
   readonly keys: readonly Uint8Array[];
@@ -31,38 +31,38 @@ export function* prepareLeaseEnd(
 /** Expires the leases that are due, in order, up to the limits of one command. */
 export function* prepareLeaseEnds(execution: Execution, due: readonly DueLease[]): Steps<Staging> {
   const { batch, limits, itemsPerStep } = execution;
-  const endings = new Map<number, Ending>();
+  const endedLeases = new Map<number, EndedLease>();
   let keys = 0;
   let bytes = 0;
   for (const [ordinal, each] of due.entries()) {
-    if (isRest(ordinal, itemsPerStep)) yield null;
+    if (shouldYield(ordinal, itemsPerStep)) yield null;
     const { leaseId } = each;
     const lease = batch.leases.get(leaseId);
-    if (lease === undefined || endings.has(leaseId) || !isDue(execution, each, lease)) continue;
+    if (lease === undefined || endedLeases.has(leaseId) || !isDue(execution, each, lease)) continue;
     keys += lease.keys;
     bytes += lease.bytes;
     const isFull = keys > limits.expiredKeysMax || bytes > limits.expiredBytesMax;
-    if (isFull && endings.size > 0) break;
-    endings.set(leaseId, { leaseId, lease, keys: yield* batch.leases.keysOf(leaseId, lease) });
+    if (isFull && endedLeases.size > 0) break;
+    endedLeases.set(leaseId, { leaseId, lease, keys: yield* batch.leases.keysOf(leaseId, lease) });
   }
-  return stagingOf(execution, [...endings.values()]);
+  return stagingOf(execution, [...endedLeases.values()]);
 }
 
 function isDue({ time, termStartTime }: Execution, { renewal }: DueLease, lease: LeaseRecord): boolean {
   return lease.renewal === renewal && time >= dueTimeOf(lease, termStartTime);
 }
 
-function stagingOf(execution: Execution, endings: readonly Ending[]): Staging {
-  const keys = endings.reduce((sum, ending) => sum + ending.keys.length, 0);
+function stagingOf(execution: Execution, endedLeases: readonly EndedLease[]): Staging {
+  const keys = endedLeases.reduce((sum, ended) => sum + ended.keys.length, 0);
   return function* () {
-    execution.batch.expect(keys);
+    execution.batch.expectChanges(keys);
     let deleted = 0;
-    for (const ending of endings) {
-      for (const key of ending.keys) {
-        if (isRest(deleted, execution.itemsPerStep)) yield null;
-        deleteKey(execution, ending.leaseId, key, deleted++);
+    for (const ended of endedLeases) {
+      for (const key of ended.keys) {
+        if (shouldYield(deleted, execution.itemsPerStep)) yield null;
+        deleteKey(execution, ended.leaseId, key, deleted++);
       }
-      execution.batch.leases.remove(ending.leaseId, ending.lease);
+      execution.batch.leases.remove(ended.leaseId, ended.lease);
     }
     return { result: { kind: "leaseEnded", deleted }, changed: deleted > 0 };
   };

@@ -6,14 +6,14 @@
  * Stored form: for each prefix, its length (2 bytes) and its bytes.
  */
 
-import type { Rights } from "../permission.ts";
+import type { Permissions } from "../permission.ts";
 import { isInRange, rangeOfPrefix } from "../transaction.ts";
 
 /** The first cluster version in which new leases record an owner. */
-export const leaseOwnerLevel = 5;
+export const leaseOwnerClusterVersion = 5;
 
 /** Undefined for a token that may write every key: such an owner would restrict nothing. */
-export function encodeOwner({ admin, write }: Rights): Uint8Array | undefined {
+export function encodeOwner({ admin, write }: Permissions): Uint8Array | undefined {
   if (admin || write.some((prefix) => prefix.length === 0)) return undefined;
   const owner = new Uint8Array(write.reduce((sum, prefix) => sum + 2 + prefix.length, 0));
   let at = 0;

@@ -22,9 +22,9 @@ import {
   keyOfAttachment,
   leaseKey,
   putUint32,
-  putWhole,
+  putUint64,
   uint32At,
-  wholeAt,
+  uint64At,
 } from "../rows/keys.ts";
 import { isBefore, overlaid, RowsMissingError } from "../rows/read-ahead.ts";
 import { type Crc32, RecordFormatError } from "../rows/record.ts";
@@ -55,11 +55,11 @@ export function encodeLease(rowKey: Uint8Array, lease: LeaseRecord, crc32: Crc32
   const row = allocate(rowBytes + (owner?.length ?? 0));
   row[4] = owner === undefined ? formatVersions.plain : formatVersions.owned;
   row[5] = lease.implicit ? 1 : 0;
-  putWhole(row, 6, lease.ttlMs);
-  putWhole(row, 14, lease.renewedTime);
-  putWhole(row, 22, lease.renewal);
-  putWhole(row, 30, lease.keys);
-  putWhole(row, 38, lease.bytes);
+  putUint64(row, 6, lease.ttlMs);
+  putUint64(row, 14, lease.renewedTime);
+  putUint64(row, 22, lease.renewal);
+  putUint64(row, 30, lease.keys);
+  putUint64(row, 38, lease.bytes);
   if (owner !== undefined) row.set(owner, rowBytes);
   putUint32(row, 0, crc32(row.subarray(4), crc32(rowKey)));
   return row;
@@ -74,11 +74,11 @@ export function decodeLease(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
     throw new RecordFormatError(`a lease of format ${row[4] ?? 0}`);
   const lease = {
     implicit: row[5] === 1,
-    ttlMs: wholeAt(row, 6),
-    renewedTime: wholeAt(row, 14),
-    renewal: wholeAt(row, 22),
-    keys: wholeAt(row, 30),
-    bytes: wholeAt(row, 38),
+    ttlMs: uint64At(row, 6),
+    renewedTime: uint64At(row, 14),
+    renewal: uint64At(row, 22),
+    keys: uint64At(row, 30),
+    bytes: uint64At(row, 38),
   };
   return isOwned ? { ...lease, owner: row.subarray(rowBytes) } : lease;
 }
@@ -137,31 +137,31 @@ export class LeaseTable {
 
   /** The lease must exist. */
   attach(leaseId: number, key: Uint8Array, bytes: number): void {
-    const lease = this.#present(leaseId);
+    const lease = this.#existing(leaseId);
     this.#change(leaseId, { key: attachmentKey(leaseId, key), value: attached });
     this.#set(leaseId, { ...lease, keys: lease.keys + 1, bytes: lease.bytes + bytes });
   }
 
   /** Adds `bytes` to the lease's size after one of its keys was overwritten. */
   resize(leaseId: number, bytes: number): void {
-    const lease = this.#present(leaseId);
+    const lease = this.#existing(leaseId);
     this.#set(leaseId, { ...lease, bytes: lease.bytes + bytes });
   }
 
   detach(leaseId: number, key: Uint8Array, bytes: number): void {
-    const lease = this.#present(leaseId);
+    const lease = this.#existing(leaseId);
     this.#change(leaseId, { key: attachmentKey(leaseId, key), value: null });
     this.#set(leaseId, { ...lease, keys: lease.keys - 1, bytes: lease.bytes - bytes });
     if (lease.implicit && lease.keys === 1) this.#emptied.push(leaseId);
   }
 
   /** Deletes only the attachment row, for a lease that this command removes. */
-  forget(leaseId: number, key: Uint8Array): void {
+  dropAttachment(leaseId: number, key: Uint8Array): void {
     this.#rows.set(attachmentKey(leaseId, key), null);
   }
 
   /** Called after each command. Removes implicit leases that have lost their key and not gained another. */
-  settle(): void {
+  removeEmptied(): void {
     for (let leaseId = this.#emptied.pop(); leaseId !== undefined; leaseId = this.#emptied.pop()) {
       const lease = this.get(leaseId);
       if (lease?.keys === 0) this.remove(leaseId, lease);
@@ -208,7 +208,7 @@ export class LeaseTable {
     this.#rows.set(change.key, change.value);
   }
 
-  #present(leaseId: number): LeaseRecord {
+  #existing(leaseId: number): LeaseRecord {
     const lease = this.get(leaseId);
     if (lease === undefined) throw new RecordFormatError(`a key is attached to lease ${leaseId}, which is not there`);
     return lease;
@@ -226,10 +226,10 @@ export class LeaseTable {
 }
 
 /** Retries `read` each time the missing rows have been loaded. */
-function* whenRead<Found>(look: () => Found): Steps<Found> {
+function* whenRead<Found>(read: () => Found): Steps<Found> {
   for (;;) {
     try {
-      return look();
+      return read();
     } catch (error) {
       if (!(error instanceof RowsMissingError)) throw error;
       yield error;

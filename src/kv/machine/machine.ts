@@ -18,12 +18,12 @@ import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { RowChange, RowChanges, RowReader } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { WriteSessionCounters } from "../rows/write-session-row.ts";
-import { type ChangedSetting, SettingTable } from "../setting.ts";
-import { judge } from "./authorize.ts";
+import { type ChangedMetadataItem, MetadataTable } from "../setting.ts";
+import { authorize } from "./authorize.ts";
 import { executeSmall, isSmall, prepare } from "./execute.ts";
-import { type Execution, type ExecutionOutcome, staged } from "./execution.ts";
-import { type Memory, type Remembered, type ResultCodec, SessionTable } from "./idempotency.ts";
-import { leaseOwnerLevel } from "./lease-owner.ts";
+import { type Execution, type ExecutionOutcome, runStaging } from "./execution.ts";
+import { IdempotencyTable, type ResultCodec, type ResultStore, type SavedResult } from "./idempotency.ts";
+import { leaseOwnerClusterVersion } from "./lease-owner.ts";
 import { StagedBatch } from "./staged-batch.ts";
 import type { Trim } from "./trim.ts";
 import { WriteSessions } from "./write-session.ts";
@@ -37,7 +37,7 @@ interface EntryStamp {
 export type MachineEntry = EntryStamp &
   /** `clusterVersion` is the one in effect at this entry; default 1. */
   (
-    | { readonly kind: "command"; readonly command: Command; readonly level?: number }
+    | { readonly kind: "command"; readonly command: Command; readonly clusterVersion?: number }
     | { readonly kind: "noop" }
     /** `configuration` is the complete configuration after the change, as opaque bytes. */
     | { readonly kind: "configuration"; readonly configuration: Uint8Array }
@@ -53,18 +53,18 @@ export interface OwnResult {
 // Every node records its state hash after the same entries, so that nodes can compare their states.
 
 /** The same on every node that has applied the log up to `index`. */
-export interface StateMark {
+export interface StateHashCheckpoint {
   readonly index: LogIndex;
   readonly revision: number;
   readonly stateHash: number;
 }
 
 /** The cluster time between two checkpoints while entries keep arriving. */
-export const markPeriodMs = 10_000;
+export const stateHashPeriodMs = 10_000;
 
 /** Whether a checkpoint follows an entry with the timestamp `time`, given the previous entry's timestamp. */
-export function isMarked(previous: ClusterTime, time: ClusterTime): boolean {
-  return Math.floor(time / markPeriodMs) > Math.floor(previous / markPeriodMs);
+export function isStateHashDue(previous: ClusterTime, time: ClusterTime): boolean {
+  return Math.floor(time / stateHashPeriodMs) > Math.floor(previous / stateHashPeriodMs);
 }
 
 export interface AppliedBatch {
@@ -75,11 +75,11 @@ export interface AppliedBatch {
   /** The earliest cluster time at which a lease granted or renewed in the batch can expire; Infinity if none. */
   readonly earliestDue: number;
   /** The state hash checkpoints within the batch, in order. */
-  readonly marks: readonly StateMark[];
+  readonly checkpoints: readonly StateHashCheckpoint[];
   /** Null if the batch did not touch them. */
   readonly writeSessions: Readonly<WriteSessionCounters> | null;
   /** The metadata changes, in order. */
-  readonly settings: readonly ChangedSetting[];
+  readonly metadata: readonly ChangedMetadataItem[];
 }
 
 export interface BatchOptions {
@@ -114,14 +114,14 @@ export function* applyBatch(
 ): Steps<AppliedBatch> {
   const { crc32, limits, readAhead } = options;
   const batch = new StagedBatch(before, { reader, readAhead, crc32 }, options.changesMax);
-  const sessions = new SessionTable(batch.rows, before, options);
+  const idempotencyTable = new IdempotencyTable(batch.rows, before, options);
   let { appliedIndex, appliedTerm, time, termStartTime } = before;
   const writeSessions = new WriteSessions(batch.rows, options);
-  const settings = new SettingTable(batch.rows, options);
+  const metadata = new MetadataTable(batch.rows, options);
   const execution: Execution = {
     batch,
     writeSessions,
-    settings,
+    metadata,
     codec: options.codec,
     limits,
     itemsPerStep: options.itemsPerStep,
@@ -133,7 +133,7 @@ export function* applyBatch(
     compactedRevision: before.compactedRevision,
   };
   const results: OwnResult[] = [];
-  const marks: StateMark[] = [];
+  const checkpoints: StateHashCheckpoint[] = [];
   let configuration: Uint8Array | null = null;
   for (const entry of entries) {
     if (batch.changes >= options.changesMax) break;
@@ -143,48 +143,64 @@ export function* applyBatch(
     if (entry.kind === "configuration") configuration = entry.configuration;
     if (entry.kind === "command") {
       const { origin, sequence, principal } = entry.command;
-      execution.leaseOwner = (entry.level ?? 1) >= leaseOwnerLevel ? principal : undefined;
+      execution.leaseOwner = (entry.clusterVersion ?? 1) >= leaseOwnerClusterVersion ? principal : undefined;
       const isFirst = appliedIndex === before.appliedIndex;
       const executed =
-        executedAtOnce(execution, entry.command) ??
+        tryExecuteSmall(execution, entry.command) ??
         (isFirst
-          ? yield* executeCommand(execution, sessions, entry.command)
-          : yield* executedUnlessMissing(execution, sessions, entry.command));
+          ? yield* executeCommand(execution, idempotencyTable, entry.command)
+          : yield* tryExecute(execution, idempotencyTable, entry.command));
       if (executed === null) break;
       if (origin === options.origin) results.push({ sequence, revision: executed.revision, result: executed.result });
     }
     appliedIndex = execution.index;
     appliedTerm = entry.term;
-    if (isMarked(time, entry.time)) {
-      marks.push({ index: appliedIndex, revision: execution.revision - 1, stateHash: batch.stateHash });
+    if (isStateHashDue(time, entry.time)) {
+      checkpoints.push({ index: appliedIndex, revision: execution.revision - 1, stateHash: batch.stateHash });
     }
     time = entry.time;
     termStartTime = execution.termStartTime;
   }
-  const writeSessionCounters = writeSessions.settle();
+  const writeSessionCounters = writeSessions.flush();
   if (configuration !== null) batch.putRow(configurationRow(configuration, crc32));
   if (options.trim !== null) batch.trim(options.trim);
   const revision = execution.revision - 1;
   const { compactedRevision } = execution;
-  const after = { appliedIndex, appliedTerm, time, termStartTime, revision, compactedRevision, ...sessions.counters };
+  const after = {
+    appliedIndex,
+    appliedTerm,
+    time,
+    termStartTime,
+    revision,
+    compactedRevision,
+    ...idempotencyTable.counters,
+  };
   const { rows, meta } = batch.finish(after, before.batch + 1);
   const { earliestDue } = batch.leases;
-  return { rows, meta, results, earliestDue, marks, writeSessions: writeSessionCounters, settings: settings.changes };
+  return {
+    rows,
+    meta,
+    results,
+    earliestDue,
+    checkpoints,
+    writeSessions: writeSessionCounters,
+    metadata: metadata.changes,
+  };
 }
 
 /** Executes a small command, as most are, without creating a generator. Returns null for other commands. */
-function executedAtOnce(execution: Execution, { principal, idempotency, operation }: Command): Remembered | null {
+function tryExecuteSmall(execution: Execution, { principal, idempotency, operation }: Command): SavedResult | null {
   if (principal !== undefined || idempotency !== undefined || !isSmall(operation)) return null;
-  return concluded(execution, executeSmall(execution, operation));
+  return finishCommand(execution, executeSmall(execution, operation));
 }
 
 /** Returns null if rows are missing. The batch then ends before this entry. */
-function* executedUnlessMissing(
+function* tryExecute(
   execution: Execution,
-  sessions: SessionTable,
+  idempotencyTable: IdempotencyTable,
   command: Command,
-): Steps<Remembered | null> {
-  const steps = executeCommand(execution, sessions, command);
+): Steps<SavedResult | null> {
+  const steps = executeCommand(execution, idempotencyTable, command);
   for (;;) {
     const step = steps.next();
     if (step.done === true) return step.value;
@@ -194,19 +210,23 @@ function* executedUnlessMissing(
 }
 
 /** Returns the result and the store's revision after it. A repeated command gets those of its first execution. */
-function* executeCommand(execution: Execution, sessions: SessionTable, command: Command): Steps<Remembered> {
+function* executeCommand(
+  execution: Execution,
+  idempotencyTable: IdempotencyTable,
+  command: Command,
+): Steps<SavedResult> {
   const { idempotency } = command;
-  if (idempotency === undefined) return yield* executeJudged(execution, command);
-  const { place } = idempotency;
-  if (place === undefined) return yield* executeOnce(execution, sessions, idempotency, command);
-  return yield* executeOnce(execution, execution.writeSessions, { ...idempotency, place }, command);
+  if (idempotency === undefined) return yield* authorizeAndExecute(execution, command);
+  const { position } = idempotency;
+  if (position === undefined) return yield* executeOnce(execution, idempotencyTable, idempotency, command);
+  return yield* executeOnce(execution, execution.writeSessions, { ...idempotency, position }, command);
 }
 
-function* executeJudged(execution: Execution, { principal, operation }: Command): Steps<Remembered> {
-  const refusal = yield* judge(execution, principal, operation);
-  if (refusal !== null) return concluded(execution, { result: refusal, changed: false });
+function* authorizeAndExecute(execution: Execution, { principal, operation }: Command): Steps<SavedResult> {
+  const rejection = yield* authorize(execution, principal, operation);
+  if (rejection !== null) return finishCommand(execution, { result: rejection, changed: false });
   const staging = yield* prepare(execution, operation);
-  return concluded(execution, yield* staged(staging));
+  return finishCommand(execution, yield* runStaging(staging));
 }
 
 /**
@@ -215,27 +235,28 @@ function* executeJudged(execution: Execution, { principal, operation }: Command)
  */
 function* executeOnce<Repeatable extends Idempotency>(
   execution: Execution,
-  memory: Memory<Repeatable>,
+  store: ResultStore<Repeatable>,
   idempotency: Repeatable,
   { principal, operation }: Command,
-): Steps<Remembered> {
-  const known = memory.find(idempotency, execution.time);
-  if (known === "mismatch") return concluded(execution, { result: { kind: "idempotencyMismatch" }, changed: false });
-  if (known === "forgotten") return concluded(execution, { result: { kind: "sessionForgotten" }, changed: false });
-  if (known !== undefined) return known;
-  const refusal = yield* judge(execution, principal, operation);
-  if (refusal !== null) return concluded(execution, { result: refusal, changed: false });
+): Steps<SavedResult> {
+  const saved = store.find(idempotency, execution.time);
+  if (saved === "mismatch")
+    return finishCommand(execution, { result: { kind: "idempotencyMismatch" }, changed: false });
+  if (saved === "forgotten") return finishCommand(execution, { result: { kind: "sessionForgotten" }, changed: false });
+  if (saved !== undefined) return saved;
+  const rejection = yield* authorize(execution, principal, operation);
+  if (rejection !== null) return finishCommand(execution, { result: rejection, changed: false });
   const staging = yield* prepare(execution, operation);
-  const hasRoom = memory.admit(idempotency, execution.time);
-  if (!hasRoom) return concluded(execution, { result: { kind: "sessionsFull" }, changed: false });
-  const executed = concluded(execution, yield* staged(staging));
-  memory.remember(idempotency, executed, execution.time);
+  const hasCapacity = store.admit(idempotency, execution.time);
+  if (!hasCapacity) return finishCommand(execution, { result: { kind: "sessionsFull" }, changed: false });
+  const executed = finishCommand(execution, yield* runStaging(staging));
+  store.save(idempotency, executed, execution.time);
   return executed;
 }
 
-function concluded(execution: Execution, { result, changed }: ExecutionOutcome): Remembered {
+function finishCommand(execution: Execution, { result, changed }: ExecutionOutcome): SavedResult {
   if (changed) execution.revision++;
-  execution.batch.leases.settle();
+  execution.batch.leases.removeEmptied();
   return { result, revision: execution.revision - 1 };
 }
 
@@ -250,7 +271,7 @@ export function configurationRow(configuration: Uint8Array, crc32: Crc32): RowCh
 /** The bytes that `configurationRow` was given. Throws `RecordFormatError` when the row does not verify. */
 export function configurationOf(row: Uint8Array, crc32: Crc32): Uint8Array {
   const bytes = row.subarray(4);
-  const sealed = row.length >= 4 && new DataView(row.buffer, row.byteOffset).getUint32(0) === crc32(bytes);
-  if (!sealed) throw new RecordFormatError("the checksum of the configuration's row is wrong");
+  const isValid = row.length >= 4 && new DataView(row.buffer, row.byteOffset).getUint32(0) === crc32(bytes);
+  if (!isValid) throw new RecordFormatError("the checksum of the configuration's row is wrong");
   return bytes;
 }

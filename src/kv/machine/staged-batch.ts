@@ -94,12 +94,12 @@ export class StagedBatch {
 
   /** The key's record after the commands so far; undefined if it does not exist. */
   present(key: Uint8Array): ValueRecord | undefined {
-    const { record } = this.#look(key);
+    const { record } = this.#lookUp(key);
     return record?.kind === "value" ? record : undefined;
   }
 
   put(key: Uint8Array, value: Uint8Array, leaseId: number, position: ChangePosition, time: number): void {
-    const staged = this.#look(key);
+    const staged = this.#lookUp(key);
     const old = staged.record?.kind === "value" ? staged.record : undefined;
     const oldBytes = staged.row?.length ?? 0;
     const createRevision = old?.createRevision ?? position.revision;
@@ -110,7 +110,7 @@ export class StagedBatch {
     const record: ValueRecord = { kind: "value", hash, createRevision, modRevision, version, leaseId, value, row };
     const change: Change = { key: staged.key, after: row, before: staged.row };
     this.#set(staged, row, record);
-    this.#note(change, { removed: old?.hash ?? 0, added: hash }, position, time);
+    this.#recordChange(change, { removed: old?.hash ?? 0, added: hash }, position, time);
     const oldLeaseId = old?.leaseId ?? 0;
     if (oldLeaseId === 0 && leaseId === 0) return;
     const bytes = encoded.row.length;
@@ -120,7 +120,7 @@ export class StagedBatch {
   }
 
   /** Announces that the current command will make this many changes and read no more keys. */
-  expect(changes: number): void {
+  expectChanges(changes: number): void {
     this.#isLast = this.#changes + changes >= this.#changesMax;
   }
 
@@ -134,13 +134,13 @@ export class StagedBatch {
   /** Like `delete`, for a key whose lease the same command removes. The lease's counters are not updated. */
   deleteWithLease(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
     this.#delete(key, row, position, time);
-    this.leases.forget(leaseIdOfRow(row), key);
+    this.leases.dropAttachment(leaseIdOfRow(row), key);
   }
 
   #delete(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
     const encoded = encodeDeleted(key, position.revision, this.#crc32);
     this.#setDeleted(key, encoded.row, position.revision);
-    this.#note({ key, after: encoded.row, before: row }, { removed: hashOfRow(row), added: 0 }, position, time);
+    this.#recordChange({ key, after: encoded.row, before: row }, { removed: hashOfRow(row), added: 0 }, position, time);
   }
 
   /** The existing keys in the range, in order. Throws `RowsMissingError` on reaching rows that are not loaded. */
@@ -168,7 +168,7 @@ export class StagedBatch {
     this.#historyBytes -= trim.bytes;
     this.#historyFrom = trim.historyFrom;
     for (const { key, revision } of trim.deletions) {
-      const staged = this.#look(key);
+      const staged = this.#lookUp(key);
       if (staged.record?.kind !== "deleted" || staged.record.modRevision !== revision) continue;
       staged.row = null;
       staged.record = null;
@@ -195,19 +195,19 @@ export class StagedBatch {
       compactedRevision: after.compactedRevision,
       termStartTime: after.termStartTime,
       leases: this.leases.count,
-      sessionsFrom: after.sessionsFrom,
-      sessionsEnd: after.sessionsEnd,
-      sessionBytes: after.sessionBytes,
+      idempotencyFrom: after.idempotencyFrom,
+      idempotencyEnd: after.idempotencyEnd,
+      idempotencyBytes: after.idempotencyBytes,
     };
     this.#rows.push({ key: metaKey, value: encodeMeta(meta, this.#crc32) });
     addNumberedRow(this.#rows, batch, meta.appliedIndex, this.#crc32);
     return { rows: this.#deleted.length === 0 ? this.#rows : new JoinedRows(this.#rows, this.#deleted), meta };
   }
 
-  #look(key: Uint8Array): Staged {
+  #lookUp(key: Uint8Array): Staged {
     const name = keyName(key);
-    const known = this.#staged.get(name);
-    if (known !== undefined) return known;
+    const existing = this.#staged.get(name);
+    if (existing !== undefined) return existing;
     const rowKey = currentKey(key);
     const row = this.#reader.get(rowKey) ?? null;
     const record = row === null ? null : decodeRecord(key, row, this.#crc32);
@@ -235,7 +235,7 @@ export class StagedBatch {
   }
 
   /** Adds the change to the history and the state hash. A hash of 0 means no record. */
-  #note(
+  #recordChange(
     change: Change,
     hashes: { readonly removed: number; readonly added: number },
     position: ChangePosition,

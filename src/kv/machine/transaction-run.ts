@@ -5,7 +5,7 @@
  */
 
 import type { MachineLimits } from "../limits.ts";
-import type { Refusal, TransactionResult } from "../result.ts";
+import type { Rejection, TransactionResult } from "../result.ts";
 import { compareBytes, type KeyRange, keyName, keyOfCurrent } from "../rows/keys.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
@@ -60,11 +60,11 @@ export function* draftTransaction(
   transaction: Transaction,
   source: RecordSource,
   options: DraftOptions,
-): Steps<Draft | Refusal> {
-  const drafting = new Drafting(source, options);
-  const done = yield* drafting.run(transaction);
-  if (drafting.tooLarge !== null) return { kind: "tooLarge", what: drafting.tooLarge };
-  const { changes, changedKeys } = drafting;
+): Steps<Draft | Rejection> {
+  const builder = new DraftBuilder(source, options);
+  const done = yield* builder.run(transaction);
+  if (builder.tooLarge !== null) return { kind: "tooLarge", what: builder.tooLarge };
+  const { changes, changedKeys } = builder;
   return { kind: "draft", ...done, changes, changedKeys };
 }
 
@@ -74,7 +74,7 @@ export function itemOf(key: Uint8Array, record: KeyRecord, values: boolean): Key
   return { key, value: values ? value : null, createRevision, modRevision, version, leaseId };
 }
 
-class Drafting {
+class DraftBuilder {
   readonly changes: DraftedChange[] = [];
   changedKeys = 0;
   /** Set once a limit is exceeded. Everything after that is discarded. */
@@ -150,24 +150,24 @@ class Drafting {
       .filter(({ key }) => isInRange(key, range))
       .sort((one, other) => (before(one.key, other.key) ? -1 : 1));
     /** Returns false once no more items fit. */
-    const take = ({ key, value }: Keyed<KeyRecord | null>): boolean => {
-      const hasRoom = (): boolean => items.length < limit && this.tooLarge === null;
-      if (value !== null && hasRoom()) items.push(this.#item(key, value, values));
-      return hasRoom();
+    const visit = ({ key, value }: Keyed<KeyRecord | null>): boolean => {
+      const hasCapacity = (): boolean => items.length < limit && this.tooLarge === null;
+      if (value !== null && hasCapacity()) items.push(this.#item(key, value, values));
+      return hasCapacity();
     };
     let next = 0;
-    const records = (left: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(left, order);
-    yield* each({ itemsPerStep, range, order, records }, (found) => {
+    const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(remaining, order);
+    yield* forEachRecord({ itemsPerStep, range, order, records }, (found) => {
       for (let change = drafted[next]; change !== undefined; change = drafted[next]) {
         const isSame = compareBytes(change.key, found.key) === 0;
         if (!isSame && !before(change.key, found.key)) break;
         next++;
-        if (isSame) return take(change);
-        if (!take(change)) return false;
+        if (isSame) return visit(change);
+        if (!visit(change)) return false;
       }
-      return this.#isDeleted(found.key) || take(found);
+      return this.#isDeleted(found.key) || visit(found);
     });
-    for (const change of drafted.slice(next)) take(change);
+    for (const change of drafted.slice(next)) visit(change);
     return items;
   }
 
@@ -183,8 +183,8 @@ class Drafting {
   *#deleteRange(range: KeyRange): Steps<number> {
     const { itemsPerStep } = this.#options;
     const rows = new PackedRows();
-    const records = (left: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(left, "asc");
-    yield* each({ itemsPerStep, range, order: "asc", records }, ({ key, value: record }) => {
+    const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => this.#source.records(remaining, "asc");
+    yield* forEachRecord({ itemsPerStep, range, order: "asc", records }, ({ key, value: record }) => {
       this.#countDeleted(key, record);
       rows.add(key, record.row);
       return this.tooLarge === null;
@@ -222,7 +222,7 @@ class Drafting {
   }
 }
 
-interface Walk<Value> {
+interface RecordScan<Value> {
   readonly itemsPerStep: number;
   readonly range: KeyRange;
   readonly order: Order;
@@ -230,24 +230,24 @@ interface Walk<Value> {
 }
 
 /** Visits records until `visit` returns false. If rows are missing, it resumes after the ones already visited. */
-function* each<Value>(
-  { itemsPerStep, range, order, records }: Walk<Value>,
-  take: (found: Keyed<Value>) => boolean,
+function* forEachRecord<Value>(
+  { itemsPerStep, range, order, records }: RecordScan<Value>,
+  visit: (found: Keyed<Value>) => boolean,
 ): Steps<void> {
-  let left = range;
-  for (let taken = 0; ; ) {
+  let remaining = range;
+  for (let visited = 0; ; ) {
     try {
-      for (const found of records(left)) {
-        if (!take(found)) return;
-        if (++taken % itemsPerStep === 0) yield null;
+      for (const found of records(remaining)) {
+        if (!visit(found)) return;
+        if (++visited % itemsPerStep === 0) yield null;
       }
       return;
     } catch (error) {
       if (!(error instanceof RowsMissingError)) throw error;
       const { scan, rest } = error;
       if (rest === scan) yield error;
-      else if (order === "asc") left = { ...left, from: keyOfCurrent(rest.from) };
-      else left = { ...left, to: keyOfCurrent(rest.to) };
+      else if (order === "asc") remaining = { ...remaining, from: keyOfCurrent(rest.from) };
+      else remaining = { ...remaining, to: keyOfCurrent(rest.to) };
     }
   }
 }

@@ -19,7 +19,7 @@ export interface HistoryLimits {
 }
 
 /** An oversized history is compacted by this extra fraction, so that compaction is rare. */
-const slackOfBytes = 1 / 32;
+const slackFraction = 1 / 32;
 
 export const historyAgeMax: number = 60 * 60 * 1000;
 export const historyRevisionsMin: number = 10_000;
@@ -91,7 +91,7 @@ export function planCompaction(
   limits: HistoryLimits,
   crc32: Crc32,
 ): number | null {
-  const bytesKept = isTooLarge(meta, limits) ? limits.bytesMax * (1 - slackOfBytes) : limits.bytesMax;
+  const bytesKept = isTooLarge(meta, limits) ? limits.bytesMax * (1 - slackFraction) : limits.bytesMax;
   let bytes = meta.historyBytes;
   let compactTo: number | null = null;
   for (const { key, value } of chunks) {

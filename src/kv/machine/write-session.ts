@@ -12,7 +12,7 @@
  * few at the front: idle ones are removed, the others move to the back. So expiry depends only on the log.
  */
 
-import type { Idempotency, SessionPlace } from "../command.ts";
+import type { Idempotency, SessionPosition } from "../command.ts";
 import type { MachineLimits } from "../limits.ts";
 import { type Result, resultFromWire } from "../result.ts";
 import {
@@ -39,11 +39,11 @@ import {
   type WriteSession,
   type WriteSessionCounters,
 } from "../rows/write-session-row.ts";
-import { keptResult, type Memory, type Remembered, type ResultCodec } from "./idempotency.ts";
+import { encodeSavedResult, type ResultCodec, type ResultStore, type SavedResult } from "./idempotency.ts";
 
 /** Queue entries checked per new session. More are checked only if there is no capacity otherwise. */
-const lookedAtPerCommand = 4;
-const lookedAtPerCommandMax = 16;
+const checkedPerCommand = 4;
+const checkedPerCommandMax = 16;
 
 /** A session that the batch has read. `session` is null if it does not exist. */
 interface Staged {
@@ -53,9 +53,9 @@ interface Staged {
 }
 
 /** A write in a session, identified by its number instead of an idempotency key. */
-export type NumberedWrite = Idempotency & { readonly place: SessionPlace };
+export type NumberedWrite = Idempotency & { readonly position: SessionPosition };
 
-export class WriteSessions implements Memory<NumberedWrite> {
+export class WriteSessions implements ResultStore<NumberedWrite> {
   readonly #rows: StagedRows;
   readonly #crc32: Crc32;
   readonly #codec: ResultCodec;
@@ -75,66 +75,69 @@ export class WriteSessions implements Memory<NumberedWrite> {
   }
 
   open(sessionId: Uint8Array, time: number): Result {
-    const staged = this.#look(sessionId);
+    const staged = this.#lookUp(sessionId);
     if (staged.session !== null) return { kind: "sessionOpened", sessionId };
-    this.#forgetSilent(time, lookedAtPerCommand);
+    this.#expireIdle(time, checkedPerCommand);
     const bytesMax = this.#limits.writeSessionsBytesMax / 2;
-    if (this.#count().bytes >= bytesMax) this.#forgetSilent(time, lookedAtPerCommandMax);
-    if (this.#count().bytes >= bytesMax) return { kind: "sessionsFull" };
+    if (this.#loadCounters().bytes >= bytesMax) this.#expireIdle(time, checkedPerCommandMax);
+    if (this.#loadCounters().bytes >= bytesMax) return { kind: "sessionsFull" };
     const session = { awaited: 1, next: 1, missing: new Set<number>(), outcomeBytes: 0, time };
     staged.session = session;
     staged.changed = true;
-    this.#count().bytes += sessionBytesOf(session);
-    this.#queue(sessionId);
+    this.#loadCounters().bytes += sessionBytesOf(session);
+    this.#enqueue(sessionId);
     return { kind: "sessionOpened", sessionId };
   }
 
   /** Changes nothing unless it returns a saved result. */
-  find({ key, requestHash, place }: NumberedWrite, time: number): Remembered | "mismatch" | "forgotten" | undefined {
-    const staged = this.#look(key);
+  find(
+    { key, requestHash, position }: NumberedWrite,
+    time: number,
+  ): SavedResult | "mismatch" | "forgotten" | undefined {
+    const staged = this.#lookUp(key);
     const { session } = staged;
-    if (session === null || place.number < session.awaited) return "forgotten";
-    if (place.number >= session.next || session.missing.has(place.number)) return undefined;
-    const rowKey = writeOutcomeKey(key, place.number);
+    if (session === null || position.number < session.awaited) return "forgotten";
+    if (position.number >= session.next || session.missing.has(position.number)) return undefined;
+    const rowKey = writeOutcomeKey(key, position.number);
     const outcome = decodeOutcome(rowKey, this.#outcome(rowKey), this.#crc32);
     if (compareBytes(outcome.requestHash, requestHash) !== 0) return "mismatch";
     const wire = this.#codec.decode(outcome.result);
     if (!Array.isArray(wire)) throw new RecordFormatError("a write of a session without a result");
-    this.#move(key, staged, session, place.awaited, time);
+    this.#advanceWindow(key, staged, session, position.awaited, time);
     return { result: resultFromWire(wire), revision: outcome.revision };
   }
 
   /** Frees space, and returns whether this write's outcome fits. The last one admitted may exceed the limit. */
-  admit({ key, place }: NumberedWrite, time: number): boolean {
-    const staged = this.#look(key);
-    this.#move(key, staged, present(staged), place.awaited, time);
+  admit({ key, position }: NumberedWrite, time: number): boolean {
+    const staged = this.#lookUp(key);
+    this.#advanceWindow(key, staged, existingSession(staged), position.awaited, time);
     const { writeSessionsBytesMax } = this.#limits;
-    if (this.#count().bytes >= writeSessionsBytesMax) this.#forgetSilent(time, lookedAtPerCommandMax);
-    return this.#count().bytes < writeSessionsBytesMax;
+    if (this.#loadCounters().bytes >= writeSessionsBytesMax) this.#expireIdle(time, checkedPerCommandMax);
+    return this.#loadCounters().bytes < writeSessionsBytesMax;
   }
 
-  remember({ key, requestHash, place }: NumberedWrite, { result, revision }: Remembered): void {
-    const { number } = place;
-    const session = present(this.#look(key));
+  save({ key, requestHash, position }: NumberedWrite, { result, revision }: SavedResult): void {
+    const { number } = position;
+    const session = existingSession(this.#lookUp(key));
     const bytesBefore = sessionBytesOf(session);
     for (; session.next <= number; session.next++) session.missing.add(session.next);
     session.missing.delete(number);
     const { sessionResultBytesMax, windowBytesMax, smallResultBytesMax } = this.#limits;
     const bytesLeft = Math.max(smallResultBytesMax, windowBytesMax - session.outcomeBytes);
     const bytesMax = Math.min(sessionResultBytesMax, bytesLeft);
-    const kept = keptResult(result, this.#codec, bytesMax);
+    const encoded = encodeSavedResult(result, this.#codec, bytesMax);
     const rowKey = writeOutcomeKey(key, number);
-    const row = encodeOutcome(rowKey, { requestHash, revision, result: kept }, this.#crc32);
+    const row = encodeOutcome(rowKey, { requestHash, revision, result: encoded }, this.#crc32);
     this.#rows.set(rowKey, row);
     const bytes = rowKey.length + row.length;
     session.outcomeBytes += bytes;
-    this.#count().bytes += bytes + sessionBytesOf(session) - bytesBefore;
+    this.#loadCounters().bytes += bytes + sessionBytesOf(session) - bytesBefore;
   }
 
   /**
    * Stages the changed rows. Called once, at the end of the batch. Returns null if the batch did not use the counters.
    */
-  settle(): WriteSessionCounters | null {
+  flush(): WriteSessionCounters | null {
     for (const { rowKey, session, changed } of this.#staged.values())
       if (changed) this.#rows.set(rowKey, session && encodeWriteSession(rowKey, session, this.#crc32));
     if (this.#counters === null) return null;
@@ -144,7 +147,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
   }
 
   /** Drops the outcomes below `awaited`, which the client no longer needs. */
-  #move(sessionId: Uint8Array, staged: Staged, session: WriteSession, awaited: number, time: number): void {
+  #advanceWindow(sessionId: Uint8Array, staged: Staged, session: WriteSession, awaited: number, time: number): void {
     staged.changed = true;
     session.time = time;
     if (awaited <= session.awaited) return;
@@ -157,7 +160,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
     }
     session.awaited = awaited;
     session.next = Math.max(session.next, awaited);
-    this.#count().bytes += sessionBytesOf(session) + session.outcomeBytes - bytesBefore;
+    this.#loadCounters().bytes += sessionBytesOf(session) + session.outcomeBytes - bytesBefore;
   }
 
   #outcome(rowKey: Uint8Array): Uint8Array {
@@ -167,39 +170,39 @@ export class WriteSessions implements Memory<NumberedWrite> {
   }
 
   /** Checks up to `checkedMax` sessions at the front of the queue, each at most once. */
-  #forgetSilent(time: number, lookedAtMax: number): void {
-    const counters = this.#count();
-    const end = Math.min(counters.queueEnd, counters.queueFrom + lookedAtMax);
+  #expireIdle(time: number, checkedMax: number): void {
+    const counters = this.#loadCounters();
+    const end = Math.min(counters.queueEnd, counters.queueFrom + checkedMax);
     while (counters.queueFrom < end) {
       const queueKey = writeSessionQueueKey(counters.queueFrom++);
       const row = this.#rows.get(queueKey);
       if (row === undefined) throw new RecordFormatError("the queue of write sessions has a gap");
       this.#rows.set(queueKey, null);
       const sessionId = decodeQueued(queueKey, row, this.#crc32);
-      const staged = this.#look(sessionId);
-      const session = present(staged);
-      if (session.time > time - this.#limits.sessionAgeMin) this.#queue(sessionId);
-      else this.#forget(sessionId, staged, session);
+      const staged = this.#lookUp(sessionId);
+      const session = existingSession(staged);
+      if (session.time > time - this.#limits.sessionAgeMin) this.#enqueue(sessionId);
+      else this.#remove(sessionId, staged, session);
     }
   }
 
-  #queue(sessionId: Uint8Array): void {
-    const queueKey = writeSessionQueueKey(this.#count().queueEnd++);
+  #enqueue(sessionId: Uint8Array): void {
+    const queueKey = writeSessionQueueKey(this.#loadCounters().queueEnd++);
     this.#rows.set(queueKey, encodeQueued(queueKey, sessionId, this.#crc32));
   }
 
-  #forget(sessionId: Uint8Array, staged: Staged, session: WriteSession): void {
+  #remove(sessionId: Uint8Array, staged: Staged, session: WriteSession): void {
     for (let number = session.awaited; number < session.next; number++)
       if (!session.missing.has(number)) this.#rows.set(writeOutcomeKey(sessionId, number), null);
-    this.#count().bytes -= sessionBytesOf(session) + session.outcomeBytes;
+    this.#loadCounters().bytes -= sessionBytesOf(session) + session.outcomeBytes;
     staged.session = null;
     staged.changed = true;
   }
 
-  #look(sessionId: Uint8Array): Staged {
+  #lookUp(sessionId: Uint8Array): Staged {
     const name = keyName(sessionId);
-    const known = this.#staged.get(name);
-    if (known !== undefined) return known;
+    const existing = this.#staged.get(name);
+    if (existing !== undefined) return existing;
     const rowKey = writeSessionKey(sessionId);
     const row = this.#rows.get(rowKey);
     const session = row === undefined ? null : decodeWriteSession(rowKey, row, this.#crc32);
@@ -208,7 +211,7 @@ export class WriteSessions implements Memory<NumberedWrite> {
     return staged;
   }
 
-  #count(): WriteSessionCounters {
+  #loadCounters(): WriteSessionCounters {
     this.#counters ??= readCounters(this.#rows, this.#crc32);
     return this.#counters;
   }
@@ -222,7 +225,7 @@ export function readCounters(rows: RowReader, crc32: Crc32): WriteSessionCounter
     : decodeCounters(writeSessionCountersKey, row, crc32);
 }
 
-function present({ session }: Staged): WriteSession {
+function existingSession({ session }: Staged): WriteSession {
   if (session === null) throw new RecordFormatError("a write session that is in the queue or in use is not there");
   return session;
 }

@@ -13,7 +13,15 @@
  */
 
 import { allocate } from "./bytes.ts";
-import { type ChangePosition, historyKey, positionOfHistory, putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
+import {
+  type ChangePosition,
+  historyKey,
+  positionOfHistory,
+  putUint32,
+  putUint64,
+  uint32At,
+  uint64At,
+} from "./keys.ts";
 import {
   type Crc32,
   type CurrentRecord,
@@ -76,9 +84,9 @@ export function encodeChunk(first: ChangePosition, changes: readonly Change[], t
   value[4] = formatVersion;
   putUint32(value, 5, changes.length);
   putUint32(value, 9, changes.filter((change) => isDeletedRow(change.after)).length);
-  putWhole(value, 13, time);
+  putUint64(value, 13, time);
   const last = changes.at(-1);
-  if (last !== undefined) putWhole(value, 21, modRevisionOfRow(last.after));
+  if (last !== undefined) putUint64(value, 21, modRevisionOfRow(last.after));
   let offset = chunkHeaderBytes;
   for (const { key, after, before } of changes) {
     putUint32(value, offset, key.length);
@@ -103,7 +111,7 @@ export function decodeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
   verifyChunk(rowKey, row, crc32);
   const changes: DecodedChange[] = [];
   for (const change of changesOfChunk(rowKey, row)) changes.push(decodeChange(change, crc32));
-  return { time: wholeAt(row, 13), changes };
+  return { time: uint64At(row, 13), changes };
 }
 
 /** Throws `RecordFormatError` unless the chunk's checksum and format version are valid. */
@@ -120,7 +128,7 @@ export interface StoredChange extends Change, ChangePosition {}
 export function* changesOfChunk(rowKey: Uint8Array, row: Uint8Array): Generator<StoredChange> {
   let offset = chunkHeaderBytes;
   let { revision, ordinal } = positionOfHistory(rowKey);
-  for (let left = uint32At(row, 5), isFirst = true; left > 0; left--, isFirst = false) {
+  for (let remaining = uint32At(row, 5), isFirst = true; remaining > 0; remaining--, isFirst = false) {
     const [keyEnd, afterEnd, end] = endsOf(row, offset);
     const after = row.subarray(keyEnd, afterEnd);
     const modRevision = modRevisionOfRow(after);
@@ -146,7 +154,7 @@ export function decodeChange({ revision, ordinal, key, after, before }: StoredCh
 
 /** The revision of the last change of a verified chunk. */
 export function lastRevisionOfChunk(row: Uint8Array): number {
-  return wholeAt(row, 21);
+  return uint64At(row, 21);
 }
 
 /** Verifies the chunk, and reads its changes only if some are deletions. Throws `RecordFormatError`. */
@@ -155,17 +163,17 @@ export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32
   const deletions: { key: Uint8Array; revision: number }[] = [];
   let deletedBytes = 0;
   let offset = chunkHeaderBytes;
-  for (let left = uint32At(row, 9); left > 0; ) {
+  for (let remaining = uint32At(row, 9); remaining > 0; ) {
     const [keyEnd, afterEnd, end] = endsOf(row, offset);
     const after = row.subarray(keyEnd, afterEnd);
     if (isDeletedRow(after)) {
       deletions.push({ key: row.subarray(offset + changeHeaderBytes, keyEnd), revision: modRevisionOfRow(after) });
       deletedBytes += end - afterEnd;
-      left--;
+      remaining--;
     }
     offset = end;
   }
-  return { time: wholeAt(row, 13), lastRevision: wholeAt(row, 21), deletions, deletedBytes };
+  return { time: uint64At(row, 13), lastRevision: uint64At(row, 21), deletions, deletedBytes };
 }
 
 function endsOf(row: Uint8Array, offset: number): readonly [keyEnd: number, afterEnd: number, end: number] {

@@ -36,10 +36,10 @@ export const rowPrefixes = {
   lease: 0x6c,
   meta: 0x6d,
   batch: 0x6e,
-  settingNames: 0x6f,
-  setting: 0x70,
-  sessionQueue: 0x71,
-  session: 0x73,
+  metadataNames: 0x6f,
+  metadata: 0x70,
+  idempotencyQueue: 0x71,
+  idempotency: 0x73,
   writeSessionCounters: 0x76,
   writeSession: 0x77,
   writeOutcome: 0x78,
@@ -76,13 +76,13 @@ export function keyOfCurrent(row: Uint8Array): Uint8Array {
 export function historyKey(position: ChangePosition): Uint8Array {
   const row = allocate(13);
   row[0] = rowPrefixes.history;
-  putWhole(row, 1, position.revision);
+  putUint64(row, 1, position.revision);
   putUint32(row, 9, position.ordinal);
   return row;
 }
 
 export function positionOfHistory(row: Uint8Array): ChangePosition {
-  return { revision: wholeAt(row, 1), ordinal: uint32At(row, 9) };
+  return { revision: uint64At(row, 1), ordinal: uint32At(row, 9) };
 }
 
 export function batchKey(batch: number): Uint8Array {
@@ -93,25 +93,25 @@ export function leaseKey(leaseId: number): Uint8Array {
   return numberedKey(rowPrefixes.lease, leaseId);
 }
 
-export function sessionQueueKey(number: number): Uint8Array {
-  return numberedKey(rowPrefixes.sessionQueue, number);
+export function idempotencyQueueKey(number: number): Uint8Array {
+  return numberedKey(rowPrefixes.idempotencyQueue, number);
 }
 
 function numberedKey(prefix: number, number: number): Uint8Array {
   const row = allocate(9);
   row[0] = prefix;
-  putWhole(row, 1, number);
+  putUint64(row, 1, number);
   return row;
 }
 
 /** The number in the key of a row that has one right after its prefix. */
 export function numberOfKey(row: Uint8Array): number {
-  return wholeAt(row, 1);
+  return uint64At(row, 1);
 }
 
-export function sessionKey(idempotencyKey: Uint8Array): Uint8Array {
+export function idempotencyRecordKey(idempotencyKey: Uint8Array): Uint8Array {
   const row = allocate(1 + idempotencyKey.length);
-  row[0] = rowPrefixes.session;
+  row[0] = rowPrefixes.idempotency;
   row.set(idempotencyKey, 1);
   return row;
 }
@@ -131,31 +131,31 @@ export function writeOutcomeKey(sessionId: Uint8Array, number: number): Uint8Arr
   const row = allocate(9 + sessionId.length);
   row[0] = rowPrefixes.writeOutcome;
   row.set(sessionId, 1);
-  writeWhole(viewOf(row), 1 + sessionId.length, number);
+  writeUint64(viewOf(row), 1 + sessionId.length, number);
   return row;
 }
 
 /** The kinds of metadata. Each has its own limits, so that one cannot use up another's capacity. */
-export const settingSpaces = ["tokens", "caches"] as const;
-export type SettingSpace = (typeof settingSpaces)[number];
+export const metadataSpaces = ["tokens", "caches"] as const;
+export type MetadataSpace = (typeof metadataSpaces)[number];
 
-export interface SettingId {
-  readonly space: SettingSpace;
+export interface MetadataId {
+  readonly space: MetadataSpace;
   /** 1 to `metadataNameBytesMax` bytes. */
   readonly name: Uint8Array;
 }
 
 /** The codes of the metadata spaces in rows and commands. 0 is unused. */
-export const settingSpaceCodes: Readonly<Record<SettingSpace, number>> = { tokens: 1, caches: 2 };
+export const metadataSpaceCodes: Readonly<Record<MetadataSpace, number>> = { tokens: 1, caches: 2 };
 
-export function settingNamesKey(space: SettingSpace): Uint8Array {
-  return Uint8Array.of(rowPrefixes.settingNames, settingSpaceCodes[space]);
+export function metadataNamesKey(space: MetadataSpace): Uint8Array {
+  return Uint8Array.of(rowPrefixes.metadataNames, metadataSpaceCodes[space]);
 }
 
-export function settingKey({ space, name }: SettingId): Uint8Array {
+export function metadataKey({ space, name }: MetadataId): Uint8Array {
   const row = allocate(2 + name.length);
-  row[0] = rowPrefixes.setting;
-  row[1] = settingSpaceCodes[space];
+  row[0] = rowPrefixes.metadata;
+  row[1] = metadataSpaceCodes[space];
   row.set(name, 2);
   return row;
 }
@@ -163,21 +163,21 @@ export function settingKey({ space, name }: SettingId): Uint8Array {
 export function dueKey(time: number, leaseId: number): Uint8Array {
   const row = allocate(17);
   row[0] = rowPrefixes.due;
-  putWhole(row, 1, time);
-  putWhole(row, 9, leaseId);
+  putUint64(row, 1, time);
+  putUint64(row, 9, leaseId);
   return row;
 }
 
 /** The parts of a `dueKey`. */
 export function dueOfKey(row: Uint8Array): { readonly time: number; readonly leaseId: number } {
-  return { time: wholeAt(row, 1), leaseId: wholeAt(row, 9) };
+  return { time: uint64At(row, 1), leaseId: uint64At(row, 9) };
 }
 
 /** `key` may be empty, which sorts before the lease's first key. */
 export function attachmentKey(leaseId: number, key: Uint8Array): Uint8Array {
   const row = allocate(9 + key.length);
   row[0] = rowPrefixes.attachment;
-  putWhole(row, 1, leaseId);
+  putUint64(row, 1, leaseId);
   row.set(key, 9);
   return row;
 }
@@ -248,7 +248,7 @@ export function putUint32(bytes: Uint8Array, offset: number, value: number): voi
 }
 
 /** Writes a non-negative integer below 2^53 as 8 bytes, big-endian. */
-export function putWhole(bytes: Uint8Array, offset: number, value: number): void {
+export function putUint64(bytes: Uint8Array, offset: number, value: number): void {
   putUint32(bytes, offset, Math.floor(value / 2 ** 32));
   putUint32(bytes, offset + 4, value);
 }
@@ -256,7 +256,7 @@ export function putWhole(bytes: Uint8Array, offset: number, value: number): void
 /**
  * The inverse of `putUint64`. A value of 2^53 or more means corruption and returns NaN, which fails every comparison.
  */
-export function wholeAt(bytes: Uint8Array, offset: number): number {
+export function uint64At(bytes: Uint8Array, offset: number): number {
   const value = uint32At(bytes, offset) * 2 ** 32 + uint32At(bytes, offset + 4);
   return Number.isSafeInteger(value) ? value : Number.NaN;
 }
@@ -266,12 +266,12 @@ export function viewOf(bytes: Uint8Array): DataView {
 }
 
 /** Like `putUint64`, for rows that are large or already have a view. */
-export function writeWhole(view: DataView, offset: number, value: number): void {
+export function writeUint64(view: DataView, offset: number, value: number): void {
   view.setUint32(offset, Math.floor(value / 2 ** 32));
   view.setUint32(offset + 4, value >>> 0);
 }
 
-export function readWhole(view: DataView, offset: number): number {
+export function readUint64(view: DataView, offset: number): number {
   const value = view.getUint32(offset) * 2 ** 32 + view.getUint32(offset + 4);
   return Number.isSafeInteger(value) ? value : Number.NaN;
 }

@@ -11,7 +11,7 @@
  */
 
 import { allocate } from "./bytes.ts";
-import { batchKey, putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
+import { batchKey, putUint32, putUint64, uint32At, uint64At } from "./keys.ts";
 import { type Crc32, RecordFormatError } from "./record.ts";
 import type { RowChange } from "./row.ts";
 
@@ -36,9 +36,9 @@ export interface StateMeta {
   readonly termStartTime: number;
   readonly leases: number;
   /** See `IdempotencyCounters`. */
-  readonly sessionsFrom: number;
-  readonly sessionsEnd: number;
-  readonly sessionBytes: number;
+  readonly idempotencyFrom: number;
+  readonly idempotencyEnd: number;
+  readonly idempotencyBytes: number;
 }
 
 export const emptyMeta: StateMeta = {
@@ -53,9 +53,9 @@ export const emptyMeta: StateMeta = {
   compactedRevision: 0,
   termStartTime: 0,
   leases: 0,
-  sessionsFrom: 1,
-  sessionsEnd: 1,
-  sessionBytes: 0,
+  idempotencyFrom: 1,
+  idempotencyEnd: 1,
+  idempotencyBytes: 0,
 };
 
 /** The number of batch rows that are retained. */
@@ -74,9 +74,9 @@ const fields = [
   "compactedRevision",
   "termStartTime",
   "leases",
-  "sessionsFrom",
-  "sessionsEnd",
-  "sessionBytes",
+  "idempotencyFrom",
+  "idempotencyEnd",
+  "idempotencyBytes",
 ] as const satisfies readonly (keyof StateMeta)[];
 const rowBytes = 5 + fields.length * 8;
 const hashModulus = 2 ** 48;
@@ -86,7 +86,7 @@ export function encodeMeta(meta: StateMeta, crc32: Crc32): Uint8Array {
   row[4] = formatVersion;
   let offset = 5;
   for (const field of fields) {
-    putWhole(row, offset, meta[field]);
+    putUint64(row, offset, meta[field]);
     offset += 8;
   }
   putUint32(row, 0, crc32(row.subarray(4)));
@@ -99,8 +99,8 @@ export function decodeMeta(row: Uint8Array, crc32: Crc32): StateMeta {
     throw new RecordFormatError("the checksum of the row that says where the state stands is wrong");
   if (row[4] !== formatVersion || row.length !== rowBytes)
     throw new RecordFormatError(`a state of format ${row[4] ?? 0}, this version knows ${formatVersion}`);
-  const numbers = fields.map((_, place) => wholeAt(row, 5 + place * 8));
-  const at = (place: number): number => numbers[place] ?? Number.NaN;
+  const numbers = fields.map((_, position) => uint64At(row, 5 + position * 8));
+  const at = (position: number): number => numbers[position] ?? Number.NaN;
   return {
     appliedIndex: at(0),
     appliedTerm: at(1),
@@ -113,16 +113,16 @@ export function decodeMeta(row: Uint8Array, crc32: Crc32): StateMeta {
     compactedRevision: at(8),
     termStartTime: at(9),
     leases: at(10),
-    sessionsFrom: at(11),
-    sessionsEnd: at(12),
-    sessionBytes: at(13),
+    idempotencyFrom: at(11),
+    idempotencyEnd: at(12),
+    idempotencyBytes: at(13),
   };
 }
 
 /** Encodes a batch row: the batch's applied index, and a checksum that covers its number. */
 export function encodeBatchRow(batch: number, appliedIndex: number, crc32: Crc32): Uint8Array {
   const row = allocate(12);
-  putWhole(row, 4, appliedIndex);
+  putUint64(row, 4, appliedIndex);
   putUint32(row, 0, crc32(row.subarray(4), crc32(batchKey(batch))));
   return row;
 }
@@ -137,7 +137,7 @@ export function addNumberedRow(rows: RowChange[], batch: number, appliedIndex: n
 export function decodeBatchRow(batch: number, row: Uint8Array, crc32: Crc32): number {
   if (row.length !== 12 || uint32At(row, 0) !== crc32(row.subarray(4), crc32(batchKey(batch))))
     throw new RecordFormatError(`the checksum of the row of batch ${batch} is wrong`);
-  return wholeAt(row, 4);
+  return uint64At(row, 4);
 }
 
 /** The state hash after one record has replaced another. 0 means no record. */

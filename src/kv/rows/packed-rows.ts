@@ -10,7 +10,7 @@ import { putUint32, uint32At } from "./keys.ts";
 import type { Row } from "./row.ts";
 
 const blockBytesMin = 65_536;
-const headBytes = 8;
+const headerBytes = 8;
 
 interface Block {
   readonly bytes: Uint8Array;
@@ -28,12 +28,12 @@ export class PackedRows implements Iterable<Row> {
 
   /** Copies key and value. */
   add(key: Uint8Array, value: Uint8Array): void {
-    const valueAt = headBytes + key.length;
-    const block = this.#roomFor(valueAt + value.length);
+    const valueAt = headerBytes + key.length;
+    const block = this.#blockFor(valueAt + value.length);
     const { bytes, used } = block;
     putUint32(bytes, used, key.length);
     putUint32(bytes, used + 4, value.length);
-    bytes.set(key, used + headBytes);
+    bytes.set(key, used + headerBytes);
     bytes.set(value, used + valueAt);
     block.used += valueAt + value.length;
     this.#length++;
@@ -43,15 +43,15 @@ export class PackedRows implements Iterable<Row> {
   *[Symbol.iterator](): Generator<Row> {
     for (const { bytes, used } of this.#blocks) {
       for (let at = 0; at < used; ) {
-        const valueAt = at + headBytes + uint32At(bytes, at);
+        const valueAt = at + headerBytes + uint32At(bytes, at);
         const end = valueAt + uint32At(bytes, at + 4);
-        yield { key: bytes.subarray(at + headBytes, valueAt), value: bytes.subarray(valueAt, end) };
+        yield { key: bytes.subarray(at + headerBytes, valueAt), value: bytes.subarray(valueAt, end) };
         at = end;
       }
     }
   }
 
-  #roomFor(size: number): Block {
+  #blockFor(size: number): Block {
     const last = this.#blocks.at(-1);
     if (last !== undefined && last.used + size <= last.bytes.length) return last;
     const bytes = new Uint8Array(Math.max(blockBytesMin, size));

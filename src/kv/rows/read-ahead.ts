@@ -32,83 +32,83 @@ export class RowsMissingError extends Error implements WantedRows {
   }
 }
 
-interface Piece {
+interface LoadedScan {
   readonly rows: Row[];
   complete: boolean;
 }
 
-const rowsAtFirst = 256;
+const firstReadRows = 256;
 /** The limit for a scan's first read. Each further read doubles the rows loaded. */
-const rowsAtFirstMax = 8192;
+const firstReadRowsMax = 8192;
 
 export class ReadAhead {
-  readonly #pieces = new Map<string, Piece>();
+  readonly #scans = new Map<string, LoadedScan>();
   /**
    * Maps the rest of an incomplete scan to that scan. A caller that scans only the rest no longer needs the earlier
    * rows.
    */
-  readonly #left = new Map<string, string>();
+  readonly #parentOfRest = new Map<string, string>();
   /** The total over all scans. A command that scans far gets more rows per read. */
   #rowsRead = 0;
 
   /** Appends the scan's next rows. `complete` means that there are no more. */
   add(scan: Scan, rows: readonly Row[], complete: boolean): void {
-    const piece = this.#pieceOf(scan);
-    for (const row of rows) piece.rows.push(row);
+    const loaded = this.#loadedOf(scan);
+    for (const row of rows) loaded.rows.push(row);
     this.#rowsRead += rows.length;
-    piece.complete = complete;
+    loaded.complete = complete;
   }
 
   /** The rows of the scan, in its order. Throws `RowsMissingError` on reaching rows that are not loaded. */
   *rows(scan: Scan): Generator<Row> {
     if (compareBytes(scan.from, scan.to) >= 0) return;
-    const piece = this.#pieceOf(scan);
+    const loaded = this.#loadedOf(scan);
     for (let at = 0; ; at++) {
-      const row = piece.rows[at];
+      const row = loaded.rows[at];
       if (row !== undefined) yield row;
-      else if (piece.complete) return;
-      else throw new RowsMissingError(this.#missing(scan, piece));
+      else if (loaded.complete) return;
+      else throw new RowsMissingError(this.#missing(scan, loaded));
     }
   }
 
   /** The reads needed for `missing` and for the upcoming scans, without duplicates. */
-  wanted(missing: WantedRows, soon: readonly Scan[]): readonly WantedRows[] {
-    const wanted = new Map<Piece, WantedRows>([[this.#pieceOf(missing.scan), missing]]);
-    for (const scan of soon) {
-      const piece = this.#pieceOf(scan);
-      if (!piece.complete && piece.rows.length === 0 && !wanted.has(piece))
-        wanted.set(piece, this.#missing(scan, piece));
+  wanted(missing: WantedRows, upcoming: readonly Scan[]): readonly WantedRows[] {
+    const wanted = new Map<LoadedScan, WantedRows>([[this.#loadedOf(missing.scan), missing]]);
+    for (const scan of upcoming) {
+      const loaded = this.#loadedOf(scan);
+      if (!loaded.complete && loaded.rows.length === 0 && !wanted.has(loaded))
+        wanted.set(loaded, this.#missing(scan, loaded));
     }
     return [...wanted.values()];
   }
 
   clear(): void {
-    this.#pieces.clear();
-    this.#left.clear();
+    this.#scans.clear();
+    this.#parentOfRest.clear();
     this.#rowsRead = 0;
   }
 
   /** Doubles the loaded rows each time, so that all retries together cost at most twice the last run. */
-  #missing(scan: Scan, { rows }: Piece): WantedRows {
+  #missing(scan: Scan, { rows }: LoadedScan): WantedRows {
     const last = rows.at(-1);
     if (last === undefined) {
-      return { scan, rest: scan, rowsMin: Math.min(rowsAtFirstMax, Math.max(rowsAtFirst, this.#rowsRead)) };
+      return { scan, rest: scan, rowsMin: Math.min(firstReadRowsMax, Math.max(firstReadRows, this.#rowsRead)) };
     }
-    const rowsMin = Math.max(rowsAtFirst, rows.length);
+    const rowsMin = Math.max(firstReadRows, rows.length);
     const rest = scan.order === "asc" ? { ...scan, from: successorOf(last.key) } : { ...scan, to: last.key };
-    this.#left.set(nameOf(rest), nameOf(scan));
+    this.#parentOfRest.set(nameOf(rest), nameOf(scan));
     return { scan, rest, rowsMin };
   }
 
-  #pieceOf(scan: Scan): Piece {
+  #loadedOf(scan: Scan): LoadedScan {
     const name = nameOf(scan);
-    let piece = this.#pieces.get(name);
-    if (piece === undefined) {
-      this.#pieces.delete(this.#left.get(name) ?? "");
-      piece = { rows: [], complete: false };
-      this.#pieces.set(name, piece);
+    let loaded = this.#scans.get(name);
+    if (loaded === undefined) {
+      this.#scans.delete(this.#parentOfRest.get(name) ?? "");
+      loaded = { rows: [], complete: false };
+      this.#scans.set(name, loaded);
     }
-    return piece;
+    return loaded;
   }
 }
 
@@ -128,15 +128,15 @@ export function* overlaid<Value>(
   isBefore: (one: Uint8Array, other: Uint8Array) => boolean,
 ): Generator<Keyed<Value>> {
   let at = 0;
-  for (const under of base) {
+  for (const baseRow of base) {
     for (; ; at++) {
       const change = changes[at];
-      if (change === undefined || !isBefore(change.key, under.key)) break;
+      if (change === undefined || !isBefore(change.key, baseRow.key)) break;
       if (change.value !== null) yield { key: change.key, value: change.value };
     }
     const change = changes[at];
-    if (change === undefined || isBefore(under.key, change.key)) {
-      yield under;
+    if (change === undefined || isBefore(baseRow.key, change.key)) {
+      yield baseRow;
       continue;
     }
     at++;

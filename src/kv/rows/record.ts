@@ -15,7 +15,7 @@
  */
 
 import { allocate } from "./bytes.ts";
-import { putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
+import { putUint32, putUint64, uint32At, uint64At } from "./keys.ts";
 
 /** The CRC-32 of `bytes`, continuing from `before`. In Node.js, `zlib.crc32`. */
 export type Crc32 = (bytes: Uint8Array, before?: number) => number;
@@ -79,20 +79,20 @@ export function encodeValue(key: Uint8Array, record: KeyRecord, crc32: Crc32): E
   const row = allocate(headerBytes + record.value.length);
   row[4] = formatVersion;
   row[5] = kinds.value;
-  putWhole(row, 6, record.createRevision);
-  putWhole(row, 14, record.modRevision);
-  putWhole(row, 22, record.version);
-  putWhole(row, 30, record.leaseId);
+  putUint64(row, 6, record.createRevision);
+  putUint64(row, 14, record.modRevision);
+  putUint64(row, 22, record.version);
+  putUint64(row, 30, record.leaseId);
   row.set(record.value, headerBytes);
-  return sealed(key, row, crc32);
+  return withChecksum(key, row, crc32);
 }
 
 export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32): EncodedRecord {
   const row = allocate(headerBytes);
   row[4] = formatVersion;
   row[5] = kinds.deleted;
-  putWhole(row, 14, modRevision);
-  return sealed(key, row, crc32);
+  putUint64(row, 14, modRevision);
+  return withChecksum(key, row, crc32);
 }
 
 /** Verifies the row's checksum and decodes it. The value is a view of the row. Throws `RecordFormatError`. */
@@ -107,10 +107,10 @@ export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): Cu
   return {
     kind: "value",
     hash: hashOfRow(row),
-    createRevision: wholeAt(row, 6),
+    createRevision: uint64At(row, 6),
     modRevision,
-    version: wholeAt(row, 22),
-    leaseId: wholeAt(row, 30),
+    version: uint64At(row, 22),
+    leaseId: uint64At(row, 30),
     value: row.length === headerBytes ? nothing : row.subarray(headerBytes),
     row,
   };
@@ -123,7 +123,7 @@ export function isDeletedRow(row: Uint8Array): boolean {
 
 /** The row must be verified or encoded by this process. */
 export function modRevisionOfRow(row: Uint8Array): number {
-  return wholeAt(row, 14);
+  return uint64At(row, 14);
 }
 
 /** The row's checksum. The row must be verified or encoded by this process. */
@@ -133,10 +133,10 @@ export function hashOfRow(row: Uint8Array): number {
 
 /** The row must be verified or encoded by this process. */
 export function leaseIdOfRow(row: Uint8Array): number {
-  return wholeAt(row, 30);
+  return uint64At(row, 30);
 }
 
-function sealed(key: Uint8Array, row: Uint8Array, crc32: Crc32): EncodedRecord {
+function withChecksum(key: Uint8Array, row: Uint8Array, crc32: Crc32): EncodedRecord {
   const hash = crc32(row.subarray(4), crc32(key));
   putUint32(row, 0, hash);
   return { row, hash };

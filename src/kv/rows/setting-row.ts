@@ -8,15 +8,15 @@
  * the name.
  */
 
-import { putUint32, putWhole, uint32At, wholeAt } from "./keys.ts";
+import { putUint32, putUint64, uint32At, uint64At } from "./keys.ts";
 import { type Crc32, RecordFormatError } from "./record.ts";
 
-export interface SettingRow {
+export interface MetadataRow {
   readonly value: Uint8Array;
   readonly index: number;
 }
 
-export interface SettingNames {
+export interface MetadataNames {
   /** Sorted. */
   readonly names: readonly Uint8Array[];
   /** The total size of all names and values. */
@@ -24,45 +24,45 @@ export interface SettingNames {
 }
 
 const formatVersion = 1;
-const headBytes = 13;
+const headerBytes = 13;
 
-export function encodeSetting(rowKey: Uint8Array, { value, index }: SettingRow, crc32: Crc32): Uint8Array {
-  const row = new Uint8Array(headBytes + value.length);
-  putWhole(row, 5, index);
-  row.set(value, headBytes);
-  return sealed(rowKey, row, crc32);
+export function encodeMetadataItem(rowKey: Uint8Array, { value, index }: MetadataRow, crc32: Crc32): Uint8Array {
+  const row = new Uint8Array(headerBytes + value.length);
+  putUint64(row, 5, index);
+  row.set(value, headerBytes);
+  return withChecksum(rowKey, row, crc32);
 }
 
-export function decodeSetting(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): SettingRow {
+export function decodeMetadataItem(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): MetadataRow {
   verify(rowKey, row, crc32);
-  return { value: row.subarray(headBytes), index: wholeAt(row, 5) };
+  return { value: row.subarray(headerBytes), index: uint64At(row, 5) };
 }
 
-export function encodeNames(rowKey: Uint8Array, { names, bytes }: SettingNames, crc32: Crc32): Uint8Array {
-  const row = new Uint8Array(names.reduce((sum, name) => sum + 2 + name.length, headBytes));
-  putWhole(row, 5, bytes);
-  let at = headBytes;
+export function encodeNames(rowKey: Uint8Array, { names, bytes }: MetadataNames, crc32: Crc32): Uint8Array {
+  const row = new Uint8Array(names.reduce((sum, name) => sum + 2 + name.length, headerBytes));
+  putUint64(row, 5, bytes);
+  let at = headerBytes;
   for (const name of names) {
     row[at] = name.length >>> 8;
     row[at + 1] = name.length;
     row.set(name, at + 2);
     at += 2 + name.length;
   }
-  return sealed(rowKey, row, crc32);
+  return withChecksum(rowKey, row, crc32);
 }
 
-export function decodeNames(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): SettingNames {
+export function decodeNames(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): MetadataNames {
   verify(rowKey, row, crc32);
   const names: Uint8Array[] = [];
-  for (let at = headBytes; at < row.length; ) {
+  for (let at = headerBytes; at < row.length; ) {
     const end = at + 2 + (((row[at] ?? 0) << 8) | (row[at + 1] ?? 0));
     names.push(row.subarray(at + 2, end));
     at = end;
   }
-  return { names, bytes: wholeAt(row, 5) };
+  return { names, bytes: uint64At(row, 5) };
 }
 
-function sealed(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
+function withChecksum(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
   row[4] = formatVersion;
   putUint32(row, 0, crc32(row.subarray(4), crc32(rowKey)));
   return row;
@@ -70,7 +70,7 @@ function sealed(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
 
 /** Throws `RecordFormatError` when the row does not verify. */
 function verify(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): void {
-  if (row.length < headBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
+  if (row.length < headerBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a metadata item is wrong");
   if (row[4] !== formatVersion) throw new RecordFormatError(`a metadata item of format ${row[4] ?? 0}`);
 }

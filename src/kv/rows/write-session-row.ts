@@ -11,7 +11,7 @@
  */
 
 import { requestHashBytes, sessionIdBytes, sessionNumbersMax } from "../limits.ts";
-import { readWhole, viewOf, writeWhole } from "./keys.ts";
+import { readUint64, viewOf, writeUint64 } from "./keys.ts";
 import { type Crc32, RecordFormatError } from "./record.ts";
 
 /** A session's state. Numbers below `awaited` are rejected, and none from `next` on was executed. */
@@ -41,62 +41,62 @@ export interface OutcomeRow {
 }
 
 const formatVersion = 1;
-const headBytes = 5;
-const sessionHeadBytes = headBytes + 32;
-const outcomeHeadBytes = headBytes + requestHashBytes + 8;
+const headerBytes = 5;
+const sessionHeaderBytes = headerBytes + 32;
+const outcomeHeaderBytes = headerBytes + requestHashBytes + 8;
 
 /** The size of a session without its outcomes: its own row and its queue row. */
 export function sessionBytesOf({ missing }: WriteSession): number {
-  const own = 1 + sessionIdBytes + sessionHeadBytes + 2 * missing.size;
-  const queued = 9 + headBytes + sessionIdBytes;
+  const own = 1 + sessionIdBytes + sessionHeaderBytes + 2 * missing.size;
+  const queued = 9 + headerBytes + sessionIdBytes;
   return own + queued;
 }
 
 export function encodeWriteSession(rowKey: Uint8Array, session: WriteSession, crc32: Crc32): Uint8Array {
   const { awaited, next, missing, outcomeBytes, time } = session;
-  const row = new Uint8Array(sessionHeadBytes + 2 * missing.size);
+  const row = new Uint8Array(sessionHeaderBytes + 2 * missing.size);
   const view = viewOf(row);
-  writeWhole(view, headBytes, awaited);
-  writeWhole(view, headBytes + 8, next);
-  writeWhole(view, headBytes + 16, outcomeBytes);
-  writeWhole(view, headBytes + 24, time);
-  let at = sessionHeadBytes;
+  writeUint64(view, headerBytes, awaited);
+  writeUint64(view, headerBytes + 8, next);
+  writeUint64(view, headerBytes + 16, outcomeBytes);
+  writeUint64(view, headerBytes + 24, time);
+  let at = sessionHeaderBytes;
   for (const number of missing) {
     view.setUint16(at, number - awaited);
     at += 2;
   }
-  return sealed(rowKey, row, crc32);
+  return withChecksum(rowKey, row, crc32);
 }
 
 export function decodeWriteSession(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): WriteSession {
-  const view = verified(rowKey, row, { bytesMin: sessionHeadBytes, crc32 });
-  const awaited = readWhole(view, headBytes);
-  const next = readWhole(view, headBytes + 8);
+  const view = verified(rowKey, row, { bytesMin: sessionHeaderBytes, crc32 });
+  const awaited = readUint64(view, headerBytes);
+  const next = readUint64(view, headerBytes + 8);
   if (!(awaited <= next && next <= awaited + sessionNumbersMax))
     throw new RecordFormatError(`a write session whose window is from ${awaited} to ${next}`);
   const missing = new Set<number>();
-  for (let at = sessionHeadBytes; at < row.length; at += 2) missing.add(awaited + view.getUint16(at));
+  for (let at = sessionHeaderBytes; at < row.length; at += 2) missing.add(awaited + view.getUint16(at));
   return {
     awaited,
     next,
     missing,
-    outcomeBytes: readWhole(view, headBytes + 16),
-    time: readWhole(view, headBytes + 24),
+    outcomeBytes: readUint64(view, headerBytes + 16),
+    time: readUint64(view, headerBytes + 24),
   };
 }
 
 export function encodeCounters(rowKey: Uint8Array, counters: WriteSessionCounters, crc32: Crc32): Uint8Array {
-  const row = new Uint8Array(headBytes + 24);
+  const row = new Uint8Array(headerBytes + 24);
   const view = viewOf(row);
-  writeWhole(view, headBytes, counters.queueFrom);
-  writeWhole(view, headBytes + 8, counters.queueEnd);
-  writeWhole(view, headBytes + 16, counters.bytes);
-  return sealed(rowKey, row, crc32);
+  writeUint64(view, headerBytes, counters.queueFrom);
+  writeUint64(view, headerBytes + 8, counters.queueEnd);
+  writeUint64(view, headerBytes + 16, counters.bytes);
+  return withChecksum(rowKey, row, crc32);
 }
 
 export function decodeCounters(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): WriteSessionCounters {
-  const view = verified(rowKey, row, { bytesMin: headBytes + 24, crc32 });
-  const [queueFrom, queueEnd, bytes] = [0, 8, 16].map((at) => readWhole(view, headBytes + at));
+  const view = verified(rowKey, row, { bytesMin: headerBytes + 24, crc32 });
+  const [queueFrom, queueEnd, bytes] = [0, 8, 16].map((at) => readUint64(view, headerBytes + at));
   return { queueFrom: queueFrom ?? 0, queueEnd: queueEnd ?? 0, bytes: bytes ?? 0 };
 }
 
@@ -105,35 +105,35 @@ export function encodeOutcome(
   { requestHash, revision, result }: OutcomeRow,
   crc32: Crc32,
 ): Uint8Array {
-  const row = new Uint8Array(outcomeHeadBytes + result.length);
-  row.set(requestHash, headBytes);
-  writeWhole(viewOf(row), headBytes + requestHashBytes, revision);
-  row.set(result, outcomeHeadBytes);
-  return sealed(rowKey, row, crc32);
+  const row = new Uint8Array(outcomeHeaderBytes + result.length);
+  row.set(requestHash, headerBytes);
+  writeUint64(viewOf(row), headerBytes + requestHashBytes, revision);
+  row.set(result, outcomeHeaderBytes);
+  return withChecksum(rowKey, row, crc32);
 }
 
 export function decodeOutcome(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): OutcomeRow {
-  const view = verified(rowKey, row, { bytesMin: outcomeHeadBytes, crc32 });
+  const view = verified(rowKey, row, { bytesMin: outcomeHeaderBytes, crc32 });
   return {
-    requestHash: row.subarray(headBytes, headBytes + requestHashBytes),
-    revision: readWhole(view, headBytes + requestHashBytes),
-    result: row.subarray(outcomeHeadBytes),
+    requestHash: row.subarray(headerBytes, headerBytes + requestHashBytes),
+    revision: readUint64(view, headerBytes + requestHashBytes),
+    result: row.subarray(outcomeHeaderBytes),
   };
 }
 
 export function encodeQueued(rowKey: Uint8Array, sessionId: Uint8Array, crc32: Crc32): Uint8Array {
-  const row = new Uint8Array(headBytes + sessionIdBytes);
-  row.set(sessionId, headBytes);
-  return sealed(rowKey, row, crc32);
+  const row = new Uint8Array(headerBytes + sessionIdBytes);
+  row.set(sessionId, headerBytes);
+  return withChecksum(rowKey, row, crc32);
 }
 
 /** The session's id. */
 export function decodeQueued(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
-  verified(rowKey, row, { bytesMin: headBytes + sessionIdBytes, crc32 });
-  return row.subarray(headBytes);
+  verified(rowKey, row, { bytesMin: headerBytes + sessionIdBytes, crc32 });
+  return row.subarray(headerBytes);
 }
 
-function sealed(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
+function withChecksum(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Uint8Array {
   row[4] = formatVersion;
   viewOf(row).setUint32(0, crc32(row.subarray(4), crc32(rowKey)));
   return row;

@@ -7,22 +7,22 @@ import { assert } from "../assert.ts";
 import { hasUnappliedChange } from "../log/boot-scan.ts";
 import { committedEntryId, lastEntryId } from "../log/log.ts";
 import { incarnationOf } from "../members/configuration.ts";
-import { isVoterItself } from "../members/incarnation.ts";
+import { isSelfVoter } from "../members/incarnation.ts";
 import { quorumVote } from "../members/quorum.ts";
-import { isToldRemoved, mayBeNeeded } from "../members/removal.ts";
+import { hasRemovalNotice, mayBeNeeded } from "../members/removal.ts";
 import type { Message, PreVoteResponse, RequestVoteResponse, TimeoutNowRequest } from "../message.ts";
-import { endOf, note, send } from "../outbox.ts";
-import { isVoteBound } from "../reads/lease.ts";
-import { becomeCandidate, becomeLeader, becomePreCandidate, expectSplitVote, giveUp } from "../role.ts";
-import { learnReach } from "../rollback/witness.ts";
+import { formatEntryId, note, send } from "../outbox.ts";
+import { isVoteHeld } from "../reads/lease.ts";
+import { abandonCampaign, becomeCandidate, becomeLeader, becomePreCandidate, expectSplitVote } from "../role.ts";
+import { recordPosition } from "../rollback/witness.ts";
 import type { RaftState } from "../state.ts";
-import { reachesFloor } from "./vote.ts";
+import { meetsVoteFloor } from "./vote.ts";
 
 /**
  * Starts a campaign after an election timeout or on request. Does nothing if the node must not lead or holds its vote.
  */
 export function campaign(state: RaftState): void {
-  if (state.role === "leader" || !mayCampaign(state) || isVoteBound(state)) return;
+  if (state.role === "leader" || !mayCampaign(state) || isVoteHeld(state)) return;
   if (state.options.preVote) beginPreElection(state);
   else beginElection(state, { leadershipTransfer: false });
 }
@@ -30,9 +30,9 @@ export function campaign(state: RaftState): void {
 /** Leadership transfer: campaigns at once, without a pre-vote, which followers of the live leader would reject. */
 export function onTimeoutNowRequest(state: RaftState, { from }: TimeoutNowRequest): void {
   const busy = state.role === "leader" ? "it leads" : "it campaigns already";
-  const why = state.role === "follower" ? whyNotCampaign(state) : busy;
-  if (why === null) beginElection(state, { leadershipTransfer: true });
-  else note(state, `does not take over from ${from}: ${why}`);
+  const reason = state.role === "follower" ? campaignBlocker(state) : busy;
+  if (reason === null) beginElection(state, { leadershipTransfer: true });
+  else note(state, `does not take over from ${from}: ${reason}`);
 }
 
 export function onPreVoteResponse(state: RaftState, response: PreVoteResponse): void {
@@ -45,14 +45,14 @@ export function onPreVoteResponse(state: RaftState, response: PreVoteResponse): 
 export function onRequestVoteResponse(state: RaftState, response: RequestVoteResponse): void {
   if (state.role !== "candidate") return;
   const { from, voteGranted, term } = response;
-  if (voteGranted) learnReach(state, from, incarnationOf(state.configuration, from), { term, index: 0 });
+  if (voteGranted) recordPosition(state, from, incarnationOf(state.configuration, from), { term, index: 0 });
   // Without a pre-vote, the candidate's log may simply be behind, and it would lose every retry.
-  if (!voteGranted && state.options.preVote && !isRefused(state)) expectSplitVote(state);
+  if (!voteGranted && state.options.preVote && !hasRejection(state)) expectSplitVote(state);
   countVote(state, from, voteGranted);
 }
 
 /** Whether any voter has rejected this campaign. */
-function isRefused({ votes }: RaftState): boolean {
+function hasRejection({ votes }: RaftState): boolean {
   for (const voteGranted of votes.values()) if (!voteGranted) return true;
   return false;
 }
@@ -69,15 +69,15 @@ export function countOwnVote(state: RaftState): void {
  * have lost entries that it acknowledged (`rollback-check.ts`).
  */
 export function mayCampaign(state: RaftState): boolean {
-  return whyNotCampaign(state) === null;
+  return campaignBlocker(state) === null;
 }
 
 /** The reason why this node must not campaign, for the log; null if it may. */
-export function whyNotCampaign(state: RaftState): string | null {
-  if (isToldRemoved(state)) return "it was told that it is removed";
-  if (!isVoterItself(state) && !mayBeNeeded(state)) return "it is not a voter";
-  if (state.inquiry !== null) return "its rollback check is not complete";
-  if (!reachesFloor(state, lastEntryId(state.log))) return "its log lacks entries that it may have acknowledged";
+export function campaignBlocker(state: RaftState): string | null {
+  if (hasRemovalNotice(state)) return "it was told that it is removed";
+  if (!isSelfVoter(state) && !mayBeNeeded(state)) return "it is not a voter";
+  if (state.rollbackCheck !== null) return "its rollback check is not complete";
+  if (!meetsVoteFloor(state, lastEntryId(state.log))) return "its log lacks entries that it may have acknowledged";
   if (state.installing !== null) return "it is installing a snapshot";
   if (state.bootScan !== null) return "its log is not scanned for membership changes yet";
   return hasUnappliedChange(state) ? "a committed membership change is not applied yet" : null;
@@ -90,7 +90,7 @@ function beginPreElection(state: RaftState): void {
   if (state.role !== "preCandidate") return;
   const lastLog = lastEntryId(state.log);
   note(state, `has no leader, and requests pre-votes for term ${state.currentTerm + 1}`);
-  askVoters(state, {
+  requestVotes(state, {
     kind: "preVoteRequest",
     from: state.id,
     to: state.id,
@@ -104,9 +104,9 @@ function beginPreElection(state: RaftState): void {
 function beginElection(state: RaftState, { leadershipTransfer }: { readonly leadershipTransfer: boolean }): void {
   becomeCandidate(state);
   const lastLog = lastEntryId(state.log);
-  const why = leadershipTransfer ? ", for a leadership transfer" : "";
-  note(state, `campaigns for term ${state.currentTerm}${why}: its log ends at ${endOf(lastLog)}`);
-  askVoters(state, {
+  const reason = leadershipTransfer ? ", for a leadership transfer" : "";
+  note(state, `campaigns for term ${state.currentTerm}${reason}: its log ends at ${formatEntryId(lastLog)}`);
+  requestVotes(state, {
     kind: "requestVoteRequest",
     from: state.id,
     to: state.id,
@@ -118,7 +118,7 @@ function beginElection(state: RaftState, { leadershipTransfer }: { readonly lead
   });
 }
 
-function askVoters(state: RaftState, request: Message): void {
+function requestVotes(state: RaftState, request: Message): void {
   const { voters, votersOutgoing } = state.configuration;
   for (const to of new Set([...voters, ...votersOutgoing].sort())) {
     if (to !== state.id) send(state, { ...request, to });
@@ -135,7 +135,7 @@ function countVote(state: RaftState, from: string, voteGranted: boolean): void {
     case "lost":
       note(state, `was rejected by a quorum as leader of term ${state.currentTerm}, or of the next one`);
       // The node waits for another candidate, or for its next timeout.
-      return giveUp(state);
+      return abandonCampaign(state);
     case "pending":
   }
 }

@@ -7,9 +7,9 @@ import { assert } from "../assert.ts";
 import { committedEntryId, lastEntryId } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import type { CampaignMessage, PreVoteRequest, RequestVoteRequest } from "../message.ts";
-import { endOf, note, sendAfterWrite } from "../outbox.ts";
+import { formatEntryId, note, sendAfterWrite } from "../outbox.ts";
 import { followCommit } from "../replication/commit.ts";
-import { giveUp } from "../role.ts";
+import { abandonCampaign } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { EntryId, NodeId } from "../types.ts";
 
@@ -28,7 +28,7 @@ export function onRequestVoteRequest(state: RaftState, request: RequestVoteReque
     state.votedFor = request.from;
     state.electionElapsedTicks = 0;
   }
-  if (!voteGranted) noteRefusal(state, request, whyRefused(state, request));
+  if (!voteGranted) noteRejection(state, request, rejectionReason(state, request));
   const { id, currentTerm: term, log } = state;
   const committed = committedEntryId(log);
   sendAfterWrite(state, { kind: "requestVoteResponse", from: id, to: request.from, term, voteGranted, committed });
@@ -44,10 +44,10 @@ export function onRequestVoteRequest(state: RaftState, request: RequestVoteReque
 export function onPreVoteRequest(state: RaftState, request: PreVoteRequest): void {
   const isOpen = request.term > state.currentTerm || mayVoteFor(state, request.from);
   const voteGranted = isOpen && isCandidateUpToDate(state, request);
-  if (!voteGranted) noteRefusal(state, request, whyRefused(state, request));
-  if (voteGranted && state.role === "preCandidate" && goesFirst(request, state)) {
+  if (!voteGranted) noteRejection(state, request, rejectionReason(state, request));
+  if (voteGranted && state.role === "preCandidate" && hasPriority(request, state)) {
     note(state, `stops campaigning: ${request.from} campaigns at the same time, and has priority`);
-    giveUp(state);
+    abandonCampaign(state);
   }
   const term = voteGranted ? request.term : state.currentTerm;
   const committed = committedEntryId(state.log);
@@ -72,19 +72,19 @@ export function isUpToDate(a: EntryId, b: EntryId): boolean {
 }
 
 /** Orders simultaneous pre-candidates whose logs qualify: the more up-to-date log comes first, then the lower id. */
-function goesFirst(request: PreVoteRequest, { id, log }: RaftState): boolean {
+function hasPriority(request: PreVoteRequest, { id, log }: RaftState): boolean {
   const { lastLogTerm: term, lastLogIndex: index } = request;
   return !isUpToDate(lastEntryId(log), { term, index }) || request.from < id;
 }
 
-export function noteRefusal(state: RaftState, request: PreVoteRequest | RequestVoteRequest, why: string): void {
+export function noteRejection(state: RaftState, request: PreVoteRequest | RequestVoteRequest, reason: string): void {
   const { kind, lastLogIndex: index, lastLogTerm: term } = request;
   const what = kind === "preVoteRequest" ? "pre-vote" : "vote";
-  const ends = `that log ends at ${endOf({ index, term })}, this one at ${endOf(lastEntryId(state.log))}`;
-  note(state, `denies ${request.from} a ${what} for term ${request.term}: ${why}; ${ends}`);
+  const ends = `that log ends at ${formatEntryId({ index, term })}, this one at ${formatEntryId(lastEntryId(state.log))}`;
+  note(state, `denies ${request.from} a ${what} for term ${request.term}: ${reason}; ${ends}`);
 }
 
-function whyRefused(state: RaftState, request: PreVoteRequest | RequestVoteRequest): string {
+function rejectionReason(state: RaftState, request: PreVoteRequest | RequestVoteRequest): string {
   if (!isCandidateUpToDate(state, request)) return "its own log, or one that it has acknowledged, goes further";
   return state.leaderId === null ? `it votes for ${state.votedFor}` : `it follows ${state.leaderId}`;
 }
@@ -99,10 +99,10 @@ function isCandidateUpToDate(
   request: { readonly lastLogTerm: number; readonly lastLogIndex: number },
 ): boolean {
   const last = { term: request.lastLogTerm, index: request.lastLogIndex };
-  return isUpToDate(last, lastEntryId(state.log)) && reachesFloor(state, last);
+  return isUpToDate(last, lastEntryId(state.log)) && meetsVoteFloor(state, last);
 }
 
 /** Whether a log that ends at `last` covers all that this node may have acknowledged and lost (`rollback-check.ts`). */
-export function reachesFloor({ floor }: RaftState, last: EntryId): boolean {
-  return floor === null || isUpToDate(last, floor);
+export function meetsVoteFloor({ voteFloor }: RaftState, last: EntryId): boolean {
+  return voteFloor === null || isUpToDate(last, voteFloor);
 }

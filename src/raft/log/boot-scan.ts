@@ -11,12 +11,12 @@
  * configuration is at most one change old.
  */
 
-import { askEntries } from "../outbox.ts";
+import { requestEntries } from "../outbox.ts";
 import { followCommit } from "../replication/commit.ts";
-import { witnessLevel } from "../rollback/witness.ts";
+import { peerRecordsClusterVersion } from "../rollback/witness.ts";
 import type { BootScan, RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
-import { isFarewell, noteChanges } from "./log.ts";
+import { isLeaveNoop, recordChanges } from "./log.ts";
 
 /** Requests the next entries to scan. Called once per `collect`. */
 export function continueBootScan(state: RaftState): void {
@@ -25,10 +25,10 @@ export function continueBootScan(state: RaftState): void {
   if (scan.nextIndex > scan.lastIndex) return finish(state, scan);
   if (scan.awaitedFrom === scan.nextIndex) return;
   scan.awaitedFrom = scan.nextIndex;
-  askEntries(state, scan.nextIndex, scan.lastIndex + 1);
+  requestEntries(state, scan.nextIndex, scan.lastIndex + 1);
 }
 
-export function scanRead(state: RaftState, from: LogIndex, entries: readonly Entry[]): void {
+export function onReadForScan(state: RaftState, from: LogIndex, entries: readonly Entry[]): void {
   const scan = state.bootScan;
   if (scan === null || from !== scan.awaitedFrom) return;
   scan.awaitedFrom = 0;
@@ -38,10 +38,10 @@ export function scanRead(state: RaftState, from: LogIndex, entries: readonly Ent
     if (entry.kind === "configuration") {
       scan.found.push(entry);
       // A cluster version is proposed only when all members support it.
-      if ((entry.change.level ?? 0) >= witnessLevel) state.hasWitnesses = true;
+      if ((entry.change.level ?? 0) >= peerRecordsClusterVersion) state.supportsPeerRecords = true;
     }
-    if (isFarewell(state.log, entry)) {
-      state.farewellIndex = entry.index;
+    if (isLeaveNoop(state.log, entry)) {
+      state.leaveNoopIndex = entry.index;
       scan.committed = scan.found.length;
     }
     scan.nextIndex = entry.index + 1;
@@ -59,7 +59,7 @@ export function shortenBootScan(state: RaftState, index: LogIndex): void {
 
 function finish(state: RaftState, scan: BootScan): void {
   state.bootScan = null;
-  noteChanges(state.log, scan.found);
+  recordChanges(state.log, scan.found);
   const committed = scan.found[Math.max(scan.found.length - 1, scan.committed) - 1];
   if (committed !== undefined) followCommit(state, committed.index);
 }

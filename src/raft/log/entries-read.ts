@@ -3,20 +3,20 @@
  * Handles entries read back from disk: for a lagging follower, the state machine or the boot scan.
  */
 
-import { takeReadForApply } from "../apply.ts";
+import { onReadForApply } from "../apply.ts";
 import { assert, itemAt } from "../assert.ts";
 import { makeDue } from "../replication/progress.ts";
 import { sendReadEntries } from "../replication/replication.ts";
 import type { RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
-import { scanRead } from "./boot-scan.ts";
+import { onReadForScan } from "./boot-scan.ts";
 import { termAt } from "./term-runs.ts";
 
 /** Empty `entries` mean that the log now starts above `from`, or is being replaced. */
 export function onEntriesRead(state: RaftState, from: LogIndex, entries: readonly Entry[]): void {
   const current = areCurrent(state, from, entries) ? entries : [];
-  takeReadForApply(state, from, current);
-  scanRead(state, from, current);
+  onReadForApply(state, from, current);
+  onReadForScan(state, from, current);
   for (const progress of state.progress) {
     if (progress.awaitedFrom !== from) continue;
     progress.awaitedFrom = 0;

@@ -5,14 +5,14 @@
 
 import type { LogIndex } from "../types.ts";
 
-interface Mark {
+interface Sample {
   readonly index: LogIndex;
   /** The total size of all entries up to `index`. */
   readonly bytes: number;
 }
 
 /** Ascending. Entries between two samples are assumed to have equal size. */
-export type LogWeight = Mark[];
+export type LogWeight = Sample[];
 
 /** Bytes between two samples. */
 const stepBytes = 256 * 1024;
@@ -41,7 +41,7 @@ export function truncateWeight(weight: LogWeight, index: LogIndex): void {
 
 /** The log starts after `index` now. */
 export function compactWeight(weight: LogWeight, index: LogIndex): void {
-  const first = weight.findIndex((mark) => mark.index > index);
+  const first = weight.findIndex((sample) => sample.index > index);
   if (first > 1) weight.splice(0, first - 1);
 }
 
@@ -68,8 +68,8 @@ export function bytesBetween(weight: LogWeight, from: LogIndex, to: LogIndex): n
  */
 export function bytesBetweenAtMost(weight: LogWeight, from: LogIndex, to: LogIndex): number {
   if (from >= to) return 0;
-  const before = weight.findLast((mark) => mark.index <= from);
-  const after = weight.find((mark) => mark.index >= to);
+  const before = weight.findLast((sample) => sample.index <= from);
+  const after = weight.find((sample) => sample.index >= to);
   return before === undefined || after === undefined ? Number.POSITIVE_INFINITY : after.bytes - before.bytes;
 }
 

@@ -101,7 +101,7 @@ export function committedEntryId(log: RaftLog): EntryId {
  * entry of a term. The previous entry must be in the log. A leave noop only follows an applied change, so all changes
  * before it are committed.
  */
-export function isFarewell(log: RaftLog, { kind, term, index }: Entry): boolean {
+export function isLeaveNoop(log: RaftLog, { kind, term, index }: Entry): boolean {
   return kind === "noop" && termAt(log, index - 1) === term;
 }
 
@@ -119,11 +119,11 @@ export function appendToLog(log: RaftLog, entry: Entry): void {
   log.tailBytes += bytes;
   addWeight(log.weight, entry.index, bytes);
   log.lastTime = entry.time;
-  if (entry.kind === "configuration") noteChanges(log, [entry]);
+  if (entry.kind === "configuration") recordChanges(log, [entry]);
 }
 
 /** Sorts, because the boot scan reports its changes after newer ones may have been appended. */
-export function noteChanges(log: RaftLog, changes: readonly ConfigurationEntry[]): void {
+export function recordChanges(log: RaftLog, changes: readonly ConfigurationEntry[]): void {
   log.changes = [...log.changes, ...changes].filter(({ index }) => index > log.appliedIndex);
   log.changes.sort((one, other) => one.index - other.index);
 }
@@ -178,11 +178,11 @@ export function bytesOf(entries: readonly Entry[]): number {
  * `replicatedIndex`, so they are dropped well before the limit.
  */
 export function trimTail(log: RaftLog, tailBytesMax: number, replicatedIndex: LogIndex = 0): void {
-  const handedOn = Math.min(log.emittedIndex, log.persistedIndex);
-  const unneeded = Math.min(handedOn, replicatedIndex);
+  const emittedDurable = Math.min(log.emittedIndex, log.persistedIndex);
+  const unneeded = Math.min(emittedDurable, replicatedIndex);
   while (log.tailBytes > unneededBytesMax && log.tailFirst <= unneeded) dropFirst(log);
   while (log.tailBytes > tailBytesMax) {
-    const droppable = log.tailBytes > 2 * tailBytesMax ? log.persistedIndex : handedOn;
+    const droppable = log.tailBytes > 2 * tailBytesMax ? log.persistedIndex : emittedDurable;
     if (log.tailFirst > droppable) break;
     dropFirst(log);
   }

@@ -9,19 +9,19 @@
 
 import type { AppendEntriesRequest } from "../message.ts";
 import type { RaftState } from "../state.ts";
-import type { Entry, Room } from "../types.ts";
+import type { Entry, FreeSpace } from "../types.ts";
 import { termAt } from "./term-runs.ts";
 
-export function onRoom(state: RaftState, room: Room): void {
-  state.room = room;
+export function onFreeSpace(state: RaftState, freeSpace: FreeSpace): void {
+  state.freeSpace = freeSpace;
   state.declinedTerm = 0;
 }
 
 /**
  * The entries to accept. With a full disk, they end before the first new command, so a new leader's noop still fits.
  */
-export function takenOf(state: RaftState, entries: readonly Entry[]): readonly Entry[] {
-  if (state.room !== "none") return entries;
+export function acceptableEntries(state: RaftState, entries: readonly Entry[]): readonly Entry[] {
+  if (state.freeSpace !== "none") return entries;
   const { log } = state;
   const declined = entries.findIndex(({ kind, index, term }) => kind === "command" && termAt(log, index) !== term);
   if (declined === -1) return entries;

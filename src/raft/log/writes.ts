@@ -54,7 +54,7 @@ export function takeMessages(state: RaftState): Message[] {
  * overwritten after the write was issued. By now, an index may hold another term, or the same entry again with its own
  * write pending.
  */
-export function notePersisted(
+export function recordPersisted(
   state: RaftState,
   acknowledged: { readonly writeId: WriteId; readonly term: Term; readonly lastIndex: LogIndex },
 ): void {

@@ -22,9 +22,9 @@ interface Draft {
 }
 
 /** The cluster version of a configuration that names none. */
-const firstLevel = 1;
+const firstClusterVersion = 1;
 
-export function levelOf({ level = firstLevel }: Configuration): number {
+export function clusterVersionOf({ level = firstClusterVersion }: Configuration): number {
   return level;
 }
 
@@ -58,14 +58,14 @@ export function incarnationOf({ members }: Configuration, nodeId: NodeId): strin
  */
 export function tryChange(configuration: Configuration, change: ConfigurationChange): ChangeOutcome {
   const { steps, transition, level } = change;
-  if (level !== undefined) return raised(configuration, level);
+  if (level !== undefined) return raiseClusterVersion(configuration, level);
   if (steps.length === 0) return leaveJoint(configuration);
-  if (steps.length === 1 && transition === "auto") return simple(configuration, steps);
+  if (steps.length === 1 && transition === "auto") return simpleChange(configuration, steps);
   return enterJoint(configuration, { steps, autoLeave: transition !== "jointExplicit" });
 }
 
 /** The configuration after an applied change; unchanged if the change is invalid. */
-export function changed(configuration: Configuration, change: ConfigurationChange): Configuration {
+export function applyChange(configuration: Configuration, change: ConfigurationChange): Configuration {
   const outcome = tryChange(configuration, change);
   return outcome.kind === "changed" ? outcome.configuration : configuration;
 }
@@ -75,7 +75,7 @@ export function changed(configuration: Configuration, change: ConfigurationChang
  * voters that are added as learners. Otherwise a node that joins twice, through two nodes, could lose the vote that it
  * got in between. To demote a voter on purpose, remove it first in the same change.
  */
-export function refusalOf(
+export function validateChange(
   configuration: Configuration,
   change: ConfigurationChange,
 ): "lastVoter" | "invalidConfiguration" | null {
@@ -85,7 +85,7 @@ export function refusalOf(
       return "invalidConfiguration";
     }
     if (replacesVoter(configuration, step)) return "invalidConfiguration";
-    if (step.kind === "remove" && step.revokes && levelOf(configuration) < revocationLevel)
+    if (step.kind === "remove" && step.revokes && clusterVersionOf(configuration) < revocationClusterVersion)
       return "invalidConfiguration";
     const mustBeKnown = step.kind === "remove" || step.kind === "update";
     if (mustBeKnown && configuration.members[step.nodeId] === undefined) return "invalidConfiguration";
@@ -109,17 +109,17 @@ function removes(nodeId: NodeId): (step: ConfigurationStep) => boolean {
 }
 
 /** The cluster version never decreases, because data in its formats stays in logs and snapshots. */
-function raised(configuration: Configuration, level: number): ChangeOutcome {
-  return level <= levelOf(configuration)
+function raiseClusterVersion(configuration: Configuration, level: number): ChangeOutcome {
+  return level <= clusterVersionOf(configuration)
     ? invalid("the cluster is at that cluster version already")
     : { kind: "changed", configuration: { ...configuration, level } };
 }
 
 /** Changes at most one voter, so that any two majorities, before and after, overlap (dissertation §4.1). */
-export function simple(configuration: Configuration, steps: readonly ConfigurationStep[]): ChangeOutcome {
+export function simpleChange(configuration: Configuration, steps: readonly ConfigurationStep[]): ChangeOutcome {
   if (isJoint(configuration)) return invalid("can't apply simple config change in joint config");
   const draft = draftOf(configuration);
-  for (const step of steps) take(draft, step);
+  for (const step of steps) applyStep(draft, step);
   if (draft.voters.size === 0) return withoutVoters;
   if (differences(configuration.voters, draft.voters) > 1) {
     return invalid("more than one voter changed without entering joint config");
@@ -135,7 +135,7 @@ export function enterJoint(
   if (isJoint(configuration)) return invalid("config is already joint");
   if (configuration.voters.length === 0) return invalid("can't make a zero-voter config joint");
   const draft = draftOf({ ...configuration, votersOutgoing: configuration.voters });
-  for (const step of steps) take(draft, step);
+  for (const step of steps) applyStep(draft, step);
   if (draft.voters.size === 0) return withoutVoters;
   return { kind: "changed", configuration: configurationOf(draft, autoLeave) };
 }
@@ -156,7 +156,7 @@ export function leaveJoint(configuration: Configuration): ChangeOutcome {
 }
 
 /** A step with an empty id is a no-op. Abandoned changes leave entries of that form. */
-function take(draft: Draft, step: ConfigurationStep): void {
+function applyStep(draft: Draft, step: ConfigurationStep): void {
   if (step.nodeId === "") return;
   draft.revoked = revokedAfter(draft.revoked, step);
   switch (step.kind) {
@@ -202,7 +202,7 @@ function draftOf(configuration: Configuration): Draft {
     learners: new Set(configuration.learners),
     learnersNext: new Set(configuration.learnersNext),
     members: { ...configuration.members },
-    level: levelOf(configuration),
+    level: clusterVersionOf(configuration),
     revoked: configuration.revoked ?? [],
   };
 }
@@ -215,7 +215,7 @@ function configurationOf(draft: Draft, autoLeave: boolean): Configuration {
     learnersNext: sorted(draft.learnersNext),
     autoLeave,
     members: draft.members,
-    ...(draft.level > firstLevel ? { level: draft.level } : null),
+    ...(draft.level > firstClusterVersion ? { level: draft.level } : null),
     ...(draft.revoked.length > 0 ? { revoked: draft.revoked } : null),
   };
 }
@@ -234,7 +234,7 @@ function sorted(nodeIds: ReadonlySet<NodeId>): NodeId[] {
 // index of the log on every node, and snapshots carry it. The core only maintains it; the actors enforce it.
 
 /** The first cluster version in which a removal may revoke. */
-export const revocationLevel = 5;
+export const revocationClusterVersion = 5;
 
 /** Beyond this many ids, the oldest is dropped. Part of cluster version 5: every node must compute the same list. */
 export const revokedMax = 1024;

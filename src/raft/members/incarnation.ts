@@ -10,19 +10,19 @@
  */
 
 import type { Message } from "../message.ts";
-import { isForAnybody } from "../message-traits.ts";
+import { isForAnyNode } from "../message-traits.ts";
 import { progressOfMember } from "../replication/commit.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 import { incarnationOf, isVoter } from "./configuration.ts";
 
 /** Whether to accept the message from that incarnation. An empty incarnation is unknown, and is trusted. */
-export function isTakenFrom(state: RaftState, message: Message, incarnation: string): boolean {
-  return incarnation === "" || isForAnybody(message) || speaksFor(state, message.from, incarnation);
+export function acceptsFrom(state: RaftState, message: Message, incarnation: string): boolean {
+  return incarnation === "" || isForAnyNode(message) || isMemberIncarnation(state, message.from, incarnation);
 }
 
 /** Is that incarnation the member's own, as far as this node knows? */
-export function speaksFor(state: RaftState, nodeId: NodeId, incarnation: string): boolean {
+export function isMemberIncarnation(state: RaftState, nodeId: NodeId, incarnation: string): boolean {
   const known = incarnationOf(state.configuration, nodeId);
   if (known !== "") return known === incarnation;
   const first = progressOfMember(state, nodeId)?.incarnation ?? "";
@@ -34,7 +34,7 @@ export function speaksFor(state: RaftState, nodeId: NodeId, incarnation: string)
  * incarnation. The bootstrap entry may even make that one the only voter, and a node that ignored the difference would
  * elect itself.
  */
-export function isVoterItself({ id, options, configuration }: RaftState): boolean {
+export function isSelfVoter({ id, options, configuration }: RaftState): boolean {
   const [known, own] = [incarnationOf(configuration, id), options.incarnation ?? ""];
   return isVoter(configuration, id) && (known === "" || own === "" || known === own);
 }
@@ -44,7 +44,7 @@ export interface Server {
   /** Empty: not known. */
   readonly incarnation: string;
   /** The highest cluster version that it supports (`cluster-version.ts`); 0: unknown. */
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
 }
 
 /**
@@ -54,10 +54,10 @@ export interface Server {
  * never count for another. The supported cluster version is that of the latest process, which may be an older release
  * than the one before.
  */
-export function learnServer(state: RaftState, message: Message, { incarnation, levelMax }: Server): void {
-  if (state.role !== "leader" || isForAnybody(message)) return;
+export function learnServer(state: RaftState, message: Message, { incarnation, clusterVersionMax }: Server): void {
+  if (state.role !== "leader" || isForAnyNode(message)) return;
   const progress = progressOfMember(state, message.from);
   if (progress === undefined) return;
   if (progress.incarnation === "") progress.incarnation = incarnation;
-  progress.levelMax = levelMax;
+  progress.clusterVersionMax = clusterVersionMax;
 }

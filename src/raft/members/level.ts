@@ -9,16 +9,16 @@
 
 import type { Message } from "../message.ts";
 import type { RaftState } from "../state.ts";
-import { levelOf } from "./configuration.ts";
+import { clusterVersionOf } from "./configuration.ts";
 
 /**
  * The version to which a leader should raise the cluster, or null. Every member counts, including learners and
  * unreachable ones, so that none returns to entries that it cannot read. Each must have responded to this leader.
  */
-export function nextLevel({ id, configuration, options, progress }: RaftState): number | null {
-  let level = options.levelMax;
-  for (const member of progress) if (member.id !== id) level = Math.min(level, member.levelMax);
-  return level > levelOf(configuration) ? level : null;
+export function nextClusterVersion({ id, configuration, options, progress }: RaftState): number | null {
+  let version = options.clusterVersionMax;
+  for (const member of progress) if (member.id !== id) version = Math.min(version, member.clusterVersionMax);
+  return version > clusterVersionOf(configuration) ? version : null;
 }
 
 /**
@@ -29,6 +29,6 @@ export function nextLevel({ id, configuration, options, progress }: RaftState): 
 export function canRead({ options }: RaftState, message: Message): boolean {
   if (message.kind !== "appendEntriesRequest") return true;
   return !message.entries.some(
-    (entry) => entry.kind === "configuration" && (entry.change.level ?? 0) > options.levelMax,
+    (entry) => entry.kind === "configuration" && (entry.change.level ?? 0) > options.clusterVersionMax,
   );
 }

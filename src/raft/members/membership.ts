@@ -5,7 +5,7 @@
  */
 
 import { bytesBetweenAtMost } from "../log/log-weight.ts";
-import type { ProposalRefusal } from "../message.ts";
+import type { ProposalRejection } from "../message.ts";
 import { note, send } from "../outbox.ts";
 import { appendConfiguration, appendNoop } from "../replication/append-own.ts";
 import { advanceCommit, bestSuccessor, hasCommittedInTerm, progressOfMember } from "../replication/commit.ts";
@@ -14,8 +14,8 @@ import { sendDueAppends } from "../replication/replication.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex, NodeId } from "../types.ts";
-import { changed, incarnationOf, isJoint, isVoter, memberIds, refusalOf } from "./configuration.ts";
-import { nextLevel } from "./level.ts";
+import { applyChange, incarnationOf, isJoint, isVoter, memberIds, validateChange } from "./configuration.ts";
+import { nextClusterVersion } from "./level.ts";
 
 /** A learner has caught up when it is within both bounds of the commit index: as a voter, it may delay commits by that much. */
 const catchUpEntriesMax = 1000;
@@ -23,7 +23,7 @@ const catchUpBytesMax = 2 * 1024 * 1024;
 
 /** Makes the configuration of an applied membership change take effect. */
 export function onConfigurationApplied(state: RaftState, change: ConfigurationChange): void {
-  const configuration = changed(state.configuration, change);
+  const configuration = applyChange(state.configuration, change);
   if (configuration !== state.configuration) switchConfiguration(state, configuration);
 }
 
@@ -36,7 +36,7 @@ export function switchConfiguration(state: RaftState, configuration: Configurati
   if (state.role === "leader") {
     const { log, options } = state;
     const window = { messagesMax: options.inflightMessagesMax, bytesMax: options.inflightBytesMax };
-    state.progress = recounted(configuration, state.progress, { lastIndex: log.lastIndex, window });
+    state.progress = updateProgressList(configuration, state.progress, { lastIndex: log.lastIndex, window });
     if (!votes) beginLeaving(state);
     advanceCommit(state);
     if (state.transferee !== null && !isVoter(configuration, state.transferee)) state.transferee = null;
@@ -47,20 +47,20 @@ export function switchConfiguration(state: RaftState, configuration: Configurati
 }
 
 /** Why a change must not be appended now; null when it may. */
-export function changeRefusal(state: RaftState, change: ConfigurationChange): ProposalRefusal | null {
+export function changeRejection(state: RaftState, change: ConfigurationChange): ProposalRejection | null {
   if (isChangePending(state)) return "configurationPending";
   // Only the leader itself raises the cluster version, since only it knows what all members support.
   if (change.level !== undefined) return "invalidConfiguration";
   // A joint configuration must be left first, by a change without steps.
   if (isJoint(state.configuration) && change.steps.length > 0) return "configurationPending";
-  return refusalOf(state.configuration, change);
+  return validateChange(state.configuration, change);
 }
 
 /**
  * Appends at most one change: leaves a joint configuration, raises the cluster version, records a voter's incarnation,
  * or promotes a learner that has caught up.
  */
-export function changeByItself(state: RaftState): void {
+export function appendAutomaticChange(state: RaftState): void {
   if (state.role !== "leader" || state.transferee !== null || state.leavingIndex > 0) return;
   const { configuration } = state;
   if (isJoint(configuration)) {
@@ -69,11 +69,11 @@ export function changeByItself(state: RaftState): void {
     }
     return;
   }
-  const level = nextLevel(state);
+  const level = nextClusterVersion(state);
   if (level !== null && !isChangePending(state)) {
     return appendConfiguration(state, { steps: [], transition: "auto", level });
   }
-  const step = nextNaming(state) ?? nextPromotion(state);
+  const step = nextIncarnationUpdate(state) ?? nextPromotion(state);
   if (step !== null && !isChangePending(state)) appendConfiguration(state, { steps: [step], transition: "auto" });
 }
 
@@ -89,18 +89,18 @@ function isChangePending(state: RaftState): boolean {
  * An update for the first caught-up voter that has no incarnation in the configuration. No peer record is kept for such
  * a disk, so an old copy of it could vote. Older releases could promote a member without recording its incarnation.
  */
-function nextNaming(state: RaftState): ConfigurationStep | null {
+function nextIncarnationUpdate(state: RaftState): ConfigurationStep | null {
   for (const nodeId of state.configuration.voters) {
     const member = state.configuration.members[nodeId];
     if (member === undefined || member.incarnation !== "") continue;
-    const incarnation = directoryThatKeepsUp(state, nodeId);
+    const incarnation = caughtUpIncarnation(state, nodeId);
     if (incarnation !== "") return { kind: "update", nodeId, member: { ...member, incarnation } };
   }
   return null;
 }
 
 /** Empty if the member has not caught up or has not reported its incarnation. */
-function directoryThatKeepsUp(state: RaftState, nodeId: NodeId): string {
+function caughtUpIncarnation(state: RaftState, nodeId: NodeId): string {
   if (nodeId === state.id) return state.options.incarnation ?? "";
   const progress = progressOfMember(state, nodeId);
   return progress !== undefined && hasCaughtUp(state, progress) ? progress.incarnation : "";
@@ -132,17 +132,17 @@ function hasCaughtUp({ log }: RaftState, progress: Progress): boolean {
  * A leader's progress list for a new configuration. Remaining members keep their progress. New members, and members
  * with a new incarnation, are probed at the end of the log.
  */
-export function recounted(
+export function updateProgressList(
   configuration: Configuration,
   known: readonly Progress[],
   from: { readonly lastIndex: LogIndex; readonly window: { readonly messagesMax: number; readonly bytesMax: number } },
 ): Progress[] {
   return memberIds(configuration).map((nodeId) => {
     const incarnation = incarnationOf(configuration, nodeId);
-    const kept = known.find(({ id }) => id === nodeId);
-    if (kept !== undefined && isSameServer(kept.incarnation, incarnation)) {
-      if (incarnation !== "") kept.incarnation = incarnation;
-      return kept;
+    const existing = known.find(({ id }) => id === nodeId);
+    if (existing !== undefined && isSameServer(existing.incarnation, incarnation)) {
+      if (incarnation !== "") existing.incarnation = incarnation;
+      return existing;
     }
     const progress = createProgress({ id: nodeId, incarnation }, Math.max(from.lastIndex, 1), from.window);
     // It counts as active until the next check, so that a new member does not cost the leader its quorum.
@@ -166,7 +166,7 @@ function beginLeaving(state: RaftState): void {
   if (state.leavingIndex > 0) return;
   appendNoop(state);
   state.leavingIndex = state.log.lastIndex;
-  state.farewellIndex = state.log.lastIndex;
+  state.leaveNoopIndex = state.log.lastIndex;
 }
 
 /**

@@ -5,7 +5,7 @@
  */
 
 import type { Message, RemovalNotice } from "../message.ts";
-import { asksAsMember } from "../message-traits.ts";
+import { assumesMembership } from "../message-traits.ts";
 import { note, send } from "../outbox.ts";
 import { becomeFollower, forgetLeader } from "../role.ts";
 import type { RaftState } from "../state.ts";
@@ -14,7 +14,7 @@ import { isVoter } from "./configuration.ts";
 /** Whether this node was removed, as far as it knows. A node that has not joined yet was not removed. */
 export function isRemoved(state: RaftState): boolean {
   const isMember = state.configuration.members[state.id] !== undefined;
-  return isToldRemoved(state) || (state.wasMember && !isMember);
+  return hasRemovalNotice(state) || (state.wasMember && !isMember);
 }
 
 /**
@@ -24,14 +24,14 @@ export function isRemoved(state: RaftState): boolean {
  * The notice may date from before this node was added again, and there may be no leader to correct it. If the node kept
  * believing it, it would not campaign, although the others may need its log.
  */
-export function isToldRemoved({ removalNoticeIndex, log }: RaftState): boolean {
+export function hasRemovalNotice({ removalNoticeIndex, log }: RaftState): boolean {
   return removalNoticeIndex > 0 && removalNoticeIndex >= log.appliedIndex;
 }
 
 /** Sends a removal notice to a non-member that requests a vote, a read or a rollback check. */
-export function answerRemoved(state: RaftState, message: Message): void {
+export function notifyIfRemoved(state: RaftState, message: Message): void {
   const { id, currentTerm: term, configuration, log } = state;
-  if (!asksAsMember(message) || configuration.members[message.from] !== undefined) return;
+  if (!assumesMembership(message) || configuration.members[message.from] !== undefined) return;
   // A node without members has applied no configuration yet, so it cannot tell.
   if (configuration.voters.length === 0) return;
   send(state, { kind: "removalNotice", from: id, to: message.from, term, appliedIndex: log.appliedIndex });
@@ -44,8 +44,8 @@ export function answerRemoved(state: RaftState, message: Message): void {
 export function onRemovalNotice(state: RaftState, notice: RemovalNotice): void {
   // A leader never sends this to its followers, so the sender is a new process with that id, and the leader is gone.
   if (state.role === "follower" && state.leaderId === notice.from) forgetLeader(state);
-  const knowsItselfIn = state.configuration.members[state.id] !== undefined || mayBeNeeded(state);
-  if (state.role === "leader" || !knowsItselfIn || notice.appliedIndex < state.log.appliedIndex) return;
+  const assumesMember = state.configuration.members[state.id] !== undefined || mayBeNeeded(state);
+  if (state.role === "leader" || !assumesMember || notice.appliedIndex < state.log.appliedIndex) return;
   state.removalNoticeIndex = Math.max(state.removalNoticeIndex, notice.appliedIndex);
   if (state.role === "follower") return;
   note(state, `stops campaigning: ${notice.from} says that it was removed`);
@@ -60,8 +60,8 @@ export function onRemovalNotice(state: RaftState, notice: RemovalNotice): void {
  * A learner may have uncommitted entries at any time, and does not campaign for them. The exception is a leader that
  * was demoted to learner, which has a leave noop among them.
  */
-export function mayBeNeeded({ id, configuration, farewellIndex, log }: RaftState): boolean {
+export function mayBeNeeded({ id, configuration, leaveNoopIndex, log }: RaftState): boolean {
   if (isVoter(configuration, id) || configuration.voters.length === 0) return false;
   const isMember = configuration.members[id] !== undefined;
-  return (isMember ? farewellIndex : log.lastIndex) > log.commitIndex;
+  return (isMember ? leaveNoopIndex : log.lastIndex) > log.commitIndex;
 }

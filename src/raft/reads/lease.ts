@@ -15,31 +15,31 @@ import type { Lease, RaftState } from "../state.ts";
 import type { Term } from "../types.ts";
 
 /** The lease as a fraction of the vote hold. The rest allows for clock drift. */
-const leasePart = 0.9;
+const leaseFraction = 0.9;
 
 /** Null without leases. A node that has been in any term may have started a vote hold just before it stopped. */
 export function createLease(options: RaftOptions, currentTerm: Term): Lease | null {
   if (options.voteHoldMs === 0) return null;
-  const boundUntilMs = currentTerm === 0 ? 0 : Number.POSITIVE_INFINITY;
-  return { nowMs: null, boundUntilMs, rounds: [], isGivenAway: false };
+  const voteHeldUntilMs = currentTerm === 0 ? 0 : Number.POSITIVE_INFINITY;
+  return { nowMs: null, voteHeldUntilMs, rounds: [], isRevoked: false };
 }
 
 export function onClock({ lease, options }: RaftState, nowMs: number): void {
   if (lease === null) return;
   assert(nowMs >= (lease.nowMs ?? 0), "a monotonic clock does not go back");
   lease.nowMs = nowMs;
-  if (lease.boundUntilMs === Number.POSITIVE_INFINITY) lease.boundUntilMs = nowMs + options.voteHoldMs;
+  if (lease.voteHeldUntilMs === Number.POSITIVE_INFINITY) lease.voteHeldUntilMs = nowMs + options.voteHoldMs;
 }
 
 /** Starts a vote hold after a message from the leader, whose lease may depend on this node. */
-export function bindVote({ lease, options }: RaftState): void {
+export function holdVote({ lease, options }: RaftState): void {
   if (lease === null) return;
-  lease.boundUntilMs = lease.nowMs === null ? Number.POSITIVE_INFINITY : lease.nowMs + options.voteHoldMs;
+  lease.voteHeldUntilMs = lease.nowMs === null ? Number.POSITIVE_INFINITY : lease.nowMs + options.voteHoldMs;
 }
 
 /** Whether this node must currently withhold its vote, even from itself. */
-export function isVoteBound({ lease }: RaftState): boolean {
-  return lease !== null && (lease.nowMs ?? 0) < lease.boundUntilMs;
+export function isVoteHeld({ lease }: RaftState): boolean {
+  return lease !== null && (lease.nowMs ?? 0) < lease.voteHeldUntilMs;
 }
 
 /** Called before a tick's heartbeats. A lease that their responses grant counts from now, the time of sending. */
@@ -57,10 +57,10 @@ export function beginLeaseRound(state: RaftState): void {
 /** Whether this leader may serve a read at its commit index without contacting other nodes. */
 export function holdsLease(state: RaftState): boolean {
   const { lease, configuration, options } = state;
-  if (lease === null || lease.nowMs === null || lease.isGivenAway || !hasCommittedInTerm(state)) return false;
+  if (lease === null || lease.nowMs === null || lease.isRevoked || !hasCommittedInTerm(state)) return false;
   // Uses the current configuration: its quorum overlaps every quorum that could elect a leader.
-  const answered = quorumReached(configuration, (nodeId) => progressOfMember(state, nodeId)?.ackedRound);
-  const newest = lease.rounds.findLast(({ round }) => round <= answered);
+  const ackedRound = quorumReached(configuration, (nodeId) => progressOfMember(state, nodeId)?.ackedRound);
+  const newest = lease.rounds.findLast(({ round }) => round <= ackedRound);
   return newest !== undefined && lease.nowMs < newest.sentAtMs + leaseMs(options);
 }
 
@@ -68,17 +68,17 @@ export function holdsLease(state: RaftState): boolean {
  * Called before a voter is told to campaign. That message may arrive at any later time, so the lease ends for this
  * term.
  */
-export function giveLeaseAway({ lease }: RaftState): void {
-  if (lease !== null) lease.isGivenAway = true;
+export function revokeLease({ lease }: RaftState): void {
+  if (lease !== null) lease.isRevoked = true;
 }
 
 /** Called when a term starts or leadership is lost. */
 export function dropLease({ lease }: RaftState): void {
   if (lease === null) return;
   lease.rounds = [];
-  lease.isGivenAway = false;
+  lease.isRevoked = false;
 }
 
 function leaseMs(options: RaftOptions): number {
-  return options.voteHoldMs * leasePart;
+  return options.voteHoldMs * leaseFraction;
 }

@@ -27,19 +27,19 @@ const giveUpTimeouts = 2;
 
 /** Handles a local read. */
 export function onReadIndex(state: RaftState, readId: number): void {
-  askFor(state, readId, { byLease: false });
+  startRead(state, readId, { byLease: false });
 }
 
 /** Handles a local lease read. Without a lease, it is confirmed like any other read. */
 export function onLeaseRead(state: RaftState, readId: number): void {
-  if (state.role !== "leader" || !holdsLease(state)) return askFor(state, readId, { byLease: true });
-  grantHere(state, { readId, readIndex: state.log.commitIndex });
+  if (state.role !== "leader" || !holdsLease(state)) return startRead(state, readId, { byLease: true });
+  emitGrant(state, { readId, readIndex: state.log.commitIndex });
 }
 
-function askFor(state: RaftState, readId: number, { byLease }: { readonly byLease: boolean }): void {
+function startRead(state: RaftState, readId: number, { byLease }: { readonly byLease: boolean }): void {
   const { reads } = state;
   if (isAtCapacity(state)) {
-    state.outbox.readsRefused.push(readId);
+    state.outbox.readsRejected.push(readId);
     return;
   }
   const wireId = reads.nextWireId;
@@ -47,14 +47,14 @@ function askFor(state: RaftState, readId: number, { byLease }: { readonly byLeas
   const read = { readId, wireId, byLease, waitedTicks: 0 };
   reads.local.push(read);
   if (state.role === "leader") confirm(state, state.id, wireId);
-  else askLeader(state, read);
+  else sendReadRequest(state, read);
 }
 
 /** Handles another node's read. If this node cannot accept it, the sender retries. */
 export function onReadIndexRequest(state: RaftState, request: ReadIndexRequest | LeaseReadRequest): void {
   if (state.role !== "leader") return;
   const { from, readId } = request;
-  if (isConfirmedByAsking(state, from)) {
+  if (isConfirmedByRequest(state, from)) {
     return grant(state, { from, wireId: readId, readIndex: state.log.commitIndex, round: 0 });
   }
   if (isAtCapacity(state)) return;
@@ -85,14 +85,14 @@ export function tickReads(state: RaftState): void {
   for (const read of reads.local) {
     read.waitedTicks += 1;
     if (read.waitedTicks >= giveUpTicks) isAnyGivenUp = true;
-    else if (state.role !== "leader" && read.waitedTicks % resendTicks === 0) askLeader(state, read);
+    else if (state.role !== "leader" && read.waitedTicks % resendTicks === 0) sendReadRequest(state, read);
   }
   if (isAnyGivenUp) giveUpReads(state, giveUpTicks);
 }
 
 /** Sends all local reads to the newly known leader. */
-export function askLeaderAgain(state: RaftState): void {
-  for (const read of state.reads.local) askLeader(state, read);
+export function resendReadRequests(state: RaftState): void {
+  for (const read of state.reads.local) sendReadRequest(state, read);
 }
 
 /** Called on losing leadership. Local reads wait for the next leader, and other nodes resend theirs. */
@@ -142,9 +142,9 @@ export function grantConfirmed(state: RaftState): void {
 }
 
 /** The request has the current term, since `checkTerm` filters out all others. */
-function isConfirmedByAsking(state: RaftState, from: NodeId): boolean {
+function isConfirmedByRequest(state: RaftState, from: NodeId): boolean {
   const { options, configuration, id } = state;
-  if (options.readConfirmation !== "asker" || !hasCommittedInTerm(state)) return false;
+  if (options.readConfirmation !== "requester" || !hasCommittedInTerm(state)) return false;
   const heard = new Map([id, from].map((nodeId) => [nodeId, true]));
   return quorumVote(configuration, heard) === "won";
 }
@@ -174,10 +174,10 @@ function grantLocal(state: RaftState, wireId: number, readIndex: LogIndex): void
   const read = local[position];
   if (read === undefined) return;
   local.splice(position, 1);
-  grantHere(state, { readId: read.readId, readIndex });
+  emitGrant(state, { readId: read.readId, readIndex });
 }
 
-function grantHere({ reads, outbox }: RaftState, granted: ReadGrant): void {
+function emitGrant({ reads, outbox }: RaftState, granted: ReadGrant): void {
   reads.grantedIndex = Math.max(reads.grantedIndex, granted.readIndex);
   outbox.readsGranted.push(granted);
 }
@@ -188,13 +188,13 @@ function giveUpReads(state: RaftState, giveUpTicks: number): void {
   reads.local = reads.local.filter(({ readId, wireId, waitedTicks }) => {
     if (waitedTicks < giveUpTicks) return true;
     givenUp.add(wireId);
-    outbox.readsRefused.push(readId);
+    outbox.readsRejected.push(readId);
     return false;
   });
   reads.confirming = reads.confirming.filter(({ from, wireId }) => from !== state.id || !givenUp.has(wireId));
 }
 
-function askLeader(state: RaftState, { wireId, byLease }: LocalRead): void {
+function sendReadRequest(state: RaftState, { wireId, byLease }: LocalRead): void {
   if (state.leaderId === null) return;
   send(state, {
     kind: byLease ? "leaseReadRequest" : "readIndexRequest",

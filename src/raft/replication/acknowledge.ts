@@ -16,13 +16,14 @@ import type { Acknowledged, RaftState } from "../state.ts";
 import type { LogIndex, NodeId } from "../types.ts";
 
 export function noneAcknowledged(): Acknowledged {
-  return { matchIndex: 0, toldIndex: 0, firstLeaderCommit: null, isBypassed: false };
+  return { matchIndex: 0, reportedIndex: 0, firstLeaderCommit: null, isBypassed: false };
 }
 
 /** Call it for each append. A leader's commit index advances only to entries of its own term (§5.4.2). */
-export function noteLeaderCommit({ acknowledged }: RaftState, leaderCommit: LogIndex): void {
+export function recordLeaderCommit({ acknowledged }: RaftState, leaderCommit: LogIndex): void {
   acknowledged.firstLeaderCommit ??= leaderCommit;
-  if (leaderCommit > Math.max(acknowledged.firstLeaderCommit, acknowledged.toldIndex)) acknowledged.isBypassed = true;
+  if (leaderCommit > Math.max(acknowledged.firstLeaderCommit, acknowledged.reportedIndex))
+    acknowledged.isBypassed = true;
 }
 
 /**
@@ -33,8 +34,8 @@ export function noteLeaderCommit({ acknowledged }: RaftState, leaderCommit: LogI
 export function acknowledge(state: RaftState, to: NodeId, matchIndex: LogIndex): void {
   const { acknowledged } = state;
   acknowledged.matchIndex = Math.max(acknowledged.matchIndex, matchIndex);
-  const isHeldBack = acknowledged.toldIndex > 0 && isStateBehind(state);
-  tell(state, to, isHeldBack ? Math.min(acknowledged.toldIndex, matchIndex) : matchIndex);
+  const isHeldBack = acknowledged.reportedIndex > 0 && isStateBehind(state);
+  sendMatched(state, to, isHeldBack ? Math.min(acknowledged.reportedIndex, matchIndex) : matchIndex);
 }
 
 /**
@@ -42,15 +43,15 @@ export function acknowledge(state: RaftState, to: NodeId, matchIndex: LogIndex):
  * it has compacted the entries after the reported index, and would otherwise send another at once.
  */
 export function acknowledgeSnapshot(state: RaftState, to: NodeId): void {
-  tell(state, to, Math.max(state.acknowledged.toldIndex, state.log.commitIndex));
+  sendMatched(state, to, Math.max(state.acknowledged.reportedIndex, state.log.commitIndex));
 }
 
 /** Called when the state machine advances. Sends the withheld acknowledgement once it has caught up. */
-export function acknowledgeRest(state: RaftState): void {
+export function acknowledgeWithheld(state: RaftState): void {
   const { acknowledged, leaderId, role } = state;
-  const { matchIndex, toldIndex } = acknowledged;
-  if (matchIndex <= toldIndex || role !== "follower" || leaderId === null || isStateBehind(state)) return;
-  tell(state, leaderId, matchIndex);
+  const { matchIndex, reportedIndex } = acknowledged;
+  if (matchIndex <= reportedIndex || role !== "follower" || leaderId === null || isStateBehind(state)) return;
+  sendMatched(state, leaderId, matchIndex);
 }
 
 /**
@@ -78,8 +79,8 @@ function mayBeVoter({ id, configuration, log, bootScan }: RaftState): boolean {
   return log.changes.some(({ change }) => change.steps.some((step) => step.kind === "addVoter" && step.nodeId === id));
 }
 
-function tell(state: RaftState, to: NodeId, matchIndex: LogIndex): void {
+function sendMatched(state: RaftState, to: NodeId, matchIndex: LogIndex): void {
   const { acknowledged, id, currentTerm: term } = state;
-  acknowledged.toldIndex = Math.max(acknowledged.toldIndex, matchIndex);
+  acknowledged.reportedIndex = Math.max(acknowledged.reportedIndex, matchIndex);
   sendAfterWrite(state, { kind: "appendEntriesMatched", from: id, to, term, matchIndex });
 }

@@ -17,17 +17,17 @@ import {
   becomeReplicate,
   freeWindow,
   makeDue,
-  markHeard,
+  markActive,
   type Progress,
   stepBack,
 } from "./progress.ts";
 
-export function onAppendEntriesMatched(state: RaftState, answer: AppendEntriesMatched): void {
-  const progress = heardFrom(state, answer.from);
+export function onAppendEntriesMatched(state: RaftState, response: AppendEntriesMatched): void {
+  const progress = markActiveSender(state, response.from);
   if (progress === undefined) return;
-  const hasAdvanced = advanceMatch(progress, answer.matchIndex);
-  const meets = progress.kind === "probe" && progress.matchIndex === answer.matchIndex;
-  if (!hasAdvanced && !meets) return;
+  const hasAdvanced = advanceMatch(progress, response.matchIndex);
+  const isProbeMatched = progress.kind === "probe" && progress.matchIndex === response.matchIndex;
+  if (!hasAdvanced && !isProbeMatched) return;
 
   if (progress.kind === "replicate") freeWindow(progress);
   else if (progress.kind === "probe" || progress.matchIndex >= state.log.startIndex) becomeReplicate(progress);
@@ -37,21 +37,21 @@ export function onAppendEntriesMatched(state: RaftState, answer: AppendEntriesMa
   completeTransfer(state, progress);
 }
 
-export function onAppendEntriesRejected(state: RaftState, answer: AppendEntriesRejected): void {
-  const progress = heardFrom(state, answer.from);
+export function onAppendEntriesRejected(state: RaftState, response: AppendEntriesRejected): void {
+  const progress = markActiveSender(state, response.from);
   if (progress === undefined) return;
-  const { prevLogIndex, hint } = answer;
+  const { prevLogIndex, hint } = response;
   // The logs can match only at an entry of the leader whose term is not above the hint's.
   const probe = hint.term === 0 ? hint : lastEntryAtOrBelowTerm(state.log, hint.index, hint.term);
   if (!stepBack(progress, prevLogIndex, probe.index)) return;
-  note(state, `${answer.from} does not hold entry ${prevLogIndex} of this log: the next try is at ${probe.index}`);
+  note(state, `${response.from} does not hold entry ${prevLogIndex} of this log: the next try is at ${probe.index}`);
   if (progress.kind === "replicate") becomeProbe(progress);
   makeDue(progress, "always");
 }
 
 /** Any heartbeat response shows that messages arrive again, so a probe or a full window is retried. */
-export function onHeartbeatResponse(state: RaftState, answer: HeartbeatResponse): void {
-  const progress = heardFrom(state, answer.from);
+export function onHeartbeatResponse(state: RaftState, response: HeartbeatResponse): void {
+  const progress = markActiveSender(state, response.from);
   if (progress === undefined) return;
   // Reads cause many heartbeats between two ticks. Without this check, each would resend the same entries.
   if (progress.mayRetry) {
@@ -59,17 +59,17 @@ export function onHeartbeatResponse(state: RaftState, answer: HeartbeatResponse)
     progress.paused = false;
     if (progress.matchIndex < state.log.lastIndex || progress.kind === "probe") makeDue(progress, "always");
   }
-  if (answer.readRound <= progress.ackedRound) return;
-  progress.ackedRound = answer.readRound;
+  if (response.readRound <= progress.ackedRound) return;
+  progress.ackedRound = response.readRound;
   grantConfirmed(state);
 }
 
 /**
  * Marks the sender as active and returns its progress. Undefined if this node is not leader or the sender not a member.
  */
-function heardFrom(state: RaftState, nodeId: string): Progress | undefined {
+function markActiveSender(state: RaftState, nodeId: string): Progress | undefined {
   if (state.role !== "leader") return undefined;
   const progress = progressOfMember(state, nodeId);
-  if (progress !== undefined) markHeard(progress);
+  if (progress !== undefined) markActive(progress);
   return progress;
 }

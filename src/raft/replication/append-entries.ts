@@ -5,36 +5,36 @@
 
 import { assert, itemAt } from "../assert.ts";
 import { shortenBootScan } from "../log/boot-scan.ts";
-import { appendToLog, isFarewell, truncateLog } from "../log/log.ts";
-import { followsDeclined, takenOf } from "../log/no-room.ts";
+import { appendToLog, isLeaveNoop, truncateLog } from "../log/log.ts";
+import { acceptableEntries, followsDeclined } from "../log/no-room.ts";
 import { lastEntryAtOrBelowTerm, termAt } from "../log/term-runs.ts";
 import { uncoverPendingWrites } from "../log/writes.ts";
 import type { AppendEntriesRequest, HeartbeatRequest } from "../message.ts";
 import { note, send, sendAfterWrite } from "../outbox.ts";
-import { bindVote } from "../reads/lease.ts";
+import { holdVote } from "../reads/lease.ts";
 import { becomeFollower, followLeader } from "../role.ts";
-import { noticeLoss } from "../rollback/inquiry.ts";
+import { onRollbackDetected } from "../rollback/inquiry.ts";
 import type { RaftState } from "../state.ts";
 import type { Entry, NodeId } from "../types.ts";
-import { acknowledge, noteLeaderCommit } from "./acknowledge.ts";
+import { acknowledge, recordLeaderCommit } from "./acknowledge.ts";
 import { followCommit } from "./commit.ts";
 
 export function onAppendEntriesRequest(state: RaftState, request: AppendEntriesRequest): void {
-  hearLeader(state, request.from);
+  onLeaderContact(state, request.from);
   // The log must not change while a snapshot replaces it.
   if (state.installing !== null) return;
   const { log } = state;
   assertContiguous(request);
-  noteLeaderCommit(state, request.leaderCommit);
-  const open = beyondCommitted(state, request);
-  const { from, prevLogIndex, prevLogTerm, entries } = open;
+  recordLeaderCommit(state, request.leaderCommit);
+  const trimmed = withoutCommitted(state, request);
+  const { from, prevLogIndex, prevLogTerm, entries } = trimmed;
   if (prevLogIndex < log.commitIndex) return acknowledge(state, from, log.commitIndex);
-  if (followsDeclined(state, open)) return;
-  if (termAt(log, prevLogIndex) !== prevLogTerm) return reject(state, open);
+  if (followsDeclined(state, trimmed)) return;
+  if (termAt(log, prevLogIndex) !== prevLogTerm) return reject(state, trimmed);
 
-  const taken = takenOf(state, entries);
-  takeEntries(state, taken);
-  const matchIndex = prevLogIndex + taken.length;
+  const accepted = acceptableEntries(state, entries);
+  mergeEntries(state, accepted);
+  const matchIndex = prevLogIndex + accepted.length;
   followCommit(state, Math.min(request.leaderCommit, matchIndex));
   acknowledge(state, from, matchIndex);
 }
@@ -43,7 +43,7 @@ export function onAppendEntriesRequest(state: RaftState, request: AppendEntriesR
  * Removes the entries known to be committed here from the request, if others follow. A leader starts with such entries
  * while acknowledgements are withheld (`acknowledge.ts`), and would never advance if the rest were dropped.
  */
-function beyondCommitted({ log }: RaftState, request: AppendEntriesRequest): AppendEntriesRequest {
+function withoutCommitted({ log }: RaftState, request: AppendEntriesRequest): AppendEntriesRequest {
   const { prevLogIndex, entries } = request;
   const known = log.commitIndex - prevLogIndex;
   if (known <= 0 || entries.length <= known) return request;
@@ -56,15 +56,15 @@ export function onHeartbeatRequest(state: RaftState, request: HeartbeatRequest):
   const { from, term, leaderCommit, readRound } = request;
   // `leaderCommit` never exceeds what this node has acknowledged, so the log must have lost entries.
   if (state.installing === null && leaderCommit > state.log.lastIndex) {
-    return noticeLoss(state, from, { term, index: leaderCommit });
+    return onRollbackDetected(state, from, { term, index: leaderCommit });
   }
-  hearLeader(state, from);
+  onLeaderContact(state, from);
   if (state.installing === null) followCommit(state, leaderCommit);
   send(state, { kind: "heartbeatResponse", from: state.id, to: from, term: state.currentTerm, readRound });
 }
 
 /** Handles any message that only the current term's leader sends. A candidate becomes its follower (§5.2). */
-export function hearLeader(state: RaftState, leaderId: NodeId): void {
+export function onLeaderContact(state: RaftState, leaderId: NodeId): void {
   assert(state.role !== "leader", "at most one leader is elected in a term (§5.2)");
   assert(state.leaderId === null || state.leaderId === leaderId, "at most one leader is elected in a term (§5.2)");
   if (state.role !== "follower") {
@@ -74,7 +74,7 @@ export function hearLeader(state: RaftState, leaderId: NodeId): void {
     followLeader(state, leaderId);
   }
   state.electionElapsedTicks = 0;
-  bindVote(state);
+  holdVote(state);
   state.removalNoticeIndex = 0;
 }
 
@@ -90,7 +90,7 @@ function reject(state: RaftState, { from, prevLogIndex, prevLogTerm }: AppendEnt
 }
 
 /** Overwrites from the first conflicting entry on. Matching entries stay, because the request may be an old one. */
-function takeEntries(state: RaftState, entries: readonly Entry[]): void {
+function mergeEntries(state: RaftState, entries: readonly Entry[]): void {
   const { log } = state;
   let position = 0;
   while (position < entries.length) {
@@ -104,11 +104,11 @@ function takeEntries(state: RaftState, entries: readonly Entry[]): void {
     uncoverPendingWrites(state, index);
     shortenBootScan(state, index);
     truncateLog(log, index);
-    if (index <= state.farewellIndex) state.farewellIndex = 0;
+    if (index <= state.leaveNoopIndex) state.leaveNoopIndex = 0;
   }
   for (; position < entries.length; position += 1) {
     const entry = itemAt(entries, position);
-    if (isFarewell(log, entry)) state.farewellIndex = entry.index;
+    if (isLeaveNoop(log, entry)) state.leaveNoopIndex = entry.index;
     appendToLog(log, entry);
   }
 }

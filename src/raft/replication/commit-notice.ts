@@ -17,19 +17,19 @@ const gapMsMax = 25;
 /** With a longer heartbeat interval, in milliseconds, followers would learn of the last commit too late. */
 const heartbeatMsMax = 250;
 /** A member that has sent a request will probably send another, so this many appends to it are not deferred. */
-const promptAppends = 4;
+const immediateAppends = 4;
 
 export function noPace(): AppendPace {
-  return { turns: 0, turnsOfLastTick: 0 };
+  return { appends: 0, appendsLastTick: 0 };
 }
 
-export function notePace({ pace }: RaftState): void {
-  pace.turns += 1;
+export function countAppend({ pace }: RaftState): void {
+  pace.appends += 1;
 }
 
 export function tickPace({ pace }: RaftState): void {
-  pace.turnsOfLastTick = pace.turns;
-  pace.turns = 0;
+  pace.appendsLastTick = pace.appends;
+  pace.appends = 0;
 }
 
 /** Records that a client of the member waits for the entries up to `index` to commit. */
@@ -37,7 +37,7 @@ export function expectCommit(state: RaftState, memberId: NodeId, index: LogIndex
   const progress = state.progress.find(({ id }) => id === memberId);
   if (progress === undefined) return;
   progress.awaitedCommit = Math.max(progress.awaitedCommit, index);
-  progress.promptAppends = promptAppends;
+  progress.immediateAppends = immediateAppends;
   makeDue(progress, noticeDue(state, progress));
 }
 
@@ -46,18 +46,18 @@ export function noticeDue(state: RaftState, progress: Progress): "entries" | "al
   const { log, options } = state;
   if (!wantsCommit(progress, log.commitIndex)) return "entries";
   if (options.commitNotice === "eager") return "always";
-  const hasToAnswer = progress.kind === "replicate" && inflightMessages(progress.inflights) > 0;
-  return hasToAnswer || mayRide(state, progress) ? "entries" : "always";
+  const hasAppendInFlight = progress.kind === "replicate" && inflightMessages(progress.inflights) > 0;
+  return hasAppendInFlight || mayPiggyback(state, progress) ? "entries" : "always";
 }
 
 /**
  * Whether the commit index can wait for the next entries: they are expected soon, and no client of the member needs it.
  */
-export function mayRide(
+export function mayPiggyback(
   { pace, options, pendingConfigurationIndex, leavingIndex }: RaftState,
   progress: Progress,
 ): boolean {
-  const isBusy = pace.turnsOfLastTick * gapMsMax >= options.tickMs;
+  const isBusy = pace.appendsLastTick * gapMsMax >= options.tickMs;
   const isHeartbeatNear = options.heartbeatTicks * options.tickMs <= heartbeatMsMax;
   const awaited = Math.max(progress.awaitedCommit, pendingConfigurationIndex, leavingIndex);
   return isBusy && isHeartbeatNear && awaited <= progress.sentCommit;

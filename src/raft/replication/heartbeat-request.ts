@@ -22,7 +22,7 @@ export function isHeartbeatDue(state: RaftState): boolean {
  * Makes the next tick send a heartbeat. A follower that lost a message, or whose connection was reset, soon campaigns
  * unless it hears from this leader.
  */
-export function hastenHeartbeat(state: RaftState): void {
+export function expediteHeartbeat(state: RaftState): void {
   state.heartbeatElapsedTicks = state.options.idleHeartbeatTicks;
 }
 
@@ -34,7 +34,7 @@ function isIdle({ id, progress, log, reads, options }: RaftState): boolean {
   return progress.every((member) => {
     if (member.id === id) return true;
     const hasAll = member.matchIndex === log.lastIndex && member.sentCommit === log.commitIndex;
-    return hasAll && member.quietTicks <= options.idleHeartbeatTicks;
+    return hasAll && member.silentTicks <= options.idleHeartbeatTicks;
   });
 }
 
@@ -52,8 +52,8 @@ export function sendDueRound(state: RaftState, thrifty: boolean): void {
 /** Sends a heartbeat with the newest round, which confirms reads or renews the lease. */
 function sendHeartbeat(state: RaftState, progress: Progress): void {
   const { id, currentTerm: term, reads, log } = state;
-  const isAnswerOfUse = reads.confirming.length > 0 || state.lease !== null;
-  const readRound = isAnswerOfUse ? reads.round : 0;
+  const needsRound = reads.confirming.length > 0 || state.lease !== null;
+  const readRound = needsRound ? reads.round : 0;
   const leaderCommit = Math.min(progress.matchIndex, log.commitIndex);
   progress.sentCommit = Math.max(progress.sentCommit, leaderCommit);
   progress.sentRound = Math.max(progress.sentRound, readRound);

@@ -19,7 +19,7 @@ export interface Progress {
   /** The member's incarnation; empty until it is known (see `learnServer`). */
   incarnation: string;
   /** The highest cluster version supported by the process that responded last; 0 before any response. */
-  levelMax: number;
+  clusterVersionMax: number;
   kind: ProgressKind;
   /** The last index known to be durable in the member's log. Decreases within a term only when the member restarts. */
   matchIndex: LogIndex;
@@ -32,7 +32,7 @@ export interface Progress {
   /** The last commit did not need this member (`thrift.ts`). */
   isSpare: boolean;
   /** How many more appends with entries are sent immediately even to a spare, because it recently had clients. */
-  promptAppends: number;
+  immediateAppends: number;
   /** In `snapshot`: the last included index of the snapshot in flight; otherwise 0. */
   pendingSnapshot: LogIndex;
   /**
@@ -43,7 +43,7 @@ export interface Progress {
   /** Responded since the last quorum check (dissertation §6.2), or within an election timeout; see `checkQuorum`. */
   recentActive: boolean;
   /** Ticks since its last response, or since this record was created. */
-  quietTicks: number;
+  silentTicks: number;
   /** Its connection was reset, and it has sent nothing since. Its process has probably stopped. */
   isDisconnected: boolean;
   /** A probe is in flight or the window is full, so nothing is sent until a response arrives. */
@@ -63,9 +63,9 @@ export interface Progress {
 }
 
 /** Marks the member as active, after a message from it or to give it time to respond. */
-export function markHeard(progress: Progress): void {
+export function markActive(progress: Progress): void {
   progress.recentActive = true;
-  progress.quietTicks = 0;
+  progress.silentTicks = 0;
   progress.isDisconnected = false;
 }
 
@@ -77,18 +77,18 @@ export function createProgress(
   return {
     id,
     incarnation,
-    levelMax: 0,
+    clusterVersionMax: 0,
     kind: "probe",
     matchIndex: 0,
     nextIndex,
     sentCommit: 0,
     awaitedCommit: 0,
     isSpare: false,
-    promptAppends: 0,
+    immediateAppends: 0,
     pendingSnapshot: 0,
     installing: false,
     recentActive: false,
-    quietTicks: 0,
+    silentTicks: 0,
     isDisconnected: false,
     paused: false,
     mayRetry: true,
@@ -170,14 +170,14 @@ export function stepBack(progress: Progress, prevLogIndex: LogIndex, probeIndex:
 }
 
 /** Records a sent append of `entries` entries and `bytes` bytes, starting at `nextIndex`. */
-export function noteSent(progress: Progress, entries: number, bytes: number): void {
+export function recordSent(progress: Progress, entries: number, bytes: number): void {
   if (progress.kind === "probe") {
     if (entries > 0) progress.paused = true;
     return;
   }
   if (entries > 0) {
     progress.nextIndex += entries;
-    progress.promptAppends = Math.max(0, progress.promptAppends - 1);
+    progress.immediateAppends = Math.max(0, progress.immediateAppends - 1);
     addInflight(progress.inflights, progress.nextIndex - 1, bytes);
   }
   progress.paused = isFull(progress.inflights);

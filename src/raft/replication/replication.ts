@@ -10,11 +10,11 @@ import { assert } from "../assert.ts";
 import { bytesOf, sliceLog } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import type { Message } from "../message.ts";
-import { askEntries, note, send } from "../outbox.ts";
+import { note, requestEntries, send } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
 import { isFull } from "./inflights.ts";
-import { becomeSnapshot, isPaused, noteSent, type Progress } from "./progress.ts";
+import { becomeSnapshot, isPaused, type Progress, recordSent } from "./progress.ts";
 import { mayDefer } from "./thrift.ts";
 
 /** Sends each follower its due appends, as far as its window allows. If `thrifty`, entries for spares stay due. */
@@ -58,7 +58,7 @@ function sendAppend(state: RaftState, progress: Progress, sendIfEmpty: boolean):
     if (nextIndex < log.tailFirst) {
       if (progress.awaitedFrom !== nextIndex) {
         progress.awaitedFrom = nextIndex;
-        askEntries(state, nextIndex, log.tailFirst);
+        requestEntries(state, nextIndex, log.tailFirst);
       }
       return false;
     }
@@ -85,7 +85,7 @@ function sendEntries(
     leaderCommit: state.log.commitIndex,
   });
   progress.sentCommit = state.log.commitIndex;
-  noteSent(progress, entries.length, bytesOf(entries));
+  recordSent(progress, entries.length, bytesOf(entries));
 }
 
 /** With a full window that is not paused, the leader may still send an empty append to learn the member's position. */
@@ -100,8 +100,8 @@ export function sendSnapshot(state: RaftState, progress: Progress): void {
   if (!progress.recentActive) return;
   const { snapshot, log } = state;
   assert(snapshot.lastIncludedIndex >= log.startIndex, "a durable snapshot stands for all that is compacted");
-  const why = `it needs entry ${progress.nextIndex}, and this log is compacted up to ${log.startIndex}`;
-  note(state, `sends ${progress.id} the snapshot up to ${snapshot.lastIncludedIndex}: ${why}`);
+  const reason = `it needs entry ${progress.nextIndex}, and this log is compacted up to ${log.startIndex}`;
+  note(state, `sends ${progress.id} the snapshot up to ${snapshot.lastIncludedIndex}: ${reason}`);
   becomeSnapshot(progress, snapshot.lastIncludedIndex);
   const message: Message = {
     kind: "installSnapshotRequest",

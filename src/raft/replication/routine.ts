@@ -12,7 +12,7 @@ import type { Message } from "../message.ts";
 import type { RaftState } from "../state.ts";
 import type { LogIndex } from "../types.ts";
 import { progressOfMember } from "./commit.ts";
-import { mayRide } from "./commit-notice.ts";
+import { mayPiggyback } from "./commit-notice.ts";
 import { wantsCommit } from "./progress.ts";
 
 /** True only if the message would have no effect now: no entry to send, no commit, no read, no membership change. */
@@ -22,10 +22,10 @@ export function isRoutine(state: RaftState, message: Message): boolean {
   if (state.transferee !== null || state.leavingIndex > 0) return false;
   const progress = progressOfMember(state, message.from);
   if (progress?.kind !== "replicate" || progress.paused) return false;
-  const isTold = !wantsCommit(progress, log.commitIndex) || mayRide(state, progress);
-  if (message.kind === "appendEntriesMatched") return isTold && message.matchIndex <= log.commitIndex;
+  const isCommitNotified = !wantsCommit(progress, log.commitIndex) || mayPiggyback(state, progress);
+  if (message.kind === "appendEntriesMatched") return isCommitNotified && message.matchIndex <= log.commitIndex;
   if (message.kind !== "heartbeatResponse") return false;
-  return isTold && progress.matchIndex === log.lastIndex && reads.confirming.length === 0;
+  return isCommitNotified && progress.matchIndex === log.lastIndex && reads.confirming.length === 0;
 }
 
 /**
@@ -33,8 +33,8 @@ export function isRoutine(state: RaftState, message: Message): boolean {
  * responds. The first response then commits it, and needs a step anyway.
  */
 export function isRoutineWrite(state: RaftState, lastIndex: LogIndex): boolean {
-  const { id, role, log, writes, configuration, inquiry } = state;
-  if (role !== "leader" || inquiry !== null || writes.held.length > 0 || log.commitIndex > log.persistedIndex)
+  const { id, role, log, writes, configuration, rollbackCheck } = state;
+  if (role !== "leader" || rollbackCheck !== null || writes.held.length > 0 || log.commitIndex > log.persistedIndex)
     return false;
   const reached = quorumReached(configuration, (nodeId) =>
     nodeId === id ? lastIndex : progressOfMember(state, nodeId)?.matchIndex,

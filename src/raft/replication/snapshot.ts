@@ -4,7 +4,7 @@
  * which only decides when log and state are reset to a snapshot.
  */
 
-import { forgetApplying } from "../apply.ts";
+import { resetApplying } from "../apply.ts";
 import { assert } from "../assert.ts";
 import { compactLog, resetLog } from "../log/log.ts";
 import { indexWithin } from "../log/log-weight.ts";
@@ -16,13 +16,13 @@ import { note } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
 import type { LogIndex, NodeId, SnapshotMetadata } from "../types.ts";
 import { acknowledge, acknowledgeSnapshot, noneAcknowledged } from "./acknowledge.ts";
-import { hearLeader } from "./append-entries.ts";
+import { onLeaderContact } from "./append-entries.ts";
 import { followCommit, progressOfMember } from "./commit.ts";
 import { becomeInstalling, becomeProbe } from "./progress.ts";
 
 /** A leader's snapshot has arrived completely. It is installed unless the log already covers it. */
 export function onInstallSnapshotRequest(state: RaftState, { from, snapshot }: InstallSnapshotRequest): void {
-  hearLeader(state, from);
+  onLeaderContact(state, from);
   if (state.installing !== null) return;
   const { log } = state;
   const { lastIncludedIndex, lastIncludedTerm } = snapshot;
@@ -43,7 +43,7 @@ export function onSnapshotInstalled(state: RaftState, snapshot: SnapshotMetadata
   state.snapshot = snapshot;
   state.bootScan = null;
   uncoverPendingWrites(state, 0);
-  forgetApplying(state);
+  resetApplying(state);
   resetLog(state.log, snapshot);
   state.acknowledged = noneAcknowledged();
   switchConfiguration(state, snapshot.configuration);
@@ -60,7 +60,8 @@ export function onSnapshotTaken(state: RaftState, snapshot: SnapshotMetadata): v
   if (snapshot.lastIncludedIndex <= state.snapshot.lastIncludedIndex || state.installing !== null) return;
   assert(snapshot.lastIncludedIndex <= log.appliedIndex, "a snapshot holds what is applied");
   state.snapshot = snapshot;
-  const compactTo = state.room === "ample" ? keptAfter(state, snapshot.lastIncludedIndex) : snapshot.lastIncludedIndex;
+  const compactTo =
+    state.freeSpace === "ample" ? compactionIndex(state, snapshot.lastIncludedIndex) : snapshot.lastIncludedIndex;
   if (compactTo <= log.startIndex) return;
   compactLog(log, compactTo);
   state.outbox.compactTo = compactTo;
@@ -73,12 +74,12 @@ const laggardMs = 60_000;
  * Returns the index to compact to, given a snapshot up to `index`. A follower that lags or is installing a snapshot
  * needs the later entries. Without them it would need one snapshot after another.
  */
-function keptAfter({ id, options, log, progress }: RaftState, index: LogIndex): LogIndex {
+function compactionIndex({ id, options, log, progress }: RaftState, index: LogIndex): LogIndex {
   const { tickMs, trailingEntries, trailingBytesMax, laggardBytesMax } = options;
   const usual = Math.max(index - trailingEntries, indexWithin(log.weight, index, trailingBytesMax));
   let needed = index;
   for (const member of progress) {
-    if (member.id === id || member.quietTicks * tickMs > laggardMs) continue;
+    if (member.id === id || member.silentTicks * tickMs > laggardMs) continue;
     // While a member installs a snapshot, or after its progress was reset, `matchIndex` is below where it will resume.
     const reached = member.matchIndex >= log.startIndex ? member.matchIndex : member.nextIndex - 1;
     // A member behind the start of the log needs the next snapshot anyway.

@@ -13,7 +13,7 @@
 
 import { bytesBetween } from "../log/log-weight.ts";
 import type { RaftState } from "../state.ts";
-import { mayRide } from "./commit-notice.ts";
+import { mayPiggyback } from "./commit-notice.ts";
 import type { Progress } from "./progress.ts";
 
 /** The most that is deferred for one spare. A larger append would be no cheaper. */
@@ -22,10 +22,10 @@ const deferredBytesMax = 128 * 1024;
  * After each tick, this many read rounds go to all followers. Deferring only a few would save less than the timer
  * costs.
  */
-const promptRounds = 4;
+const immediateRounds = 4;
 
 /** Called when a follower may be gone: any other may then be needed, for the next commit or as the next leader. */
-export function forgetSpares(state: RaftState): void {
+export function clearSpares(state: RaftState): void {
   for (const progress of state.progress) {
     progress.isSpare = false;
     progress.isReadSpare = false;
@@ -35,15 +35,15 @@ export function forgetSpares(state: RaftState): void {
 /** Whether the member's due append may wait for more entries. */
 export function mayDefer(state: RaftState, progress: Progress): boolean {
   const { log, transferee } = state;
-  if (!progress.isSpare || progress.kind !== "replicate" || progress.promptAppends > 0) return false;
-  if (transferee !== null || !mayRide(state, progress)) return false;
+  if (!progress.isSpare || progress.kind !== "replicate" || progress.immediateAppends > 0) return false;
+  if (transferee !== null || !mayPiggyback(state, progress)) return false;
   if (progress.nextIndex > log.lastIndex || progress.nextIndex < log.tailFirst) return false;
   return bytesBetween(log.weight, progress.nextIndex - 1, log.lastIndex) < deferredBytesMax;
 }
 
 /** May the member be left out of the newest round that confirms reads, for now? */
 export function mayDeferRound({ reads }: RaftState, progress: Progress): boolean {
-  return progress.isReadSpare && reads.round - reads.roundAtTick > promptRounds;
+  return progress.isReadSpare && reads.round - reads.roundAtTick > immediateRounds;
 }
 
 /** Does a read wait for a round that the member was not sent? */

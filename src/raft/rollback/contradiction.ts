@@ -9,8 +9,8 @@
 
 import { committedEntryId, type RaftLog } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
-import type { Message, WitnessNotice } from "../message.ts";
-import { isOfLeader } from "../message-traits.ts";
+import type { Message, PeerRecordsNotice } from "../message.ts";
+import { isFromLeader } from "../message-traits.ts";
 import type { RaftState } from "../state.ts";
 import type { EntryId, NodeId } from "../types.ts";
 import {
@@ -19,11 +19,11 @@ import {
   conflictsWith,
   hasHistory,
   historyField,
-  leadsAlone,
+  leadsAsOnlyVoter,
   recordOwnTerm,
 } from "./history.ts";
 import { votersOf } from "./voters-known.ts";
-import { remember } from "./witness.ts";
+import { savePeerRecords } from "./witness.ts";
 
 /**
  * Sends a leader's history ahead of the other queued messages: to all members when its term first commits, and to each
@@ -33,13 +33,13 @@ import { remember } from "./witness.ts";
 export function announceHistory(state: RaftState): void {
   if (!hasHistory(state)) return;
   const isNew = recordOwnTerm(state);
-  if (isNew) remember(state);
+  if (isNew) savePeerRecords(state);
   const { id, currentTerm: term } = state;
   const { messages } = state.outbox;
   for (const { id: to, matchIndex } of state.progress) {
     if (to === id) continue;
-    if (isNew || (matchIndex === 0 && messages.some((message) => message.to === to && isOfLeader(message))))
-      messages.unshift({ kind: "witnessNotice", from: id, to, term, reaches: [], ...historyField(state) });
+    if (isNew || (matchIndex === 0 && messages.some((message) => message.to === to && isFromLeader(message))))
+      messages.unshift({ kind: "peerRecordsNotice", from: id, to, term, durablePositions: [], ...historyField(state) });
   }
 }
 
@@ -49,44 +49,51 @@ export function announceHistory(state: RaftState): void {
  * A node that has another leader only ignores the sender. One of the two leaders has no quorum and will step down, so the
  * side that stops is the one without a quorum.
  */
-export function compareHistory(state: RaftState, notice: WitnessNotice): "agrees" | "ignored" | "contradicted" {
+export function compareHistory(state: RaftState, notice: PeerRecordsNotice): "agrees" | "ignored" | "contradicted" {
   const { from, term, history } = notice;
   if (history === undefined) return "agrees";
-  if (history.isAlone) state.loneLeaderId = from;
-  else if (state.loneLeaderId === from) state.loneLeaderId = null;
+  if (history.isAlone) state.onlyVoterLeaderId = from;
+  else if (state.onlyVoterLeaderId === from) state.onlyVoterLeaderId = null;
   if (!conflictsWith(state, history, term)) {
-    if (addTerms(state, history.terms)) remember(state);
+    if (addTerms(state, history.terms)) savePeerRecords(state);
     return "agrees";
   }
-  const hasOtherLeader = state.leaderId !== null && state.leaderId !== from && !leadsAlone(state);
+  const hasOtherLeader = state.leaderId !== null && state.leaderId !== from && !leadsAsOnlyVoter(state);
   if (!hasOtherLeader && !isOutvoted(state, from)) return "contradicted";
-  state.rival = { nodeId: from, term };
+  state.ignoredLeader = { nodeId: from, term };
   return "ignored";
 }
 
 /** Whether the message comes from a leader that `compareHistory` ignores. */
-export function isOfRival({ rival }: RaftState, message: Message): boolean {
-  return rival !== null && rival.nodeId === message.from && rival.term === message.term && isOfLeader(message);
+export function isFromIgnoredLeader({ ignoredLeader }: RaftState, message: Message): boolean {
+  return (
+    ignoredLeader !== null &&
+    ignoredLeader.nodeId === message.from &&
+    ignoredLeader.term === message.term &&
+    isFromLeader(message)
+  );
 }
 
 /** Whether a leader's message contradicts the entries committed on this node. */
 export function isContradicted(state: RaftState, message: Message): boolean {
-  if (message.term < state.currentTerm || !isOfLeader(message)) return false;
+  if (message.term < state.currentTerm || !isFromLeader(message)) return false;
   switch (message.kind) {
     case "heartbeatRequest":
-      return leadsAlone(state);
+      return leadsAsOnlyVoter(state);
     case "installSnapshotRequest": {
       const { lastIncludedIndex: index, lastIncludedTerm: term } = message.snapshot;
       const last = { term, index };
       return (
-        leadsAlone(state) || isOtherwiseCommitted(state.log, last) || areExclusive(committedEntryId(state.log), last)
+        leadsAsOnlyVoter(state) ||
+        conflictsWithCommitted(state.log, last) ||
+        areExclusive(committedEntryId(state.log), last)
       );
     }
     case "appendEntriesRequest": {
       const { prevLogIndex: index, prevLogTerm: term, entries } = message;
       const { commitIndex } = state.log;
-      if (leadsAlone(state) || isOtherwiseCommitted(state.log, { term, index })) return true;
-      return index < commitIndex && entries.some((entry) => isOtherwiseCommitted(state.log, entry));
+      if (leadsAsOnlyVoter(state) || conflictsWithCommitted(state.log, { term, index })) return true;
+      return index < commitIndex && entries.some((entry) => conflictsWithCommitted(state.log, entry));
     }
   }
 }
@@ -97,11 +104,11 @@ export function isContradicted(state: RaftState, message: Message): boolean {
  * reaches it.
  */
 export function isOutvoted(state: RaftState, leaderId: NodeId): boolean {
-  if (state.loneLeaderId !== leaderId || leadsAlone(state)) return false;
+  if (state.onlyVoterLeaderId !== leaderId || leadsAsOnlyVoter(state)) return false;
   const voters = votersOf(state);
   return voters.filter(({ nodeId }) => nodeId !== leaderId).length * 2 > voters.length;
 }
 
-function isOtherwiseCommitted(log: RaftLog, { term, index }: EntryId): boolean {
+function conflictsWithCommitted(log: RaftLog, { term, index }: EntryId): boolean {
   return index <= log.commitIndex && index >= log.startIndex && termAt(log, index) !== term;
 }

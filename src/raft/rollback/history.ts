@@ -11,14 +11,14 @@
 
 import { committedEntryId, type RaftLog } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
-import { levelOf } from "../members/configuration.ts";
+import { clusterVersionOf } from "../members/configuration.ts";
 import type { RaftState } from "../state.ts";
 import type { EntryId, Term } from "../types.ts";
 import type { CommittedTerm, History } from "./record.ts";
 import { votersOf } from "./voters-known.ts";
 
 /** The first cluster version in which members exchange their histories. */
-const historyLevel = 5;
+const historyClusterVersion = 5;
 
 /** The number of terms that are kept, the newest ones. */
 export const historyTermsMax = 64;
@@ -27,16 +27,18 @@ export const historyTermsMax = 64;
 export function historyField(state: RaftState): { readonly history?: History } {
   if (!hasHistory(state)) return {};
   const committed = committedEntryId(state.log);
-  return { history: { token: state.start.token, committed, terms: heldTerms(state), isAlone: leadsAlone(state) } };
+  return {
+    history: { token: state.start.token, committed, terms: heldTerms(state), isAlone: leadsAsOnlyVoter(state) },
+  };
 }
 
 /** No other node can be elected while the only voter leads. */
-export function leadsAlone(state: RaftState): boolean {
+export function leadsAsOnlyVoter(state: RaftState): boolean {
   return state.role === "leader" && votersOf(state).length === 1;
 }
 
 export function hasHistory({ configuration }: RaftState): boolean {
-  return levelOf(configuration) >= historyLevel;
+  return clusterVersionOf(configuration) >= historyClusterVersion;
 }
 
 /** Records a leader's term once it has committed an entry. True if the record is new. */

@@ -25,114 +25,125 @@ import { hasUnappliedChange } from "../log/boot-scan.ts";
 import { lastEntryId } from "../log/log.ts";
 import { termAt } from "../log/term-runs.ts";
 import { isHardStateDurable } from "../log/writes.ts";
-import { speaksFor } from "../members/incarnation.ts";
-import type { Message, WitnessMessage, WitnessNotice, WitnessResponse } from "../message.ts";
-import { endOf, note, send } from "../outbox.ts";
+import { isMemberIncarnation } from "../members/incarnation.ts";
+import type { Message, PeerRecordsNotice, RollbackCheckResponse, RollbackMessage } from "../message.ts";
+import { formatEntryId, note, send } from "../outbox.ts";
 import { drawBelow } from "../random.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
-import { askedNow, forgivingTimeouts, hasQuorumAnswered, otherVoters, unanswered } from "./awaited.ts";
+import { hasQuorumResponded, missingResponders, otherVoters, requestTargets, rollbackWaitTimeouts } from "./awaited.ts";
 import { compareHistory } from "./contradiction.ts";
 import { conflictsWith } from "./history.ts";
-import { createInquiry, type Inquiry } from "./inquiry-state.ts";
-import type { Reach, Start } from "./record.ts";
-import { nameOf } from "./voters-known.ts";
-import { areWitnesses, isBehind, isStartForgotten, onWitnessNotice, remember } from "./witness.ts";
-import { onWitnessRequest } from "./witness-answer.ts";
+import { createRollbackCheck, type RollbackCheck } from "./inquiry-state.ts";
+import type { DurablePosition, ProcessStart } from "./record.ts";
+import { voterKey } from "./voters-known.ts";
+import { isBehind, isStartMissing, onPeerRecordsNotice, savePeerRecords, usesPeerRecords } from "./witness.ts";
+import { onRollbackCheckRequest } from "./witness-answer.ts";
 
 /** Once per tick: sends requests to the nodes whose responses are missing or stale. */
-export function tickInquiry(state: RaftState): void {
-  const { inquiry, options, leaderId } = state;
-  if (leaderId !== null) state.lateInquiry = null;
-  if (inquiry !== null && inquiry.setBack !== null) {
-    inquiry.waitedTicks += 1;
-    if (inquiry.waitedTicks >= forgivingTimeouts * options.electionTimeoutTicks) inquiry.isForPresent = true;
+export function tickRollbackCheck(state: RaftState): void {
+  const { rollbackCheck, options, leaderId } = state;
+  if (leaderId !== null) state.lateRollbackCheck = null;
+  if (rollbackCheck !== null && rollbackCheck.rollback !== null) {
+    rollbackCheck.waitedTicks += 1;
+    if (rollbackCheck.waitedTicks >= rollbackWaitTimeouts * options.electionTimeoutTicks)
+      rollbackCheck.isCurrentVotersOnly = true;
   }
-  askOthers(state, inquiry ?? state.lateInquiry);
+  sendRequests(state, rollbackCheck ?? state.lateRollbackCheck);
 }
 
-function askOthers(state: RaftState, inquiry: Inquiry | null): void {
-  if (inquiry === null || !isConfigurationKnown(state) || !areWitnesses(state)) return;
-  const { id, currentTerm: term, log, floor, start, startsBefore } = state;
+function sendRequests(state: RaftState, rollbackCheck: RollbackCheck | null): void {
+  if (rollbackCheck === null || !isConfigurationKnown(state) || !usesPeerRecords(state)) return;
+  const { id, currentTerm: term, log, voteFloor, start, startsBefore } = state;
   // A node with a vote floor is as safe as one that has all entries up to it.
-  const lastIndex = Math.max(log.lastIndex, floor?.index ?? 0);
-  const isSetBack = inquiry.setBack !== null;
-  for (const to of askedNow(state, inquiry)) {
-    send(state, { kind: "witnessRequest", from: id, to, term, lastIndex, start, startsBefore, isSetBack });
+  const lastIndex = Math.max(log.lastIndex, voteFloor?.index ?? 0);
+  const isRolledBack = rollbackCheck.rollback !== null;
+  for (const to of requestTargets(state, rollbackCheck)) {
+    send(state, { kind: "rollbackCheckRequest", from: id, to, term, lastIndex, start, startsBefore, isRolledBack });
   }
 }
 
 /** Ends the check as soon as enough nodes have responded. Called once per `collect`. */
-export function continueInquiry(state: RaftState): void {
-  const { inquiry } = state;
-  if (inquiry === null || inquiry.recordId > 0 || inquiry.contradictedBy !== null) return;
-  if (inquiry.isForgiven) {
-    if (isHardStateDurable(state)) inquiry.recordId = remember(state, true);
+export function continueRollbackCheck(state: RaftState): void {
+  const { rollbackCheck } = state;
+  if (rollbackCheck === null || rollbackCheck.recordId > 0 || rollbackCheck.contradictedBy !== null) return;
+  if (rollbackCheck.isResolved) {
+    if (isHardStateDurable(state)) rollbackCheck.recordId = savePeerRecords(state, true);
     return;
   }
   if (!isConfigurationKnown(state)) return;
-  if (inquiry.setBack === null) {
-    if (areWitnesses(state) && !hasQuorumAnswered(state, inquiry)) return;
-    state.lateInquiry = inquiry;
-    return endInquiry(state);
+  if (rollbackCheck.rollback === null) {
+    if (usesPeerRecords(state) && !hasQuorumResponded(state, rollbackCheck)) return;
+    state.lateRollbackCheck = rollbackCheck;
+    return endRollbackCheck(state);
   }
-  const others = otherVoters(state, inquiry);
-  if (others.length === 0 || unanswered(state, inquiry).size > 0) return;
-  if (others.every((voter) => inquiry.told.has(nameOf(voter)))) return forgiveLoss(state, inquiry);
-  const told = new Set(others.map(nameOf));
-  beginAnew(state, { ...createInquiry(), setBack: inquiry.setBack, told, isForPresent: inquiry.isForPresent });
-  askOthers(state, state.inquiry);
+  const others = otherVoters(state, rollbackCheck);
+  if (others.length === 0 || missingResponders(state, rollbackCheck).size > 0) return;
+  if (others.every((voter) => rollbackCheck.notified.has(voterKey(voter))))
+    return resolveRollback(state, rollbackCheck);
+  const notified = new Set(others.map(voterKey));
+  restartCheck(state, {
+    ...createRollbackCheck(),
+    rollback: rollbackCheck.rollback,
+    notified,
+    isCurrentVotersOnly: rollbackCheck.isCurrentVotersOnly,
+  });
+  sendRequests(state, state.rollbackCheck);
 }
 
 /** The peer records write with that id is durable. */
-export function onRemembered(state: RaftState, id: number): void {
-  const { inquiry } = state;
+export function onPeerRecordsSaved(state: RaftState, id: number): void {
+  const { rollbackCheck } = state;
   if (id >= state.changeRecordId) state.changeRecordId = 0;
-  if (inquiry === null || inquiry.contradictedBy !== null) return;
-  if (inquiry.recordId > 0 && id >= inquiry.recordId) endInquiry(state);
+  if (rollbackCheck === null || rollbackCheck.contradictedBy !== null) return;
+  if (rollbackCheck.recordId > 0 && id >= rollbackCheck.recordId) endRollbackCheck(state);
 }
 
-export function isOfWitness(message: Message): message is WitnessMessage {
-  return message.kind === "witnessRequest" || message.kind === "witnessResponse" || message.kind === "witnessNotice";
+export function isRollbackMessage(message: Message): message is RollbackMessage {
+  return (
+    message.kind === "rollbackCheckRequest" ||
+    message.kind === "rollbackCheckResponse" ||
+    message.kind === "peerRecordsNotice"
+  );
 }
 
-export function onWitnessMessage(state: RaftState, message: WitnessMessage, incarnation: string): void {
-  state.hasWitnesses = true;
+export function onRollbackMessage(state: RaftState, message: RollbackMessage, incarnation: string): void {
+  state.supportsPeerRecords = true;
   switch (message.kind) {
-    case "witnessRequest":
-      return onWitnessRequest(state, message, incarnation);
-    case "witnessResponse":
-      return onWitnessResponse(state, message, incarnation);
-    case "witnessNotice": {
+    case "rollbackCheckRequest":
+      return onRollbackCheckRequest(state, message, incarnation);
+    case "rollbackCheckResponse":
+      return onRollbackCheckResponse(state, message, incarnation);
+    case "peerRecordsNotice": {
       const comparison = compareHistory(state, message);
-      if (comparison === "contradicted") noticeContradiction(state, message.from);
+      if (comparison === "contradicted") onContradiction(state, message.from);
       if (comparison !== "agrees") return;
-      onWitnessNotice(state, message);
+      onPeerRecordsNotice(state, message);
       return compareWithNotice(state, message);
     }
   }
 }
 
-function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnation: string): void {
-  const { inquiry, start } = state;
-  const { from, holdsLess, reach, startKnown } = response;
+function onRollbackCheckResponse(state: RaftState, response: RollbackCheckResponse, incarnation: string): void {
+  const { rollbackCheck, start } = state;
+  const { from, hasLostData, durablePosition, recordedStart } = response;
   if (response.token !== start.token) return;
   // Only a leader can show which history is the cluster's. Until then, neither node counts towards the other's quorum.
   if (response.history !== undefined && conflictsWith(state, response.history, null))
     return note(state, `ignores the response of ${from}: their committed histories conflict`);
-  if (inquiry === null) return onLateResponse(state, response, incarnation);
-  if (inquiry.isForgiven) return;
+  if (rollbackCheck === null) return onLateResponse(state, response, incarnation);
+  if (rollbackCheck.isResolved) return;
   // The start number must exceed every number that other nodes have recorded.
-  const numberKnown = startKnown?.number ?? 0;
-  if (numberKnown >= start.number) state.start = { number: numberKnown + 1, token: start.token };
+  const recordedNumber = recordedStart?.number ?? 0;
+  if (recordedNumber >= start.number) state.start = { number: recordedNumber + 1, token: start.token };
   learnCommitted(state, response);
-  if (holdsLess && inquiry.setBack === null) {
-    noticeLoss(state, from, reach);
-    return takeOver(state, startKnown);
+  if (hasLostData && rollbackCheck.rollback === null) {
+    onRollbackDetected(state, from, durablePosition);
+    return adoptRecordedStart(state, recordedStart);
   }
-  if (inquiry.setBack !== null) takeOver(state, startKnown);
-  keepAnswer(state, inquiry, response, incarnation);
+  if (rollbackCheck.rollback !== null) adoptRecordedStart(state, recordedStart);
+  recordResponse(state, rollbackCheck, response, incarnation);
 }
 
 /**
@@ -141,95 +152,118 @@ function onWitnessResponse(state: RaftState, response: WitnessResponse, incarnat
  * lacks may have made it the member. A rolled-back node counts each voter by incarnation (`awaited.ts`), so it records
  * any response, but never in place of one that counts.
  */
-function keepAnswer(state: RaftState, inquiry: Inquiry, response: WitnessResponse, incarnation: string): void {
+function recordResponse(
+  state: RaftState,
+  rollbackCheck: RollbackCheck,
+  response: RollbackCheckResponse,
+  incarnation: string,
+): void {
   const { from, term, last, voters } = response;
-  const isOther = incarnation !== "" && !speaksFor(state, from, incarnation);
-  if (isOther && inquiry.setBack === null && !isUpToDate(last, lastEntryId(state.log))) return;
-  const kept = inquiry.answers.get(from);
-  if (kept !== undefined && kept.incarnation !== incarnation && !unanswered(state, inquiry).has(from)) return;
-  inquiry.answers.set(from, { term, last, incarnation, voters, atTick: inquiry.waitedTicks });
+  const isOther = incarnation !== "" && !isMemberIncarnation(state, from, incarnation);
+  if (isOther && rollbackCheck.rollback === null && !isUpToDate(last, lastEntryId(state.log))) return;
+  const previous = rollbackCheck.responses.get(from);
+  if (
+    previous !== undefined &&
+    previous.incarnation !== incarnation &&
+    !missingResponders(state, rollbackCheck).has(from)
+  )
+    return;
+  rollbackCheck.responses.set(from, { term, last, incarnation, voters, atTick: rollbackCheck.waitedTicks });
 }
 
 /** Adds a start that only a peer has recorded, so that it no longer indicates a rollback once this one is resolved. */
-function takeOver(state: RaftState, startKnown: Start | null): void {
-  if (startKnown === null || !isStartForgotten(startKnown, state.startsBefore)) return;
-  state.startsBefore = [...state.startsBefore, startKnown].sort((one, other) => one.number - other.number);
+function adoptRecordedStart(state: RaftState, recordedStart: ProcessStart | null): void {
+  if (recordedStart === null || !isStartMissing(recordedStart, state.startsBefore)) return;
+  state.startsBefore = [...state.startsBefore, recordedStart].sort((one, other) => one.number - other.number);
 }
 
 /**
  * By now, this node may have caught up with the peer's record, so the comparison is repeated. A node with a vote floor
  * has already detected its rollback.
  */
-function onLateResponse(state: RaftState, response: WitnessResponse, incarnation: string): void {
-  const { lateInquiry, floor, currentTerm, log, startsBefore } = state;
-  const { from, holdsLess, reach, startKnown } = response;
-  if (lateInquiry !== null) keepAnswer(state, lateInquiry, response, incarnation);
-  if (!holdsLess || floor !== null) return;
-  if (isStartForgotten(startKnown, startsBefore) || isBehind({ term: currentTerm, index: log.lastIndex }, reach))
-    noticeLoss(state, from, reach);
+function onLateResponse(state: RaftState, response: RollbackCheckResponse, incarnation: string): void {
+  const { lateRollbackCheck, voteFloor, currentTerm, log, startsBefore } = state;
+  const { from, hasLostData, durablePosition, recordedStart } = response;
+  if (lateRollbackCheck !== null) recordResponse(state, lateRollbackCheck, response, incarnation);
+  if (!hasLostData || voteFloor !== null) return;
+  if (
+    isStartMissing(recordedStart, startsBefore) ||
+    isBehind({ term: currentTerm, index: log.lastIndex }, durablePosition)
+  )
+    onRollbackDetected(state, from, durablePosition);
 }
 
 /**
  * Starts the check again after a rollback. Earlier responses, and a leader's progress, describe a disk that no longer
  * exists.
  */
-export function noticeLoss(state: RaftState, by: NodeId, reach: Reach, sign = "has recorded more data for this disk"): void {
-  if (state.inquiry !== null && state.inquiry.setBack !== null) return;
-  const did = state.role === "leader" ? "leading" : state.role === "follower" ? "voting and acknowledging" : "campaigning";
-  note(state, `stops ${did}: ${by} ${sign}; this log ends at ${endOf(lastEntryId(state.log))}`);
+export function onRollbackDetected(
+  state: RaftState,
+  by: NodeId,
+  durablePosition: DurablePosition,
+  evidence = "has recorded more data for this disk",
+): void {
+  if (state.rollbackCheck !== null && state.rollbackCheck.rollback !== null) return;
+  const did =
+    state.role === "leader" ? "leading" : state.role === "follower" ? "voting and acknowledging" : "campaigning";
+  note(state, `stops ${did}: ${by} ${evidence}; this log ends at ${formatEntryId(lastEntryId(state.log))}`);
   becomeFollower(state, state.currentTerm, null);
-  beginAnew(state, { ...createInquiry(), setBack: { by, reach } });
+  restartCheck(state, { ...createRollbackCheck(), rollback: { by, durablePosition } });
   // The nodes that detected it may be unreachable at the next start.
-  remember(state);
+  savePeerRecords(state);
 }
 
 /** This log has committed entries that the cluster of the leader `by` lacks. The node stops participating. */
-export function noticeContradiction(state: RaftState, by: NodeId): void {
-  const reach = { term: state.currentTerm, index: state.log.commitIndex };
-  noticeLoss(state, by, reach, "contradicts what is committed here");
-  if (state.inquiry !== null) state.inquiry.contradictedBy = by;
+export function onContradiction(state: RaftState, by: NodeId): void {
+  const durablePosition = { term: state.currentTerm, index: state.log.commitIndex };
+  onRollbackDetected(state, by, durablePosition, "contradicts what is committed here");
+  if (state.rollbackCheck !== null) state.rollbackCheck.contradictedBy = by;
 }
 
 /** Uses a new start token, which distinguishes responses to earlier requests. */
-function beginAnew(state: RaftState, inquiry: Inquiry): void {
-  state.inquiry = inquiry;
-  state.lateInquiry = null;
+function restartCheck(state: RaftState, rollbackCheck: RollbackCheck): void {
+  state.rollbackCheck = rollbackCheck;
+  state.lateRollbackCheck = null;
   state.startsBefore = [...state.startsBefore, state.start];
   state.start = { number: state.start.number + 1, token: drawBelow(state.random, 2 ** 32) };
 }
 
-function compareWithNotice(state: RaftState, { from, term, reaches }: WitnessNotice): void {
-  const own = reaches.find(({ nodeId }) => nodeId === state.id);
+function compareWithNotice(state: RaftState, { from, term, durablePositions }: PeerRecordsNotice): void {
+  const own = durablePositions.find(({ nodeId }) => nodeId === state.id);
   if (own === undefined || own.incarnation !== state.options.incarnation || term !== state.currentTerm) return;
-  if (state.inquiry === null && own.index > state.log.lastIndex) noticeLoss(state, from, { term, index: own.index });
+  if (state.rollbackCheck === null && own.index > state.log.lastIndex)
+    onRollbackDetected(state, from, { term, index: own.index });
 }
 
 /** Clears the vote floor once the durable log has reached it. */
-export function dropFloor(state: RaftState): void {
-  const { floor, log } = state;
-  if (floor === null || !isUpToDate({ term: termAt(log, log.persistedIndex) ?? 0, index: log.persistedIndex }, floor))
+export function clearVoteFloorIfReached(state: RaftState): void {
+  const { voteFloor, log } = state;
+  if (
+    voteFloor === null ||
+    !isUpToDate({ term: termAt(log, log.persistedIndex) ?? 0, index: log.persistedIndex }, voteFloor)
+  )
     return;
-  state.floor = null;
-  state.isWitnessChanged = true;
+  state.voteFloor = null;
+  state.arePeerRecordsDirty = true;
 }
 
-function endInquiry(state: RaftState): void {
-  state.inquiry = null;
+function endRollbackCheck(state: RaftState): void {
+  state.rollbackCheck = null;
   state.electionElapsedTicks = 0;
 }
 
 /** Makes the loss harmless, as the file header explains. */
-function forgiveLoss(state: RaftState, inquiry: Inquiry): void {
+function resolveRollback(state: RaftState, rollbackCheck: RollbackCheck): void {
   let { currentTerm: term } = state;
-  let floor = lastEntryId(state.log);
-  for (const answer of inquiry.answers.values()) {
-    term = Math.max(term, answer.term);
-    if (isUpToDate(answer.last, floor)) floor = answer.last;
+  let voteFloor = lastEntryId(state.log);
+  for (const response of rollbackCheck.responses.values()) {
+    term = Math.max(term, response.term);
+    if (isUpToDate(response.last, voteFloor)) voteFloor = response.last;
   }
   becomeFollower(state, term, null);
   state.votedFor ??= state.id;
-  if (state.floor === null || isUpToDate(floor, state.floor)) state.floor = floor;
-  inquiry.isForgiven = true;
+  if (state.voteFloor === null || isUpToDate(voteFloor, state.voteFloor)) state.voteFloor = voteFloor;
+  rollbackCheck.isResolved = true;
 }
 
 /** The check needs the configuration to know which nodes to ask. */

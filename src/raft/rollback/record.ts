@@ -8,7 +8,7 @@ import type { EntryId, LogIndex, NodeId, Term } from "../types.ts";
 /**
  * One start of a process on a data directory. Numbers increase by one; the token distinguishes starts on copies of it.
  */
-export interface Start {
+export interface ProcessStart {
   readonly number: number;
   readonly token: number;
 }
@@ -17,18 +17,18 @@ export interface Start {
  * A disk's term and last log index. Both are durable before the node sends anything that depends on them. A log can
  * become shorter only in a later term, so a position never decreases when compared by term first.
  */
-export interface Reach {
+export interface DurablePosition {
   readonly term: Term;
   readonly index: LogIndex;
 }
 
 /** The record of one member's data directory. */
-export interface Witnessed {
+export interface PeerRecord {
   readonly nodeId: NodeId;
   readonly incarnation: string;
   /** Null if none of its processes has sent this node a rollback check yet. */
-  readonly start: Start | null;
-  readonly reach: Reach;
+  readonly start: ProcessStart | null;
+  readonly durablePosition: DurablePosition;
 }
 
 /** A term in which a leader has committed entries. */
@@ -55,18 +55,18 @@ export interface History {
 }
 
 /** The data that a node stores beside its log, in `witness.json`. */
-export interface WitnessRecord {
+export interface PeerRecords {
   /** The start of this process. */
-  readonly start: Start;
+  readonly start: ProcessStart;
   /** The most recent earlier starts, oldest first. */
-  readonly startsBefore: readonly Start[];
+  readonly startsBefore: readonly ProcessStart[];
   /** See `RaftState`. */
-  readonly floor: EntryId | null;
+  readonly voteFloor: EntryId | null;
   /** Whether this disk was rolled back, and not all other voters have responded since. */
-  readonly isSetBack: boolean;
+  readonly isRolledBack: boolean;
   /** The last membership change that this node knows to be committed; null: none since these records exist. */
   readonly committedChange: EntryId | null;
   /** See `history.ts`. Absent in the records of older releases. */
   readonly committedTerms?: readonly CommittedTerm[];
-  readonly witnessed: readonly Witnessed[];
+  readonly peers: readonly PeerRecord[];
 }

@@ -3,7 +3,7 @@
  * The possible voters, as far as a node can know: a change that it has not applied may still be committed.
  */
 
-import { changed, incarnationOf } from "../members/configuration.ts";
+import { applyChange, incarnationOf } from "../members/configuration.ts";
 import type { Voter } from "../message.ts";
 import type { RaftState } from "../state.ts";
 
@@ -11,21 +11,21 @@ import type { RaftState } from "../state.ts";
 export function votersOf({ configuration, log }: RaftState): readonly Voter[] {
   const named = new Map<string, Voter>();
   let halves = configuration;
-  const name = (): void => {
+  const addVoters = (): void => {
     for (const nodeId of [...halves.voters, ...halves.votersOutgoing]) {
       const incarnation = incarnationOf(halves, nodeId);
-      named.set(nameOf({ nodeId, incarnation }), { nodeId, incarnation });
+      named.set(voterKey({ nodeId, incarnation }), { nodeId, incarnation });
     }
   };
-  name();
+  addVoters();
   for (const { index, change } of log.changes) {
     if (index <= log.appliedIndex) continue;
-    halves = changed(halves, change);
-    name();
+    halves = applyChange(halves, change);
+    addVoters();
   }
   return [...named.values()];
 }
 
-export function nameOf({ nodeId, incarnation }: Voter): string {
+export function voterKey({ nodeId, incarnation }: Voter): string {
   return `${nodeId} ${incarnation}`;
 }

@@ -4,46 +4,49 @@
  */
 
 import { termAt } from "../log/term-runs.ts";
-import type { WitnessRequest } from "../message.ts";
+import type { RollbackCheckRequest } from "../message.ts";
 import { note, send } from "../outbox.ts";
 import { progressOfMember } from "../replication/commit.ts";
 import { createProgress, makeDue } from "../replication/progress.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
 import { historyField } from "./history.ts";
-import type { Start } from "./record.ts";
-import { nameOf, votersOf } from "./voters-known.ts";
-import { isBehind, isStartForgotten, learnReach, remember, witnessedOf } from "./witness.ts";
+import type { ProcessStart } from "./record.ts";
+import { voterKey, votersOf } from "./voters-known.ts";
+import { isBehind, isStartMissing, peerRecordOf, recordPosition, savePeerRecords } from "./witness.ts";
 
 /** Responds to any starting node, member or not, so that it can proceed. */
-export function onWitnessRequest(state: RaftState, request: WitnessRequest, incarnation: string): void {
-  const { id, currentTerm: term, log, inquiry } = state;
+export function onRollbackCheckRequest(state: RaftState, request: RollbackCheckRequest, incarnation: string): void {
+  const { id, currentTerm: term, log, rollbackCheck } = state;
   const { from, start, startsBefore } = request;
-  if (request.isSetBack) inquiry?.othersSetBack.set(nameOf({ nodeId: from, incarnation }), inquiry.waitedTicks);
+  if (request.isRolledBack)
+    rollbackCheck?.othersRolledBack.set(voterKey({ nodeId: from, incarnation }), rollbackCheck.waitedTicks);
   // This node does not know all changes in its log yet. The sender will retry.
   if (state.bootScan !== null) return;
-  const reach = { term: request.term, index: request.lastIndex };
+  const durablePosition = { term: request.term, index: request.lastIndex };
   learnMatch(state, from, incarnation);
-  const known = witnessedOf(state, from, incarnation);
-  const startKnown = known?.start?.token === start.token ? null : (known?.start ?? null);
-  const holdsLess = known !== undefined && (isBehind(reach, known.reach) || isStartForgotten(startKnown, startsBefore));
+  const record = peerRecordOf(state, from, incarnation);
+  const recordedStart = record?.start?.token === start.token ? null : (record?.start ?? null);
+  const hasLostData =
+    record !== undefined &&
+    (isBehind(durablePosition, record.durablePosition) || isStartMissing(recordedStart, startsBefore));
   // Only the term is recorded: the leader of that term may still replace the end of the log.
-  if (!holdsLess) learnReach(state, from, incarnation, { term: request.term, index: 0 });
+  if (!hasLostData) recordPosition(state, from, incarnation, { term: request.term, index: 0 });
   // A rolled-back node asks again once it knows of the rollback.
-  if (!holdsLess || request.isSetBack) learnStart(state, from, incarnation, start);
+  if (!hasLostData || request.isRolledBack) learnStart(state, from, incarnation, start);
   // Capped at the end of the requester's log.
   const committedIndex = Math.min(log.commitIndex, request.lastIndex);
   // Committed entries count even if this disk has not written them yet, because a quorum has.
   const lastIndex = Math.max(log.persistedIndex, log.commitIndex);
   send(state, {
-    kind: "witnessResponse",
+    kind: "rollbackCheckResponse",
     from: id,
     to: from,
     term,
     token: start.token,
-    holdsLess,
-    reach: known?.reach ?? reach,
-    startKnown,
+    hasLostData,
+    durablePosition: record?.durablePosition ?? durablePosition,
+    recordedStart,
     last: { term: termAt(log, lastIndex) ?? 0, index: lastIndex },
     committed: { term: termAt(log, committedIndex) ?? 0, index: committedIndex },
     voters: votersOf(state),
@@ -54,24 +57,24 @@ export function onWitnessRequest(state: RaftState, request: WitnessRequest, inca
 /** On a leader, `matchIndex` is the most recent knowledge of a member's position. */
 function learnMatch(state: RaftState, nodeId: NodeId, incarnation: string): void {
   const { matchIndex: index } = progressOfMember(state, nodeId) ?? { matchIndex: 0 };
-  if (index > 0) learnReach(state, nodeId, incarnation, { term: state.currentTerm, index });
+  if (index > 0) recordPosition(state, nodeId, incarnation, { term: state.currentTerm, index });
 }
 
-function learnStart(state: RaftState, nodeId: NodeId, incarnation: string, start: Start): void {
-  const known = witnessedOf(state, nodeId, incarnation);
-  if (known?.start?.token === start.token) return;
-  forgetMatch(state, nodeId, incarnation);
-  if (known === undefined) return;
-  state.witnessed.set(nodeId, { ...known, start });
+function learnStart(state: RaftState, nodeId: NodeId, incarnation: string, start: ProcessStart): void {
+  const record = peerRecordOf(state, nodeId, incarnation);
+  if (record?.start?.token === start.token) return;
+  resetProgress(state, nodeId, incarnation);
+  if (record === undefined) return;
+  state.peerRecords.set(nodeId, { ...record, start });
   // Starts are rare, and each is worth saving: it reveals an older copy even if nothing was written since.
-  remember(state);
+  savePeerRecords(state);
 }
 
 /**
  * A leader resets the progress of a restarted member, whose disk may have been replaced. The first probe is at its
  * previous `matchIndex`.
  */
-function forgetMatch(state: RaftState, nodeId: NodeId, incarnation: string): void {
+function resetProgress(state: RaftState, nodeId: NodeId, incarnation: string): void {
   const progress = progressOfMember(state, nodeId);
   if (progress === undefined || progress.matchIndex === 0 || progress.incarnation !== incarnation) return;
   note(state, `probes the log of ${nodeId}: it has restarted, and may no longer hold entry ${progress.matchIndex}`);
@@ -80,8 +83,8 @@ function forgetMatch(state: RaftState, nodeId: NodeId, incarnation: string): voi
     messagesMax,
     bytesMax,
   });
-  const { levelMax, recentActive, quietTicks } = progress;
-  Object.assign(fresh, { levelMax, recentActive, quietTicks });
+  const { clusterVersionMax, recentActive, silentTicks } = progress;
+  Object.assign(fresh, { clusterVersionMax, recentActive, silentTicks });
   makeDue(fresh, "always");
   state.progress = state.progress.map((member) => (member === progress ? fresh : member));
 }

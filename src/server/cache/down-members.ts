@@ -6,97 +6,105 @@
  * Each node decides for itself which members are unreachable. If nodes disagree, a key is loaded once more.
  */
 
-import type { CacheMember, ForgetAsk, PeerAsk } from "./group.ts";
-import { OwedKeys } from "./pending-invalidations.ts";
+import type { CacheMember, InvalidateRequest, PeerRequest } from "./group.ts";
+import { PendingInvalidations } from "./pending-invalidations.ts";
 
 /** `ended`: the connection was refused, so the process and its cache are gone. */
-export type Sign = "alive" | "silent" | "ended";
+export type ProbeResult = "alive" | "silent" | "ended";
 
-export interface AwayOptions {
+export interface UnreachableOptions {
   readonly members: () => readonly CacheMember[];
-  readonly look: (member: CacheMember) => Promise<Sign>;
+  readonly probe: (member: CacheMember) => Promise<ProbeResult>;
   /** Resolves with whether the member has invalidated the key. */
-  readonly forget: (member: CacheMember, ask: ForgetAsk) => Promise<boolean>;
+  readonly invalidate: (member: CacheMember, request: InvalidateRequest) => Promise<boolean>;
 }
 
 /** How often unreachable members are probed. */
-const lookMs = 1_000;
+const probeIntervalMs = 1_000;
 
-interface Away {
+interface UnreachableMember {
   /** The invalidations that it has missed; null if its process has ended, and so has no cache. */
-  owed: OwedKeys | null;
+  invalidations: PendingInvalidations | null;
   /** Whether a probe is in flight. */
-  asked: boolean;
+  isProbing: boolean;
 }
 
-export class AwayMembers {
-  readonly #options: AwayOptions;
-  readonly #away = new Map<string, Away>();
+export class UnreachableMembers {
+  readonly #options: UnreachableOptions;
+  readonly #unreachable = new Map<string, UnreachableMember>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(options: AwayOptions) {
+  constructor(options: UnreachableOptions) {
     this.#options = options;
   }
 
   has(id: string): boolean {
-    return this.#away.has(id);
+    return this.#unreachable.has(id);
   }
 
   /** Whether the member may still be running, and hold values that must be invalidated. */
   isSilent(id: string): boolean {
-    return this.#away.has(id) && this.#away.get(id)?.owed !== null;
+    return this.#unreachable.has(id) && this.#unreachable.get(id)?.invalidations !== null;
   }
 
-  add(id: string, why: "ended" | "silent"): void {
-    const away = this.#away.get(id);
-    if (away === undefined) this.#away.set(id, { owed: why === "ended" ? null : new OwedKeys(), asked: false });
-    else if (why === "ended") away.owed = null;
-    else away.owed ??= new OwedKeys();
-    this.#timer ??= setInterval(() => this.#look(), lookMs).unref();
+  add(id: string, reason: "ended" | "silent"): void {
+    const entry = this.#unreachable.get(id);
+    if (entry === undefined)
+      this.#unreachable.set(id, {
+        invalidations: reason === "ended" ? null : new PendingInvalidations(),
+        isProbing: false,
+      });
+    else if (reason === "ended") entry.invalidations = null;
+    else entry.invalidations ??= new PendingInvalidations();
+    this.#timer ??= setInterval(() => this.#probeAll(), probeIntervalMs).unref();
     // A process that was killed during a response looks silent until the next call, so probe at once.
-    if (away === undefined && why === "silent") this.#look();
+    if (entry === undefined && reason === "silent") this.#probeAll();
   }
 
   /** Queues an invalidation. Returns false if the member needs none queued. */
-  owe(id: string, ask: PeerAsk): boolean {
-    const owed = this.#away.get(id)?.owed;
-    if (owed === undefined || owed === null) return false;
-    owed.add(ask);
+  queueInvalidation(id: string, request: PeerRequest): boolean {
+    const invalidations = this.#unreachable.get(id)?.invalidations;
+    if (invalidations === undefined || invalidations === null) return false;
+    invalidations.add(request);
     return true;
   }
 
   close(): void {
     clearInterval(this.#timer);
-    this.#away.clear();
+    this.#unreachable.clear();
   }
 
-  #look(): void {
+  #probeAll(): void {
     const members = new Map(this.#options.members().map((member) => [member.id, member]));
-    for (const [id, away] of this.#away) {
+    for (const [id, entry] of this.#unreachable) {
       const member = members.get(id);
-      if (member === undefined) this.#away.delete(id);
-      else if (!away.asked) void this.#ask(member, away);
+      if (member === undefined) this.#unreachable.delete(id);
+      else if (!entry.isProbing) void this.#probe(member, entry);
     }
-    if (this.#away.size > 0) return;
+    if (this.#unreachable.size > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
   }
 
-  async #ask(member: CacheMember, away: Away): Promise<void> {
-    away.asked = true;
-    const sign = await this.#options.look(member);
-    if (sign === "ended") away.owed = null;
-    const isBack = sign === "alive" && (await this.#settle(member, away));
-    away.asked = false;
-    if (isBack && this.#away.get(member.id) === away) this.#away.delete(member.id);
+  async #probe(member: CacheMember, entry: UnreachableMember): Promise<void> {
+    entry.isProbing = true;
+    const result = await this.#options.probe(member);
+    if (result === "ended") entry.invalidations = null;
+    const isBack = result === "alive" && (await this.#sendInvalidations(member, entry));
+    entry.isProbing = false;
+    if (isBack && this.#unreachable.get(member.id) === entry) this.#unreachable.delete(member.id);
   }
 
   /** Sends the pending invalidations. Resolves with whether all were acknowledged. */
-  async #settle(member: CacheMember, away: Away): Promise<boolean> {
-    const { owed } = away;
-    for (let ask = owed?.next; owed !== null && ask !== undefined; ask = owed.next) {
-      if (!(await this.#options.forget(member, owed.withToken(ask)))) return false;
-      owed.settle(ask);
+  async #sendInvalidations(member: CacheMember, entry: UnreachableMember): Promise<boolean> {
+    const { invalidations } = entry;
+    for (
+      let request = invalidations?.next;
+      invalidations !== null && request !== undefined;
+      request = invalidations.next
+    ) {
+      if (!(await this.#options.invalidate(member, invalidations.withToken(request)))) return false;
+      invalidations.acknowledge(request);
     }
     return true;
   }

@@ -6,7 +6,7 @@
 import { originUrl } from "../../base/cache/group-rules.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { parseDurationMs } from "../parse/duration.ts";
-import { bad, Fields } from "../parse/fields.ts";
+import { badRequest, Fields } from "../parse/fields.ts";
 import { textOrBase64 } from "../parse/item-json.ts";
 import { parseJsonObject } from "../parse/json-text.ts";
 
@@ -43,7 +43,7 @@ const names: readonly string[] = [
   "passContentType",
   "source",
 ];
-const spanMsMax = 365 * 86_400_000;
+const durationMsMax = 365 * 86_400_000;
 const timeoutMsMax = 60_000;
 
 /** Throws BAD_REQUEST. */
@@ -64,27 +64,27 @@ export function readGroup(document: Uint8Array): GroupSettings | undefined {
 
 /** The body of a PUT that would create the same group. This form is stored, and returned by GET. */
 export function groupObject({ source, ...settings }: GroupSettings): object {
-  const shown =
+  const sourceJson =
     source.kind === "store" ? { store: textOrBase64("prefix", source.prefix) } : { origin: { url: source.url } };
-  return { ...settings, source: shown };
+  return { ...settings, source: sourceJson };
 }
 
 /** A validated duration in milliseconds; `fallback` if there is none. */
-export function spanMs(span: string | undefined, otherwise: number): number {
-  return span === undefined ? otherwise : (parseDurationMs(span) ?? otherwise);
+export function durationMs(duration: string | undefined, fallback: number): number {
+  return duration === undefined ? fallback : (parseDurationMs(duration) ?? fallback);
 }
 
 function settingsOf(value: object): GroupSettings {
   const fields = Fields.of(value, "the group", names);
   const source = sourceOf(fields.get("source"));
-  const bytesMax = fields.whole("bytesMax") ?? groupDefaults.bytesMax;
-  if (bytesMax === 0) throw bad("bytesMax of the group takes a whole number from 1");
-  const ttl = spanIn(fields, "ttl", spanMsMax);
-  const staleWhileRevalidate = spanIn(fields, "staleWhileRevalidate", spanMsMax);
-  const timeout = spanIn(fields, "timeout", timeoutMsMax);
+  const bytesMax = fields.wholeNumber("bytesMax") ?? groupDefaults.bytesMax;
+  if (bytesMax === 0) throw badRequest("bytesMax of the group takes a whole number from 1");
+  const ttl = durationIn(fields, "ttl", durationMsMax);
+  const staleWhileRevalidate = durationIn(fields, "staleWhileRevalidate", durationMsMax);
+  const timeout = durationIn(fields, "timeout", timeoutMsMax);
   const followCacheControl = isOn(fields, "followCacheControl");
   if (staleWhileRevalidate !== undefined && ttl === undefined && !followCacheControl)
-    throw bad("staleWhileRevalidate of the group needs a ttl: without one, no value ever expires");
+    throw badRequest("staleWhileRevalidate of the group needs a ttl: without one, no value ever expires");
   return {
     bytesMax,
     ...(ttl === undefined ? {} : { ttl }),
@@ -99,28 +99,30 @@ function settingsOf(value: object): GroupSettings {
 function isOn(fields: Fields, name: string): boolean {
   const value = fields.get(name) ?? false;
   if (typeof value === "boolean") return value;
-  throw bad(`${name} of the group takes true or false`);
+  throw badRequest(`${name} of the group takes true or false`);
 }
 
-function spanIn(fields: Fields, name: string, msMax: number): string | undefined {
+function durationIn(fields: Fields, name: string, msMax: number): string | undefined {
   const text = fields.text(name);
   if (text === undefined) return undefined;
   const ms = parseDurationMs(text) ?? 0;
   if (ms >= 1 && ms <= msMax) return text;
-  throw bad(`${name} of the group takes a duration from 1ms to ${msMax === spanMsMax ? "365d" : "60s"}, such as 30s`);
+  throw badRequest(
+    `${name} of the group takes a duration from 1ms to ${msMax === durationMsMax ? "365d" : "60s"}, such as 30s`,
+  );
 }
 
 function sourceOf(value: unknown): GroupSource {
-  if (value === undefined) throw bad('the group has no source, as {"store":{"prefix":"p/"}}');
+  if (value === undefined) throw badRequest('the group has no source, as {"store":{"prefix":"p/"}}');
   const source = Fields.of(value, "source", ["store", "origin"]);
   if (source.only(["store", "origin"]) === "store") {
     const prefix = Fields.of(source.get("store"), "store", ["prefix", "prefixBase64"]).bytes("prefix");
-    if (prefix === undefined) throw bad("store has no prefix; an empty one means all keys");
+    if (prefix === undefined) throw badRequest("store has no prefix; an empty one means all keys");
     return { kind: "store", prefix };
   }
   const url = originUrl(Fields.of(source.get("origin"), "origin", ["url"]).text("url") ?? "");
   if (url !== null) return { kind: "origin", url };
-  throw bad(
+  throw badRequest(
     "url of origin takes a folder of an HTTP server that ends in /, as http://host/path/, without user and query",
   );
 }

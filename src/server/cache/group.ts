@@ -3,10 +3,10 @@
  * The interface and counters of a cache group, whatever its source.
  */
 
-import type { Metadata } from "./source.ts";
+import type { ValueMetadata } from "./source.ts";
 
 /** A read of one key from a group. */
-export interface CacheAsk {
+export interface CacheRead {
   readonly key: string;
   /** Whether the request comes from another node. It is then served here, and never forwarded to a third. */
   readonly isPeer: boolean;
@@ -16,14 +16,14 @@ export interface CacheAsk {
   readonly waitMs: number;
 }
 
-export interface CacheAnswer {
+export interface CacheResponse {
   /** Null: the source does not have the key. */
   readonly value: Uint8Array | null;
   /** The store's revision if the store is the source; otherwise 0. */
   readonly revision: number;
   /** How long another node may cache it. */
   readonly freshMs: number;
-  readonly metadata?: Metadata | null;
+  readonly metadata?: ValueMetadata | null;
 }
 
 /** One node's counters since it started. Hits and misses count only its clients' reads. */
@@ -50,16 +50,16 @@ export interface GroupCounts {
 export interface Group {
   readonly counts: GroupCounts;
   /** Synchronous if the value is in memory. */
-  read(ask: CacheAsk): CacheAnswer | Promise<CacheAnswer>;
+  read(request: CacheRead): CacheResponse | Promise<CacheResponse>;
   /** Invalidates the key at this node only. */
-  forget(key: string): void;
-  forgetAll(): void;
+  invalidate(key: string): void;
+  invalidateAll(): void;
 }
 
 /** The counters that survive a change of the group's settings. */
-export type GroupTally = { -readonly [Count in Exclude<keyof GroupCounts, "entries" | "bytes">]: number };
+export type GroupCounters = { -readonly [Count in Exclude<keyof GroupCounts, "entries" | "bytes">]: number };
 
-export function emptyTally(): GroupTally {
+export function emptyCounters(): GroupCounters {
   return {
     hits: 0,
     misses: 0,
@@ -79,7 +79,7 @@ export interface CacheMember {
 }
 
 /** A cache request to another node. */
-export interface PeerAsk {
+export interface PeerRequest {
   readonly group: string;
   readonly key: string;
   /** The caller's value, which is forwarded; undefined if it sent none. */
@@ -87,7 +87,7 @@ export interface PeerAsk {
 }
 
 /** An invalidation for another node. */
-export interface ForgetAsk extends PeerAsk {
+export interface InvalidateRequest extends PeerRequest {
   /** Invalidates all keys of the group, not only this one. */
   readonly isWholeGroup?: true;
 }

@@ -3,11 +3,11 @@
  * This node's cache groups: those of the cluster, and those that the embedding program loads.
  */
 
-import type { SettingsView } from "../../actors/ingress/settings.ts";
+import type { MetadataView } from "../../actors/ingress/settings.ts";
 import type { ProgramCache } from "../../actors/protocol/config.ts";
 import type { StateView } from "../../kv/state-view.ts";
-import { emptyTally, type Group, type GroupCounts, type GroupTally } from "./group.ts";
-import { type GroupSettings, groupDefaults, groupObject, readGroup, spanMs } from "./group-settings.ts";
+import { emptyCounters, type Group, type GroupCounters, type GroupCounts } from "./group.ts";
+import { durationMs, type GroupSettings, groupDefaults, groupObject, readGroup } from "./group-settings.ts";
 import type { HttpCaller } from "./http-call.ts";
 import { OriginSource } from "./origin-source.ts";
 import { OwnedGroup } from "./owned-group.ts";
@@ -15,8 +15,8 @@ import type { Peers } from "./peers.ts";
 import { type LoadFromProgram, ProgramSource } from "./program-loads.ts";
 import { StoreGroup } from "./store-group.ts";
 
-export interface GroupParts {
-  readonly documents: SettingsView;
+export interface GroupDependencies {
+  readonly metadata: MetadataView;
   readonly programCaches: readonly ProgramCache[];
   readonly loadFromProgram: LoadFromProgram;
   /** Throws TOO_STALE while the state is not open. */
@@ -35,7 +35,7 @@ export interface Entry {
   readonly settings: object;
   /** The store's prefix, for a group over the store. */
   readonly prefix: Uint8Array | null;
-  readonly tally: GroupTally;
+  readonly counters: GroupCounters;
   /** The log index of the group's settings; 0 for a group of the embedding program. */
   readonly index: number;
 }
@@ -45,15 +45,15 @@ export interface NamedCounts extends GroupCounts {
 }
 
 export class CacheGroups {
-  readonly #parts: GroupParts;
+  readonly #dependencies: GroupDependencies;
   readonly #entries = new Map<string, Entry>();
-  readonly #endListening: () => void;
+  readonly #unsubscribe: () => void;
 
-  constructor(parts: GroupParts) {
-    this.#parts = parts;
-    for (const cache of parts.programCaches) this.#entries.set(cache.name, this.#ofProgram(cache));
-    this.#endListening = parts.documents.onChange("caches", () => this.#follow());
-    this.#follow();
+  constructor(dependencies: GroupDependencies) {
+    this.#dependencies = dependencies;
+    for (const cache of dependencies.programCaches) this.#entries.set(cache.name, this.#createProgramGroup(cache));
+    this.#unsubscribe = dependencies.metadata.onChange("caches", () => this.#syncWithMetadata());
+    this.#syncWithMetadata();
   }
 
   get(name: string): Entry | undefined {
@@ -65,25 +65,25 @@ export class CacheGroups {
   }
 
   /** Each group's settings and counters, sorted by name. */
-  get shown(): readonly object[] {
-    return this.#sorted().map(([name, entry]) => show(name, entry));
+  get descriptions(): readonly object[] {
+    return this.#sorted().map(([name, entry]) => describe(name, entry));
   }
 
-  show(name: string): object | undefined {
+  describe(name: string): object | undefined {
     const entry = this.#entries.get(name);
-    return entry && show(name, entry);
+    return entry && describe(name, entry);
   }
 
-  isOfProgram(name: string): boolean {
+  isProgramGroup(name: string): boolean {
     return this.#entries.get(name)?.index === 0;
   }
 
   close(): void {
-    this.#endListening();
+    this.#unsubscribe();
   }
 
-  knows(index: number): boolean {
-    return this.#parts.documents.appliedIndex >= index;
+  hasApplied(index: number): boolean {
+    return this.#dependencies.metadata.appliedIndex >= index;
   }
 
   #sorted(): readonly (readonly [string, Entry])[] {
@@ -91,51 +91,52 @@ export class CacheGroups {
   }
 
   /** Updates the groups from the cluster metadata. A changed group starts empty, but keeps its counters. */
-  #follow(): void {
-    const documents = this.#parts.documents.list("caches");
+  #syncWithMetadata(): void {
+    const documents = this.#dependencies.metadata.list("caches");
     for (const [name, { index }] of this.#entries) if (index > 0 && !documents.has(name)) this.#entries.delete(name);
     for (const [name, { value, index }] of documents) {
       const before = this.#entries.get(name);
       if (before?.index === index || before?.index === 0) continue;
       const settings = readGroup(value);
       if (settings === undefined) this.#entries.delete(name);
-      else this.#entries.set(name, this.#ofCluster(name, settings, index, before?.tally ?? emptyTally()));
+      else
+        this.#entries.set(name, this.#createClusterGroup(name, settings, index, before?.counters ?? emptyCounters()));
     }
   }
 
-  #ofCluster(name: string, settings: GroupSettings, index: number, tally: GroupTally): Entry {
-    const { view, peers, caller, cacheOrigins: allowed, keyBytesMax, valueBytesMax } = this.#parts;
+  #createClusterGroup(name: string, settings: GroupSettings, index: number, counters: GroupCounters): Entry {
+    const { view, peers, caller, cacheOrigins: allowed, keyBytesMax, valueBytesMax } = this.#dependencies;
     const { source, bytesMax } = settings;
-    const shared: Omit<Entry, "group" | "prefix"> = { settings: groupObject(settings), tally, index };
+    const shared: Omit<Entry, "group" | "prefix"> = { settings: groupObject(settings), counters, index };
     if (source.kind === "store") {
       const { prefix } = source;
-      return { ...shared, group: new StoreGroup({ bytesMax, prefix, keyBytesMax }, view, tally), prefix };
+      return { ...shared, group: new StoreGroup({ bytesMax, prefix, keyBytesMax }, view, counters), prefix };
     }
-    const timeoutMs = spanMs(settings.timeout ?? groupDefaults.timeout, 0);
-    const ttlMs = spanMs(settings.ttl, Number.POSITIVE_INFINITY);
-    const staleMs = spanMs(settings.staleWhileRevalidate, 0);
+    const timeoutMs = durationMs(settings.timeout ?? groupDefaults.timeout, 0);
+    const ttlMs = durationMs(settings.ttl, Number.POSITIVE_INFINITY);
+    const staleMs = durationMs(settings.staleWhileRevalidate, 0);
     const { followCacheControl = false, passContentType = false } = settings;
     const defaultLifetimeMs = settings.ttl === undefined ? undefined : ttlMs;
     const headerOptions = { followCacheControl, passContentType, defaultLifetimeMs };
     const origin = new OriginSource({ url: source.url, allowed, timeoutMs, valueBytesMax, ...headerOptions }, caller);
     const options = { name, index, bytesMax, ttlMs, staleMs, timeoutMs, followCacheControl };
-    const group = new OwnedGroup(options, origin, peers, tally);
+    const group = new OwnedGroup(options, origin, peers, counters);
     return { ...shared, group, prefix: null };
   }
 
-  #ofProgram({ name, ...bounds }: ProgramCache): Entry {
-    const { peers, loadFromProgram } = this.#parts;
-    const tally = emptyTally();
+  #createProgramGroup({ name, ...bounds }: ProgramCache): Entry {
+    const { peers, loadFromProgram } = this.#dependencies;
+    const counters = emptyCounters();
     const ttlMs = bounds.ttlMs ?? Number.POSITIVE_INFINITY;
     const source = new ProgramSource(name, bounds.timeoutMs, loadFromProgram);
-    const group = new OwnedGroup({ name, index: 0, ...bounds, ttlMs }, source, peers, tally);
+    const group = new OwnedGroup({ name, index: 0, ...bounds, ttlMs }, source, peers, counters);
     // Uses the option names that the program uses.
     const { staleMs: staleWhileRevalidateMs, ...others } = bounds;
     const settings = { ...others, staleWhileRevalidateMs, source: { function: {} } };
-    return { group, settings, prefix: null, tally, index: 0 };
+    return { group, settings, prefix: null, counters, index: 0 };
   }
 }
 
-function show(name: string, { settings, group }: Entry): object {
+function describe(name: string, { settings, group }: Entry): object {
   return { name, ...settings, ...group.counts };
 }

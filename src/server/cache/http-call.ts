@@ -33,7 +33,7 @@ export interface HttpCall {
   readonly agent?: HttpsAgent;
 }
 
-export interface HttpAnswer {
+export interface HttpCallResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: Uint8Array;
@@ -46,14 +46,14 @@ export interface HttpAnswer {
 export type CallFailure = "refused" | "silent" | "tooLarge" | "certificate" | "broken";
 
 export class CallError extends Error {
-  readonly why: CallFailure;
+  readonly reason: CallFailure;
   /** The code of the underlying error, such as `CERT_HAS_EXPIRED`. Unlike the message, it never names the server. */
   readonly code: string | undefined;
 
-  constructor(why: CallFailure, message: string, code?: string) {
+  constructor(reason: CallFailure, message: string, code?: string) {
     super(message);
     this.name = "CallError";
-    this.why = why;
+    this.reason = reason;
     this.code = code;
   }
 }
@@ -66,7 +66,7 @@ const serversIdleMax = 16;
  * Options for a keep-alive agent. At `connectionsMax`, calls wait for a connection, which counts towards their timeout.
  * Idle connections count too, and are not closed for a call to another server, so few are kept.
  */
-export function keptConnections(connectionsMax: number): AgentOptions {
+export function keepAliveOptions(connectionsMax: number): AgentOptions {
   const idlePerServer = Math.floor((connectionsMax - 1) / serversIdleMax);
   const bounds = { maxTotalSockets: connectionsMax, timeout: idleMsMax };
   return idlePerServer === 0 ? bounds : { ...bounds, keepAlive: true, maxFreeSockets: idlePerServer };
@@ -81,11 +81,11 @@ export class HttpCaller {
   /** `connectionsMax` applies separately to HTTP and HTTPS. */
   constructor(connectionsMax: number) {
     this.#connectionsMax = connectionsMax;
-    this.#http = new HttpAgent(keptConnections(connectionsMax));
+    this.#http = new HttpAgent(keepAliveOptions(connectionsMax));
   }
 
   /** Throws a CallError and nothing else. */
-  async call(call: HttpCall): Promise<HttpAnswer> {
+  async call(call: HttpCall): Promise<HttpCallResponse> {
     try {
       return await this.#send(call);
     } catch (error) {
@@ -103,42 +103,42 @@ export class HttpCaller {
   }
 
   #secureAgent(): HttpsAgent {
-    this.#https ??= new HttpsAgent(keptConnections(this.#connectionsMax));
+    this.#https ??= new HttpsAgent(keepAliveOptions(this.#connectionsMax));
     return this.#https;
   }
 
-  #send(call: HttpCall): Promise<HttpAnswer> {
+  #send(call: HttpCall): Promise<HttpCallResponse> {
     const { protocol, hostname, port, method, path, headers } = call;
     const isSecure = protocol === "https:";
     const agent = isSecure ? (call.agent ?? this.#secureAgent()) : this.#http;
     return new Promise((resolve, reject) => {
       const request = (isSecure ? httpsRequest : httpRequest)({ hostname, port, method, path, headers, agent });
-      let answered = false;
+      let responded = false;
       // Fail the call here, whether or not the destroyed request emits an error.
-      const giveUp = (why: CallFailure, message: string): void => {
-        const error = new CallError(why, message);
+      const abort = (reason: CallFailure, message: string): void => {
+        const error = new CallError(reason, message);
         fail(error);
         request.destroy(error);
       };
-      const patience = new Patience(call, (message) => giveUp("silent", message));
+      const timeouts = new CallTimeouts(call, (message) => abort("silent", message));
       const fail = (cause: NodeJS.ErrnoException): void => {
-        patience.end();
-        const isStale = request.reusedSocket && !answered && cause.code === "ECONNRESET";
+        timeouts.end();
+        const isStale = request.reusedSocket && !responded && cause.code === "ECONNRESET";
         reject(isStale ? new StaleConnectionError(cause.message) : failureOf(cause, request.socket));
       };
       request.on("socket", () => {
-        if (call.isWanted?.() === false) giveUp("silent", "another call had no response");
-        else patience.begin();
+        if (call.isWanted?.() === false) abort("silent", "another call had no response");
+        else timeouts.startIdleTimer();
       });
-      request.on("information", () => patience.renew());
+      request.on("information", () => timeouts.renew());
       request.on("upgrade", (_, socket) => {
         socket.destroy();
-        giveUp("broken", "the server switched to another protocol");
+        abort("broken", "the server switched to another protocol");
       });
       request.on("response", (response) => {
-        answered = true;
-        collect(response, call.bodyBytesMax, patience).then((body) => {
-          patience.end();
+        responded = true;
+        collect(response, call.bodyBytesMax, timeouts).then((body) => {
+          timeouts.end();
           resolve({ status: response.statusCode ?? 0, headers: response.headers, body });
         }, fail);
       });
@@ -151,58 +151,58 @@ export class HttpCaller {
 class StaleConnectionError extends Error {}
 
 /** Aborts a call that exceeds its total or idle timeout. */
-class Patience {
+class CallTimeouts {
   readonly #silenceMs: number | undefined;
-  readonly #onOver: (message: string) => void;
-  readonly #whole: NodeJS.Timeout;
-  #silence: NodeJS.Timeout | undefined;
+  readonly #onTimeout: (message: string) => void;
+  readonly #totalTimer: NodeJS.Timeout;
+  #idleTimer: NodeJS.Timeout | undefined;
 
-  constructor({ timeoutMs, silenceMs }: HttpCall, onOver: (message: string) => void) {
+  constructor({ timeoutMs, silenceMs }: HttpCall, onTimeout: (message: string) => void) {
     this.#silenceMs = silenceMs;
-    this.#onOver = onOver;
-    this.#whole = setTimeout(() => onOver(`no response within ${timeoutMs} ms`), timeoutMs);
+    this.#onTimeout = onTimeout;
+    this.#totalTimer = setTimeout(() => onTimeout(`no response within ${timeoutMs} ms`), timeoutMs);
   }
 
   /** Starts the idle timeout. */
-  begin(): void {
+  startIdleTimer(): void {
     const silenceMs = this.#silenceMs;
     if (silenceMs === undefined) return;
-    this.#silence = setTimeout(() => this.#onOver(`no data for ${silenceMs} ms`), silenceMs);
+    this.#idleTimer = setTimeout(() => this.#onTimeout(`no data for ${silenceMs} ms`), silenceMs);
   }
 
   renew(): void {
-    this.#silence?.refresh();
+    this.#idleTimer?.refresh();
   }
 
   end(): void {
-    clearTimeout(this.#whole);
-    clearTimeout(this.#silence);
+    clearTimeout(this.#totalTimer);
+    clearTimeout(this.#idleTimer);
   }
 }
 
-function collect(response: IncomingMessage, bytesMax: number, patience: Patience): Promise<Uint8Array> {
+function collect(response: IncomingMessage, bytesMax: number, timeouts: CallTimeouts): Promise<Uint8Array> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let bytes = 0;
-    const refuse = (): void => {
+    const failTooLarge = (): void => {
       reject(new CallError("tooLarge", `the response is larger than ${bytesMax} bytes`));
       response.destroy();
     };
-    if (Number(response.headers["content-length"] ?? 0) > bytesMax) return refuse();
+    if (Number(response.headers["content-length"] ?? 0) > bytesMax) return failTooLarge();
     response.on("data", (chunk: Buffer) => {
-      patience.renew();
+      timeouts.renew();
       bytes += chunk.length;
-      if (bytes > bytesMax) return refuse();
+      if (bytes > bytesMax) return failTooLarge();
       chunks.push(chunk);
     });
-    response.on("end", () => resolve(ownBytes(chunks, bytes)));
+    response.on("end", () => resolve(copyChunks(chunks, bytes)));
     response.on("error", reject);
     response.on("aborted", () => reject(new CallError("broken", "the connection ended during the response")));
   });
 }
 
 /** Copies the chunks, so that a cached value does not retain a socket's larger buffer. */
-function ownBytes(chunks: readonly Buffer[], bytes: number): Uint8Array {
+function copyChunks(chunks: readonly Buffer[], bytes: number): Uint8Array {
   const own = new Uint8Array(bytes);
   let at = 0;
   for (const chunk of chunks) {

@@ -5,7 +5,7 @@
  * In the caches, a key is a latin1 string with one character per byte, so a Map finds it without a copy.
  */
 
-import { bad } from "../parse/fields.ts";
+import { badRequest } from "../parse/fields.ts";
 import { percentDecode } from "../parse/percent.ts";
 
 const prefix = "/_geecache/";
@@ -21,7 +21,7 @@ export interface CachePath {
 /** Throws BAD_REQUEST for a path without group or key. `path` begins with the prefix, or is it without its last `/`. */
 export function parseCachePath(path: string): CachePath {
   const slash = path.indexOf("/", prefix.length);
-  if (slash < 0 || slash === prefix.length || slash === path.length - 1) throw bad("bad request");
+  if (slash < 0 || slash === prefix.length || slash === path.length - 1) throw badRequest("bad request");
   const [group, key] = [path.slice(prefix.length, slash), path.slice(slash + 1)];
   return path.includes("%") ? { group: groupIn(group), key: decoded(key) } : { group, key };
 }
@@ -33,7 +33,7 @@ export function groupIn(segment: string): string {
 
 function decoded(text: string): string {
   const bytes = percentDecode(text);
-  if (bytes === undefined) throw bad("a % in the path is not followed by two hexadecimal digits");
+  if (bytes === undefined) throw badRequest("a % in the path is not followed by two hexadecimal digits");
   return bytes.toString("latin1");
 }
 

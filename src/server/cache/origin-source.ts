@@ -10,8 +10,8 @@ import { freshnessOf } from "../../base/cache/http-freshness.ts";
 import type { Loaded } from "../../base/cache/read-through.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { contentCodings } from "../parse/content-coding.ts";
-import { shown } from "../parse/fields.ts";
-import { CallError, type CallFailure, type HttpAnswer, type HttpCaller } from "./http-call.ts";
+import { quoteName } from "../parse/fields.ts";
+import { CallError, type CallFailure, type HttpCaller, type HttpCallResponse } from "./http-call.ts";
 import { escapedKey, hasDotSegment } from "./key.ts";
 import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
@@ -37,7 +37,7 @@ const failures: Readonly<Record<CallFailure, string>> = {
   broken: "the connection to the origin failed",
 };
 
-const unknownAuthority = /^(?:UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/;
+const unknownCa = /^(?:UNABLE_TO_|SELF_SIGNED_|DEPTH_ZERO_)/;
 /** Asks for no compression, which would cost this thread time. Some origins send gzip regardless. */
 const requestHeaders = { accept: "*/*", "accept-encoding": "identity", "user-agent": "balsa" };
 /** A type that is short, and safe to send in a header. */
@@ -59,7 +59,7 @@ export class OriginSource implements Source {
     if (!isAllowedOrigin(url, allowed)) throw originForbidden(url);
     if (hasDotSegment(key)) return loadedOf(null);
     const sentAtMs = performance.now();
-    const response = await this.#ask(key);
+    const response = await this.#fetch(key);
     const { status, headers } = response;
     const isMissing = status === 404 || status === 410;
     if (status !== 200 && !isMissing) throw sourceFailed(`the origin responded with ${status}`);
@@ -77,7 +77,7 @@ export class OriginSource implements Source {
     return { ...loaded, keepMs: freshMs, staleMs, isSingleUse: freshMs === 0 };
   }
 
-  async #ask(key: string): Promise<HttpAnswer> {
+  async #fetch(key: string): Promise<HttpCallResponse> {
     const { timeoutMs, valueBytesMax } = this.#options;
     const { protocol, hostname, port, pathname } = this.#url;
     const isSecure = protocol === "https:";
@@ -95,26 +95,26 @@ export class OriginSource implements Source {
       });
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
-      throw error.why === "silent" ? sourceTooSlow(timeoutMs) : sourceFailed(failureDetail(error));
+      throw error.reason === "silent" ? sourceTooSlow(timeoutMs) : sourceFailed(failureDetail(error));
     }
   }
 }
 
-function failureDetail({ why, code }: CallError): string {
-  if (code === undefined || why === "refused") return failures[why];
-  const advice = unknownAuthority.test(code) ? "; to trust its CA, start the nodes with NODE_EXTRA_CA_CERTS" : "";
-  return `${failures[why]} (${code})${advice}`;
+function failureDetail({ reason, code }: CallError): string {
+  if (code === undefined || reason === "refused") return failures[reason];
+  const advice = unknownCa.test(code) ? "; to trust its CA, start the nodes with NODE_EXTRA_CA_CERTS" : "";
+  return `${failures[reason]} (${code})${advice}`;
 }
 
 /** Throws SOURCE_FAILED. Decompression stops at `bytesMax`. */
-async function decodedBody({ headers, body }: HttpAnswer, bytesMax: number): Promise<Uint8Array> {
+async function decodedBody({ headers, body }: HttpCallResponse, bytesMax: number): Promise<Uint8Array> {
   const coding = contentCodings(headers["content-encoding"]).join(", ");
   if (coding === "") {
     if (body.length > bytesMax) throw sourceFailed(failures.tooLarge);
     return body;
   }
   if (coding !== "gzip" && coding !== "x-gzip")
-    throw sourceFailed(`the origin's response has the encoding ${shown(coding)}, and only gzip is decoded`);
+    throw sourceFailed(`the origin's response has the encoding ${quoteName(coding)}, and only gzip is decoded`);
   try {
     // The copy keeps zlib's larger buffer out of the cache.
     return new Uint8Array(await promisify(gunzip)(body, { maxOutputLength: bytesMax }));

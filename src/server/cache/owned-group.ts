@@ -3,9 +3,9 @@
  * A group over a slow source. Each key has one owner among the live members, which loads it for all of them.
  */
 
-import { Loads, within } from "../../base/cache/loads.ts";
+import { Loads, withTimeout } from "../../base/cache/loads.ts";
 import { type CacheBounds, join, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
-import type { CacheAnswer, CacheAsk, CacheMember, Group, GroupCounts, GroupTally } from "./group.ts";
+import type { CacheMember, CacheRead, CacheResponse, Group, GroupCounters, GroupCounts } from "./group.ts";
 import type { Peers } from "./peers.ts";
 import { type Content, loadedOf, type Source } from "./source.ts";
 
@@ -22,13 +22,13 @@ export interface OwnedGroupOptions extends Omit<CacheBounds, "missingMs"> {
 /** How long a missing key is cached. */
 const missingMs = 1_000;
 /** How long a hot key of another owner is cached here. */
-const heldMs = 2_000;
+const hotKeyTtlMs = 2_000;
 
 export class OwnedGroup implements Group {
   readonly #options: OwnedGroupOptions;
   readonly #source: Source;
   readonly #peers: Peers;
-  readonly #tally: GroupTally;
+  readonly #counters: GroupCounters;
   readonly #cache: ReadThrough<Content>;
   /**
    * Loads from the source. Peers wait only for these, so two nodes that each take the other for the owner cannot
@@ -37,101 +37,102 @@ export class OwnedGroup implements Group {
   readonly #loads = new Loads<Loaded<Content>>();
   readonly #hot = new HotKeys();
 
-  constructor(options: OwnedGroupOptions, source: Source, peers: Peers, tally: GroupTally) {
+  constructor(options: OwnedGroupOptions, source: Source, peers: Peers, counters: GroupCounters) {
     this.#options = options;
     this.#source = source;
     this.#peers = peers;
-    this.#tally = tally;
-    this.#cache = new ReadThrough({ ...options, missingMs }, { tally });
+    this.#counters = counters;
+    this.#cache = new ReadThrough({ ...options, missingMs }, { counters });
   }
 
   get counts(): GroupCounts {
     const { bytes, entries } = this.#cache;
-    return { ...this.#tally, bytes, entries };
+    return { ...this.#counters, bytes, entries };
   }
 
-  read(ask: CacheAsk): CacheAnswer | Promise<CacheAnswer> {
-    const { key, isPeer } = ask;
-    const kept = this.#cache.peek(key);
-    if (kept === undefined) {
-      if (!isPeer) this.#tally.misses++;
-      return this.#wait(ask);
+  read(request: CacheRead): CacheResponse | Promise<CacheResponse> {
+    const { key, isPeer } = request;
+    const cached = this.#cache.peek(key);
+    if (cached === undefined) {
+      if (!isPeer) this.#counters.misses++;
+      return this.#wait(request);
     }
-    if (!isPeer) this.#tally.hits++;
-    if (this.#cache.isDue(key, kept)) this.#cache.renew(key, () => (isPeer ? this.#loadHere(key) : this.#load(ask)));
-    return answerOf(kept.value, isPeer ? Math.max(0, kept.freshUntilMs - performance.now()) : 0);
+    if (!isPeer) this.#counters.hits++;
+    if (this.#cache.needsRefresh(key, cached))
+      this.#cache.refresh(key, () => (isPeer ? this.#loadLocally(key) : this.#load(request)));
+    return responseOf(cached.value, isPeer ? Math.max(0, cached.freshUntilMs - performance.now()) : 0);
   }
 
-  forget(key: string): void {
-    this.#cache.forget(key);
-    this.#loads.letGo(key);
+  invalidate(key: string): void {
+    this.#cache.invalidate(key);
+    this.#loads.detach(key);
   }
 
-  forgetAll(): void {
-    this.#cache.forgetAll();
-    this.#loads.letAllGo();
+  invalidateAll(): void {
+    this.#cache.invalidateAll();
+    this.#loads.detachAll();
   }
 
-  async #wait(ask: CacheAsk): Promise<CacheAnswer> {
-    const { key, isPeer, waitMs } = ask;
+  async #wait(request: CacheRead): Promise<CacheResponse> {
+    const { key, isPeer, waitMs } = request;
     const { value, keepMs = Number.POSITIVE_INFINITY } = isPeer
-      ? await within(this.#loadHere(key), waitMs)
+      ? await withTimeout(this.#loadLocally(key), waitMs)
       : await this.#cache.load(
           key,
-          () => this.#load(ask),
+          () => this.#load(request),
           waitMs,
-          () => this.#loadAlone(ask),
+          () => this.#loadUnshared(request),
         );
-    return answerOf(value, Math.min(value === null ? missingMs : keepMs, this.#options.ttlMs, keepMs));
+    return responseOf(value, Math.min(value === null ? missingMs : keepMs, this.#options.ttlMs, keepMs));
   }
 
   /** Loads from the owner, or from the source if this node is the owner or the owner does not respond. */
-  async #load(ask: CacheAsk): Promise<Loaded<Content>> {
-    const owner = this.#peers.ownerOf(ask.key);
-    return (owner && (await this.#loadBy(owner, ask))) ?? (await this.#loadHere(ask.key));
+  async #load(request: CacheRead): Promise<Loaded<Content>> {
+    const owner = this.#peers.ownerOf(request.key);
+    return (owner && (await this.#loadFromOwner(owner, request))) ?? (await this.#loadLocally(request.key));
   }
 
   /** Like `#load`, but never shares another load at this node. */
-  async #loadAlone(ask: CacheAsk): Promise<Loaded<Content>> {
-    const owner = this.#peers.ownerOf(ask.key);
-    return (owner && (await this.#loadBy(owner, ask))) ?? (await this.#ask(ask.key));
+  async #loadUnshared(request: CacheRead): Promise<Loaded<Content>> {
+    const owner = this.#peers.ownerOf(request.key);
+    return (owner && (await this.#loadFromOwner(owner, request))) ?? (await this.#loadFromSource(request.key));
   }
 
-  async #loadBy(owner: CacheMember, { key, authorization }: CacheAsk): Promise<Loaded<Content> | undefined> {
+  async #loadFromOwner(owner: CacheMember, { key, authorization }: CacheRead): Promise<Loaded<Content> | undefined> {
     const { name: group, index: groupIndex, timeoutMs, followCacheControl = false } = this.#options;
     // The owner may wait for a load whose result it cannot share, and then load again.
     const waitMs = followCacheControl ? 2 * timeoutMs : timeoutMs;
     const owned = await this.#peers.load(owner, { group, groupIndex, key, authorization }, waitMs);
     if (owned === undefined) {
-      this.#tally.peerErrors++;
+      this.#counters.peerErrors++;
       return undefined;
     }
-    this.#tally.peerLoads++;
+    this.#counters.peerLoads++;
     const { value, freshMs, metadata } = owned;
-    const keepMs = this.#hot.isHot(key, performance.now()) ? Math.min(heldMs, freshMs) : 0;
+    const keepMs = this.#hot.isHot(key, performance.now()) ? Math.min(hotKeyTtlMs, freshMs) : 0;
     return { ...loadedOf(value, metadata), keepMs, isSingleUse: followCacheControl && freshMs === 0 };
   }
 
-  #loadHere(key: string): Promise<Loaded<Content>> {
-    const underWay = this.#loads.get(key);
-    const load = (): Promise<Loaded<Content>> => this.#ask(key);
-    if (underWay === undefined) return this.#loads.begin(key, load, (loaded) => this.#cache.keep(key, loaded));
-    this.#tally.deduplicatedLoads++;
-    return join(underWay, load);
+  #loadLocally(key: string): Promise<Loaded<Content>> {
+    const inFlight = this.#loads.get(key);
+    const load = (): Promise<Loaded<Content>> => this.#loadFromSource(key);
+    if (inFlight === undefined) return this.#loads.start(key, load, (loaded) => this.#cache.set(key, loaded));
+    this.#counters.deduplicatedLoads++;
+    return join(inFlight, load);
   }
 
-  async #ask(key: string): Promise<Loaded<Content>> {
-    this.#tally.loads++;
+  async #loadFromSource(key: string): Promise<Loaded<Content>> {
+    this.#counters.loads++;
     try {
       return await this.#source.load(key);
     } catch (error) {
-      this.#tally.loadErrors++;
+      this.#counters.loadErrors++;
       throw error;
     }
   }
 }
 
-function answerOf(content: Content | null, freshMs: number): CacheAnswer {
+function responseOf(content: Content | null, freshMs: number): CacheResponse {
   return { value: content?.bytes ?? null, revision: 0, freshMs, metadata: content };
 }
 
@@ -141,20 +142,20 @@ const windowMs = 5_000;
 const keysMax = 10_000;
 
 export class HotKeys {
-  #now = new Set<string>();
-  #before: ReadonlySet<string> = new Set();
-  #beganAtMs = Number.NEGATIVE_INFINITY;
+  #current = new Set<string>();
+  #previous: ReadonlySet<string> = new Set();
+  #windowStartMs = Number.NEGATIVE_INFINITY;
 
   /** Also records this request. `nowMs` is from a monotonic clock. */
   isHot(key: string, nowMs: number): boolean {
-    const sinceMs = nowMs - this.#beganAtMs;
+    const sinceMs = nowMs - this.#windowStartMs;
     if (sinceMs >= windowMs) {
-      this.#before = sinceMs < 2 * windowMs ? this.#now : new Set();
-      this.#now = new Set();
-      this.#beganAtMs = nowMs;
+      this.#previous = sinceMs < 2 * windowMs ? this.#current : new Set();
+      this.#current = new Set();
+      this.#windowStartMs = nowMs;
     }
-    const isHot = this.#now.has(key) || this.#before.has(key);
-    if (this.#now.size < keysMax) this.#now.add(key);
+    const isHot = this.#current.has(key) || this.#previous.has(key);
+    if (this.#current.size < keysMax) this.#current.add(key);
     return isHot;
   }
 }

@@ -5,7 +5,7 @@
 
 import type { TokenMode } from "../../actors/protocol/config.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
-import type { HttpAnswer } from "./http-call.ts";
+import type { HttpCallResponse } from "./http-call.ts";
 
 export interface PeerCredentialOptions {
   readonly tokens: TokenMode;
@@ -17,7 +17,7 @@ export interface PeerCredentialOptions {
 export const credentialAdvice =
   "give this node a certificate (--peer-tls-cert, with HTTPS) or an admin's token (--token-file, nodeToken)";
 
-export function isRejected({ status }: HttpAnswer): boolean {
+export function isRejected({ status }: HttpCallResponse): boolean {
   return status === 401 || status === 403;
 }
 
@@ -50,8 +50,8 @@ export class PeerCredentials {
   async send(
     memberId: string,
     callerAuthorization: string | undefined,
-    request: (authorization: string | undefined) => Promise<HttpAnswer>,
-  ): Promise<HttpAnswer> {
+    request: (authorization: string | undefined) => Promise<HttpCallResponse>,
+  ): Promise<HttpCallResponse> {
     const sentToken = this.#token;
     const [first, ...others] = callerAuthorization === undefined ? this.#own : [callerAuthorization, ...this.#own];
     let response = await request(first);

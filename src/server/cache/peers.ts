@@ -9,13 +9,13 @@ import { ownerOf } from "../../base/cache/owners.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isErrorCode } from "../../base/errors/codes.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
-import { isPlainAnswer, NodeAgents } from "../../base/tls/node-agents.ts";
-import { AwayMembers, type Sign } from "./down-members.ts";
-import type { CacheMember, ForgetAsk, PeerAsk } from "./group.ts";
-import { CallError, type HttpAnswer, type HttpCall, HttpCaller, keptConnections } from "./http-call.ts";
+import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
+import { type ProbeResult, UnreachableMembers } from "./down-members.ts";
+import type { CacheMember, InvalidateRequest, PeerRequest } from "./group.ts";
+import { CallError, type HttpCall, HttpCaller, type HttpCallResponse, keepAliveOptions } from "./http-call.ts";
 import { escapedKey } from "./key.ts";
 import { credentialAdvice, isRejected, type PeerCredentialOptions, PeerCredentials } from "./peer-credentials.ts";
-import { defaultContentType, type Metadata } from "./source.ts";
+import { defaultContentType, type ValueMetadata } from "./source.ts";
 
 export interface PeerOptions extends PeerCredentialOptions {
   readonly nodeId: string;
@@ -27,7 +27,7 @@ export interface PeerOptions extends PeerCredentialOptions {
 }
 
 /** A load from a key's owner. */
-export interface LoadAsk extends PeerAsk {
+export interface LoadRequest extends PeerRequest {
   /** The log index of the group's settings at this node. The owner waits until it has applied that index. */
   readonly groupIndex: number;
 }
@@ -38,7 +38,7 @@ export interface OwnedValue {
   readonly value: Uint8Array | null;
   /** How long the result may be cached. */
   readonly freshMs: number;
-  readonly metadata?: Metadata;
+  readonly metadata?: ValueMetadata;
 }
 
 interface MemberCall extends Pick<HttpCall, "method" | "path" | "timeoutMs" | "isWanted"> {
@@ -55,25 +55,25 @@ export const wholeGroupField = "balsa-cache-whole-group";
 /** A member that sends nothing for this long is skipped. While its source is slow, an owner sends keep-alives. */
 export const silenceMs = 1_000;
 /** Added to the source's timeout, for the network. */
-const wayMs = 500;
+const networkAllowanceMs = 500;
 const problemBytesMax = 64 * 1024;
 
 export class Peers {
   readonly #options: PeerOptions;
   readonly #caller: HttpCaller;
   readonly #agents: NodeAgents;
-  readonly #away: AwayMembers;
+  readonly #unreachable: UnreachableMembers;
   readonly #credentials: PeerCredentials;
 
   constructor(options: PeerOptions) {
     this.#options = options;
     this.#credentials = new PeerCredentials(options);
     this.#caller = new HttpCaller(options.connectionsMax);
-    this.#agents = new NodeAgents(options.credentialsOf, keptConnections(options.connectionsMax));
-    this.#away = new AwayMembers({
+    this.#agents = new NodeAgents(options.credentialsOf, keepAliveOptions(options.connectionsMax));
+    this.#unreachable = new UnreachableMembers({
       members: options.members,
-      look: (member) => this.#look(member),
-      forget: async (member, ask) => isForgotten(await this.#tellToForget(member, ask)),
+      probe: (member) => this.#probe(member),
+      invalidate: async (member, request) => isInvalidated(await this.#sendInvalidation(member, request)),
     });
   }
 
@@ -82,7 +82,7 @@ export class Peers {
     const { nodeId, members } = this.#options;
     const owner = ownerOf(
       key,
-      members().filter(({ id }) => !this.#away.has(id)),
+      members().filter(({ id }) => !this.#unreachable.has(id)),
     );
     return owner?.id === nodeId ? undefined : owner;
   }
@@ -91,13 +91,13 @@ export class Peers {
    * Resolves with undefined if the owner must be skipped. Rethrows an error of its source, since a local load would
    * fail too.
    */
-  async load(owner: CacheMember, ask: LoadAsk, timeoutMs: number): Promise<OwnedValue | undefined> {
-    const fields = { [groupIndexField]: String(ask.groupIndex) };
-    const answer = await this.#ask(owner, "GET", ask, { fields, timeoutMs: timeoutMs + wayMs });
-    if (answer === undefined) return undefined;
-    const { status, headers, body } = answer;
+  async load(owner: CacheMember, request: LoadRequest, timeoutMs: number): Promise<OwnedValue | undefined> {
+    const fields = { [groupIndexField]: String(request.groupIndex) };
+    const response = await this.#call(owner, "GET", request, { fields, timeoutMs: timeoutMs + networkAllowanceMs });
+    if (response === undefined) return undefined;
+    const { status, headers, body } = response;
     const freshMs = Number(headers[freshField] ?? 0);
-    if (status === 200) return { value: body, freshMs, metadata: metadataIn(answer) };
+    if (status === 200) return { value: body, freshMs, metadata: metadataIn(response) };
     const { code, detail } = problemIn(body);
     if (code === "KEY_NOT_FOUND") return { value: null, freshMs };
     if (code === "SOURCE_FAILED" || code === "TIMEOUT") throw new BalsaError(code, detail);
@@ -109,74 +109,78 @@ export class Peers {
    * get the invalidation once they respond. Throws INTERNAL if a member rejects this node's credentials, which no retry
    * would change.
    */
-  async forget(ask: PeerAsk): Promise<readonly string[]> {
+  async invalidate(request: PeerRequest): Promise<readonly string[]> {
     const { nodeId, members } = this.#options;
     const others = members().filter(({ id }) => id !== nodeId);
     const rejecting: string[] = [];
-    const left = await Promise.all(
+    const remaining = await Promise.all(
       others.map(async (member) => {
         const { id } = member;
-        const answer = this.#away.isSilent(id) ? undefined : await this.#tellToForget(member, ask);
-        if (isForgotten(answer)) return [];
-        if (answer !== undefined && isRejected(answer)) rejecting.push(id);
+        const response = this.#unreachable.isSilent(id) ? undefined : await this.#sendInvalidation(member, request);
+        if (isInvalidated(response)) return [];
+        if (response !== undefined && isRejected(response)) rejecting.push(id);
         // A process that has ended has no cache. A member that rejects the invalidation is running, and is reported.
-        return this.#away.has(id) && !this.#away.owe(id, ask) ? [] : id;
+        return this.#unreachable.has(id) && !this.#unreachable.queueInvalidation(id, request) ? [] : id;
       }),
     );
-    if (rejecting.length === 0) return left.flat();
+    if (rejecting.length === 0) return remaining.flat();
     const detail = `${rejecting.sort().join(", ")} rejected the credentials of ${nodeId}, and may still have the key`;
     throw new BalsaError("INTERNAL", `${detail}: ${credentialAdvice}`);
   }
 
   close(): void {
-    this.#away.close();
+    this.#unreachable.close();
     this.#agents.close();
     this.#caller.close();
   }
 
-  async #tellToForget(member: CacheMember, ask: ForgetAsk): Promise<HttpAnswer | undefined> {
-    const fields: Readonly<Record<string, string>> = ask.isWholeGroup === true ? { [wholeGroupField]: "1" } : {};
-    return await this.#ask(member, "DELETE", ask, { fields, timeoutMs: silenceMs });
+  async #sendInvalidation(member: CacheMember, request: InvalidateRequest): Promise<HttpCallResponse | undefined> {
+    const fields: Readonly<Record<string, string>> = request.isWholeGroup === true ? { [wholeGroupField]: "1" } : {};
+    return await this.#call(member, "DELETE", request, { fields, timeoutMs: silenceMs });
   }
 
-  async #look(member: CacheMember): Promise<Sign> {
+  async #probe(member: CacheMember): Promise<ProbeResult> {
     try {
       const { status } = await this.#send(member, { method: "GET", path: "/livez", timeoutMs: silenceMs });
       return status === 200 ? "alive" : "silent";
     } catch (error) {
-      return error instanceof CallError && error.why === "refused" ? "ended" : "silent";
+      return error instanceof CallError && error.reason === "refused" ? "ended" : "silent";
     }
   }
 
   /** Resolves with undefined if the member did not respond, and marks it unreachable. */
-  async #ask(
+  async #call(
     member: CacheMember,
     method: "GET" | "DELETE",
-    ask: PeerAsk,
+    request: PeerRequest,
     { fields, timeoutMs }: { readonly fields: Readonly<Record<string, string>>; readonly timeoutMs: number },
-  ): Promise<HttpAnswer | undefined> {
-    const path = `/_geecache/${encodeURIComponent(ask.group)}/${escapedKey(ask.key)}`;
+  ): Promise<HttpCallResponse | undefined> {
+    const path = `/_geecache/${encodeURIComponent(request.group)}/${escapedKey(request.key)}`;
     try {
       // Reads skip an unreachable member, even those queued earlier. Invalidations are sent regardless.
-      const isWanted = (): boolean => method === "DELETE" || !this.#away.isSilent(member.id);
-      return await this.#credentials.send(member.id, ask.authorization, (authorization) =>
+      const isWanted = (): boolean => method === "DELETE" || !this.#unreachable.isSilent(member.id);
+      return await this.#credentials.send(member.id, request.authorization, (authorization) =>
         this.#send(member, { method, path, authorization, fields, timeoutMs, isWanted }),
       );
     } catch (error) {
       if (!(error instanceof CallError)) throw error;
       // An oversized value does not mean that the member is unreachable.
-      if (error.why !== "tooLarge") this.#away.add(member.id, error.why === "refused" ? "ended" : "silent");
+      if (error.reason !== "tooLarge")
+        this.#unreachable.add(member.id, error.reason === "refused" ? "ended" : "silent");
       return undefined;
     }
   }
 
-  async #send({ httpAddr }: CacheMember, { authorization, fields, ...asked }: MemberCall): Promise<HttpAnswer> {
+  async #send(
+    { httpAddr }: CacheMember,
+    { authorization, fields, ...callOptions }: MemberCall,
+  ): Promise<HttpCallResponse> {
     const address = parseAddress(httpAddr);
     if (address === null) throw new CallError("broken", `${httpAddr} is not an address`);
     const call = {
       hostname: address.host,
       port: address.port,
-      ...asked,
+      ...callOptions,
       headers: {
         ...fields,
         [peerField]: this.#options.nodeId,
@@ -191,7 +195,7 @@ export class Peers {
         const secure = protocol === "https:" ? { agent: this.#agents.agent } : {};
         return await this.#caller.call({ ...call, protocol, ...secure });
       } catch (error) {
-        if (!isPlainAnswer(error) || at + 1 === schemes.length) throw error;
+        if (!isPlainResponse(error) || at + 1 === schemes.length) throw error;
       }
     }
     throw new CallError("broken", `there is no way to call ${httpAddr}`);
@@ -199,7 +203,7 @@ export class Peers {
 }
 
 /** Reads what the owner sends to any client. */
-function metadataIn({ headers }: HttpAnswer): Metadata {
+function metadataIn({ headers }: HttpCallResponse): ValueMetadata {
   const { age, "content-type": type, "cache-control": cacheControl } = headers;
   return {
     contentType: type === defaultContentType ? undefined : type,
@@ -209,8 +213,8 @@ function metadataIn({ headers }: HttpAnswer): Metadata {
 }
 
 /** Whether the response to a DELETE shows that the member has nothing left to invalidate. */
-function isForgotten(answer: HttpAnswer | undefined): boolean {
-  return answer?.status === 204 || answer?.status === 404;
+function isInvalidated(response: HttpCallResponse | undefined): boolean {
+  return response?.status === 204 || response?.status === 404;
 }
 
 function problemIn(body: Uint8Array): { readonly code: string; readonly detail: string } {

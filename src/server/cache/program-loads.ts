@@ -5,29 +5,29 @@
 
 import { isUtf8 } from "node:buffer";
 import type { IngressToMain, MainToIngress } from "../../actors/protocol/main-ingress.ts";
-import type { Edge } from "../../actors/runtime/channel.ts";
-import { within } from "../../base/cache/loads.ts";
+import type { Channel } from "../../actors/runtime/channel.ts";
+import { withTimeout } from "../../base/cache/loads.ts";
 import type { Loaded } from "../../base/cache/read-through.ts";
 import { unreachable } from "../../base/errors/assert.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { keyBytes } from "./key.ts";
 import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
-type EdgeToMain = Pick<Edge<MainToIngress, IngressToMain>, "send" | "onMessages" | "close">;
+type ChannelToMain = Pick<Channel<MainToIngress, IngressToMain>, "send" | "onMessages" | "close">;
 
-interface Waiting {
+interface PendingLoad {
   resolve(value: Uint8Array | null): void;
   reject(cause: Error): void;
 }
 
 export class ProgramLoads {
-  readonly #edge: EdgeToMain;
-  readonly #waiting = new Map<number, Waiting>();
+  readonly #channel: ChannelToMain;
+  readonly #waiting = new Map<number, PendingLoad>();
   #lastLoadId = 0;
 
-  constructor(edge: EdgeToMain) {
-    this.#edge = edge;
-    edge.onMessages((messages) => {
+  constructor(channel: ChannelToMain) {
+    this.#channel = channel;
+    channel.onMessages((messages) => {
       for (const message of messages) this.#onMessage(message);
     });
   }
@@ -42,14 +42,14 @@ export class ProgramLoads {
     const loadId = ++this.#lastLoadId;
     const loading = new Promise<Uint8Array | null>((resolve, reject) => {
       this.#waiting.set(loadId, { resolve, reject });
-      this.#edge.send([{ kind: "loadValue", loadId, group, key }]);
+      this.#channel.send([{ kind: "loadValue", loadId, group, key }]);
     });
     // The function may never return.
-    return within(loading, timeoutMs).finally(() => this.#waiting.delete(loadId));
+    return withTimeout(loading, timeoutMs).finally(() => this.#waiting.delete(loadId));
   }
 
   close(): void {
-    this.#edge.close();
+    this.#channel.close();
     for (const waiting of this.#waiting.values()) waiting.reject(new Error("this node is shutting down"));
   }
 

@@ -9,7 +9,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 export const defaultContentType = "application/octet-stream";
 
 /** What an origin stated about a value, as far as the group's options pass it on. */
-export interface Metadata {
+export interface ValueMetadata {
   readonly contentType?: string | undefined;
   /** When the value's age was 0, by `performance.now()`. */
   readonly createdAtMs?: number | undefined;
@@ -17,7 +17,7 @@ export interface Metadata {
   readonly isPrivate?: boolean;
 }
 
-export interface Content extends Metadata {
+export interface Content extends ValueMetadata {
   readonly bytes: Uint8Array;
 }
 
@@ -27,7 +27,7 @@ export interface Source {
 }
 
 /** Null bytes: there is no such key. */
-export function loadedOf(bytes: Uint8Array | null, metadata: Metadata = {}): Loaded<Content> {
+export function loadedOf(bytes: Uint8Array | null, metadata: ValueMetadata = {}): Loaded<Content> {
   if (bytes === null) return { value: null, bytes: 0 };
   return { value: { bytes, ...metadata }, bytes: bytes.length + (metadata.contentType?.length ?? 0) };
 }

@@ -7,10 +7,10 @@
  * nor after a snapshot was installed, and no invalidation is needed.
  */
 
-import { KeptValues } from "../../base/cache/kept-values.ts";
+import { LruValues } from "../../base/cache/kept-values.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import { checkedKey } from "../parse/fields.ts";
-import type { CacheAnswer, CacheAsk, Group, GroupCounts, GroupTally } from "./group.ts";
+import type { CacheRead, CacheResponse, Group, GroupCounters, GroupCounts } from "./group.ts";
 import { keyBytes } from "./key.ts";
 
 export interface StoreGroupOptions {
@@ -19,7 +19,7 @@ export interface StoreGroupOptions {
   readonly keyBytesMax: number;
 }
 
-interface KeptRecord {
+interface CachedRecord {
   readonly value: Uint8Array;
   readonly modRevision: number;
   /** The latest revision at which the value is known to be current. */
@@ -29,54 +29,54 @@ interface KeptRecord {
 export class StoreGroup implements Group {
   readonly #options: StoreGroupOptions;
   readonly #view: () => StateView;
-  readonly #tally: GroupTally;
-  readonly #kept: KeptValues<KeptRecord>;
+  readonly #counters: GroupCounters;
+  readonly #cache: LruValues<CachedRecord>;
 
-  constructor(options: StoreGroupOptions, view: () => StateView, tally: GroupTally) {
+  constructor(options: StoreGroupOptions, view: () => StateView, counters: GroupCounters) {
     this.#options = options;
     this.#view = view;
-    this.#tally = tally;
-    this.#kept = new KeptValues(options.bytesMax, () => tally.evictions++);
+    this.#counters = counters;
+    this.#cache = new LruValues(options.bytesMax, () => counters.evictions++);
   }
 
   get counts(): GroupCounts {
-    const { bytes, entries } = this.#kept;
-    return { ...this.#tally, bytes, entries };
+    const { bytes, entries } = this.#cache;
+    return { ...this.#counters, bytes, entries };
   }
 
-  read({ key }: CacheAsk): CacheAnswer {
+  read({ key }: CacheRead): CacheResponse {
     const view = this.#view();
-    const kept = this.#kept.get(key);
-    if (kept !== undefined && kept.revision === view.revision()) return this.#hit(kept);
+    const cached = this.#cache.get(key);
+    if (cached !== undefined && cached.revision === view.revision()) return this.#hit(cached);
     const { prefix, keyBytesMax } = this.#options;
     const { revision, record } = view.read(checkedKey(Buffer.concat([prefix, keyBytes(key)]), keyBytesMax));
-    if (kept !== undefined && record?.modRevision === kept.modRevision) {
-      kept.revision = revision;
-      return this.#hit(kept);
+    if (cached !== undefined && record?.modRevision === cached.modRevision) {
+      cached.revision = revision;
+      return this.#hit(cached);
     }
-    this.#tally.misses++;
-    this.#tally.loads++;
+    this.#counters.misses++;
+    this.#counters.loads++;
     if (record === undefined) {
-      this.#kept.delete(key);
+      this.#cache.delete(key);
       return { value: null, revision, freshMs: 0 };
     }
     const { modRevision } = record;
     // Copy the value: the store may return a view of a larger buffer.
     const value = new Uint8Array(record.value);
-    this.#kept.set(key, { value, modRevision, revision }, key.length + value.length);
+    this.#cache.set(key, { value, modRevision, revision }, key.length + value.length);
     return { value, revision, freshMs: 0 };
   }
 
-  forget(key: string): void {
-    this.#kept.delete(key);
+  invalidate(key: string): void {
+    this.#cache.delete(key);
   }
 
-  forgetAll(): void {
-    this.#kept.clear();
+  invalidateAll(): void {
+    this.#cache.clear();
   }
 
-  #hit({ value, revision }: KeptRecord): CacheAnswer {
-    this.#tally.hits++;
+  #hit({ value, revision }: CachedRecord): CacheResponse {
+    this.#counters.hits++;
     return { value, revision, freshMs: 0 };
   }
 }

@@ -6,7 +6,7 @@
 import { ByteBudget } from "../../base/async/byte-budget.ts";
 import type { Call } from "../service/auth/access.ts";
 import type { Service } from "../service/service.ts";
-import { announcesMore, drain, readBody, requireIdentity, tooLarge } from "./exchange/body.ts";
+import { declaresMoreThan, drain, readBody, requireIdentity, tooLarge } from "./exchange/body.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 import { createPageBudget } from "./keys/page.ts";
@@ -45,12 +45,12 @@ export class Context {
     const { request } = exchange;
     this.service.assertOpen();
     requireIdentity(request);
-    if (announcesMore(request, bytesMax)) {
+    if (declaresMoreThan(request, bytesMax)) {
       drain(request);
       throw tooLarge(bytesMax);
     }
     const goOn = (body: Uint8Array, release: () => void): void => {
-      if (exchange.answered) return release();
+      if (exchange.responded) return release();
       exchange.receiving = false;
       exchange.releaseBody = release;
       exchange.receivedAtMs = performance.now();
@@ -61,7 +61,7 @@ export class Context {
       }
     };
     exchange.receiving = true;
-    exchange.inviteBody();
-    readBody(request, bytesMax, this.#bodies, goOn, (code, detail) => exchange.refuse(code, detail));
+    exchange.sendContinue();
+    readBody(request, bytesMax, this.#bodies, goOn, (code, detail) => exchange.reject(code, detail));
   }
 }

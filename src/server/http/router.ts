@@ -11,11 +11,11 @@ import { AuditLog, abandoned } from "./exchange/audit.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 import { type CurrentClusterId, identifyCluster } from "./guard/cluster-id.ts";
-import { answerPreflight, Guard, isPreflight } from "./guard/guard.ts";
+import { Guard, isPreflight, respondToPreflight } from "./guard/guard.ts";
 import { type Scheme, Schemes } from "./guard/schemes.ts";
 import { findRoute, type GuardedEndpoint } from "./routes.ts";
 
-const nothingHere = "there is nothing at this path; keys are at /key/<key>, members at /cluster/members";
+const routeNotFoundDetail = "there is nothing at this path; keys are at /key/<key>, members at /cluster/members";
 
 export class Router {
   readonly #service: Service;
@@ -57,7 +57,7 @@ export class Router {
   /** Cancels the request: its client has disconnected, or has received another response. */
   abandon(exchange: Exchange): void {
     exchange.audit?.(exchange, abandoned);
-    exchange.answered = true;
+    exchange.responded = true;
     exchange.releaseBody?.();
     this.#service.cancel(exchange);
   }
@@ -74,24 +74,23 @@ export class Router {
     const { request } = exchange;
     const url = request.url ?? "";
     const method = request.method ?? "";
-    if (request.httpVersionMajor !== 1)
-      throw new BalsaError("BAD_REQUEST", "only HTTP/1.0 and HTTP/1.1 are supported");
+    if (request.httpVersionMajor !== 1) throw new BalsaError("BAD_REQUEST", "only HTTP/1.0 and HTTP/1.1 are supported");
     if (url.charCodeAt(0) !== 0x2f) throw new BalsaError("BAD_REQUEST", "the request target is not a path");
-    if (isPreflight(request)) return answerPreflight(exchange);
+    if (isPreflight(request)) return respondToPreflight(exchange);
     const { tokens } = this.#context.options;
     // Where tokens are required, only authenticated callers learn the cluster id.
     if (tokens !== "required") identifyCluster(exchange, this.#clusterId);
-    const mark = url.indexOf("?");
-    const path = mark < 0 ? url : url.slice(0, mark);
+    const queryAt = url.indexOf("?");
+    const path = queryAt < 0 ? url : url.slice(0, queryAt);
     if (path.includes("#")) throw new BalsaError("BAD_REQUEST", "a # in a path is written %23");
-    const query = mark < 0 ? "" : url.slice(mark + 1);
+    const query = queryAt < 0 ? "" : url.slice(queryAt + 1);
     const found = findRoute(path);
-    if (found === undefined) throw new BalsaError("ROUTE_NOT_FOUND", nothingHere);
+    if (found === undefined) throw new BalsaError("ROUTE_NOT_FOUND", routeNotFoundDetail);
     const { endpoints } = found.route;
     const endpoint = endpoints.get(method);
     if (endpoint === undefined) {
       const allowed = [...endpoints.keys()].join(", ");
-      return exchange.refuse("METHOD_NOT_ALLOWED", `this path takes ${allowed}`, ["Allow", allowed]);
+      return exchange.reject("METHOD_NOT_ALLOWED", `this path takes ${allowed}`, ["Allow", allowed]);
     }
     if (endpoint.scope === "none") return endpoint.handler(this.#context, exchange, query);
     const target = { path, query, id: found.id };
@@ -105,7 +104,7 @@ export class Router {
     // 403 comes before any error in the query or the body.
     call.precheck(scope);
     if (this.#context.options.tokens === "required") identifyCluster(exchange, this.#clusterId);
-    if (scope === "admin" && isAudited(exchange.request.method, target.path)) this.#audit.follow(exchange);
+    if (scope === "admin" && isAudited(exchange.request.method, target.path)) this.#audit.track(exchange);
     handler(this.#context, call, target);
   }
 }

@@ -99,11 +99,11 @@ export interface Route {
 interface Subtree {
   /** Ends with a slash. */
   readonly prefix: string;
-  readonly found: Found;
+  readonly found: RouteMatch;
 }
 
 interface Pattern {
-  readonly form: RegExp;
+  readonly pattern: RegExp;
   readonly route: Route;
 }
 
@@ -122,7 +122,7 @@ for (const [path, { methods, observes = false }] of Object.entries(table)) {
     Object.entries(methods).flatMap(([method, endpoint]) => withHead(method).map((each) => [each, endpoint] as const)),
   );
   const route: Route = { endpoints, observes };
-  if (path.includes(":id")) patterns.push({ form: new RegExp(`^${path.replace(":id", "([^/]+)")}$`), route });
+  if (path.includes(":id")) patterns.push({ pattern: new RegExp(`^${path.replace(":id", "([^/]+)")}$`), route });
   else if (path.endsWith("/*")) addSubtree(path.slice(0, -2), route);
   else byPath.set(path, route);
 }
@@ -133,18 +133,18 @@ function addSubtree(root: string, route: Route): void {
   if (!Object.hasOwn(table, root)) byPath.set(root, route);
 }
 
-export interface Found {
+export interface RouteMatch {
   readonly route: Route;
   readonly id: string;
 }
 
 /** `path` excludes the query. Returns undefined if no route matches. */
-export function findRoute(path: string): Found | undefined {
+export function findRoute(path: string): RouteMatch | undefined {
   for (const { prefix, found } of subtrees) if (path.startsWith(prefix)) return found;
   const route = byPath.get(path);
   if (route !== undefined) return { route, id: "" };
-  for (const { form, route: named } of patterns) {
-    const id = form.exec(path)?.[1];
+  for (const { pattern, route: named } of patterns) {
+    const id = pattern.exec(path)?.[1];
     if (id !== undefined) return { route: named, id };
   }
   return undefined;

@@ -14,15 +14,15 @@ import { Meter } from "../status/meter.ts";
 import { Acceptor } from "./connection/acceptor.ts";
 import { type Arrival, Connection } from "./connection/connection.ts";
 import { Connections, tooManyConnections } from "./connection/connections.ts";
-import { describeParseError, notInTime } from "./connection/parse-error.ts";
-import { takeConnections } from "./connection/speak-http.ts";
-import { takeAbsoluteForm } from "./connection/target.ts";
-import { type Accounts, Exchange } from "./exchange/exchange.ts";
+import { describeParseError, requestTimeoutDetail } from "./connection/parse-error.ts";
+import { interceptConnections } from "./connection/speak-http.ts";
+import { normalizeAbsoluteForm } from "./connection/target.ts";
+import { Exchange, type Recorders } from "./exchange/exchange.ts";
 import { isStreamed } from "./exchange/message.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 import { rawProblem } from "./exchange/problem.ts";
 import { SlowRequests } from "./exchange/slow-requests.ts";
-import { type LaneOptions, openLane } from "./fast-path/lane.ts";
+import { type FastPathOptions, openFastPath } from "./fast-path/lane.ts";
 import { Router } from "./router.ts";
 import { isObservation } from "./routes.ts";
 
@@ -33,7 +33,7 @@ const slash = 0x2f;
 
 export class HttpServer {
   readonly meter: Meter = new Meter();
-  readonly #accounts: Accounts;
+  readonly #recorders: Recorders;
   readonly #options: HttpOptions;
   readonly #server: Server;
   readonly #router: Router;
@@ -47,7 +47,7 @@ export class HttpServer {
     this.#router = new Router(service, options);
     this.#connections = new Connections(options);
     const slow = new SlowRequests(options.slowRequestMs, (message, fields) => service.log.warn(message, fields));
-    this.#accounts = { meter: this.meter, slow, router: this.#router };
+    this.#recorders = { meter: this.meter, slow, router: this.#router };
     const server = createServer({
       maxHeaderSize: options.headerBytesMax,
       headersTimeout: options.headersTimeoutMs,
@@ -86,8 +86,8 @@ export class HttpServer {
   }
 
   /** Sets the CA certificates of the other nodes (PEM). */
-  setPeerAuthorities(authorities: string): void {
-    this.#acceptor?.setPeerAuthorities(authorities);
+  setPeerCas(caCertificates: string): void {
+    this.#acceptor?.setPeerCas(caCertificates);
   }
 
   get connections(): number {
@@ -125,7 +125,7 @@ export class HttpServer {
     this.#router.stop();
     // Keep connections without a request so far: one may be in transit.
     for (const [socket, connection] of this.#connections)
-      if (connection.hasAsked && !isBusy(socket, connection)) socket.destroy();
+      if (connection.hasRequested && !isBusy(socket, connection)) socket.destroy();
     const until = performance.now() + graceMs;
     while (this.#isBusy() && performance.now() < until) await sleep(drainPollMs);
     this.#server.close();
@@ -142,26 +142,27 @@ export class HttpServer {
   #sweep(): void {
     const { headersTimeoutMs, keepAliveTimeoutMs, silenceTimeoutMs } = this.#options;
     const nowMs = performance.now();
-    this.#accounts.slow.sweep(nowMs);
+    this.#recorders.slow.sweep(nowMs);
     for (const [socket, connection] of this.#connections) {
-      const silentMs = connection.silentMs(nowMs);
+      const idleMs = connection.idleMs(nowMs);
       // node:http sends the same error on the connections that it serves.
-      if (connection.isMute && silentMs >= headersTimeoutMs) connection.refuse("REQUEST_TIMEOUT", notInTime);
-      if (silentMs >= (isBusy(socket, connection) ? silenceTimeoutMs : keepAliveTimeoutMs)) socket.destroy();
+      if (connection.hasSentNothing && idleMs >= headersTimeoutMs)
+        connection.reject("REQUEST_TIMEOUT", requestTimeoutDetail);
+      if (idleMs >= (isBusy(socket, connection) ? silenceTimeoutMs : keepAliveTimeoutMs)) socket.destroy();
     }
   }
 
   #createAcceptor(server: Server, service: Service): Acceptor | null {
-    const { tls, peerAuthorities, handshakeTimeoutMs: timeoutMs } = this.#options;
+    const { tls, peerCas, handshakeTimeoutMs: timeoutMs } = this.#options;
     if (tls.mode === "off") {
-      this.#openLanes(server);
+      this.#useFastPath(server);
       return null;
     }
     return new Acceptor(
       server,
-      { tls, peerAuthorities, timeoutMs },
+      { tls, peerCas, timeoutMs },
       {
-        enter: (socket) => this.#onConnection(socket),
+        add: (socket) => this.#onConnection(socket),
         replace: (before, after) => this.#connections.replace(before, after),
         warn: (message, fields) => service.log.warn(message, fields),
       },
@@ -169,26 +170,26 @@ export class HttpServer {
   }
 
   /** Starts each connection on the fast path. */
-  #openLanes(server: Server): void {
-    const options: LaneOptions = {
+  #useFastPath(server: Server): void {
+    const options: FastPathOptions = {
       headerBytesMax: this.#options.headerBytesMax,
-      speakHttp: takeConnections(server),
+      serveHttp: interceptConnections(server),
       onRequest: (request, response) => this.#onArrival({ request, response, awaitsContinue: false }),
     };
     server.on("connection", (socket) => {
       this.#onConnection(socket).open(socket);
-      openLane(socket, options);
+      openFastPath(socket, options);
     });
   }
 
   #onConnection(socket: Socket): Connection {
-    const onTurn = (arrival: Arrival): void => this.#onRequest(connection, arrival);
-    const connection = new Connection(socket, { pipelinedMax: this.#options.pipelinedMax, onTurn });
+    const onReady = (arrival: Arrival): void => this.#onRequest(connection, arrival);
+    const connection = new Connection(socket, { pipelinedMax: this.#options.pipelinedMax, onReady });
     this.#connections.add(socket, connection);
     socket.once("close", () => {
       this.#connections.delete(connection.socket);
       for (const exchange of connection.close()) {
-        this.#accounts.slow.onAbandoned(exchange, performance.now());
+        this.#recorders.slow.onAbandoned(exchange, performance.now());
         this.#router.abandon(exchange);
       }
     });
@@ -199,42 +200,42 @@ export class HttpServer {
     const { socket } = arrival.request;
     const connection = this.#connections.get(socket);
     if (connection === undefined || connection.isEnding) return;
-    const isGuest = !connection.hasAsked && !this.#connections.onAsked(socket);
-    connection.hasAsked = true;
-    if (isGuest) return this.#onGuest(connection, arrival);
+    const isOverflow = !connection.hasRequested && !this.#connections.onFirstRequest(socket);
+    connection.hasRequested = true;
+    if (isOverflow) return this.#onOverflowRequest(connection, arrival);
     // A response has no socket yet if its request is pipelined behind a pending one.
     if (arrival.response.socket === null && connection.postpone(arrival)) return;
     this.#onRequest(connection, arrival);
   }
 
   #onRequest(connection: Connection, arrival: Arrival): void {
-    const exchange = this.#begin(arrival);
+    const exchange = this.#createExchange(arrival);
     if (arrival.response.socket === null) connection.holdPipelined(exchange);
     this.#router.onRequest(exchange);
-    if (!exchange.answered) connection.hold(exchange);
+    if (!exchange.responded) connection.hold(exchange);
   }
 
   /** Handles the only request of an overflow connection. */
-  #onGuest(connection: Connection, arrival: Arrival): void {
-    connection.hearNoMore();
-    const exchange = this.#begin(arrival);
+  #onOverflowRequest(connection: Connection, arrival: Arrival): void {
+    connection.ignoreFurtherRequests();
+    const exchange = this.#createExchange(arrival);
     exchange.closing = true;
-    if (!isObservation(arrival.request)) return exchange.refuse("OVERLOADED", tooManyConnections);
+    if (!isObservation(arrival.request)) return exchange.reject("OVERLOADED", tooManyConnections);
     this.#router.onRequest(exchange);
-    if (!exchange.answered) connection.hold(exchange);
+    if (!exchange.responded) connection.hold(exchange);
   }
 
-  #begin({ request, response, awaitsContinue }: Arrival): Exchange {
-    if (request.url?.charCodeAt(0) !== slash && isStreamed(request)) takeAbsoluteForm(request);
-    const exchange = new Exchange(request, response, performance.now(), this.#accounts);
+  #createExchange({ request, response, awaitsContinue }: Arrival): Exchange {
+    if (request.url?.charCodeAt(0) !== slash && isStreamed(request)) normalizeAbsoluteForm(request);
+    const exchange = new Exchange(request, response, performance.now(), this.#recorders);
     exchange.awaitsContinue = awaitsContinue;
     return exchange;
   }
 
   #onExpectation(request: IncomingMessage, response: ServerResponse): void {
-    const exchange = new Exchange(request, response, performance.now(), this.#accounts);
+    const exchange = new Exchange(request, response, performance.now(), this.#recorders);
     exchange.closing = true;
-    exchange.refuse("BAD_REQUEST", "the only expectation met here is 100-continue");
+    exchange.reject("BAD_REQUEST", "the only expectation met here is 100-continue");
   }
 
   #onClientError(error: NodeJS.ErrnoException, socket: Socket): void {
@@ -244,9 +245,9 @@ export class HttpServer {
       return;
     }
     // The client may have sent the rest of the request long ago: this side has paused reading.
-    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && connection.isHeldBack) return;
+    if (error.code === "ERR_HTTP_REQUEST_TIMEOUT" && connection.isPaused) return;
     const [code, detail] = describeParseError(error);
-    connection.refuse(code, detail);
+    connection.reject(code, detail);
   }
 }
 

@@ -23,10 +23,11 @@ export class Fields {
 
   /** Throws BAD_REQUEST for anything but an object with fields among `allowed`. */
   static of(value: unknown, what: string, allowed: readonly string[]): Fields {
-    if (typeof value !== "object" || value === null || Array.isArray(value)) throw bad(`${what} is not an object`);
+    if (typeof value !== "object" || value === null || Array.isArray(value))
+      throw badRequest(`${what} is not an object`);
     const entries = Object.entries(value);
     for (const [name] of entries) {
-      if (!allowed.includes(name)) throw bad(`${what} has the field ${shown(name)}, which is unknown there`);
+      if (!allowed.includes(name)) throw badRequest(`${what} has the field ${quoteName(name)}, which is unknown there`);
     }
     return new Fields(new Map(entries), what);
   }
@@ -48,61 +49,61 @@ export class Fields {
   only<Name extends string>(names: readonly Name[]): Name {
     const name = names.find((each) => this.has(each));
     if (name !== undefined && this.#values.size === 1) return name;
-    throw bad(`${this.what} takes exactly one of ${names.join(", ")}`);
+    throw badRequest(`${this.what} takes exactly one of ${names.join(", ")}`);
   }
 
   text(name: string): string | undefined {
     const value = this.#values.get(name);
     if (value === undefined) return undefined;
     if (typeof value === "string") return value;
-    throw bad(`${name} of ${this.what} is not a string`);
+    throw badRequest(`${name} of ${this.what} is not a string`);
   }
 
   oneOf<Choice extends string>(name: string, choices: readonly Choice[]): Choice | undefined {
     const text = this.text(name);
     if (text === undefined) return undefined;
     const choice = choices.find((one) => one === text);
-    if (choice === undefined) throw bad(`${name} of ${this.what} takes ${choices.join(", ")}`);
+    if (choice === undefined) throw badRequest(`${name} of ${this.what} takes ${choices.join(", ")}`);
     return choice;
   }
 
   /** A non-negative safe integer. */
-  whole(name: string): number | undefined {
+  wholeNumber(name: string): number | undefined {
     const value = this.#values.get(name);
     if (value === undefined) return undefined;
     if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-    throw bad(`${name} of ${this.what} is not a whole number from 0 to ${Number.MAX_SAFE_INTEGER}`);
+    throw badRequest(`${name} of ${this.what} is not a whole number from 0 to ${Number.MAX_SAFE_INTEGER}`);
   }
 
   list(name: string): readonly unknown[] {
     const value = this.#values.get(name);
     if (value === undefined) return [];
     if (Array.isArray(value)) return value;
-    throw bad(`${name} of ${this.what} is not a list`);
+    throw badRequest(`${name} of ${this.what} is not a list`);
   }
 
   /** Bytes, as text under `name` or as base64 under `nameBase64`; undefined when neither is there. */
   bytes(name: string): Uint8Array | undefined {
     const [text, encoded] = [this.text(name), this.text(`${name}Base64`)];
     if (text !== undefined && encoded !== undefined)
-      throw bad(`${this.what} has both ${name} and ${name}Base64: use only one`);
+      throw badRequest(`${this.what} has both ${name} and ${name}Base64: use only one`);
     if (encoded === undefined) return text === undefined ? undefined : encodeText(text, `${name} of ${this.what}`);
-    if (!base64.test(encoded)) throw bad(`${name}Base64 of ${this.what} is not base64`);
+    if (!base64.test(encoded)) throw badRequest(`${name}Base64 of ${this.what} is not base64`);
     return Buffer.from(encoded, "base64");
   }
 
   /** Like `bytes`, for a required key. */
   key(name: string, keyBytesMax: number): Uint8Array {
     const key = this.bytes(name);
-    if (key === undefined) throw bad(`${this.what} has neither ${name} nor ${name}Base64`);
-    if (key.length === 0) throw bad(`${name} of ${this.what} is empty`);
+    if (key === undefined) throw badRequest(`${this.what} has neither ${name} nor ${name}Base64`);
+    if (key.length === 0) throw badRequest(`${name} of ${this.what} is empty`);
     return checkedKey(key, keyBytesMax);
   }
 
   /** Like `bytes`, for a required value. Throws VALUE_TOO_LARGE. */
   value(name: string, valueBytesMax: number): Uint8Array {
     const value = this.bytes(name);
-    if (value === undefined) throw bad(`${this.what} has neither ${name} nor ${name}Base64`);
+    if (value === undefined) throw badRequest(`${this.what} has neither ${name} nor ${name}Base64`);
     if (value.length <= valueBytesMax) return value;
     throw new BalsaError("VALUE_TOO_LARGE", `${name} of ${this.what} is larger than ${valueBytesMax} bytes`);
   }
@@ -113,26 +114,26 @@ export class Fields {
     if (text === undefined) return undefined;
     const ttlMs = parseDurationMs(text);
     if (ttlMs !== undefined && ttlMs >= leaseTtlMsMin && ttlMs <= leaseTtlMsMax) return ttlMs;
-    throw bad(`${name} of ${this.what} takes a duration from 1s to 365d, such as 30s or 5m`);
+    throw badRequest(`${name} of ${this.what} takes a duration from 1s to 365d, such as 30s or 5m`);
   }
 }
 
 /** Encodes `text` as UTF-8. Throws BAD_REQUEST if it has a lone surrogate. */
 export function encodeText(text: string, what: string): Uint8Array {
-  if (loneSurrogate.test(text)) throw bad(`${what} holds half a surrogate pair, which is not valid Unicode`);
+  if (loneSurrogate.test(text)) throw badRequest(`${what} holds half a surrogate pair, which is not valid Unicode`);
   return Buffer.from(text);
 }
 
 /** Checks the length of a key or a range bound. */
 export function checkedKey(key: Uint8Array, keyBytesMax: number): Uint8Array {
   if (key.length <= keyBytesMax) return key;
-  throw bad(`a key has ${key.length} bytes, at most ${keyBytesMax} are allowed`);
+  throw badRequest(`a key has ${key.length} bytes, at most ${keyBytesMax} are allowed`);
 }
 
-export function shown(name: string): string {
+export function quoteName(name: string): string {
   return JSON.stringify(name.slice(0, 64));
 }
 
-export function bad(detail: string): BalsaError {
+export function badRequest(detail: string): BalsaError {
   return new BalsaError("BAD_REQUEST", detail);
 }

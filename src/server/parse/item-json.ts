@@ -27,21 +27,21 @@ export function itemObject(key: Uint8Array, record: ItemRecord): object {
 /** `JSON.stringify` of `itemObject`, but faster where bytes are plain text: listings make very many. */
 export function itemText(key: Uint8Array, record: ItemRecord): string {
   const { value, createRevision, modRevision, version, leaseId } = record;
-  const shown = value === null ? "" : `,${memberText("value", value)}`;
+  const valueText = value === null ? "" : `,${memberText("value", value)}`;
   const lease = leaseId === 0 ? "null" : `"${leaseId}"`;
-  return `{${memberText("key", key)}${shown},"createRevision":${createRevision},"modRevision":${modRevision},"version":${version},"lease":${lease}}`;
+  return `{${memberText("key", key)}${valueText},"createRevision":${createRevision},"modRevision":${modRevision},"version":${version},"lease":${lease}}`;
 }
 
 function memberText(name: string, bytes: Uint8Array): string {
   const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-  if (standsForItself(bytes)) return `"${name}":"${buffer.toString("latin1")}"`;
+  if (needsNoEscaping(bytes)) return `"${name}":"${buffer.toString("latin1")}"`;
   return isUtf8(buffer)
     ? `"${name}":${JSON.stringify(buffer.toString("utf8"))}`
     : `"${name}Base64":"${buffer.toString("base64")}"`;
 }
 
 /** Whether the bytes need no escaping in a JSON string: printable ASCII without quotes and backslashes. */
-function standsForItself(bytes: Uint8Array): boolean {
+function needsNoEscaping(bytes: Uint8Array): boolean {
   for (let at = 0; at < bytes.length; at++) {
     const byte = bytes[at] ?? 0;
     if (byte < 0x20 || byte > 0x7e || byte === quote || byte === backslash) return false;

@@ -4,7 +4,7 @@
  */
 
 import type { IngressRequest, ReadinessCheck, Ticket } from "../../actors/ingress/request.ts";
-import type { SettingsView } from "../../actors/ingress/settings.ts";
+import type { MetadataView } from "../../actors/ingress/settings.ts";
 import type { LogFields } from "../../actors/runtime/context.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
@@ -21,7 +21,7 @@ export interface Backend {
   /** The state of this node; undefined until it is open. */
   view(): StateView | undefined;
   /** Tokens and cache groups of the cluster. */
-  readonly settings: SettingsView;
+  readonly metadata: MetadataView;
   /**
    * When the leader sent the newest message that is applied here, in milliseconds on the clock of `nowMs`; 0 if no
    * leader was ever heard. Call it *before* reading the state: it then bounds the staleness of the read.
@@ -44,7 +44,7 @@ export interface Backend {
   /** Whether this node has read its term and revision. `status` and `metrics` are wrong until then. */
   isStarted(): boolean;
   /** Whether this node has bootstrapped a cluster that it may still abandon for an older one (`bootstrap-gate.ts`). */
-  isFounding(): boolean;
+  isBootstrapping(): boolean;
   /** The actors whose hang makes `GET /livez` fail. */
   hungActors(): readonly WatchedActor[];
   /** The body of `GET /status`. */

@@ -8,14 +8,14 @@ import { isAllowedOrigin } from "../../base/cache/group-rules.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { rangeOfKey } from "../../kv/permission.ts";
-import type { CacheAnswer, Group, PeerAsk } from "../cache/group.ts";
+import type { CacheResponse, Group, PeerRequest } from "../cache/group.ts";
 import { type GroupSettings, groupObject } from "../cache/group-settings.ts";
 import { CacheGroups, type Entry, type NamedCounts } from "../cache/groups.ts";
 import { HttpCaller } from "../cache/http-call.ts";
 import { keyBytes } from "../cache/key.ts";
 import { originForbidden } from "../cache/origin-source.ts";
 import { Peers, silenceMs } from "../cache/peers.ts";
-import { bad } from "../parse/fields.ts";
+import { badRequest } from "../parse/fields.ts";
 import type { Call } from "./auth/access.ts";
 import type { Dispatcher, WriteOptions } from "./dispatcher.ts";
 import { errorOfResult } from "./errors.ts";
@@ -23,7 +23,7 @@ import { openView } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
 
 /** Shorter than the time after which another node skips this one. */
-const settingsWaitMsMax = silenceMs / 2;
+const metadataWaitMsMax = silenceMs / 2;
 
 export interface CacheTarget {
   readonly group: string;
@@ -38,7 +38,7 @@ export interface CacheGet extends CacheTarget {
 }
 
 export interface CacheResponder<Request> {
-  onValue(request: Request, isPeer: boolean, value: CacheAnswer): void;
+  onValue(request: Request, isPeer: boolean, value: CacheResponse): void;
   /** Called regularly while a peer waits for a slow source, so that it does not take this node for unreachable. */
   keepAlive(request: Request): void;
 }
@@ -48,7 +48,7 @@ interface CacheHit {
   readonly request: ServiceRequest;
   readonly responder: CacheResponder<ServiceRequest>;
   readonly isPeer: boolean;
-  readonly value: CacheAnswer;
+  readonly value: CacheResponse;
 }
 
 export class CacheService {
@@ -71,7 +71,7 @@ export class CacheService {
     this.#peers = new Peers({ ...options, connectionsMax, members, credentialsOf, warn });
     this.#groups = new CacheGroups({
       ...options,
-      documents: backend.settings,
+      metadata: backend.metadata,
       loadFromProgram: (group, key, timeoutMs) => backend.loadFromProgram(group, key, timeoutMs),
       view: () => openView(backend.view()),
       peers: this.#peers,
@@ -92,7 +92,7 @@ export class CacheService {
   get<Request extends ServiceRequest>(call: Call<Request>, get: CacheGet, responder: CacheResponder<Request>): void {
     const { request } = call;
     const { key, isPeer, groupIndex } = get;
-    if (groupIndex > 0 && !this.#groups.knows(groupIndex))
+    if (groupIndex > 0 && !this.#groups.hasApplied(groupIndex))
       return this.#retryGet(call, get, responder, { kind: "settings", index: groupIndex });
     const { group, prefix } = this.#open(call, get);
     const minRevision = request.minRevision();
@@ -108,8 +108,8 @@ export class CacheService {
   /** Invalidates a key on all nodes. Only a peer can invalidate a whole group, and only on this node. */
   invalidate(call: Call, target: CacheTarget & { readonly isWholeGroup: boolean }, onDone: () => void): void {
     const { group, prefix } = this.#open(call, target);
-    if (target.isPeer && target.isWholeGroup) group.forgetAll();
-    else group.forget(target.key);
+    if (target.isPeer && target.isWholeGroup) group.invalidateAll();
+    else group.invalidate(target.key);
     // A group over the store is never stale on any node, so the others need no invalidation.
     if (target.isPeer || prefix !== null) return onDone();
     const authorization = call.forwardedAuthorization;
@@ -126,12 +126,12 @@ export class CacheService {
   /** The settings and counters of every group. */
   listGroups(call: Call): readonly object[] {
     call.authorize({ kind: "observe" });
-    return this.#groups.shown;
+    return this.#groups.descriptions;
   }
 
   showGroup(call: Call, name: string): object {
     call.authorize({ kind: "observe" });
-    const shown = this.#groups.show(name);
+    const shown = this.#groups.describe(name);
     if (shown === undefined) throw noSuchGroup(name);
     return shown;
   }
@@ -139,7 +139,8 @@ export class CacheService {
   /** The checks of `putGroup` that need only the name, for a protocol that has not read the settings yet. */
   precheckPutGroup(call: Call, name: string): void {
     call.authorize({ kind: "admin" });
-    if (this.#groups.isOfProgram(name)) throw bad(`the values of the group ${name} come from this node's program`);
+    if (this.#groups.isProgramGroup(name))
+      throw badRequest(`the values of the group ${name} come from this node's program`);
   }
 
   putGroup(
@@ -157,7 +158,7 @@ export class CacheService {
 
   deleteGroup(call: Call, name: string, options: WriteOptions, onDeleted: () => void): void {
     call.authorize({ kind: "admin" });
-    if (this.#groups.isOfProgram(name)) throw bad(`the group ${name} ends with this node's program`);
+    if (this.#groups.isProgramGroup(name)) throw badRequest(`the group ${name} ends with this node's program`);
     this.#writeGroup(call, name, null, options, (existed) => {
       if (!existed) throw noSuchGroup(name);
       onDeleted();
@@ -172,16 +173,16 @@ export class CacheService {
     options: WriteOptions,
     onWritten: (existed: boolean) => void,
   ): void {
-    const operation = { kind: "setting", space: "caches", name: Buffer.from(name), value, expected: "any" } as const;
+    const operation = { kind: "metadata", space: "caches", name: Buffer.from(name), value, expected: "any" } as const;
     this.#dispatcher.write(call, operation, options, (_, _revision, result) => {
-      if (result.kind === "settingChanged") return onWritten(result.existed);
-      throw new BalsaError(...errorOfResult(result, options.idempotency?.place !== undefined));
+      if (result.kind === "metadataItemChanged") return onWritten(result.existed);
+      throw new BalsaError(...errorOfResult(result, options.idempotency?.position !== undefined));
     });
   }
 
   /** Repeats the read once this node has the peer's settings, or the requested revision. */
   #retryGet(call: Call, get: CacheGet, responder: CacheResponder<ServiceRequest>, barrier: IngressRequest): void {
-    const timeoutMs = barrier.kind === "settings" ? settingsWaitMsMax : this.#dispatcher.timeoutMsOf(call);
+    const timeoutMs = barrier.kind === "settings" ? metadataWaitMsMax : this.#dispatcher.timeoutMsOf(call);
     this.#dispatcher.wait(call, barrier, timeoutMs, () => this.get(call, get, responder));
   }
 
@@ -197,7 +198,7 @@ export class CacheService {
     }
   }
 
-  #awaitLoad(call: Call, get: CacheGet, responder: CacheResponder<ServiceRequest>, load: Promise<CacheAnswer>): void {
+  #awaitLoad(call: Call, get: CacheGet, responder: CacheResponder<ServiceRequest>, load: Promise<CacheResponse>): void {
     const { request } = call;
     const timer = get.isPeer ? setInterval(() => responder.keepAlive(request), silenceMs / 4) : undefined;
     load
@@ -214,10 +215,10 @@ export class CacheService {
    * Returns the members that may still have the key. A node that has invalidated it may reload it from one that has not
    * yet, so the invalidation is sent in two rounds.
    */
-  async #forgetElsewhere(group: Group, ask: PeerAsk): Promise<readonly string[]> {
-    const first = await this.#peers.forget(ask);
-    group.forget(ask.key);
-    return [...new Set([...first, ...(await this.#peers.forget(ask))])];
+  async #forgetElsewhere(group: Group, ask: PeerRequest): Promise<readonly string[]> {
+    const first = await this.#peers.invalidate(ask);
+    group.invalidate(ask.key);
+    return [...new Set([...first, ...(await this.#peers.invalidate(ask))])];
   }
 
   /** Throws FORBIDDEN if the request's token may not read the key, and then NO_SUCH_GROUP. */

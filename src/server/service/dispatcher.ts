@@ -9,9 +9,9 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Idempotency, Operation } from "../../kv/command.ts";
 import type { Result } from "../../kv/result.ts";
 import type { Call } from "./auth/access.ts";
-import { ownedBy, principalOf } from "./auth/token-table.ts";
+import { principalOf, scopedTo } from "./auth/token-table.ts";
 import type { Backend } from "./backend.ts";
-import { StateRefusal } from "./errors.ts";
+import { StateError } from "./errors.ts";
 import { tooStale } from "./freshness.ts";
 import type { ServiceOptions } from "./options.ts";
 import type { ServiceRequest } from "./request.ts";
@@ -123,7 +123,7 @@ export class Dispatcher {
     onApplied: OnApplied<Request>,
   ): void {
     const write = authorizedWrite(call, operation, redirect);
-    const submission = idempotency === undefined ? write : { ...write, idempotency: ownedBy(call.grant, idempotency) };
+    const submission = idempotency === undefined ? write : { ...write, idempotency: scopedTo(call.grant, idempotency) };
     this.submit(call, submission, this.timeoutMsOf(call), deliverApplied, onApplied);
   }
 
@@ -166,7 +166,7 @@ export class Dispatcher {
 
   /** Sends a BalsaError to the client. Any other error is a failure of this node, and stops it. */
   fail(request: ServiceRequest, error: unknown): void {
-    if (error instanceof StateRefusal) return request.sendError(error.code, error.message, error.revision);
+    if (error instanceof StateError) return request.sendError(error.code, error.message, error.revision);
     if (error instanceof BalsaError) return request.sendError(error.code, error.message);
     request.closing = true;
     request.sendError("INTERNAL", "the node failed; its log says why");

@@ -9,7 +9,7 @@ import { machineLimits } from "../../kv/limits.ts";
 import type { Result } from "../../kv/result.ts";
 
 /** An error caused by the state. Like every response about data, it reports the revision that it refers to. */
-export class StateRefusal extends BalsaError {
+export class StateError extends BalsaError {
   /** The store's revision when the error was detected. */
   readonly revision: number;
 
@@ -44,9 +44,9 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "sessionsFull":
       return ["OVERLOADED", "the cluster remembers the outcomes of as many writes as it can"];
     case "sessionForgotten":
-      return ["SESSION_EXPIRED", sessionForgottenDetail];
-    case "settingRefused":
-      if (result.reason === "full") return ["BAD_REQUEST", settingsFullDetail];
+      return ["SESSION_EXPIRED", sessionExpiredDetail];
+    case "metadataRejected":
+      if (result.reason === "full") return ["BAD_REQUEST", metadataFullDetail];
       return ["INTERNAL", `unexpected result: the metadata item is ${result.reason}`];
     case "tokenRevoked":
       return ["UNAUTHENTICATED", "the token has been revoked"];
@@ -58,16 +58,16 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "txn":
     case "compacted":
     case "leaseGranted":
-    case "leasesKept":
+    case "leasesRenewed":
     case "leaseEnded":
     case "sessionOpened":
-    case "settingChanged":
+    case "metadataItemChanged":
       return ["INTERNAL", `unexpected result: ${result.kind}`];
   }
 }
 
-export function leaseNotFound(leaseId: number, revision: number): StateRefusal {
-  return new StateRefusal("LEASE_NOT_FOUND", `there is no lease ${leaseId}`, revision);
+export function leaseNotFound(leaseId: number, revision: number): StateError {
+  return new StateError("LEASE_NOT_FOUND", `there is no lease ${leaseId}`, revision);
 }
 
 export function compactedDetail(compactedRevision: number): string {
@@ -77,9 +77,9 @@ export function compactedDetail(compactedRevision: number): string {
 const leaseForbiddenDetail =
   "the token lacks write permission for a key that the lease holds, or the lease was created by a token with other write prefixes";
 
-const settingsFullDetail = "the cluster holds as many tokens or cache groups, or bytes of them, as it can";
+const metadataFullDetail = "the cluster holds as many tokens or cache groups, or bytes of them, as it can";
 
-const sessionForgottenDetail =
+const sessionExpiredDetail =
   "the session is not known, or awaits no write of this number: this request was not executed, an earlier one may have been";
 
 function mismatchDetail(isInSession: boolean): string {

@@ -16,13 +16,13 @@ import { type Dispatcher, type OnApplied, type WriteOptions } from "./dispatcher
 import { ageOf } from "./freshness.ts";
 import {
   barrierFor,
-  giveWay,
-  type Level,
-  type MomentReads,
   openView,
   type PageSink,
   type ReadHeader,
+  type ReadLevel,
   readableRevision,
+  type ViewReads,
+  yieldToOthers,
 } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
 
@@ -34,7 +34,7 @@ const streamStep = { rowsMax: 128, bytesMax: 64 * 1024 };
 
 export interface GetOptions {
   readonly key: Uint8Array;
-  readonly level: Level;
+  readonly level: ReadLevel;
   /** Undefined for the current revision. */
   readonly revision: number | undefined;
 }
@@ -49,7 +49,7 @@ interface PendingGet<Request extends ServiceRequest = ServiceRequest, Options ex
 }
 
 export interface RangeOptions extends Omit<RangeQuery, "revision"> {
-  readonly level: Level;
+  readonly level: ReadLevel;
   /** Undefined for the current revision. */
   readonly revision: number | undefined;
 }
@@ -67,12 +67,12 @@ type OnRange = (reader: RangeReader) => Promise<void>;
 
 export class KvService {
   readonly #dispatcher: Dispatcher;
-  readonly #reads: MomentReads;
+  readonly #reads: ViewReads;
   readonly #streams = new Semaphore(streamsMax, 0);
   /** The stale reads of this event-loop iteration. */
   #stale: PendingGet[] = [];
 
-  constructor(dispatcher: Dispatcher, reads: MomentReads) {
+  constructor(dispatcher: Dispatcher, reads: ViewReads) {
     this.#dispatcher = dispatcher;
     this.#reads = reads;
   }
@@ -116,11 +116,11 @@ export class KvService {
   readTxn(
     call: Call,
     transaction: Transaction,
-    level: Level,
+    level: ReadLevel,
     onTxn: (header: ReadHeader, result: Result) => void,
   ): void {
-    const asked = { kind: "operation", operation: { kind: "txn", transaction } } as const;
-    this.#reads.submit(call, { level, asked }, async (moment, ageMs) => {
+    const accessRequest = { kind: "operation", operation: { kind: "txn", transaction } } as const;
+    this.#reads.submit(call, { level, accessRequest }, async (moment, ageMs) => {
       onTxn({ revision: moment.revision, ageMs }, await moment.transact(transaction));
     });
   }
@@ -162,17 +162,21 @@ export class KvService {
   #getAt(pending: PendingGet): void {
     const { call, options } = pending;
     const { request } = call;
-    const asked = { kind: "read", range: rangeOfKey(options.key) } as const;
-    this.#reads.submit(call, { level: options.level, revision: options.revision, asked }, async (moment, ageMs) => {
-      const revision = readableRevision(moment, options.revision);
-      const record = await moment.getAt(options.key, revision, () => request.isOpen);
-      if (request.isOpen) pending.onGet(request, options, { revision, record }, ageMs);
-    });
+    const accessRequest = { kind: "read", range: rangeOfKey(options.key) } as const;
+    this.#reads.submit(
+      call,
+      { level: options.level, revision: options.revision, accessRequest },
+      async (moment, ageMs) => {
+        const revision = readableRevision(moment, options.revision);
+        const record = await moment.getAt(options.key, revision, () => request.isOpen);
+        if (request.isOpen) pending.onGet(request, options, { revision, record }, ageMs);
+      },
+    );
   }
 
   #range(call: Call, options: RangeOptions, streams: Semaphore | undefined, onRange: OnRange): void {
     const { range, order, values, level } = options;
-    const read = { level, revision: options.revision, asked: { kind: "read", range } as const, streams };
+    const read = { level, revision: options.revision, accessRequest: { kind: "read", range } as const, streams };
     this.#reads.submit(call, read, async (moment, ageMs) => {
       const revision = readableRevision(moment, options.revision);
       const cursor = moment.range({ range, order, values, revision });
@@ -199,13 +203,13 @@ export class KvService {
         last = item;
       }
       if (done) return undefined;
-      await giveWay(this.#dispatcher);
+      await yieldToOthers(this.#dispatcher);
     }
     return undefined;
   }
 
   async *#batches(cursor: RangeCursor, itemsMax: number): AsyncGenerator<readonly KeyItem[]> {
-    for (let left = itemsMax; left > 0; await giveWay(this.#dispatcher)) {
+    for (let left = itemsMax; left > 0; await yieldToOthers(this.#dispatcher)) {
       const { items, done } = await cursor.next({ ...streamStep, rowsMax: Math.min(streamStep.rowsMax, left) });
       left -= items.length;
       yield items;

@@ -6,17 +6,17 @@
 import type { ReadinessCheck } from "../../actors/ingress/request.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
-import type { StateMoment } from "../../kv/state-view.ts";
-import { backupPieces } from "../../storage/backup/pieces.ts";
+import type { ReadView } from "../../kv/state-view.ts";
+import { backupChunks } from "../../storage/backup/pieces.ts";
 import type { Access, Call } from "./auth/access.ts";
 import type { Dispatcher } from "./dispatcher.ts";
-import { giveWay, type Level, type MomentReads, type ReadHeader } from "./reads.ts";
+import { type ReadHeader, type ReadLevel, type ViewReads, yieldToOthers } from "./reads.ts";
 
 /** Maximum concurrent backups. Each holds a read view, which pins disk space, until it ends. */
 const backupsMax = 4;
 
 export interface BackupOptions {
-  readonly level: Level;
+  readonly level: ReadLevel;
   readonly withTokens: boolean;
 }
 
@@ -28,11 +28,11 @@ export interface BackupReader extends ReadHeader {
 
 export class MaintenanceService {
   readonly #dispatcher: Dispatcher;
-  readonly #reads: MomentReads;
+  readonly #reads: ViewReads;
   readonly #access: Access;
   readonly #backups = new Semaphore(backupsMax, 0);
 
-  constructor(dispatcher: Dispatcher, reads: MomentReads, access: Access) {
+  constructor(dispatcher: Dispatcher, reads: ViewReads, access: Access) {
     this.#dispatcher = dispatcher;
     this.#reads = reads;
     this.#access = access;
@@ -71,15 +71,15 @@ export class MaintenanceService {
 
   /** All keys and leases at one revision, while writes continue. */
   backup(call: Call, { level, withTokens }: BackupOptions, onBackup: (reader: BackupReader) => Promise<void>): void {
-    this.#reads.submit(call, { level, asked: { kind: "admin" }, streams: this.#backups }, (moment, ageMs) =>
+    this.#reads.submit(call, { level, accessRequest: { kind: "admin" }, streams: this.#backups }, (moment, ageMs) =>
       onBackup({ revision: moment.revision, ageMs, pieces: this.#pieces(moment, withTokens) }),
     );
   }
 
-  async *#pieces(moment: StateMoment, withTokens: boolean): AsyncGenerator<Buffer> {
-    for await (const piece of backupPieces(moment, { clusterId: this.#dispatcher.options.clusterId, withTokens })) {
+  async *#pieces(moment: ReadView, withTokens: boolean): AsyncGenerator<Buffer> {
+    for await (const piece of backupChunks(moment, { clusterId: this.#dispatcher.options.clusterId, withTokens })) {
       yield piece;
-      await giveWay(this.#dispatcher);
+      await yieldToOthers(this.#dispatcher);
     }
   }
 

@@ -26,9 +26,9 @@ export class MemberService {
   /** Unless the call has its own timeout, an unreachable member is reported sooner than the change would time out. */
   change(call: Call, edit: MemberEdit, onDone: OnMembers): void {
     const change = call.node === "" ? edit : { ...edit, caller: call.node };
-    const reachMsMax = this.#dispatcher.timeoutMsOf(call);
+    const unreachableMsMax = this.#dispatcher.timeoutMsOf(call);
     const timeoutMs = call.request.timeoutMs(this.#dispatcher.options.membershipTimeoutMs);
-    this.#submit(call, { kind: "changeMembers", change, reachMsMax }, timeoutMs, onDone);
+    this.#submit(call, { kind: "changeMembers", change, unreachableMsMax }, timeoutMs, onDone);
   }
 
   transfer(call: Call, nodeId: string, onDone: OnMembers): void {

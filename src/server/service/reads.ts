@@ -7,23 +7,23 @@
 import type { IngressRequest } from "../../actors/ingress/request.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import type { Asked } from "../../kv/permission.ts";
-import { MomentClosedError, type StateMoment, type StateView } from "../../kv/state-view.ts";
+import type { AccessRequest } from "../../kv/permission.ts";
+import { type ReadView, ReadViewClosedError, type StateView } from "../../kv/state-view.ts";
 import type { Call } from "./auth/access.ts";
 import type { Backend } from "./backend.ts";
 import { type Dispatcher, linearizableRead } from "./dispatcher.ts";
-import { compactedDetail, StateRefusal } from "./errors.ts";
+import { compactedDetail, StateError } from "./errors.ts";
 import { ageOf } from "./freshness.ts";
 
 /** Maximum concurrent reads: each buffers rows in memory. */
 const readingMax = 8;
 /** The shortest delay that a timer supports. */
-const giveWayMs = 1;
+const yieldMs = 1;
 /** A read restarts if a snapshot replaces the state, which is rare. */
 const attemptsMax = 3;
 
 /** How fresh a read must be, and which node serves it. */
-export interface Level {
+export interface ReadLevel {
   readonly stale: boolean;
   /** Whether the read may rely on the leader's lease. */
   readonly byLease: boolean;
@@ -46,19 +46,19 @@ export interface PageSink<Item> {
 }
 
 /** Reads and responds, or throws a BalsaError. Called again if a snapshot replaces the state meanwhile. */
-type OnMoment = (moment: StateMoment, ageMs: number) => Promise<void>;
+type OnView = (readView: ReadView, ageMs: number) => Promise<void>;
 
 interface ViewRead {
-  readonly level: Level;
+  readonly level: ReadLevel;
   /** The revision to read at; undefined for the current one. */
   readonly revision?: number | undefined;
   /** What the read accesses. Authorized on submission, and again before reading. */
-  readonly asked: Asked;
+  readonly accessRequest: AccessRequest;
   /** For a stream: the semaphore that limits streams of its kind. Other reads share one semaphore. */
   readonly streams?: Semaphore | undefined;
 }
 
-export class MomentReads {
+export class ViewReads {
   readonly #dispatcher: Dispatcher;
   readonly #semaphore: Semaphore;
 
@@ -68,41 +68,41 @@ export class MomentReads {
   }
 
   /** Reads once the state is as fresh as requested. Throws BAD_REQUEST. */
-  submit(call: Call, read: ViewRead, onMoment: OnMoment): void {
-    const { level, revision = 0, asked } = read;
-    call.authorize(asked);
+  submit(call: Call, read: ViewRead, onView: OnView): void {
+    const { level, revision = 0, accessRequest } = read;
+    call.authorize(accessRequest);
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
     // Without the leader, this node cannot tell a future revision from one that it has not applied yet.
     const minRevision = Math.max(call.request.minRevision(), level.stale ? revision : 0);
     this.#dispatcher.assertOpen();
-    const start = (): void => this.#start(call, read, call.request.startedAtMs + timeoutMs, onMoment);
+    const start = (): void => this.#start(call, read, call.request.startedAtMs + timeoutMs, onView);
     const barrier = barrierFor(this.#dispatcher.backend, level, minRevision);
     if (barrier === undefined) start();
     else this.#dispatcher.wait(call, barrier, timeoutMs, start);
   }
 
-  #start(call: Call, read: ViewRead, deadlineMs: number, onMoment: OnMoment): void {
+  #start(call: Call, read: ViewRead, deadlineMs: number, onView: OnView): void {
     const semaphore = read.streams ?? this.#semaphore;
     const acquired = semaphore.acquire();
     if (acquired === undefined)
       throw new BalsaError("OVERLOADED", "this node has reached its limit of lists and streams");
     acquired
-      .then(() => this.#read(call, read, deadlineMs, onMoment))
+      .then(() => this.#read(call, read, deadlineMs, onView))
       .catch((error: unknown) => this.#dispatcher.fail(call.request, error))
       .finally(() => semaphore.release());
   }
 
-  async #read(call: Call, read: ViewRead, deadlineMs: number, onMoment: OnMoment): Promise<void> {
+  async #read(call: Call, read: ViewRead, deadlineMs: number, onView: OnView): Promise<void> {
     if (performance.now() > deadlineMs)
       throw new BalsaError("OVERLOADED", "the read waited behind others until its time ran out");
     for (let attempt = 1; call.request.isOpen; attempt++) {
-      call.authorize(read.asked);
+      call.authorize(read.accessRequest);
       if (read.level.stale) call.requireCurrent();
       const onStreamEnd = read.streams === undefined ? undefined : call.abortOnRevocation();
       try {
-        return await withMoment(this.#dispatcher.backend, read.level, onMoment);
+        return await withReadView(this.#dispatcher.backend, read.level, onView);
       } catch (error) {
-        if (!(error instanceof MomentClosedError) || attempt === attemptsMax) throw asRefusal(error);
+        if (!(error instanceof ReadViewClosedError) || attempt === attemptsMax) throw asClientError(error);
       } finally {
         onStreamEnd?.();
       }
@@ -111,7 +111,7 @@ export class MomentReads {
 }
 
 /** What a read must wait for. Undefined if this node's state can be read now. */
-export function barrierFor(backend: Backend, level: Level, minRevision: number): IngressRequest | undefined {
+export function barrierFor(backend: Backend, level: ReadLevel, minRevision: number): IngressRequest | undefined {
   const { stale, byLease, redirect } = level;
   if (byLease) return { kind: "leaseRead", minRevision, redirect };
   if (!stale && minRevision === 0 && !redirect) return linearizableRead;
@@ -121,14 +121,14 @@ export function barrierFor(backend: Backend, level: Level, minRevision: number):
 }
 
 /** Opens a read view for `onView`, and closes it afterwards. Throws TOO_STALE. */
-async function withMoment(backend: Backend, level: Level, onMoment: OnMoment): Promise<void> {
+async function withReadView(backend: Backend, level: ReadLevel, onView: OnView): Promise<void> {
   const view = openView(backend.view());
   const ageMs = level.stale ? ageOf(backend, level.maxAgeMs) : -1;
-  const moment = view.moment();
+  const readView = view.readView();
   try {
-    await onMoment(moment, ageMs);
+    await onView(readView, ageMs);
   } finally {
-    await moment.close();
+    await readView.close();
   }
 }
 
@@ -136,18 +136,18 @@ async function withMoment(backend: Backend, level: Level, onMoment: OnMoment): P
  * The revision to read at: the given one, or the current one if undefined. Throws COMPACTED, and BAD_REQUEST for a
  * future revision.
  */
-export function readableRevision(moment: StateMoment, revision: number | undefined): number {
-  if (revision === undefined) return moment.revision;
-  switch (moment.availabilityOf(revision)) {
+export function readableRevision(readView: ReadView, revision: number | undefined): number {
+  if (revision === undefined) return readView.revision;
+  switch (readView.availabilityOf(revision)) {
     case "readable":
       return revision;
     case "compacted":
-      throw new StateRefusal("COMPACTED", compactedDetail(moment.compactedRevision), moment.revision);
+      throw new StateError("COMPACTED", compactedDetail(readView.compactedRevision), readView.revision);
     case "future":
-      throw new StateRefusal(
+      throw new StateError(
         "BAD_REQUEST",
-        `revision ${revision} lies in the future: the store is at ${moment.revision}`,
-        moment.revision,
+        `revision ${revision} lies in the future: the store is at ${readView.revision}`,
+        readView.revision,
       );
   }
 }
@@ -156,10 +156,10 @@ export function readableRevision(moment: StateMoment, revision: number | undefin
  * Yields to other work on this thread. While requests wait for the backend, it also sleeps briefly: they pass through a
  * dozen threads, which need the processors that a listing would keep busy.
  */
-export function giveWay({ waiting }: Pick<Dispatcher, "waiting">): Promise<void> {
+export function yieldToOthers({ waiting }: Pick<Dispatcher, "waiting">): Promise<void> {
   return new Promise((resolve) => {
     if (waiting === 0) setImmediate(resolve);
-    else setTimeout(resolve, giveWayMs);
+    else setTimeout(resolve, yieldMs);
   });
 }
 
@@ -168,7 +168,7 @@ export function openView(view: StateView | undefined): StateView {
   return view;
 }
 
-function asRefusal(error: unknown): unknown {
-  if (!(error instanceof MomentClosedError)) return error;
+function asClientError(error: unknown): unknown {
+  if (!(error instanceof ReadViewClosedError)) return error;
   return new BalsaError("TOO_STALE", "the state of this node was replaced while it was read; try again");
 }

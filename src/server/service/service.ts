@@ -16,7 +16,7 @@ import { LeaseService } from "./leases.ts";
 import { MaintenanceService } from "./maintenance.ts";
 import { MemberService } from "./members.ts";
 import type { ServiceOptions } from "./options.ts";
-import { MomentReads } from "./reads.ts";
+import { ViewReads } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
 import { TokenService } from "./tokens.ts";
 import { WatchHub } from "./watch/hub.ts";
@@ -47,7 +47,7 @@ export class Service {
 
   constructor(backend: Backend, options: ServiceOptions) {
     const dispatcher = new Dispatcher(backend, options);
-    const reads = new MomentReads(dispatcher);
+    const reads = new ViewReads(dispatcher);
     this.#dispatcher = dispatcher;
     this.#access = new Access(backend, options, (call, onCaughtUp) =>
       dispatcher.wait(call, linearizableRead, dispatcher.timeoutMsOf(call), onCaughtUp),
@@ -66,7 +66,7 @@ export class Service {
   /** Null while this node bootstraps a cluster that it may still give up for an older one. */
   get clusterId(): string | null {
     const { backend, options } = this.#dispatcher;
-    return backend.isFounding() ? null : options.clusterId;
+    return backend.isBootstrapping() ? null : options.clusterId;
   }
 
   get stopping(): boolean {

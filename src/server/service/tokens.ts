@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { decode, encode } from "../../base/cbor/codec.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Operation } from "../../kv/command.ts";
-import type { SettingChange } from "../../kv/setting.ts";
+import type { MetadataChange } from "../../kv/setting.ts";
 import { decodeToken, type Token, tokenToWire } from "../../kv/token.ts";
 import type { Call } from "./auth/access.ts";
 import { makeSecret } from "./auth/secret.ts";
@@ -15,7 +15,7 @@ import type { Dispatcher, WriteOptions } from "./dispatcher.ts";
 import { errorOfResult } from "./errors.ts";
 
 /** How long an expired token is still listed, so that an operator can see why it is rejected. */
-const keptMs = 24 * 60 * 60 * 1000;
+const expiredRetentionMs = 24 * 60 * 60 * 1000;
 /** Maximum expired tokens that are deleted with each new token. */
 const droppedMax = 16;
 const plainWrite: WriteOptions = { redirect: false, idempotency: undefined };
@@ -32,15 +32,15 @@ export class TokenService {
     this.#dispatcher = dispatcher;
   }
 
-  create(call: Call, { name, endsAtMs, rights }: TokenInfo, onCreated: (secret: string) => void): void {
+  create(call: Call, { name, endsAtMs, permissions }: TokenInfo, onCreated: (secret: string) => void): void {
     call.authorize({ kind: "admin" });
     this.#dropOld(call, name);
     const secret = makeSecret();
-    const value = encode(tokenToWire({ hash: createHash("sha256").update(secret).digest(), endsAtMs, rights }));
+    const value = encode(tokenToWire({ hash: createHash("sha256").update(secret).digest(), endsAtMs, permissions }));
     this.#dispatcher.write(call, tokenOperation(name, value, "absent"), plainWrite, (_, _revision, result) => {
-      if (result.kind === "settingRefused" && result.reason === "present")
+      if (result.kind === "metadataRejected" && result.reason === "present")
         throw new BalsaError("TOKEN_EXISTS", `there is a token ${JSON.stringify(name)}`);
-      if (result.kind !== "settingChanged") throw new BalsaError(...errorOfResult(result, false));
+      if (result.kind !== "metadataItemChanged") throw new BalsaError(...errorOfResult(result, false));
       onCreated(secret);
     });
   }
@@ -49,17 +49,17 @@ export class TokenService {
   list(call: Call): readonly TokenInfo[] {
     call.authorize({ kind: "admin" });
     call.requireCurrent();
-    const tokens = [...this.#dispatcher.backend.settings.list("tokens")].flatMap(([name, { value }]) => {
+    const tokens = [...this.#dispatcher.backend.metadata.list("tokens")].flatMap(([name, { value }]) => {
       const token = decodeToken(value, { decode });
-      return token === undefined ? [] : [{ name, endsAtMs: token.endsAtMs, rights: token.rights }];
+      return token === undefined ? [] : [{ name, endsAtMs: token.endsAtMs, permissions: token.permissions }];
     });
     return tokens.sort((one, other) => (one.name < other.name ? -1 : 1));
   }
 
   revoke(call: Call, name: string, onRevoked: () => void): void {
     this.#dispatcher.write(call, tokenOperation(name, null, "present"), plainWrite, (_, _revision, result) => {
-      if (result.kind === "settingRefused" && result.reason === "absent") throw unknownToken(name);
-      if (result.kind !== "settingChanged") throw new BalsaError(...errorOfResult(result, false));
+      if (result.kind === "metadataRejected" && result.reason === "absent") throw unknownToken(name);
+      if (result.kind !== "metadataItemChanged") throw new BalsaError(...errorOfResult(result, false));
       onRevoked();
     });
   }
@@ -69,17 +69,17 @@ export class TokenService {
    */
   #dropOld(call: Call, wanted: string): void {
     let dropped = 0;
-    for (const [name, { value, index }] of this.#dispatcher.backend.settings.list("tokens")) {
+    for (const [name, { value, index }] of this.#dispatcher.backend.metadata.list("tokens")) {
       const endsAtMs = decodeToken(value, { decode })?.endsAtMs ?? 0;
-      const shownUntilMs = endsAtMs + (name === wanted ? 0 : keptMs);
+      const shownUntilMs = endsAtMs + (name === wanted ? 0 : expiredRetentionMs);
       if (endsAtMs === 0 || shownUntilMs > Date.now() || (name !== wanted && ++dropped > droppedMax)) continue;
       this.#dispatcher.propose(call, tokenOperation(name, null, index));
     }
   }
 }
 
-function tokenOperation(name: string, value: Uint8Array | null, expected: SettingChange["expected"]): Operation {
-  return { kind: "setting", space: "tokens", name: Buffer.from(name), value, expected };
+function tokenOperation(name: string, value: Uint8Array | null, expected: MetadataChange["expected"]): Operation {
+  return { kind: "metadata", space: "tokens", name: Buffer.from(name), value, expected };
 }
 
 export function unknownToken(name: string): BalsaError {

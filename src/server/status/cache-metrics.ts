@@ -24,10 +24,10 @@ const gauges: readonly (readonly [name: string, count: keyof GroupCounts, help: 
 ];
 
 export function cacheFamilies(groups: () => readonly NamedCounts[]): Family[] {
-  return [...counters, ...gauges].map(([name, count, help], place) => ({
+  return [...counters, ...gauges].map(([name, count, help], position) => ({
     name,
     help,
-    type: place < counters.length ? "counter" : "gauge",
+    type: position < counters.length ? "counter" : "gauge",
     collect: () => groups().map((group) => ({ labels: { group: group.name }, value: group[count] })),
   }));
 }

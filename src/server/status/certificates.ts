@@ -3,7 +3,7 @@
  * Reports which of this node's ports have TLS, and when their certificates expire.
  */
 
-import { endMsOfCredentials } from "../../base/tls/credentials.ts";
+import { expiryMsOfCredentials } from "../../base/tls/credentials.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import type { Family } from "./family.ts";
 
@@ -16,7 +16,7 @@ export function describeTls({ http, peer }: Ports): object {
 
 function describePort(tls: PortTls): object {
   if (tls.mode === "off") return { mode: tls.mode };
-  return { mode: tls.mode, expiresAt: new Date(endMsOfCredentials(tls.credentials)).toISOString() };
+  return { mode: tls.mode, expiresAt: new Date(expiryMsOfCredentials(tls.credentials)).toISOString() };
 }
 
 /** `ports` returns the current TLS settings. */
@@ -27,7 +27,7 @@ export function certificateFamily(ports: () => Ports): Family {
     type: "gauge",
     collect: () =>
       Object.entries(ports()).flatMap(([port, tls]) =>
-        tls.mode === "off" ? [] : [{ labels: { port }, value: endMsOfCredentials(tls.credentials) / 1_000 }],
+        tls.mode === "off" ? [] : [{ labels: { port }, value: expiryMsOfCredentials(tls.credentials) / 1_000 }],
       ),
   };
 }

@@ -28,7 +28,7 @@ const statusClasses = 5;
 
 export class Meter {
   /** Response counts by method and status class (1xx to 5xx), in rows of five. */
-  readonly answers: number[] = zeroes(countedMethods.length * statusClasses);
+  readonly responses: number[] = zeroes(countedMethods.length * statusClasses);
   readonly #durations = new Map<RequestKind, { counts: number[]; sumMs: number }>(
     requestKinds.map((kind) => [kind, { counts: zeroes(durationBoundsMs.length + 1), sumMs: 0 }]),
   );
@@ -36,7 +36,7 @@ export class Meter {
   count(method: string, status: number): void {
     const row = methodRow(method) * statusClasses;
     const cell = row + Math.floor(status / 100) - 1;
-    this.answers[cell] = (this.answers[cell] ?? 0) + 1;
+    this.responses[cell] = (this.responses[cell] ?? 0) + 1;
   }
 
   record(kind: RequestKind, milliseconds: number): void {
@@ -54,8 +54,8 @@ export class Meter {
     return durations;
   }
 
-  answersOf(method: (typeof countedMethods)[number], statusClass: 1 | 2 | 3 | 4 | 5): number {
-    return this.answers[countedMethods.indexOf(method) * statusClasses + statusClass - 1] ?? 0;
+  responsesOf(method: (typeof countedMethods)[number], statusClass: 1 | 2 | 3 | 4 | 5): number {
+    return this.responses[countedMethods.indexOf(method) * statusClasses + statusClass - 1] ?? 0;
   }
 }
 

@@ -7,10 +7,10 @@
 import type { Metric, Registry } from "prom-client";
 import type { MemberHealth } from "../../actors/protocol/ingress-raft.ts";
 import {
-  type Board,
-  type BoardCell,
-  type BoardHistogram,
+  type CounterCell,
+  type HistogramName,
   histogramBounds,
+  type SharedCounters,
 } from "../../actors/runtime/shared-counters.ts";
 import type { NamedCounts } from "../cache/groups.ts";
 import type { WatchCounts } from "../service/watch/hub.ts";
@@ -22,7 +22,7 @@ import { repairFamily } from "./repairs.ts";
 import { backupAgeMs } from "./status.ts";
 
 export interface MetricSources {
-  readonly board: Board;
+  readonly counters: SharedCounters;
   readonly meter: Meter;
   readonly isLeader: () => boolean;
   readonly members: () => readonly MemberHealth[];
@@ -34,7 +34,7 @@ export interface MetricSources {
   readonly caches: () => readonly NamedCounts[];
 }
 
-const gaugeCells: readonly (readonly [name: string, cell: BoardCell, help: string])[] = [
+const gaugeCells: readonly (readonly [name: string, cell: CounterCell, help: string])[] = [
   ["balsa_term", "term", "The current term"],
   ["balsa_leader_known", "leaderKnown", "1 while this node knows a leader"],
   ["balsa_commit_index", "commitIndex", "The last index known to be committed"],
@@ -47,7 +47,7 @@ const gaugeCells: readonly (readonly [name: string, cell: BoardCell, help: strin
   ["balsa_history_bytes", "historyBytes", "Bytes of superseded versions that this node holds"],
   ["balsa_leases", "leases", "Leases, those of a single key among them"],
   ["balsa_idempotency_keys", "sessions", "Idempotency keys that are remembered"],
-  ["balsa_idempotency_bytes", "sessionBytes", "Bytes that these keys and their outcomes take"],
+  ["balsa_idempotency_bytes", "idempotencyBytes", "Bytes that these keys and their outcomes take"],
   ["balsa_write_sessions", "writeSessions", "Write sessions that are remembered"],
   ["balsa_write_session_bytes", "writeSessionBytes", "Bytes that these sessions and the outcomes in them take"],
   ["balsa_log_bytes", "logBytes", "Bytes that the log takes, roughly"],
@@ -58,14 +58,14 @@ const gaugeCells: readonly (readonly [name: string, cell: BoardCell, help: strin
   ["balsa_peer_queue_bytes", "peerQueueBytes", "Bytes that wait to be sent to peers"],
 ];
 
-const counterCells: readonly (readonly [name: string, cell: BoardCell, help: string])[] = [
+const counterCells: readonly (readonly [name: string, cell: CounterCell, help: string])[] = [
   ["balsa_elections_total", "elections", "Elections that this node stood for"],
   ["balsa_terms_total", "termsSeen", "Changes of the term that this node has seen"],
   ["balsa_log_syncs_total", "logSyncs", "Synced batches of the log"],
   ["balsa_log_entries_total", "logEntries", "Entries written to the log"],
 ];
 
-const boardDistributions: readonly (readonly [name: string, histogram: BoardHistogram, help: string])[] = [
+const sharedHistograms: readonly (readonly [name: string, histogram: HistogramName, help: string])[] = [
   ["balsa_heartbeat_gap_seconds", "heartbeatGap", "Between two rounds of heartbeats while this node leads"],
   ["balsa_heartbeat_heard_gap_seconds", "heartbeatHeardGap", "Between two heartbeats heard from the leader"],
   ["balsa_log_sync_seconds", "logSync", "One synced batch of the log"],
@@ -73,7 +73,7 @@ const boardDistributions: readonly (readonly [name: string, histogram: BoardHist
   ["balsa_apply_batch_seconds", "applyBatch", "Applying one batch to the state"],
 ];
 
-const loops: readonly (readonly [actor: string, histogram: BoardHistogram])[] = [
+const loops: readonly (readonly [actor: string, histogram: HistogramName])[] = [
   ["ingress", "loopDelay:ingress"],
   ["raft", "loopDelay:raft"],
   ["log", "loopDelay:log"],
@@ -81,7 +81,7 @@ const loops: readonly (readonly [actor: string, histogram: BoardHistogram])[] = 
   ["main", "loopDelay:main"],
 ];
 
-const edges: readonly (readonly [edge: string, sent: BoardCell, received: BoardCell])[] = [
+const channels: readonly (readonly [edge: string, sent: CounterCell, received: CounterCell])[] = [
   ["ingress>raft", "ingress>raft:sent", "ingress>raft:received"],
   ["raft>ingress", "raft>ingress:sent", "raft>ingress:received"],
   ["raft>log", "raft>log:sent", "raft>log:received"],
@@ -97,9 +97,9 @@ export async function createMetrics(sources: MetricSources): Promise<Registry> {
   const { Registry } = await import("prom-client");
   const registry = new Registry();
   for (const family of [
-    ...boardFamilies(sources),
+    ...sharedFamilies(sources),
     ...memberFamilies(sources.members),
-    repairFamily(sources.board),
+    repairFamily(sources.counters),
     ...httpFamilies(sources),
     ...watchFamilies(sources),
     ...cacheFamilies(sources.caches),
@@ -113,18 +113,18 @@ export async function createMetrics(sources: MetricSources): Promise<Registry> {
   return registry;
 }
 
-function boardFamilies({ board, isLeader }: MetricSources): Family[] {
+function sharedFamilies({ counters, isLeader }: MetricSources): Family[] {
   const single = (type: "gauge" | "counter") => {
-    return ([name, cell, help]: readonly [string, BoardCell, string]): Family => {
-      return { name, help, type, collect: () => [{ labels: {}, value: board.get(cell) }] };
+    return ([name, cell, help]: readonly [string, CounterCell, string]): Family => {
+      return { name, help, type, collect: () => [{ labels: {}, value: counters.get(cell) }] };
     };
   };
   const depths = (): Sample[] =>
-    edges.map(([edge, sent, received]) => ({
+    channels.map(([edge, sent, received]) => ({
       labels: { edge },
-      value: Math.max(0, board.get(sent) - board.get(received)),
+      value: Math.max(0, counters.get(sent) - counters.get(received)),
     }));
-  const frames = (): Sample[] => edges.map(([edge, sent]) => ({ labels: { edge }, value: board.get(sent) }));
+  const frames = (): Sample[] => channels.map(([edge, sent]) => ({ labels: { edge }, value: counters.get(sent) }));
   return [
     ...gaugeCells.map(single("gauge")),
     ...counterCells.map(single("counter")),
@@ -133,15 +133,15 @@ function boardFamilies({ board, isLeader }: MetricSources): Family[] {
       help: "Age of the newest scheduled backup of this node, +Inf while there is none; absent without a schedule",
       type: "gauge",
       collect: () => {
-        const ageMs = backupAgeMs(board);
+        const ageMs = backupAgeMs(counters);
         return ageMs === undefined ? [] : [{ labels: {}, value: (ageMs ?? Number.POSITIVE_INFINITY) / 1000 }];
       },
     },
     gauge("balsa_is_leader", "1 while this node leads", () => (isLeader() ? 1 : 0)),
     { name: "balsa_edge_frames_total", help: "Frames sent between two actors", type: "counter", collect: frames },
     { name: "balsa_edge_depth_frames", help: "Frames between two actors", type: "gauge", collect: depths },
-    ...boardDistributions.map(([name, histogram, help]): Family => {
-      return { name, help, type: "histogram", collect: () => boardSamples(name, {}, board, histogram) };
+    ...sharedHistograms.map(([name, histogram, help]): Family => {
+      return { name, help, type: "histogram", collect: () => sharedSamples(name, {}, counters, histogram) };
     }),
     {
       name: "balsa_event_loop_delay_seconds",
@@ -149,18 +149,18 @@ function boardFamilies({ board, isLeader }: MetricSources): Family[] {
       type: "histogram",
       collect: () =>
         loops.flatMap(([actor, histogram]) =>
-          boardSamples("balsa_event_loop_delay_seconds", { actor }, board, histogram),
+          sharedSamples("balsa_event_loop_delay_seconds", { actor }, counters, histogram),
         ),
     },
   ];
 }
 
 function httpFamilies({ meter, pendingRequests, commandsInFlight, connections }: MetricSources): Family[] {
-  const answers = (): Sample[] => {
+  const responses = (): Sample[] => {
     const samples: Sample[] = [];
     for (const method of countedMethods) {
       for (const statusClass of [1, 2, 3, 4, 5] as const) {
-        const value = meter.answersOf(method, statusClass);
+        const value = meter.responsesOf(method, statusClass);
         if (value > 0) samples.push({ labels: { method, status: `${statusClass}xx` }, value });
       }
     }
@@ -173,8 +173,13 @@ function httpFamilies({ meter, pendingRequests, commandsInFlight, connections }:
       return histogramSamples("balsa_http_request_seconds", { kind }, boundsSeconds, counts, sumMs / 1000);
     });
   return [
-    { name: "balsa_http_requests_total", help: "Responses sent", type: "counter", collect: answers },
-    { name: "balsa_http_request_seconds", help: "From request headers to response", type: "histogram", collect: durations },
+    { name: "balsa_http_requests_total", help: "Responses sent", type: "counter", collect: responses },
+    {
+      name: "balsa_http_request_seconds",
+      help: "From request headers to response",
+      type: "histogram",
+      collect: durations,
+    },
     gauge("balsa_http_connections", "Open client connections", connections),
     gauge("balsa_pending_requests", "Requests that wait for a response", pendingRequests),
     gauge("balsa_commands_in_flight", "Commands proposed by this node and not known to be applied", commandsInFlight),
@@ -213,16 +218,16 @@ function gauge(name: string, help: string, read: () => number): Family {
   return { name, help, type: "gauge", collect: () => [{ labels: {}, value: read() }] };
 }
 
-const boardBoundsSeconds = histogramBounds.map((bound) => bound / 1e6);
+const sharedBoundsSeconds = histogramBounds.map((bound) => bound / 1e6);
 
-function boardSamples(
+function sharedSamples(
   name: string,
   labels: Readonly<Record<string, string>>,
-  board: Board,
-  histogram: BoardHistogram,
+  counters: SharedCounters,
+  histogram: HistogramName,
 ): Sample[] {
-  const { counts, sum } = board.histogram(histogram);
-  return histogramSamples(name, labels, boardBoundsSeconds, counts, sum / 1e6);
+  const { counts, sum } = counters.histogram(histogram);
+  return histogramSamples(name, labels, sharedBoundsSeconds, counts, sum / 1e6);
 }
 
 /** `counts` has one more item than `bounds`: the overflow bucket. */

@@ -4,10 +4,12 @@
  */
 
 import { type Repair, repairKinds, repairMetric } from "../../actors/protocol/status.ts";
-import type { Board, BoardCell } from "../../actors/runtime/shared-counters.ts";
+import type { CounterCell, SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import type { Family } from "./family.ts";
 
-const signs: Readonly<Record<Repair["kind"], { readonly cells: readonly BoardCell[]; readonly detail: string }>> = {
+const indicators: Readonly<
+  Record<Repair["kind"], { readonly cells: readonly CounterCell[]; readonly detail: string }>
+> = {
   resync: {
     cells: ["resyncing"],
     detail: "this node has lost data, and copies it from its cluster",
@@ -22,18 +24,20 @@ const signs: Readonly<Record<Repair["kind"], { readonly cells: readonly BoardCel
   },
 };
 
-export function runningRepairs(board: Board): readonly Repair[] {
-  return repairKinds.filter((kind) => isRunning(board, kind)).map((kind) => ({ kind, detail: signs[kind].detail }));
+export function runningRepairs(counters: SharedCounters): readonly Repair[] {
+  return repairKinds
+    .filter((kind) => isRunning(counters, kind))
+    .map((kind) => ({ kind, detail: indicators[kind].detail }));
 }
 
-export function repairFamily(board: Board): Family {
+export function repairFamily(counters: SharedCounters): Family {
   return {
     ...repairMetric,
     type: "gauge",
-    collect: () => repairKinds.map((kind) => ({ labels: { kind }, value: isRunning(board, kind) ? 1 : 0 })),
+    collect: () => repairKinds.map((kind) => ({ labels: { kind }, value: isRunning(counters, kind) ? 1 : 0 })),
   };
 }
 
-function isRunning(board: Board, kind: Repair["kind"]): boolean {
-  return signs[kind].cells.some((cell) => board.get(cell) === 1);
+function isRunning(counters: SharedCounters, kind: Repair["kind"]): boolean {
+  return indicators[kind].cells.some((cell) => counters.get(cell) === 1);
 }

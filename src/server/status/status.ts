@@ -11,9 +11,9 @@ import type { IngressConfig } from "../../actors/protocol/config.ts";
 import type { LeadershipChanged, StateMismatch } from "../../actors/protocol/ingress-raft.ts";
 import { voterAlarms } from "../../actors/protocol/status.ts";
 import type { AdvertisedAddresses } from "../../actors/runtime/context.ts";
-import type { Board } from "../../actors/runtime/shared-counters.ts";
+import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
-import { levelOf } from "../../raft/members/configuration.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { Configuration } from "../../raft/types.ts";
 import { runningRepairs } from "./repairs.ts";
 
@@ -22,11 +22,11 @@ const readyAgeMs = 3_000;
 
 export function describeStatus(
   config: IngressConfig,
-  board: Board,
+  counters: SharedCounters,
   node: Readonly<NodeView>,
-  shown: { readonly advertised: AdvertisedAddresses; readonly tls: object; readonly uptimeMs: number },
+  details: { readonly advertised: AdvertisedAddresses; readonly tls: object; readonly uptimeMs: number },
 ): object {
-  const { advertised, tls, uptimeMs } = shown;
+  const { advertised, tls, uptimeMs } = details;
   const { role, term, leaderId, configuration } = node.leadership;
   const leader =
     leaderId === null
@@ -45,31 +45,31 @@ export function describeStatus(
     role,
     term,
     leader,
-    commitIndex: board.get("commitIndex"),
-    appliedIndex: board.get("appliedIndex"),
-    lastLogIndex: board.get("lastLogIndex"),
-    snapshotIndex: board.get("snapshotIndex"),
-    revision: board.get("revisionApplied"),
-    compactedRevision: board.get("compactedRevision"),
+    commitIndex: counters.get("commitIndex"),
+    appliedIndex: counters.get("appliedIndex"),
+    lastLogIndex: counters.get("lastLogIndex"),
+    snapshotIndex: counters.get("snapshotIndex"),
+    revision: counters.get("revisionApplied"),
+    compactedRevision: counters.get("compactedRevision"),
     members: listMembers(node.leadership),
     alarms: [...node.alarms.map(describeAlarm), ...spaceAlarms(node.space), ...voterAlarms(node.health)],
-    repairs: runningRepairs(board),
+    repairs: runningRepairs(counters),
     uptimeMs: Math.round(uptimeMs),
     /** Omitted if this node has no backup schedule. */
-    backupAgeMs: backupAgeMs(board),
+    backupAgeMs: backupAgeMs(counters),
     version: config.version,
-    level: levelOf(configuration),
+    level: clusterVersionOf(configuration),
     tls,
     storage: {
-      logBytes: board.get("logBytes"),
-      diskAvailableBytes: board.get("diskAvailableBytes"),
-      diskReserveBytes: board.get("diskReserveBytes"),
-      persistedIndex: board.get("persistedIndex"),
-      stateHash: board.get("stateHash"),
-      historyBytes: board.get("historyBytes"),
-      leases: board.get("leases"),
-      idempotencyKeys: board.get("sessions"),
-      writeSessions: board.get("writeSessions"),
+      logBytes: counters.get("logBytes"),
+      diskAvailableBytes: counters.get("diskAvailableBytes"),
+      diskReserveBytes: counters.get("diskReserveBytes"),
+      persistedIndex: counters.get("persistedIndex"),
+      stateHash: counters.get("stateHash"),
+      historyBytes: counters.get("historyBytes"),
+      leases: counters.get("leases"),
+      idempotencyKeys: counters.get("sessions"),
+      writeSessions: counters.get("writeSessions"),
       incarnation: config.identity.incarnation,
     },
   };
@@ -89,13 +89,13 @@ export function hangDetail(hung: readonly WatchedActor[]): string {
 /** `nowMs` is on the same clock as raft's `freshAtMs`. */
 export function checkReadiness(
   { identity, stateAgeMsMax }: Pick<IngressConfig, "identity" | "stateAgeMsMax">,
-  board: Board,
+  counters: SharedCounters,
   node: Readonly<NodeView>,
   nowMs: number,
 ): readonly ReadinessCheck[] {
   const { leaderId, configuration, term } = node.leadership;
-  const appliedIndex = board.get("appliedIndex");
-  const freshAtMs = board.get("freshAtMs");
+  const appliedIndex = counters.get("appliedIndex");
+  const freshAtMs = counters.get("freshAtMs");
   const ageMs = Math.max(0, Math.ceil(nowMs - freshAtMs));
   return [
     {
@@ -144,8 +144,8 @@ function checkMember(nodeId: string, { members, voters }: Configuration): Readin
 }
 
 /** Milliseconds; null while there is none, undefined without a schedule. */
-export function backupAgeMs(board: Board): number | null | undefined {
-  if (board.get("backupsScheduled") === 0) return undefined;
-  const madeAtMs = board.get("backupAtMs");
+export function backupAgeMs(counters: SharedCounters): number | null | undefined {
+  if (counters.get("backupsScheduled") === 0) return undefined;
+  const madeAtMs = counters.get("backupAtMs");
   return madeAtMs === 0 ? null : Math.max(0, Date.now() - madeAtMs);
 }

@@ -6,10 +6,10 @@
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
-import { settingNameBytesMax } from "../../kv/limits.ts";
+import { metadataNameBytesMax } from "../../kv/limits.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
-import { settingSpaceCodes, settingSpaces } from "../../kv/rows/keys.ts";
-import type { PlainSetting } from "../../kv/setting.ts";
+import { metadataSpaceCodes, metadataSpaces } from "../../kv/rows/keys.ts";
+import type { PlainMetadataItem } from "../../kv/setting.ts";
 import {
   type BackupHeader,
   type BackupKey,
@@ -18,9 +18,9 @@ import {
   blockHeadBytes,
   blockKinds,
   checksumOf,
-  firstWords,
   formatVersions,
   lineBytesMax,
+  magicPrefix,
   payloadBytesMax,
 } from "./format.ts";
 import { type BackupFormatError, type BackupInput, type BackupStream, Source } from "./source.ts";
@@ -32,7 +32,7 @@ const versions: readonly number[] = Object.values(formatVersions);
 export type BackupBlock =
   | { readonly kind: "keys"; readonly keys: readonly BackupKey[] }
   | { readonly kind: "leases"; readonly leases: readonly BackupLease[] }
-  | { readonly kind: "settings"; readonly settings: readonly PlainSetting[] };
+  | { readonly kind: "settings"; readonly settings: readonly PlainMetadataItem[] };
 
 export class BackupFile {
   readonly header: BackupHeader;
@@ -75,27 +75,32 @@ export class BackupFile {
       const at = source.offset;
       const digest = source.digest();
       const { kind, payload } = await readBlock(source);
-      const refuse = (what: string): BackupFormatError => source.refusal(`is damaged: the block at byte ${at} ${what}`);
-      const list = listIn(payload, refuse);
+      const blockError = (what: string): BackupFormatError =>
+        source.formatError(`is damaged: the block at byte ${at} ${what}`);
+      const list = listIn(payload, blockError);
       if (kind === blockKinds.keys) {
-        const read = list.map((item) => keyOf(item) ?? fail(refuse("holds an invalid key")));
+        const read = list.map((item) => keyOf(item) ?? fail(blockError("holds an invalid key")));
         keys += read.length;
         yield { kind: "keys", keys: read };
       } else if (kind === blockKinds.leases) {
-        const read = list.map((item) => leaseOf(item) ?? fail(refuse("holds an invalid lease")));
+        const read = list.map((item) => leaseOf(item) ?? fail(blockError("holds an invalid lease")));
         leases += read.length;
         yield { kind: "leases", leases: read };
-      } else if (kind === blockKinds.settings) {
-        yield { kind: "settings", settings: list.map((item) => settingOf(item) ?? fail(refuse("holds an invalid metadata item"))) };
+      } else if (kind === blockKinds.metadata) {
+        yield {
+          kind: "settings",
+          settings: list.map((item) => metadataItemOf(item) ?? fail(blockError("holds an invalid metadata item"))),
+        };
       } else {
-        const [keysMeant, leasesMeant, digestMeant] = list;
-        if (keysMeant !== keys || leasesMeant !== leases)
-          throw refuse(
-            `counts ${String(keysMeant)} keys and ${String(leasesMeant)} leases, and ${keys} and ${leases} are there`,
+        const [expectedKeys, expectedLeases, expectedDigest] = list;
+        if (expectedKeys !== keys || expectedLeases !== leases)
+          throw blockError(
+            `counts ${String(expectedKeys)} keys and ${String(expectedLeases)} leases, and ${keys} and ${leases} are there`,
           );
-        if (!isBytes(digestMeant) || !digest.equals(digestMeant)) throw refuse("has a checksum that does not match the file");
+        if (!isBytes(expectedDigest) || !digest.equals(expectedDigest))
+          throw blockError("has a checksum that does not match the file");
         if ((await source.peek(1)).byteLength > 0)
-          throw source.refusal(`is damaged: bytes follow its end at byte ${source.offset}`);
+          throw source.formatError(`is damaged: bytes follow its end at byte ${source.offset}`);
         return { keys, leases };
       }
     }
@@ -107,7 +112,7 @@ export class BackupFile {
 }
 
 /** The summary of a backup that was verified from start to end. */
-export interface WholeBackup extends BackupHeader, BackupTotals {
+export interface VerifiedBackup extends BackupHeader, BackupTotals {
   readonly bytes: number;
 }
 
@@ -118,7 +123,7 @@ export interface WholeBackup extends BackupHeader, BackupTotals {
 export async function readBackup(
   input: BackupInput,
   onBlock: (block: BackupBlock, file: BackupFile) => Promise<void> | void,
-): Promise<WholeBackup> {
+): Promise<VerifiedBackup> {
   const file = await BackupFile.open(input);
   try {
     const blocks = file.blocks();
@@ -136,7 +141,7 @@ export async function readBackup(
 export async function copyBackup(
   from: BackupStream,
   write: (chunk: Uint8Array) => Promise<void>,
-): Promise<WholeBackup> {
+): Promise<VerifiedBackup> {
   async function* read(): AsyncGenerator<Uint8Array, void, void> {
     for await (const chunk of from.read()) {
       await write(chunk);
@@ -148,21 +153,21 @@ export async function copyBackup(
 
 async function readHeader(source: Source): Promise<BackupHeader> {
   const first = await source.peek(lineBytesMax);
-  if (first.byteLength === 0) throw source.refusal("is empty");
-  const words = Buffer.from(firstWords);
-  if (!first.subarray(0, words.byteLength).equals(words.subarray(0, first.byteLength))) {
+  if (first.byteLength === 0) throw source.formatError("is empty");
+  const magic = Buffer.from(magicPrefix);
+  if (!first.subarray(0, magic.byteLength).equals(magic.subarray(0, first.byteLength))) {
     const isCompressed = first[0] === 0x1f && first[1] === 0x8b;
-    throw source.refusal(`is not a backup${isCompressed ? ", but compressed: unpack it first, with gunzip" : ""}`);
+    throw source.formatError(`is not a backup${isCompressed ? ", but compressed: unpack it first, with gunzip" : ""}`);
   }
-  const version = (await takeLine(source)).slice(firstWords.length);
-  if (!/^[1-9]\d{0,8}$/.test(version)) throw source.refusal("is damaged: its first line names no version");
+  const version = (await takeLine(source)).slice(magicPrefix.length);
+  if (!/^[1-9]\d{0,8}$/.test(version)) throw source.formatError("is damaged: its first line names no version");
   if (!versions.includes(Number(version))) {
-    throw source.refusal(
-      `is a backup of format ${version}, and this version of Balsa reads formats up to ${formatVersions.withSettings}: use the version that made it, or a later one`,
+    throw source.formatError(
+      `is a backup of format ${version}, and this version of Balsa reads formats up to ${formatVersions.withMetadata}: use the version that made it, or a later one`,
     );
   }
   const header = headerOf(await takeLine(source));
-  if (header === undefined) throw source.refusal("is damaged: its second line is not the header of a backup");
+  if (header === undefined) throw source.formatError("is damaged: its second line is not the header of a backup");
   return header;
 }
 
@@ -172,8 +177,8 @@ async function takeLine(source: Source): Promise<string> {
   const end = found.indexOf("\n");
   if (end >= 0) return (await source.take(end + 1)).toString("utf8", 0, end);
   throw found.byteLength < lineBytesMax
-    ? source.cutOff(source.offset)
-    : source.refusal("is damaged: one of its first lines has no end");
+    ? source.truncationError(source.offset)
+    : source.formatError("is damaged: one of its first lines has no end");
 }
 
 function headerOf(line: string): BackupHeader | undefined {
@@ -186,7 +191,10 @@ function headerOf(line: string): BackupHeader | undefined {
   if (typeof parsed !== "object" || parsed === null) return undefined;
   const { clusterId, revision, time, appliedIndex } = parsed as Readonly<Record<string, unknown>>;
   const isHeader =
-    typeof clusterId === "string" && typeof time === "string" && isWhole(revision) && isWhole(appliedIndex);
+    typeof clusterId === "string" &&
+    typeof time === "string" &&
+    isNonNegativeInteger(revision) &&
+    isNonNegativeInteger(appliedIndex);
   return isHeader ? { clusterId, revision, time, appliedIndex } : undefined;
 }
 
@@ -194,50 +202,52 @@ async function readBlock(source: Source): Promise<{ readonly kind: number; reado
   const at = source.offset;
   const head = await source.take(blockHeadBytes);
   const kind = head.readUInt8(0);
-  const known: readonly number[] = Object.values(blockKinds);
-  if (!known.includes(kind)) throw source.refusal(`is damaged: no block begins at byte ${at}`);
+  const knownKinds: readonly number[] = Object.values(blockKinds);
+  if (!knownKinds.includes(kind)) throw source.formatError(`is damaged: no block begins at byte ${at}`);
   const bytes = head.readUInt32BE(1);
   if (bytes > payloadBytesMax)
-    throw source.refusal(`is damaged: the block at byte ${at} has an impossible length, ${bytes} bytes`);
+    throw source.formatError(`is damaged: the block at byte ${at} has an impossible length, ${bytes} bytes`);
   const payload = await source.take(bytes, at);
   if (checksumOf(kind, payload) !== head.readUInt32BE(5))
-    throw source.refusal(`is damaged: the checksum of the block at byte ${at} is wrong`);
+    throw source.formatError(`is damaged: the checksum of the block at byte ${at} is wrong`);
   return { kind, payload };
 }
 
-function listIn(payload: Uint8Array, refuse: (what: string) => BackupFormatError): readonly unknown[] {
+function listIn(payload: Uint8Array, blockError: (what: string) => BackupFormatError): readonly unknown[] {
   try {
     const list = decodeUntrusted(payload, defaultCodecLimits);
     if (Array.isArray(list)) return list;
   } catch (cause) {
     if (!(cause instanceof CodecError)) throw cause;
   }
-  throw refuse("holds no list");
+  throw blockError("holds no list");
 }
 
 function keyOf(item: unknown): BackupKey | undefined {
   if (!Array.isArray(item) || item.length !== 6) return undefined;
   const [key, value, ...numbers]: unknown[] = item;
-  const [createRevision = 0, modRevision = 0, version = 0, leaseId = 0] = numbers.filter(isWhole);
-  const isKey = isBytes(key) && key.byteLength > 0 && isBytes(value) && numbers.every(isWhole);
+  const [createRevision = 0, modRevision = 0, version = 0, leaseId = 0] = numbers.filter(isNonNegativeInteger);
+  const isKey = isBytes(key) && key.byteLength > 0 && isBytes(value) && numbers.every(isNonNegativeInteger);
   return isKey ? { key, value, createRevision, modRevision, version, leaseId } : undefined;
 }
 
 function leaseOf(item: unknown): BackupLease | undefined {
   if (!Array.isArray(item) || item.length !== 3) return undefined;
   const [leaseId, ttlMs, implicit]: unknown[] = item;
-  return isWhole(leaseId) && isWhole(ttlMs) && typeof implicit === "boolean" ? { leaseId, ttlMs, implicit } : undefined;
+  return isNonNegativeInteger(leaseId) && isNonNegativeInteger(ttlMs) && typeof implicit === "boolean"
+    ? { leaseId, ttlMs, implicit }
+    : undefined;
 }
 
-function settingOf(item: unknown): PlainSetting | undefined {
+function metadataItemOf(item: unknown): PlainMetadataItem | undefined {
   if (!Array.isArray(item) || item.length !== 3) return undefined;
   const [code, name, value]: unknown[] = item;
-  const space = settingSpaces.find((each) => settingSpaceCodes[each] === code);
-  const isSetting = isBytes(name) && name.byteLength > 0 && name.byteLength <= settingNameBytesMax && isBytes(value);
-  return isSetting && space !== undefined ? { space, name, value } : undefined;
+  const space = metadataSpaces.find((each) => metadataSpaceCodes[each] === code);
+  const isValid = isBytes(name) && name.byteLength > 0 && name.byteLength <= metadataNameBytesMax && isBytes(value);
+  return isValid && space !== undefined ? { space, name, value } : undefined;
 }
 
-function isWhole(value: unknown): value is number {
+function isNonNegativeInteger(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 }
 

@@ -5,8 +5,8 @@
 
 import { createHash } from "node:crypto";
 import { encode } from "../../base/cbor/codec.ts";
-import { settingSpaceCodes } from "../../kv/rows/keys.ts";
-import type { PlainSetting } from "../../kv/setting.ts";
+import { metadataSpaceCodes } from "../../kv/rows/keys.ts";
+import type { PlainMetadataItem } from "../../kv/setting.ts";
 import {
   type BackupHeader,
   type BackupKey,
@@ -14,22 +14,22 @@ import {
   blockHeadBytes,
   blockKinds,
   checksumOf,
-  firstWords,
   formatVersions,
+  magicPrefix,
 } from "./format.ts";
 
 /** Call its methods in file order: `head` once; `keys`, `leases` and `metadata` for each block; `end` once. */
 export class BackupEncoder {
-  readonly #whole = createHash("sha256");
+  readonly #fileHash = createHash("sha256");
   #keys = 0;
   #leases = 0;
 
-  head({ clusterId, revision, time, appliedIndex }: BackupHeader, hasSettings = false): Buffer {
+  head({ clusterId, revision, time, appliedIndex }: BackupHeader, hasMetadata = false): Buffer {
     const header = JSON.stringify({ clusterId, revision, time, appliedIndex });
     const head = Buffer.from(
-      `${firstWords}${hasSettings ? formatVersions.withSettings : formatVersions.plain}\n${header}\n`,
+      `${magicPrefix}${hasMetadata ? formatVersions.withMetadata : formatVersions.plain}\n${header}\n`,
     );
-    this.#whole.update(head);
+    this.#fileHash.update(head);
     return head;
   }
 
@@ -51,15 +51,15 @@ export class BackupEncoder {
     );
   }
 
-  settings(settings: readonly PlainSetting[]): Buffer {
+  metadata(metadata: readonly PlainMetadataItem[]): Buffer {
     return this.#block(
-      blockKinds.settings,
-      settings.map(({ space, name, value }) => [settingSpaceCodes[space], name, value]),
+      blockKinds.metadata,
+      metadata.map(({ space, name, value }) => [metadataSpaceCodes[space], name, value]),
     );
   }
 
   end(): Buffer {
-    return this.#block(blockKinds.end, [this.#keys, this.#leases, this.#whole.copy().digest()]);
+    return this.#block(blockKinds.end, [this.#keys, this.#leases, this.#fileHash.copy().digest()]);
   }
 
   #block(kind: number, content: unknown): Buffer {
@@ -69,7 +69,7 @@ export class BackupEncoder {
     block.writeUInt32BE(payload.byteLength, 1);
     block.writeUInt32BE(checksumOf(kind, payload), 5);
     block.set(payload, blockHeadBytes);
-    this.#whole.update(block);
+    this.#fileHash.update(block);
     return block;
   }
 }

@@ -49,9 +49,9 @@ export interface BackupTotals {
 }
 
 /** Only a backup with cluster metadata has version 2, so earlier builds can read all others. */
-export const formatVersions = { plain: 1, withSettings: 2 } as const;
-export const firstWords = "balsa backup ";
-export const blockKinds = { keys: 0x6b, leases: 0x6c, settings: 0x73, end: 0x65 } as const;
+export const formatVersions = { plain: 1, withMetadata: 2 } as const;
+export const magicPrefix = "balsa backup ";
+export const blockKinds = { keys: 0x6b, leases: 0x6c, metadata: 0x73, end: 0x65 } as const;
 export const blockHeadBytes = 9;
 /** Bounds what a damaged length makes a reader allocate. A block ends with the first key above 64 KiB; a value has 8 MiB at most. */
 export const payloadBytesMax: number = 64 * 1024 * 1024;

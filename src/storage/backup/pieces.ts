@@ -4,14 +4,14 @@
  */
 
 import type { KeyItem } from "../../kv/rows/record.ts";
-import type { StateMoment } from "../../kv/state-view.ts";
+import type { ReadView } from "../../kv/state-view.ts";
 import { BackupEncoder } from "./encoder.ts";
 import type { BackupKey } from "./format.ts";
 
 /** How much is read, encoded and hashed in one step. The thread's other work waits for each step. */
 const step = { rowsMax: 256, bytesMax: 64 * 1024 };
-const leasesAtOnce = 512;
-const settingsAtOnce = 64;
+const leasesPerBlock = 512;
+const metadataItemsPerBlock = 64;
 const everything = { from: new Uint8Array(0), to: null };
 
 export interface BackupSource {
@@ -22,15 +22,15 @@ export interface BackupSource {
 }
 
 /** Yields the whole file in chunks. */
-export async function* backupPieces(
-  moment: StateMoment,
+export async function* backupChunks(
+  view: ReadView,
   { clusterId, withTokens }: BackupSource,
 ): AsyncGenerator<Buffer, void, void> {
-  const settings = moment.settings().filter(({ space }) => withTokens || space !== "tokens");
+  const metadataItems = view.metadata().filter(({ space }) => withTokens || space !== "tokens");
   const encoder = new BackupEncoder();
-  const { revision, appliedIndex } = moment;
-  yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, settings.length > 0);
-  const cursor = moment.range({ range: everything, order: "asc", revision, values: true });
+  const { revision, appliedIndex } = view;
+  yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, metadataItems.length > 0);
+  const cursor = view.range({ range: everything, order: "asc", revision, values: true });
   try {
     for (let isDone = false; !isDone; ) {
       const { items, done } = await cursor.next(step);
@@ -41,14 +41,14 @@ export async function* backupPieces(
     await cursor.close();
   }
   for (let after = 0; ; ) {
-    const leases = await moment.leases({ after, limit: leasesAtOnce });
+    const leases = await view.leases({ after, limit: leasesPerBlock });
     const last = leases.at(-1);
     if (last === undefined) break;
     yield encoder.leases(leases);
     after = last.leaseId;
   }
-  for (let at = 0; at < settings.length; at += settingsAtOnce)
-    yield encoder.settings(settings.slice(at, at + settingsAtOnce));
+  for (let at = 0; at < metadataItems.length; at += metadataItemsPerBlock)
+    yield encoder.metadata(metadataItems.slice(at, at + metadataItemsPerBlock));
   yield encoder.end();
 }
 

@@ -40,9 +40,9 @@ export class Source {
   offset = 0;
   readonly #name: string;
   readonly #chunks: AsyncIterator<Uint8Array>;
-  readonly #whole: Hash = createHash("sha256");
+  readonly #fileHash: Hash = createHash("sha256");
   /** Bytes that were read but not yet consumed. */
-  #ahead: Buffer = Buffer.alloc(0);
+  #buffered: Buffer = Buffer.alloc(0);
 
   private constructor({ name, size, read }: BackupStream) {
     this.#name = name;
@@ -55,42 +55,42 @@ export class Source {
     return new Source({ name: input, size: (await stat(input)).size, read: () => createReadStream(input) });
   }
 
-  refusal(what: string): BackupFormatError {
+  formatError(what: string): BackupFormatError {
     return new BackupFormatError(this.#name, what);
   }
 
   digest(): Buffer {
-    return this.#whole.copy().digest();
+    return this.#fileHash.copy().digest();
   }
 
   /** `start` is the offset of the block or line that the bytes belong to. */
-  async take(bytes: number, begun: number = this.offset): Promise<Buffer> {
+  async take(bytes: number, start: number = this.offset): Promise<Buffer> {
     const taken = await this.peek(bytes);
-    if (taken.byteLength < bytes) throw this.cutOff(begun);
-    this.#ahead = this.#ahead.subarray(bytes);
+    if (taken.byteLength < bytes) throw this.truncationError(start);
+    this.#buffered = this.#buffered.subarray(bytes);
     this.offset += bytes;
-    this.#whole.update(taken);
+    this.#fileHash.update(taken);
     return taken;
   }
 
   /** Returns the next bytes without consuming them; fewer only at the end. */
   async peek(bytes: number): Promise<Buffer> {
-    const parts: Uint8Array[] = [this.#ahead];
-    for (let filled = this.#ahead.byteLength; filled < bytes; ) {
+    const parts: Uint8Array[] = [this.#buffered];
+    for (let filled = this.#buffered.byteLength; filled < bytes; ) {
       const next = await this.#chunks.next();
       if (next.done === true) break;
       parts.push(next.value);
       filled += next.value.byteLength;
     }
-    if (parts.length > 1) this.#ahead = Buffer.concat(parts);
-    return this.#ahead.subarray(0, bytes);
+    if (parts.length > 1) this.#buffered = Buffer.concat(parts);
+    return this.#buffered.subarray(0, bytes);
   }
 
   /** Valid once `peek` has reached the end. */
-  cutOff(begun: number): BackupFormatError {
-    const end = this.offset + this.#ahead.byteLength;
-    const where = begun < end ? `, within what begins at byte ${begun}` : "";
-    return this.refusal(
+  truncationError(start: number): BackupFormatError {
+    const end = this.offset + this.#buffered.byteLength;
+    const where = start < end ? `, within what begins at byte ${start}` : "";
+    return this.formatError(
       `is incomplete: it ends at byte ${end}${where}. It was cut off, as by a full disk or a broken connection`,
     );
   }

@@ -35,11 +35,11 @@ const identityVersion = 2;
 /** The identity's format version in a directory whose log is still in LevelDB. */
 const identityVersionBeforeSegments = 1;
 const identityName = "identity.json";
-const withoutIdentity =
+const lostIdentityAdvice =
   "The directory cannot be used without it: move it away, and start the node with --join URL of a member, which resyncs it";
 
 /** How the directory's node became part of its cluster. */
-export type Beginning =
+export type NodeOrigin =
   | { readonly kind: "bootstrap" }
   /** `url` is where the node sends its join request, until it is a member. */
   | { readonly kind: "join"; readonly url: string; readonly learner: boolean };
@@ -54,7 +54,7 @@ export interface NodeIdentity {
 
 /** Identifies the node that a directory belongs to. */
 export interface DirectoryIdentity extends NodeIdentity {
-  readonly begin: Beginning;
+  readonly begin: NodeOrigin;
 }
 
 /** The real paths of a data directory's parts, whether or not they exist yet. */
@@ -87,16 +87,16 @@ export async function makeDataDirectory(path: string): Promise<string> {
  */
 export async function openDataDirectory(path: string, { nodeId }: { readonly nodeId: NodeId }): Promise<DataDirectory> {
   const root = await makeDataDirectory(path);
-  if ((await readIdentity(recoveryIn(root))) !== null) {
+  if ((await readIdentity(recoveryPathOf(root))) !== null) {
     throw new StartError(`a recovery of ${root} was interrupted: run balsa recover --data ${root} again`);
   }
   const identity = await readIdentity(root);
-  if (identity === null) await refuseOrphans(root);
+  if (identity === null) await rejectOrphanedData(root);
   if (identity !== null && identity.nodeId !== nodeId) {
     const mismatch = `${root} holds the data of node ${identity.nodeId}, not ${nodeId}`;
     throw new StartError(`${mismatch}: give ${nodeId} its own --data directory, or this one to ${identity.nodeId}`);
   }
-  return await layOut(root, identity);
+  return await resolveLayout(root, identity);
 }
 
 /**
@@ -104,19 +104,19 @@ export async function openDataDirectory(path: string, { nodeId }: { readonly nod
  * verify.
  */
 export async function readIdentity(root: string): Promise<DirectoryIdentity | null> {
-  return (await readOwner(root))?.identity ?? null;
+  return (await readIdentityFile(root))?.identity ?? null;
 }
 
 /**
  * The directory in which `balsa recover` prepares the new contents. While it holds an identity, no node starts on
  * `root`.
  */
-export function recoveryIn(root: string): string {
+export function recoveryPathOf(root: string): string {
   return join(root, "recovery");
 }
 
 /** Resolves the paths of all parts of the directory at this real path. */
-export async function layOut(root: string, identity: DirectoryIdentity | null): Promise<DataDirectory> {
+export async function resolveLayout(root: string, identity: DirectoryIdentity | null): Promise<DataDirectory> {
   return {
     path: root,
     logDirectory: await realPathIn(root, "log"),
@@ -147,7 +147,7 @@ export async function writeIdentity(directory: DataDirectory, identity: Director
 
 /** Replaces the directory's identity with that of another member. Durable when it resolves. */
 export async function replaceIdentity(directory: DataDirectory, identity: DirectoryIdentity): Promise<void> {
-  const version = (await readOwner(directory.path))?.formatVersion; // The version also gives the log's format.
+  const version = (await readIdentityFile(directory.path))?.formatVersion; // The version also gives the log's format.
   await writeFileDurably(join(directory.path, identityName), encodeIdentity(identity, version));
 }
 
@@ -159,7 +159,7 @@ export async function writeLostIdentity(root: string, identity: DirectoryIdentit
 
 /** Whether the directory at this real path still has the LevelDB log of an earlier build. */
 export async function hasLevelLog(root: string): Promise<boolean> {
-  return (await readOwner(root))?.formatVersion === identityVersionBeforeSegments;
+  return (await readIdentityFile(root))?.formatVersion === identityVersionBeforeSegments;
 }
 
 /**
@@ -167,9 +167,9 @@ export async function hasLevelLog(root: string): Promise<boolean> {
  * they open anything.
  */
 export async function declareSegments(root: string): Promise<void> {
-  const owner = await readOwner(root);
-  assert(owner !== null, "a directory that holds a log has an identity");
-  await writeFileDurably(join(root, identityName), encodeIdentity(owner.identity));
+  const identityFile = await readIdentityFile(root);
+  assert(identityFile !== null, "a directory that holds a log has an identity");
+  await writeFileDurably(join(root, identityName), encodeIdentity(identityFile.identity));
 }
 
 /**
@@ -209,7 +209,7 @@ async function realPathIn(root: string, name: string): Promise<string> {
 }
 
 /** Reads `identity.json`; null if it does not exist. */
-async function readOwner(root: string): Promise<Owner | null> {
+async function readIdentityFile(root: string): Promise<IdentityFile | null> {
   const file = join(root, identityName);
   let text: string;
   try {
@@ -223,20 +223,20 @@ async function readOwner(root: string): Promise<Owner | null> {
 }
 
 /** Rejects a directory that has data but no identity: treating it as new would hide a loss. */
-async function refuseOrphans(root: string): Promise<void> {
-  const orphan = await orphanIn(root);
+async function rejectOrphanedData(root: string): Promise<void> {
+  const orphan = await findDataPart(root);
   if (orphan !== undefined) {
-    throw new StartError(`${root} holds ${orphan} but no ${identityName}: its identity is lost. ${withoutIdentity}`);
+    throw new StartError(`${root} holds ${orphan} but no ${identityName}: its identity is lost. ${lostIdentityAdvice}`);
   }
 }
 
 /** The name of any part of a node's data that exists in `root`; undefined if there is none. */
-export async function orphanIn(root: string): Promise<string | undefined> {
+export async function findDataPart(root: string): Promise<string | undefined> {
   const present = await readdir(root);
   return ["log", "watermark", "begun", "state", "snapshots"].find((name) => present.includes(name));
 }
 
-interface Owner {
+interface IdentityFile {
   readonly formatVersion: number;
   readonly identity: DirectoryIdentity;
 }
@@ -244,30 +244,36 @@ interface Owner {
 function encodeIdentity(identity: DirectoryIdentity, formatVersion = identityVersion): Buffer {
   const { nodeId, clusterId, incarnation, begin } = identity;
   const contents = { formatVersion, nodeId, clusterId, incarnation, begin };
-  const whole = { ...contents, checksum: checksumOf(contents) };
-  return Buffer.from(`${JSON.stringify(whole, null, 2)}\n`);
+  const withChecksum = { ...contents, checksum: checksumOf(contents) };
+  return Buffer.from(`${JSON.stringify(withChecksum, null, 2)}\n`);
 }
 
-function parseIdentity(file: string, text: string): Owner {
+function parseIdentity(file: string, text: string): IdentityFile {
   const found = parseJsonObject(file, text);
   const { formatVersion, nodeId, clusterId, incarnation, begin } = found;
-  const known = [identityVersion, identityVersionBeforeSegments];
-  const isKnown = known.some((version) => version === formatVersion);
+  const knownVersions = [identityVersion, identityVersionBeforeSegments];
+  const isKnown = knownVersions.some((version) => version === formatVersion);
   const verifiesAs = (version: number): boolean =>
     found["checksum"] === checksumOf({ formatVersion: version, nodeId, clusterId, incarnation, begin });
   // If the checksum is that of a known version, only the number is damaged.
-  if (typeof formatVersion === "number" && !isKnown && !known.some(verifiesAs)) {
+  if (typeof formatVersion === "number" && !isKnown && !knownVersions.some(verifiesAs)) {
     throw new StartError(`${file} has format version ${formatVersion}, this node reads ${identityVersion}`);
   }
-  const isWhole = typeof nodeId === "string" && typeof clusterId === "string" && typeof incarnation === "string";
-  if (typeof formatVersion !== "number" || !isKnown || !isWhole || !isBeginning(begin) || !verifiesAs(formatVersion)) {
-    throw new StorageError(`${file} does not verify: its checksum differs. ${withoutIdentity}`);
+  const isComplete = typeof nodeId === "string" && typeof clusterId === "string" && typeof incarnation === "string";
+  if (
+    typeof formatVersion !== "number" ||
+    !isKnown ||
+    !isComplete ||
+    !isNodeOrigin(begin) ||
+    !verifiesAs(formatVersion)
+  ) {
+    throw new StorageError(`${file} does not verify: its checksum differs. ${lostIdentityAdvice}`);
   }
   return { formatVersion, identity: { nodeId, clusterId, incarnation, begin } };
 }
 
 /** A missing `learner` means a voter: a plain JavaScript program may have left it out. */
-function isBeginning(value: unknown): value is Beginning {
+function isNodeOrigin(value: unknown): value is NodeOrigin {
   if (typeof value !== "object" || value === null || !("kind" in value)) return false;
   if (value.kind === "bootstrap") return true;
   return value.kind === "join" && "url" in value && typeof value.url === "string";
@@ -278,10 +284,10 @@ function parseJsonObject(file: string, text: string): Readonly<Record<string, un
   try {
     value = JSON.parse(text);
   } catch (cause) {
-    throw new StorageError(`${file} does not verify: it is not JSON. ${withoutIdentity}`, { cause });
+    throw new StorageError(`${file} does not verify: it is not JSON. ${lostIdentityAdvice}`, { cause });
   }
   if (typeof value !== "object" || value === null) {
-    throw new StorageError(`${file} does not verify: it is not an object. ${withoutIdentity}`);
+    throw new StorageError(`${file} does not verify: it is not an object. ${lostIdentityAdvice}`);
   }
   return value as Readonly<Record<string, unknown>>;
 }

@@ -5,8 +5,14 @@
  */
 
 import { readFile } from "node:fs/promises";
-import type { BootWitness } from "../../raft/options.ts";
-import type { Start, WitnessRecord } from "../../raft/rollback/record.ts";
+import type { BootPeerRecords } from "../../raft/options.ts";
+import type {
+  CommittedTerm,
+  DurablePosition,
+  PeerRecord,
+  PeerRecords,
+  ProcessStart,
+} from "../../raft/rollback/record.ts";
 import { errorCode, writeFileDurably } from "../disk/files.ts";
 import { checksum } from "../log/record.ts";
 
@@ -18,16 +24,16 @@ const formatVersion = 1;
 const startsMax = 16;
 
 /** Where the log actor stores the peer records. */
-export interface WitnessStorage {
+export interface PeerRecordStorage {
   /**
    * Null if the records are missing, damaged, or from another directory. That is no error: the node only knows less.
    */
-  read(): Promise<WitnessRecord | null>;
+  read(): Promise<PeerRecords | null>;
   /** Replaces the stored records. Durable when it resolves. One call at a time. */
-  write(record: WitnessRecord): Promise<void>;
+  write(record: PeerRecords): Promise<void>;
 }
 
-export class WitnessFile implements WitnessStorage {
+export class PeerRecordFile implements PeerRecordStorage {
   readonly #path: string;
   readonly #incarnation: string;
 
@@ -36,15 +42,13 @@ export class WitnessFile implements WitnessStorage {
     this.#incarnation = incarnation;
   }
 
-  async write(record: WitnessRecord): Promise<void> {
-    const { start, startsBefore, floor, isSetBack, committedChange, committedTerms = [], witnessed } = record;
-    const kept = { start, startsBefore, floor, isSetBack, committedChange, committedTerms, witnessed };
-    const contents = { formatVersion, incarnation: this.#incarnation, ...kept };
-    const whole = { ...contents, checksum: checksumOf(contents) };
-    await writeFileDurably(this.#path, Buffer.from(`${JSON.stringify(whole, null, 2)}\n`));
+  async write(record: PeerRecords): Promise<void> {
+    const contents = { formatVersion, incarnation: this.#incarnation, ...toStored(record) };
+    const withChecksum = { ...contents, checksum: checksumOf(contents) };
+    await writeFileDurably(this.#path, Buffer.from(`${JSON.stringify(withChecksum, null, 2)}\n`));
   }
 
-  async read(): Promise<WitnessRecord | null> {
+  async read(): Promise<PeerRecords | null> {
     let text: string;
     try {
       text = await readFile(this.#path, "utf8");
@@ -52,24 +56,47 @@ export class WitnessFile implements WitnessStorage {
       if (errorCode(cause) === "ENOENT") return null;
       throw cause;
     }
-    const { checksum: found, ...contents } = objectOf(text);
-    if (found !== checksumOf(contents) || contents["incarnation"] !== this.#incarnation) return null;
+    const { checksum: storedChecksum, ...contents } = objectOf(text);
+    if (storedChecksum !== checksumOf(contents) || contents["incarnation"] !== this.#incarnation) return null;
     if (contents["formatVersion"] !== formatVersion) return null;
-    // The checksum matches, so this class wrote the file. Builds before the first release stored neither of these two
-    // fields.
-    return { startsBefore: [], committedChange: null, ...contents } as unknown as WitnessRecord;
+    // The checksum matches, so this class wrote the file.
+    return fromStored(contents as unknown as StoredRecords);
   }
 }
 
 /** The records with which a new process starts: the stored ones, with the next start number. */
-export function nextStart(before: WitnessRecord | null, token: number): BootWitness {
-  const start: Start = { number: (before?.start.number ?? 0) + 1, token };
-  if (before === null) {
-    return { start, startsBefore: [], floor: null, isSetBack: false, committedChange: null, witnessed: [] };
+export function nextStart(previous: PeerRecords | null, token: number): BootPeerRecords {
+  const start: ProcessStart = { number: (previous?.start.number ?? 0) + 1, token };
+  if (previous === null) {
+    return { start, startsBefore: [], voteFloor: null, isRolledBack: false, committedChange: null, peers: [] };
   }
-  const { floor, isSetBack, committedChange, committedTerms = [], witnessed } = before;
-  const startsBefore = [...before.startsBefore, before.start].slice(-startsMax);
-  return { start, startsBefore, floor, isSetBack, committedChange, committedTerms, witnessed };
+  const { voteFloor, isRolledBack, committedChange, committedTerms = [], peers } = previous;
+  const startsBefore = [...previous.startsBefore, previous.start].slice(-startsMax);
+  return { start, startsBefore, voteFloor, isRolledBack, committedChange, committedTerms, peers };
+}
+
+/** The records under the keys of `witness.json`, which never change. */
+interface StoredRecords {
+  readonly start: ProcessStart;
+  readonly startsBefore?: readonly ProcessStart[];
+  readonly floor: PeerRecords["voteFloor"];
+  readonly isSetBack: boolean;
+  readonly committedChange?: PeerRecords["committedChange"];
+  readonly committedTerms?: readonly CommittedTerm[];
+  readonly witnessed: readonly (Omit<PeerRecord, "durablePosition"> & { readonly reach: DurablePosition })[];
+}
+
+function toStored(records: PeerRecords): StoredRecords {
+  const { start, startsBefore, voteFloor, isRolledBack, committedChange, committedTerms = [], peers } = records;
+  const witnessed = peers.map(({ durablePosition, ...peer }) => ({ ...peer, reach: durablePosition }));
+  return { start, startsBefore, floor: voteFloor, isSetBack: isRolledBack, committedChange, committedTerms, witnessed };
+}
+
+function fromStored(stored: StoredRecords): PeerRecords {
+  // Builds before the first release stored neither `startsBefore` nor `committedChange`.
+  const { start, startsBefore = [], floor, isSetBack, committedChange = null, committedTerms = [], witnessed } = stored;
+  const peers = witnessed.map(({ reach, ...peer }) => ({ ...peer, durablePosition: reach }));
+  return { start, startsBefore, voteFloor: floor, isRolledBack: isSetBack, committedChange, committedTerms, peers };
 }
 
 function objectOf(text: string): Readonly<Record<string, unknown>> {

@@ -6,7 +6,7 @@
 
 import { statfs } from "node:fs/promises";
 import { isError } from "../../base/errors/caught.ts";
-import type { Room } from "../../raft/types.ts";
+import type { FreeSpace } from "../../raft/types.ts";
 
 export interface DiskSpace {
   /** Bytes available to an unprivileged user. */
@@ -88,7 +88,11 @@ export function reserveOf(totalBytes: number, { stateBytes, snapshotBytes }: Sta
  * Classifies the free space, with hysteresis: to leave `scarce` or `none`, it must exceed the threshold by a quarter of
  * `floorBytes`.
  */
-export function roomIn({ availableBytes }: DiskSpace, { reserveBytes, floorBytes }: Reserve, before: Room): Room {
+export function classifyFreeSpace(
+  { availableBytes }: DiskSpace,
+  { reserveBytes, floorBytes }: Reserve,
+  before: FreeSpace,
+): FreeSpace {
   const slack = floorBytes / 4;
   if (availableBytes < floorBytes + (before === "none" ? slack : 0)) return "none";
   return availableBytes < reserveBytes + (before === "ample" ? 0 : slack) ? "scarce" : "ample";

@@ -72,17 +72,17 @@ export async function makeDirectoryDurably(path: string): Promise<void> {
  */
 async function makeMissing(path: string): Promise<string | undefined> {
   try {
-    return (await makeLevel(path)) ? path : undefined;
+    return (await makeOneDirectory(path)) ? path : undefined;
   } catch (cause) {
     if (errorCode(cause) !== "ENOENT" || dirname(path) === path) throw cause;
   }
   const first = await makeMissing(dirname(path));
-  const isMade = await makeLevel(path);
+  const isMade = await makeOneDirectory(path);
   return first ?? (isMade ? path : undefined);
 }
 
 /** Creates one directory. Returns false if it already exists: another process may have just created it. */
-async function makeLevel(path: string): Promise<boolean> {
+async function makeOneDirectory(path: string): Promise<boolean> {
   try {
     await mkdir(path, privateDirectoryMode);
     return true;

@@ -18,7 +18,7 @@ const shortLogBytes = 64 * mebibyte;
 /** A put stores its value as the current record and in the history, next to the value that it replaced. */
 const stateBytesPerLogByte = 3;
 
-export interface Stored {
+export interface StoredSizes {
   /** The size of the current values. */
   readonly stateBytes: number;
   readonly historyBytes: number;
@@ -33,13 +33,13 @@ export interface Stored {
  * `spareBytes` is the free space beyond the reserve. As it shrinks, the snapshot comes earlier, before writes are
  * rejected.
  */
-export function logAllowanceOf({ stateBytes, historyBytes, logRecords }: Stored, spareBytes: number): number {
+export function logAllowanceOf({ stateBytes, historyBytes, logRecords }: StoredSizes, spareBytes: number): number {
   if (logRecords > allowanceRecordsMax) return 0;
-  const worthBytes = Math.max(historyBytes, (stateBytes + historyBytes) / 2);
-  return Math.max(0, Math.floor(Math.min(worthBytes, allowanceBytesMax, spareBytes / stateBytesPerLogByte)));
+  const breakEvenBytes = Math.max(historyBytes, (stateBytes + historyBytes) / 2);
+  return Math.max(0, Math.floor(Math.min(breakEvenBytes, allowanceBytesMax, spareBytes / stateBytesPerLogByte)));
 }
 
 /** How much larger the next snapshot may be because the log is long. */
-export function deferredBytesOf({ stateBytes, historyBytes, logBytes }: Stored): number {
+export function deferredBytesOf({ stateBytes, historyBytes, logBytes }: StoredSizes): number {
   return Math.min(stateBytes + historyBytes, stateBytesPerLogByte * Math.max(0, logBytes - shortLogBytes));
 }

@@ -99,15 +99,15 @@ async function runFlock(program: string, descriptor: number): Promise<Pick<Syste
       // System directories come first, because npm puts the programs of packages at the start of PATH.
       env: { PATH: ["/usr/bin:/bin", process.env["PATH"]].filter(Boolean).join(":") },
     });
-    let complaint = "";
+    let stderr = "";
     child.stderr?.on("data", (bytes: Buffer) => {
-      complaint += bytes.toString();
+      stderr += bytes.toString();
     });
     const [code, signal]: unknown[] = await once(child, "close");
     if (code === 0) return { weakness: null };
     // Both programs report a conflict with exit code 1 and no message.
-    if (code === 1 && complaint === "") return null;
-    return { weakness: `flock failed: ${complaint.trim() || String(signal ?? code)}` };
+    if (code === 1 && stderr === "") return null;
+    return { weakness: `flock failed: ${stderr.trim() || String(signal ?? code)}` };
   } catch (cause) {
     return { weakness: `the program flock cannot be run: ${messageOf(cause)}` };
   }

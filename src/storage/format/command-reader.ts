@@ -37,34 +37,34 @@ export class CommandReader extends CborReader {
 
   /** Skips one item with everything nested in it, without recursion. */
   skipItem(): void {
-    for (let left = 1; left > 0; left -= 1) {
+    for (let remaining = 1; remaining > 0; remaining -= 1) {
       const start = this.offset;
       this.readHead();
-      if (this.major === majorTypes.array) left += this.argument;
+      if (this.major === majorTypes.array) remaining += this.argument;
       else if (this.major === majorTypes.bytes) this.skipString(start);
       else if (this.major !== majorTypes.unsigned && this.major !== majorTypes.simple)
-        throw this.#wrong("of a known type");
+        throw this.#typeError("of a known type");
     }
   }
 
   /** Starts a list and returns its length. `errorMessage` is used if the item is not a list. */
-  list(refusal: string): number {
+  list(errorMessage: string): number {
     const length = this.tryArrayLength();
-    if (length < 0) throw new CommandFormatError(refusal);
+    if (length < 0) throw new CommandFormatError(errorMessage);
     this.#at = 0;
     return length;
   }
 
-  whole(): number {
-    const value = this.tryWhole();
-    if (value < 0) throw this.#wrong("a whole number");
+  uint(): number {
+    const value = this.tryUint();
+    if (value < 0) throw this.#typeError("a whole number");
     this.#at += 1;
     return value;
   }
 
   content(): Uint8Array {
     const content = this.tryBytes();
-    if (content === null) throw this.#wrong("bytes");
+    if (content === null) throw this.#typeError("bytes");
     this.#at += 1;
     return content;
   }
@@ -89,12 +89,12 @@ export class CommandReader extends CborReader {
   boolean(): boolean {
     this.readHead();
     const value = this.isSimple(simpleValues.true);
-    if (!value && !this.isSimple(simpleValues.false)) throw this.#wrong("true or false");
+    if (!value && !this.isSimple(simpleValues.false)) throw this.#typeError("true or false");
     this.#at += 1;
     return value;
   }
 
-  #wrong(expected: string): CommandFormatError {
+  #typeError(expected: string): CommandFormatError {
     return new CommandFormatError(`item ${this.#at} is not ${expected}`);
   }
 }

@@ -11,11 +11,11 @@
 import { CborWriter } from "../../base/cbor/cbor-writer.ts";
 import { asPlain } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
-import type { Command, Idempotency, Operation, Principal, SessionPlace } from "../../kv/command.ts";
+import type { Command, Idempotency, Operation, Principal, SessionPosition } from "../../kv/command.ts";
 import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumbersMax } from "../../kv/limits.ts";
 import { CommandFormatError, CommandLimitError, CommandReader, expectLength } from "./command-reader.ts";
-import { formOf, formOfOpcode, readSessionId } from "./operation.ts";
-import { readSettingName } from "./setting.ts";
+import { formatOf, formatOfOpcode, readSessionId } from "./operation.ts";
+import { readMetadataName } from "./setting.ts";
 
 export { CommandFormatError, CommandLimitError } from "./command-reader.ts";
 
@@ -28,11 +28,11 @@ const opcodes = {
   /** For a session write: session id, hash, write number and lowest awaited number. Since cluster version 3. */
   numbered: 33,
   /** Followed by the token's name and log index, then any of the above. Since cluster version 4. */
-  sent: 34,
+  authenticated: 34,
 } as const;
 /** Item counts: version, origin, sequence; opcode, name, index; opcode, key, hash; opcode, id, hash, two numbers. */
 const headItems = 3;
-const sentItems = 3;
+const authenticatedItems = 3;
 const keyedItems = 3;
 const numberedItems = 5;
 const originEnd = 2 ** 48;
@@ -42,38 +42,38 @@ const writer = new CborWriter(4096);
 
 /** Encodes into a pooled buffer, which must never be transferred. */
 export function encodeCommand({ origin, sequence, principal, idempotency, operation }: Command): Uint8Array {
-  const form = formOf(operation);
+  const format = formatOf(operation);
   writer.rewind();
-  const itemsBefore = headItems + (principal === undefined ? 0 : sentItems) + itemsOf(idempotency);
-  writer.writeArrayLength(itemsBefore + form.length);
-  writer.writeWhole(commandVersion);
-  writer.writeWhole(origin);
-  writer.writeWhole(sequence);
+  const itemsBefore = headItems + (principal === undefined ? 0 : authenticatedItems) + itemsOf(idempotency);
+  writer.writeArrayLength(itemsBefore + format.length);
+  writer.writeUint(commandVersion);
+  writer.writeUint(origin);
+  writer.writeUint(sequence);
   if (principal !== undefined) writePrincipal(principal);
   if (idempotency !== undefined) writeIdempotency(idempotency);
-  writer.writeWhole(form.opcode);
-  form.write(writer, operation);
+  writer.writeUint(format.opcode);
+  format.write(writer, operation);
   return writer.copyPooled();
 }
 
 function itemsOf(idempotency: Idempotency | undefined): number {
   if (idempotency === undefined) return 0;
-  return idempotency.place === undefined ? keyedItems : numberedItems;
+  return idempotency.position === undefined ? keyedItems : numberedItems;
 }
 
 function writePrincipal({ token, index }: Principal): void {
-  writer.writeWhole(opcodes.sent);
+  writer.writeUint(opcodes.authenticated);
   writer.writeBytes(token);
-  writer.writeWhole(index);
+  writer.writeUint(index);
 }
 
-function writeIdempotency({ key, requestHash, place }: Idempotency): void {
-  writer.writeWhole(place === undefined ? opcodes.keyed : opcodes.numbered);
+function writeIdempotency({ key, requestHash, position }: Idempotency): void {
+  writer.writeUint(position === undefined ? opcodes.keyed : opcodes.numbered);
   writer.writeBytes(key);
   writer.writeBytes(requestHash);
-  if (place === undefined) return;
-  writer.writeWhole(place.number);
-  writer.writeWhole(place.awaited);
+  if (position === undefined) return;
+  writer.writeUint(position.number);
+  writer.writeUint(position.awaited);
 }
 
 /**
@@ -97,27 +97,32 @@ export function decodeCommand(bytes: Uint8Array): Command {
 
 function readCommand(items: CommandReader): Command {
   const length = items.list("it is not an array");
-  const version = items.whole();
+  const version = items.uint();
   if (version !== commandVersion)
     throw new CommandFormatError(`its version is ${version}, this node knows ${commandVersion}`);
-  const origin = items.whole();
+  const origin = items.uint();
   if (origin >= originEnd) throw new CommandFormatError("its origin is out of range");
-  const sequence = items.whole();
+  const sequence = items.uint();
   if (sequence === 0) throw new CommandFormatError("its sequence is 0");
-  const opcode = items.whole();
-  if (opcode !== opcodes.sent) {
-    const { idempotency, operation } = readNamed(items, opcode, length, headItems);
+  const opcode = items.uint();
+  if (opcode !== opcodes.authenticated) {
+    const { idempotency, operation } = readIdempotentOperation(items, opcode, length, headItems);
     return idempotency === undefined ? { origin, sequence, operation } : { origin, sequence, idempotency, operation };
   }
-  const principal = { token: readSettingName(items), index: items.whole() };
-  return { origin, sequence, principal, ...readNamed(items, items.whole(), length, headItems + sentItems) };
+  const principal = { token: readMetadataName(items), index: items.uint() };
+  return {
+    origin,
+    sequence,
+    principal,
+    ...readIdempotentOperation(items, items.uint(), length, headItems + authenticatedItems),
+  };
 }
 
 /**
  * Reads the operation and its idempotency prefix, if any. `opcode` is item `itemsBefore` of the command's `length`
  * items.
  */
-function readNamed(
+function readIdempotentOperation(
   items: CommandReader,
   opcode: number,
   length: number,
@@ -127,7 +132,7 @@ function readNamed(
     return { operation: readOperation(items, opcode, length, itemsBefore) };
   }
   const idempotency = readIdempotency(items, opcode === opcodes.numbered);
-  return { idempotency, operation: readOperation(items, items.whole(), length, itemsBefore + itemsOf(idempotency)) };
+  return { idempotency, operation: readOperation(items, items.uint(), length, itemsBefore + itemsOf(idempotency)) };
 }
 
 function readIdempotency(items: CommandReader, isNumbered: boolean): Idempotency {
@@ -136,12 +141,12 @@ function readIdempotency(items: CommandReader, isNumbered: boolean): Idempotency
   if (requestHash.length !== requestHashBytes)
     throw new CommandFormatError(`its request hash has ${requestHash.length} bytes`);
   items.checkLimit("bytes in the idempotency key", key.length, idempotencyKeyBytesMax);
-  return isNumbered ? { key, requestHash, place: readPlace(items) } : { key, requestHash };
+  return isNumbered ? { key, requestHash, position: readSessionPosition(items) } : { key, requestHash };
 }
 
-function readPlace(items: CommandReader): SessionPlace {
-  const number = items.whole();
-  const awaited = items.whole();
+function readSessionPosition(items: CommandReader): SessionPosition {
+  const number = items.uint();
+  const awaited = items.uint();
   if (awaited === 0 || awaited > number)
     throw new CommandFormatError(`it is write ${number} of a session that awaits ${awaited}`);
   items.checkLimit("the number of a write in its session", number, sessionNumberMax);
@@ -151,7 +156,7 @@ function readPlace(items: CommandReader): SessionPlace {
 
 /** Reads what follows the opcode. The command's length must be `itemsBefore` plus the operation's length. */
 function readOperation(items: CommandReader, opcode: number, length: number, itemsBefore: number): Operation {
-  const form = formOfOpcode(opcode);
-  expectLength(length, itemsBefore + form.length);
-  return form.read(items);
+  const format = formatOfOpcode(opcode);
+  expectLength(length, itemsBefore + format.length);
+  return format.read(items);
 }

@@ -13,7 +13,7 @@ import type {
   NodeId,
   SnapshotMetadata,
 } from "../../raft/types.ts";
-import { addressOf, booleanOf, incarnationOf, listOf, nodeIdOf, recordOf, tupleOf, wholeOf, wordOf } from "./field.ts";
+import { addressOf, booleanOf, enumOf, incarnationOf, listOf, nodeIdOf, recordOf, tupleOf, uintOf } from "./field.ts";
 
 /** The most members in a cluster, including learners. */
 export const membersMax = 256;
@@ -24,20 +24,20 @@ const standings = ["voter", "learner"] as const;
 
 /** Parses a change as `packEntry` writes it: maps with exactly the fields of the type. */
 export function parseConfigurationChange(value: unknown): ConfigurationChange {
-  const raises = typeof value === "object" && value !== null && Object.hasOwn(value, "level");
-  const change = recordOf(value, ["steps", "transition", ...(raises ? ["level"] : [])], "change");
+  const hasClusterVersion = typeof value === "object" && value !== null && Object.hasOwn(value, "level");
+  const change = recordOf(value, ["steps", "transition", ...(hasClusterVersion ? ["level"] : [])], "change");
   const steps = listOf(change["steps"], "steps");
   if (steps.length > membersMax) throw new CodecError(`more than ${membersMax} steps`, 0);
   return {
     steps: steps.map(parseStep),
-    transition: wordOf(change["transition"], transitions, "transition"),
-    ...(raises ? { level: wholeOf(change["level"], "level") } : null),
+    transition: enumOf(change["transition"], transitions, "transition"),
+    ...(hasClusterVersion ? { level: uintOf(change["level"], "level") } : null),
   };
 }
 
 function parseStep(value: unknown): ConfigurationStep {
   const isMap = typeof value === "object" && value !== null && Object.hasOwn(value, "kind");
-  const kind = wordOf(isMap ? (value as { kind: unknown }).kind : undefined, stepKinds, "step");
+  const kind = enumOf(isMap ? (value as { kind: unknown }).kind : undefined, stepKinds, "step");
   if (kind === "remove") return parseRemoval(value as object);
   const step = recordOf(value, ["kind", "nodeId", "member"], "step");
   return { kind, nodeId: nodeIdOf(step.nodeId, "nodeId"), member: parseMember(step.member) };
@@ -61,7 +61,7 @@ function memberOf(fields: readonly unknown[]): Member {
     httpAddr: addressOf(httpAddr, "httpAddr"),
     raftAddr: addressOf(raftAddr, "raftAddr"),
     incarnation: incarnationOf(incarnation, "incarnation"),
-    standing: wordOf(standing, standings, "standing"),
+    standing: enumOf(standing, standings, "standing"),
   };
 }
 
@@ -110,7 +110,7 @@ export function configurationFromWire(value: unknown): Configuration {
     ...lists,
     autoLeave: booleanOf(autoLeave, "autoLeave"),
     members: Object.fromEntries(members),
-    ...(length > 6 ? { level: wholeOf(level, "level") } : null),
+    ...(length > 6 ? { level: uintOf(level, "level") } : null),
     ...(length > 7 ? { revoked: listOf(revoked, "revoked").map((id) => nodeIdOf(id, "revoked")) } : null),
   };
 }
@@ -133,9 +133,9 @@ export function snapshotToWire(snapshot: SnapshotMetadata): unknown {
 export function snapshotFromWire(value: unknown): SnapshotMetadata {
   const [lastIncludedIndex, lastIncludedTerm, lastIncludedTime, configuration] = tupleOf(value, 4, "snapshot");
   return {
-    lastIncludedIndex: wholeOf(lastIncludedIndex, "lastIncludedIndex"),
-    lastIncludedTerm: wholeOf(lastIncludedTerm, "lastIncludedTerm"),
-    lastIncludedTime: wholeOf(lastIncludedTime, "lastIncludedTime"),
+    lastIncludedIndex: uintOf(lastIncludedIndex, "lastIncludedIndex"),
+    lastIncludedTerm: uintOf(lastIncludedTerm, "lastIncludedTerm"),
+    lastIncludedTime: uintOf(lastIncludedTime, "lastIncludedTime"),
     configuration: configurationFromWire(configuration),
   };
 }

@@ -7,7 +7,7 @@
  */
 
 import { CborReader } from "../../base/cbor/cbor-reader.ts";
-import { CborWriter, headBytes, wholeBytes } from "../../base/cbor/cbor-writer.ts";
+import { CborWriter, headSize, uintSize } from "../../base/cbor/cbor-writer.ts";
 import { decode, decodeUntrusted, encode } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
@@ -58,24 +58,24 @@ export function encodeEntries(entries: readonly Entry[]): Uint8Array<ArrayBuffer
 
 /** Encodes the run into its own buffer, which is empty if there are no entries. */
 export function encodePacked(entries: readonly PackedEntry[]): Uint8Array<ArrayBuffer> {
-  return entries.length === 0 ? new Uint8Array(0) : encodePackedBehind(0, entries);
+  return entries.length === 0 ? new Uint8Array(0) : encodePackedWithPrefix(0, entries);
 }
 
 /** Encodes a run of at least one entry after `prefixBytes` bytes that the caller fills in. */
-export function encodePackedBehind(prefixBytes: number, entries: readonly PackedEntry[]): Uint8Array<ArrayBuffer> {
-  let bytes = prefixBytes + headBytes(entries.length);
+export function encodePackedWithPrefix(prefixBytes: number, entries: readonly PackedEntry[]): Uint8Array<ArrayBuffer> {
+  let bytes = prefixBytes + headSize(entries.length);
   for (const [term, time, type, payload] of entries) {
-    bytes += 1 + wholeBytes(term) + wholeBytes(time) + wholeBytes(type);
-    bytes += headBytes(payload.length) + payload.length;
+    bytes += 1 + uintSize(term) + uintSize(time) + uintSize(type);
+    bytes += headSize(payload.length) + payload.length;
   }
   const writer = new CborWriter(bytes);
   writer.skip(prefixBytes);
   writer.writeArrayLength(entries.length);
   for (const [term, time, type, payload] of entries) {
     writer.writeArrayLength(4);
-    writer.writeWhole(term);
-    writer.writeWhole(time);
-    writer.writeWhole(type);
+    writer.writeUint(term);
+    writer.writeUint(time);
+    writer.writeUint(type);
     writer.writeBytes(payload);
   }
   return writer.bytes;
@@ -88,9 +88,9 @@ export function decodePacked(bytes: Uint8Array): readonly PackedEntry[] {
   const entries: PackedEntry[] = [];
   if (bytes.length === 0) return entries;
   const reader = new CborReader(bytes);
-  for (let left = reader.readArrayLength(); left > 0; left -= 1) {
+  for (let remaining = reader.readArrayLength(); remaining > 0; remaining -= 1) {
     reader.readArrayLength();
-    entries.push([reader.readWhole(), reader.readWhole(), reader.readWhole(), reader.readBytes()]);
+    entries.push([reader.readUint(), reader.readUint(), reader.readUint(), reader.readBytes()]);
   }
   return entries;
 }
@@ -138,9 +138,9 @@ export function entriesFromPeer(bytes: Uint8Array, firstIndex: LogIndex, limits:
 function entryFromPeer(reader: CborReader, index: LogIndex): Entry {
   const start = reader.offset;
   if (reader.readArrayLength() !== 4) throw new CodecError("an entry is four fields", start);
-  const term = reader.readWhole();
-  const time = reader.readWhole();
-  const type = reader.readWhole() as EntryType;
+  const term = reader.readUint();
+  const time = reader.readUint();
+  const type = reader.readUint() as EntryType;
   const payload = reader.readBytes();
   switch (type) {
     case entryTypes.command:

@@ -11,61 +11,61 @@ import type { NodeId } from "../../raft/types.ts";
 const addressPattern = /^[A-Za-z0-9._:[\]%-]{0,320}$/;
 
 /** An integer from 0 to 2^53 - 1: a term, an index, a count. */
-export function wholeOf(value: unknown, name: string): number {
+export function uintOf(value: unknown, name: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value) && value >= 0) return value;
-  throw wrong(name, "a whole number from 0 to 2^53 - 1");
+  throw fieldError(name, "a whole number from 0 to 2^53 - 1");
 }
 
 /** An integer of either sign, for an id that the sender chose and that is only echoed. */
 export function integerOf(value: unknown, name: string): number {
   if (typeof value === "number" && Number.isSafeInteger(value)) return value;
-  throw wrong(name, "a whole number");
+  throw fieldError(name, "a whole number");
 }
 
 export function booleanOf(value: unknown, name: string): boolean {
   if (typeof value === "boolean") return value;
-  throw wrong(name, "true or false");
+  throw fieldError(name, "true or false");
 }
 
 export function bytesOf(value: unknown, name: string): Uint8Array {
   if (isBytes(value)) return value;
-  throw wrong(name, "a byte string");
+  throw fieldError(name, "a byte string");
 }
 
 export function listOf(value: unknown, name: string): readonly unknown[] {
   if (Array.isArray(value)) return value as readonly unknown[];
-  throw wrong(name, "a list");
+  throw fieldError(name, "a list");
 }
 
 /** A list of exactly `length` items. */
 export function tupleOf(value: unknown, length: number, name: string): readonly unknown[] {
   const list = listOf(value, name);
   if (list.length === length) return list;
-  throw wrong(name, `${length} items long`);
+  throw fieldError(name, `${length} items long`);
 }
 
 export function nodeIdOf(value: unknown, name: string): NodeId {
   if (isNodeId(value)) return value;
-  throw wrong(name, "a node id");
+  throw fieldError(name, "a node id");
 }
 
 /** `host:port` or empty. Only the characters are checked, not whether it can be dialled. */
 export function addressOf(value: unknown, name: string): string {
   if (typeof value === "string" && addressPattern.test(value)) return value;
-  throw wrong(name, "an address");
+  throw fieldError(name, "an address");
 }
 
 /** The id of a data directory; empty if not known yet. */
 export function incarnationOf(value: unknown, name: string): string {
   if (isIncarnation(value)) return value;
-  throw wrong(name, "an incarnation");
+  throw fieldError(name, "an incarnation");
 }
 
 /** One of the given strings. */
-export function wordOf<Word extends string>(value: unknown, words: readonly Word[], name: string): Word {
-  const word = words.find((each) => each === value);
-  if (word !== undefined) return word;
-  throw wrong(name, `one of ${words.join(", ")}`);
+export function enumOf<Choice extends string>(value: unknown, choices: readonly Choice[], name: string): Choice {
+  const choice = choices.find((each) => each === value);
+  if (choice !== undefined) return choice;
+  throw fieldError(name, `one of ${choices.join(", ")}`);
 }
 
 /** A map with exactly these fields. */
@@ -75,15 +75,15 @@ export function recordOf<Field extends string>(
   name: string,
 ): Readonly<Record<Field, unknown>> {
   if (typeof value !== "object" || value === null || Array.isArray(value) || isBytes(value)) {
-    throw wrong(name, "a map");
+    throw fieldError(name, "a map");
   }
   const keys = Object.keys(value);
   if (keys.length !== fields.length || !fields.every((field) => Object.hasOwn(value, field))) {
-    throw wrong(name, `a map of ${fields.join(", ")}`);
+    throw fieldError(name, `a map of ${fields.join(", ")}`);
   }
   return value as Readonly<Record<Field, unknown>>;
 }
 
-function wrong(name: string, expected: string): CodecError {
+function fieldError(name: string, expected: string): CodecError {
   return new CodecError(`${name} is not ${expected}`, 0);
 }

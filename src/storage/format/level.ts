@@ -4,20 +4,20 @@
  */
 
 import type { Command, Operation } from "../../kv/command.ts";
-import type { SettingSpace } from "../../kv/rows/keys.ts";
+import type { MetadataSpace } from "../../kv/rows/keys.ts";
 
 /**
  * The highest supported cluster version. Version 1 is what release 0.1 reads. Version 2 adds peer records. Version 3
  * adds write sessions and commands that expire many leases. Version 4 adds cluster metadata and commands that name
  * their token. docs/formats.md lists what version 5 adds.
  */
-export const levelMax = 5;
+export const clusterVersionMax = 5;
 
 /**
  * The first cluster version in which the log may hold each operation. A node stops on an operation that it does not
  * know.
  */
-export const operationLevels: Readonly<Record<Operation["kind"], number>> = {
+export const operationClusterVersions: Readonly<Record<Operation["kind"], number>> = {
   put: 1,
   delete: 1,
   putAll: 1,
@@ -34,14 +34,14 @@ export const operationLevels: Readonly<Record<Operation["kind"], number>> = {
 };
 
 /** Cache groups with `followCacheControl` or `passContentType`. An earlier release would silently ignore both. */
-export const groupOptionsLevel = 5;
+export const groupOptionsClusterVersion = 5;
 
 /** The cluster version that a metadata change needs. A null value is a deletion. */
-export function settingLevel({
+export function metadataClusterVersion({
   space,
   value,
 }: {
-  readonly space: SettingSpace;
+  readonly space: MetadataSpace;
   readonly value: Uint8Array | null;
 }): number {
   // Nodes write these documents with `JSON.stringify`, which adds no spaces and escapes every quote within a string.
@@ -49,19 +49,23 @@ export function settingLevel({
     space === "caches" &&
     value !== null &&
     /"(?:followCacheControl|passContentType)":true/.test(new TextDecoder().decode(value));
-  return hasGroupOptions ? groupOptionsLevel : operationLevels.setting;
+  return hasGroupOptions ? groupOptionsClusterVersion : operationClusterVersions.metadata;
 }
 
 /** The cluster version that an operation needs, given its content. */
-export function operationLevel(operation: Operation): number {
-  return operation.kind === "setting" ? settingLevel(operation) : operationLevels[operation.kind];
+export function operationClusterVersion(operation: Operation): number {
+  return operation.kind === "metadata" ? metadataClusterVersion(operation) : operationClusterVersions[operation.kind];
 }
 
 /** The cluster version that a command needs. Write numbers came with sessions, and tokens with metadata. */
-export function commandLevel({ operation, principal, idempotency }: Omit<Command, "origin" | "sequence">): number {
+export function commandClusterVersion({
+  operation,
+  principal,
+  idempotency,
+}: Omit<Command, "origin" | "sequence">): number {
   return Math.max(
-    operationLevel(operation),
-    idempotency?.place === undefined ? 1 : operationLevels.sessionOpen,
-    principal === undefined ? 1 : operationLevels.setting,
+    operationClusterVersion(operation),
+    idempotency?.position === undefined ? 1 : operationClusterVersions.sessionOpen,
+    principal === undefined ? 1 : operationClusterVersions.metadata,
   );
 }

@@ -9,22 +9,22 @@ import type { Condition, DueLease, KeyValue, Operation } from "../../kv/command.
 import { expiredLeasesMax, keepAliveLeasesMax, leaseTtlMsMax, leaseTtlMsMin, sessionIdBytes } from "../../kv/limits.ts";
 import { keyName } from "../../kv/rows/keys.ts";
 import { CommandFormatError, type CommandReader } from "./command-reader.ts";
-import { readSettingChange, writeSettingChange } from "./setting.ts";
+import { readMetadataChange, writeMetadataChange } from "./setting.ts";
 import { readRange, readTransaction, writeRange, writeTransaction } from "./transaction.ts";
 
 type OperationOf<Kind> = Extract<Operation, { readonly kind: Kind }>;
 
-export interface OperationForm<Of = Operation> {
+export interface OperationFormat<Value = Operation> {
   /** Below 32, and never reused. */
   readonly opcode: number;
   /** The number of items, including the opcode. */
   readonly length: number;
   /** `write` and `read` handle the items after the opcode. */
-  write(writer: CborWriter, operation: Of): void;
-  read(items: CommandReader): Of;
+  write(writer: CborWriter, operation: Value): void;
+  read(items: CommandReader): Value;
 }
 
-const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<Kind>> } = {
+const formats: { readonly [Kind in Operation["kind"]]: OperationFormat<OperationOf<Kind>> } = {
   put: {
     opcode: 1,
     length: 6,
@@ -33,7 +33,7 @@ const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<K
       kind: "put",
       key: items.key(),
       value: items.content(),
-      leaseId: items.whole(),
+      leaseId: items.uint(),
       condition: readCondition(items),
     }),
   },
@@ -73,7 +73,7 @@ const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<K
   leaseGrant: {
     opcode: 7,
     length: 2,
-    write: (writer, { ttlMs }) => writer.writeWhole(ttlMs),
+    write: (writer, { ttlMs }) => writer.writeUint(ttlMs),
     read: (items) => ({ kind: "leaseGrant", ttlMs: readTtl(items) }),
   },
   leaseKeepAlive: {
@@ -81,27 +81,27 @@ const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<K
     length: 2,
     write(writer, { leaseIds }) {
       writer.writeArrayLength(leaseIds.length);
-      for (const leaseId of leaseIds) writer.writeWhole(leaseId);
+      for (const leaseId of leaseIds) writer.writeUint(leaseId);
     },
     read: (items) => ({ kind: "leaseKeepAlive", leaseIds: readLeaseIds(items) }),
   },
   leaseRevoke: {
     opcode: 9,
     length: 2,
-    write: (writer, { leaseId }) => writer.writeWhole(leaseId),
-    read: (items) => ({ kind: "leaseRevoke", leaseId: items.whole() }),
+    write: (writer, { leaseId }) => writer.writeUint(leaseId),
+    read: (items) => ({ kind: "leaseRevoke", leaseId: items.uint() }),
   },
   leaseExpire: {
     opcode: 10,
     length: 3,
     write: writeDueLease,
-    read: (items) => ({ kind: "leaseExpire", leaseId: items.whole(), renewal: items.whole() }),
+    read: (items) => ({ kind: "leaseExpire", leaseId: items.uint(), renewal: items.uint() }),
   },
   compact: {
     opcode: 11,
     length: 2,
-    write: (writer, { revision }) => writer.writeWhole(revision),
-    read: (items) => ({ kind: "compact", revision: items.whole() }),
+    write: (writer, { revision }) => writer.writeUint(revision),
+    read: (items) => ({ kind: "compact", revision: items.uint() }),
   },
   sessionOpen: {
     opcode: 12,
@@ -121,13 +121,13 @@ const forms: { readonly [Kind in Operation["kind"]]: OperationForm<OperationOf<K
   metadata: {
     opcode: 14,
     length: 5,
-    write: writeSettingChange,
-    read: (items) => ({ kind: "setting", ...readSettingChange(items) }),
+    write: writeMetadataChange,
+    read: (items) => ({ kind: "metadata", ...readMetadataChange(items) }),
   },
 };
 
 /** A put that grants its own lease has the time to live instead of the lease id. */
-const putWithTtl: OperationForm<OperationOf<"put">> = {
+const putWithTtl: OperationFormat<OperationOf<"put">> = {
   opcode: 4,
   length: 6,
   write: writePut,
@@ -141,33 +141,33 @@ const putWithTtl: OperationForm<OperationOf<"put">> = {
   }),
 };
 
-const byOpcode = new Map<number, OperationForm>();
-for (const form of [...Object.values(forms), putWithTtl]) {
-  assert(form.opcode < 32 && !byOpcode.has(form.opcode), "an opcode has one meaning");
-  byOpcode.set(form.opcode, form);
+const byOpcode = new Map<number, OperationFormat>();
+for (const format of [...Object.values(formats), putWithTtl]) {
+  assert(format.opcode < 32 && !byOpcode.has(format.opcode), "an opcode has one meaning");
+  byOpcode.set(format.opcode, format);
 }
 
-export function formOf(operation: Operation): OperationForm {
-  return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : forms[operation.kind];
+export function formatOf(operation: Operation): OperationFormat {
+  return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : formats[operation.kind];
 }
 
 /** Throws `CommandFormatError` for an unknown opcode. */
-export function formOfOpcode(opcode: number): OperationForm {
-  const form = byOpcode.get(opcode);
-  if (form === undefined) throw new CommandFormatError(`its operation is ${opcode}`);
-  return form;
+export function formatOfOpcode(opcode: number): OperationFormat {
+  const format = byOpcode.get(opcode);
+  if (format === undefined) throw new CommandFormatError(`its operation is ${opcode}`);
+  return format;
 }
 
 function writePut(writer: CborWriter, { key, value, ttlMs, leaseId, condition }: OperationOf<"put">): void {
   writer.writeBytes(key);
   writer.writeBytes(value);
-  writer.writeWhole(ttlMs ?? leaseId);
+  writer.writeUint(ttlMs ?? leaseId);
   writeCondition(writer, condition);
 }
 
 function writeDueLease(writer: CborWriter, { leaseId, renewal }: DueLease): void {
-  writer.writeWhole(leaseId);
-  writer.writeWhole(renewal);
+  writer.writeUint(leaseId);
+  writer.writeUint(renewal);
 }
 
 export function readSessionId(items: CommandReader): Uint8Array {
@@ -177,7 +177,7 @@ export function readSessionId(items: CommandReader): Uint8Array {
 }
 
 function readTtl(items: CommandReader): number {
-  const ttlMs = items.whole();
+  const ttlMs = items.uint();
   if (ttlMs < leaseTtlMsMin)
     items.exceededLimit ??= `a time to live in ms: ${ttlMs}, and the minimum is ${leaseTtlMsMin}`;
   items.checkLimit("a time to live in ms", ttlMs, leaseTtlMsMax);
@@ -189,7 +189,7 @@ function readLeaseIds(items: CommandReader): readonly number[] {
   if (length === 0) throw new CommandFormatError("it keeps 0 leases alive");
   items.checkLimit("leases to keep alive", length, keepAliveLeasesMax);
   const leaseIds: number[] = [];
-  for (let left = length; left > 0; left -= 1) leaseIds.push(items.whole());
+  for (let remaining = length; remaining > 0; remaining -= 1) leaseIds.push(items.uint());
   return leaseIds;
 }
 
@@ -198,9 +198,9 @@ function readDueLeases(items: CommandReader): readonly DueLease[] {
   if (length === 0 || length % 2 !== 0) throw new CommandFormatError(`it ends ${length / 2} leases`);
   items.checkLimit("leases to expire", length / 2, expiredLeasesMax);
   const leases: DueLease[] = [];
-  for (let left = length; left > 0; left -= 2) {
-    const leaseId = items.whole();
-    leases.push({ leaseId, renewal: items.whole() });
+  for (let remaining = length; remaining > 0; remaining -= 2) {
+    const leaseId = items.uint();
+    leases.push({ leaseId, renewal: items.uint() });
   }
   return leases;
 }
@@ -211,7 +211,7 @@ function readPairs(items: CommandReader): readonly KeyValue[] {
   if (length === 0 || length % 2 !== 0) throw new CommandFormatError(notPairs);
   const pairs: KeyValue[] = [];
   const seen = new Set<string>();
-  for (let left = length; left > 0; left -= 2) {
+  for (let remaining = length; remaining > 0; remaining -= 2) {
     const key = items.key();
     seen.add(keyName(key));
     pairs.push({ key, value: items.content() });
@@ -226,13 +226,13 @@ const ifAbsent: Condition = { kind: "absent" };
 const ifPresent: Condition = { kind: "present" };
 
 function writeCondition(writer: CborWriter, condition: Condition): void {
-  writer.writeWhole(conditionCodes[condition.kind]);
-  writer.writeWhole(condition.kind === "modRevision" ? condition.revision : 0);
+  writer.writeUint(conditionCodes[condition.kind]);
+  writer.writeUint(condition.kind === "modRevision" ? condition.revision : 0);
 }
 
 function readCondition(items: CommandReader): Condition {
-  const code = items.whole() as (typeof conditionCodes)[Condition["kind"]];
-  const revision = items.whole();
+  const code = items.uint() as (typeof conditionCodes)[Condition["kind"]];
+  const revision = items.uint();
   if (code === conditionCodes.modRevision) return { kind: "modRevision", revision };
   if (revision !== 0) throw new CommandFormatError("its condition has a revision that it does not use");
   switch (code) {

@@ -4,37 +4,37 @@
  */
 
 import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
-import { settingNameBytesMax, settingValueBytesMax } from "../../kv/limits.ts";
-import { settingSpaceCodes, settingSpaces } from "../../kv/rows/keys.ts";
-import type { SettingChange } from "../../kv/setting.ts";
+import { metadataNameBytesMax, metadataValueBytesMax } from "../../kv/limits.ts";
+import { metadataSpaceCodes, metadataSpaces } from "../../kv/rows/keys.ts";
+import type { MetadataChange } from "../../kv/setting.ts";
 import { CommandFormatError, type CommandReader } from "./command-reader.ts";
 
 /** A higher code is the log index of the expected item, plus the length of this list. */
-const expectedCodes = ["any", "absent", "present"] as const satisfies readonly SettingChange["expected"][];
+const expectedCodes = ["any", "absent", "present"] as const satisfies readonly MetadataChange["expected"][];
 
-export function writeSettingChange(writer: CborWriter, { space, name, value, expected }: SettingChange): void {
-  writer.writeWhole(settingSpaceCodes[space]);
+export function writeMetadataChange(writer: CborWriter, { space, name, value, expected }: MetadataChange): void {
+  writer.writeUint(metadataSpaceCodes[space]);
   writer.writeBytes(name);
   if (value === null) writer.writeNull();
   else writer.writeBytes(value);
   const isIndex = typeof expected === "number";
-  writer.writeWhole(isIndex ? expectedCodes.length + expected : expectedCodes.indexOf(expected));
+  writer.writeUint(isIndex ? expectedCodes.length + expected : expectedCodes.indexOf(expected));
 }
 
-export function readSettingChange(items: CommandReader): SettingChange {
-  const code = items.whole();
-  const space = settingSpaces.find((each) => settingSpaceCodes[each] === code);
-  const name = readSettingName(items);
+export function readMetadataChange(items: CommandReader): MetadataChange {
+  const code = items.uint();
+  const space = metadataSpaces.find((each) => metadataSpaceCodes[each] === code);
+  const name = readMetadataName(items);
   const value = items.contentOrNull();
-  const expectedCode = items.whole();
+  const expectedCode = items.uint();
   const expected = expectedCodes[expectedCode] ?? expectedCode - expectedCodes.length;
   if (space === undefined) throw new CommandFormatError(`its setting is of kind ${code}`);
-  items.checkLimit("bytes in the stored form of the token or cache group", value?.length ?? 0, settingValueBytesMax);
+  items.checkLimit("bytes in the stored form of the token or cache group", value?.length ?? 0, metadataValueBytesMax);
   return { space, name, value, expected };
 }
 
-export function readSettingName(items: CommandReader): Uint8Array {
+export function readMetadataName(items: CommandReader): Uint8Array {
   const name = items.key();
-  items.checkLimit("UTF-8 bytes in the name", name.length, settingNameBytesMax);
+  items.checkLimit("UTF-8 bytes in the name", name.length, metadataNameBytesMax);
   return name;
 }

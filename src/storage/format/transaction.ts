@@ -49,13 +49,14 @@ function readNested(items: CommandReader, depth: number): Transaction {
   }
   expectLength(items.list("its transaction is not an array"), 3);
   const compares: Compare[] = [];
-  for (let left = items.list("its compares is not an array"); left > 0; left -= 1) compares.push(readCompare(items));
+  for (let remaining = items.list("its compares is not an array"); remaining > 0; remaining -= 1)
+    compares.push(readCompare(items));
   return { compares, success: readBranch(items, depth), failure: readBranch(items, depth) };
 }
 
 function readBranch(items: CommandReader, depth: number): TransactionOperation[] {
   const operations: TransactionOperation[] = [];
-  for (let left = items.list("a branch is not an array"); left > 0; left -= 1)
+  for (let remaining = items.list("a branch is not an array"); remaining > 0; remaining -= 1)
     operations.push(readOperation(items, depth));
   return operations;
 }
@@ -63,32 +64,32 @@ function readBranch(items: CommandReader, depth: number): TransactionOperation[]
 function writeCompare(writer: CborWriter, compare: Compare): void {
   writer.writeArrayLength(4);
   writer.writeBytes(compare.key);
-  writer.writeWhole(targets.indexOf(compare.target));
-  writer.writeWhole(compareOperators.indexOf(compare.operator));
+  writer.writeUint(targets.indexOf(compare.target));
+  writer.writeUint(compareOperators.indexOf(compare.operator));
   if (compare.target === "value") writer.writeBytes(compare.operand);
-  else writer.writeWhole(compare.operand);
+  else writer.writeUint(compare.operand);
 }
 
 function readCompare(items: CommandReader): Compare {
   expectLength(items.list("a compare is not an array"), 4);
   const key = items.key();
-  const target = targets[items.whole()];
-  const operator = compareOperators[items.whole()];
+  const target = targets[items.uint()];
+  const operator = compareOperators[items.uint()];
   if (target === undefined || operator === undefined) throw new CommandFormatError("a compare of an unknown kind");
   if (target === "value") return { key, target, operator, operand: items.content() };
-  return { key, target, operator, operand: items.whole() };
+  return { key, target, operator, operand: items.uint() };
 }
 
 function writeOperation(writer: CborWriter, operation: TransactionOperation): void {
   const opcode = opcodes[operation.kind];
   writer.writeArrayLength(lengths[opcode]);
-  writer.writeWhole(opcode);
+  writer.writeUint(opcode);
   switch (operation.kind) {
     case "put":
       writer.writeBytes(operation.key);
       writer.writeBytes(operation.value);
-      writer.writeWhole(operation.leaseId);
-      writer.writeWhole(operation.ttlMs);
+      writer.writeUint(operation.leaseId);
+      writer.writeUint(operation.ttlMs);
       return;
     case "get":
     case "delete":
@@ -97,7 +98,7 @@ function writeOperation(writer: CborWriter, operation: TransactionOperation): vo
     case "range":
       writeRange(writer, operation.range);
       writer.writeBoolean(operation.order === "desc");
-      writer.writeWhole(operation.limit);
+      writer.writeUint(operation.limit);
       writer.writeBoolean(operation.values);
       return;
     case "deleteRange":
@@ -111,7 +112,7 @@ function writeOperation(writer: CborWriter, operation: TransactionOperation): vo
 
 function readOperation(items: CommandReader, depth: number): TransactionOperation {
   const length = items.list("an operation is not an array");
-  const opcode = items.whole() as (typeof opcodes)[TransactionOperation["kind"]];
+  const opcode = items.uint() as (typeof opcodes)[TransactionOperation["kind"]];
   const expected: number | undefined = lengths[opcode];
   if (expected !== undefined) expectLength(length, expected);
   switch (opcode) {
@@ -120,15 +121,15 @@ function readOperation(items: CommandReader, depth: number): TransactionOperatio
         kind: "put",
         key: items.key(),
         value: items.content(),
-        leaseId: items.whole(),
-        ttlMs: items.whole(),
+        leaseId: items.uint(),
+        ttlMs: items.uint(),
       };
     case opcodes.get:
       return { kind: "get", key: items.key() };
     case opcodes.range: {
       const range = readRange(items);
       const order = items.boolean() ? "desc" : "asc";
-      const limit = items.whole();
+      const limit = items.uint();
       if (limit === 0) throw new CommandFormatError("a range of 0 items");
       items.checkLimit("items of a range", limit, rangeLimitMax);
       return { kind: "range", range, order, limit, values: items.boolean() };

@@ -20,7 +20,7 @@ const options = { writeBufferSize: 64 * 1024, cacheSize: 0, compression: false }
  *
  * Throws `StartError` if another process holds the lock. Error messages name `location`.
  */
-export async function lockDirectory(directory: string, place: string): Promise<() => Promise<void>> {
+export async function lockDirectory(directory: string, location: string): Promise<() => Promise<void>> {
   const open = async (): Promise<() => Promise<void>> => {
     await makeDirectoryDurably(directory);
     const level = new Level(directory, options);
@@ -30,7 +30,7 @@ export async function lockDirectory(directory: string, place: string): Promise<(
   try {
     return await open();
   } catch (cause) {
-    const failure = explainOpenFailure(place, cause);
+    const failure = explainOpenFailure(location, cause);
     if (failure instanceof StartError) throw failure;
   }
   try {
@@ -38,6 +38,6 @@ export async function lockDirectory(directory: string, place: string): Promise<(
     await destroyLevel(directory);
     return await open();
   } catch (cause) {
-    throw explainOpenFailure(place, cause);
+    throw explainOpenFailure(location, cause);
   }
 }

@@ -29,30 +29,30 @@ const zerosPerSync = 1024 * 1024;
 const zeros: Buffer = Buffer.alloc(64 * 1024);
 
 export class DiskLogFiles implements LogFiles {
-  readonly place: string;
+  readonly location: string;
   readonly #descriptors = new Map<string, number>();
 
   constructor(directory: string) {
-    this.place = directory;
+    this.location = directory;
   }
 
   async open(): Promise<readonly string[]> {
-    await makeDirectoryDurably(this.place);
+    await makeDirectoryDurably(this.location);
     // A killed process may have left directory entries unsynced.
-    await syncDirectory(this.place);
+    await syncDirectory(this.location);
     try {
-      return await readdir(this.place);
+      return await readdir(this.location);
     } catch (cause) {
-      throw failure(this.place, "read", cause);
+      throw failure(this.location, "read", cause);
     }
   }
 
   size(name: string): number {
-    return this.#on(name, "read", (descriptor) => fstatSync(descriptor).size);
+    return this.#withDescriptor(name, "read", (descriptor) => fstatSync(descriptor).size);
   }
 
   read(name: string, position: number, into: Buffer): number {
-    return this.#on(name, "read", (descriptor) => {
+    return this.#withDescriptor(name, "read", (descriptor) => {
       let filled = 0;
       for (;;) {
         const read = readSync(descriptor, into, filled, into.length - filled, position + filled);
@@ -63,7 +63,7 @@ export class DiskLogFiles implements LogFiles {
   }
 
   async create(name: string, bytes: number): Promise<void> {
-    const path = join(this.place, name);
+    const path = join(this.location, name);
     try {
       const file = await open(path, "w", privateFileMode);
       try {
@@ -81,17 +81,17 @@ export class DiskLogFiles implements LogFiles {
   }
 
   async write(name: string, position: number, bytes: Buffer): Promise<void> {
-    this.#on(name, "written", (descriptor) => {
+    this.#withDescriptor(name, "written", (descriptor) => {
       let written = 0;
       while (written < bytes.length) {
         written += writeSync(descriptor, bytes, written, bytes.length - written, position + written);
       }
     });
-    this.#on(name, "synced", fdatasyncSync);
+    this.#withDescriptor(name, "synced", fdatasyncSync);
   }
 
   async rename(from: string, to: string): Promise<void> {
-    await renameDurably(join(this.place, from), join(this.place, to));
+    await renameDurably(join(this.location, from), join(this.location, to));
     const descriptor = this.#descriptors.get(from);
     this.#descriptors.delete(from);
     if (descriptor !== undefined) this.#descriptors.set(to, descriptor);
@@ -101,7 +101,7 @@ export class DiskLogFiles implements LogFiles {
     const descriptor = this.#descriptors.get(name);
     this.#descriptors.delete(name);
     if (descriptor !== undefined) closeSync(descriptor);
-    await removeDurably(join(this.place, name));
+    await removeDurably(join(this.location, name));
   }
 
   close(): void {
@@ -109,20 +109,20 @@ export class DiskLogFiles implements LogFiles {
     this.#descriptors.clear();
   }
 
-  #on<Result>(name: string, done: string, call: (descriptor: number) => Result): Result {
+  #withDescriptor<Result>(name: string, verb: string, call: (descriptor: number) => Result): Result {
     try {
       let descriptor = this.#descriptors.get(name);
       if (descriptor === undefined) {
-        descriptor = openSync(join(this.place, name), "r+");
+        descriptor = openSync(join(this.location, name), "r+");
         this.#descriptors.set(name, descriptor);
       }
       return call(descriptor);
     } catch (cause) {
-      throw failure(join(this.place, name), done, cause);
+      throw failure(join(this.location, name), verb, cause);
     }
   }
 }
 
-function failure(path: string, done: string, cause: unknown): StorageError {
-  return new StorageError(`${path} cannot be ${done}: ${errorCode(cause)}`, { cause });
+function failure(path: string, verb: string, cause: unknown): StorageError {
+  return new StorageError(`${path} cannot be ${verb}: ${errorCode(cause)}`, { cause });
 }

@@ -18,12 +18,12 @@ export class DurableLog {
   readonly #storage: LogStorage;
   readonly #watermark: Watermark;
   /** The location that error messages name. */
-  readonly #place: string;
+  readonly #location: string;
 
-  constructor(storage: LogStorage, watermark: Watermark, place: string) {
+  constructor(storage: LogStorage, watermark: Watermark, location: string) {
     this.#storage = storage;
     this.#watermark = watermark;
-    this.#place = place;
+    this.#location = location;
   }
 
   /** Throws `StorageError` if the log does not verify or has lost acknowledged entries. */
@@ -42,9 +42,9 @@ export class DurableLog {
   /** Like `LogStorage.write`. The write may be acknowledged once this resolves. */
   async write(operations: readonly LogOperation[]): Promise<LogHead> {
     const before = this.#watermark.mark;
-    const kept = this.#storage.kept(operations);
-    if (isLower(kept, before.last) || operations.some(({ kind }) => kind === "reset")) {
-      this.#watermark.write({ last: kept, hardState: before.hardState });
+    const lastUnchanged = this.#storage.lastUnchanged(operations);
+    if (isLower(lastUnchanged, before.last) || operations.some(({ kind }) => kind === "reset")) {
+      this.#watermark.write({ last: lastUnchanged, hardState: before.hardState });
       await this.#watermark.sync();
     }
     const head = await this.#storage.write(operations);
@@ -74,12 +74,12 @@ export class DurableLog {
     const mark: Mark = { last: contents.last, hardState: contents.hardState };
     const found = await this.#watermark.open();
     if (found === null) {
-      if (!isNew(contents)) throw new StorageError(`${this.#place}: the watermark of this log is missing`);
+      if (!isNew(contents)) throw new StorageError(`${this.#location}: the watermark of this log is missing`);
       await this.#watermark.create(mark);
       return;
     }
     const loss = findLoss(found, contents);
-    if (loss !== null) throw new StorageError(`${this.#place}: this log has lost acknowledged entries: ${loss}`);
+    if (loss !== null) throw new StorageError(`${this.#location}: this log has lost acknowledged entries: ${loss}`);
     this.#watermark.write(mark);
     await this.#watermark.sync();
   }

@@ -40,11 +40,11 @@ export function destroyLevel(directory: string): Promise<void> {
 
 export class LevelLog {
   /** The directory, for error messages. */
-  readonly #place: string;
+  readonly #location: string;
   readonly #level: Level<Buffer, Buffer>;
 
-  private constructor(place: string, level: Level<Buffer, Buffer>) {
-    this.#place = place;
+  private constructor(location: string, level: Level<Buffer, Buffer>) {
+    this.#location = location;
     this.#level = level;
   }
 
@@ -97,7 +97,7 @@ export class LevelLog {
     const firstIndex = previous.index + 1;
     const isNext = key.equals(recordKey(lane, firstIndex));
     const fault = isNext ? findFault(previous, record) : "it is missing";
-    if (fault !== null) throw new StorageError(`${this.#place}: ${describeFault(firstIndex, fault)}`);
+    if (fault !== null) throw new StorageError(`${this.#location}: ${describeFault(firstIndex, fault)}`);
     return openRecord(record);
   }
 
@@ -109,8 +109,12 @@ export class LevelLog {
       const [stray] = await this.#level.keys({ ...lanes, limit: 1 }).all();
       if (stray === undefined) return null;
     }
-    const [currentTerm, votedFor] = this.#unseal(hardStateKey, hardState, "the row of term and vote");
-    const [lane, index, term, time, chainHash, snapshot] = this.#unseal(startKey, start, "the row of the log's start");
+    const [currentTerm, votedFor] = this.#decodeRow(hardStateKey, hardState, "the row of term and vote");
+    const [lane, index, term, time, chainHash, snapshot] = this.#decodeRow(
+      startKey,
+      start,
+      "the row of the log's start",
+    );
     return {
       hardState: { currentTerm: currentTerm as number, votedFor: votedFor as string | null },
       lane: lane as number,
@@ -125,12 +129,12 @@ export class LevelLog {
   }
 
   /** Verifies and decodes a row. Its version and checksum vouch for its shape. */
-  #unseal(key: Buffer, row: Buffer | undefined, what: string): readonly unknown[] {
-    if (row === undefined) throw new StorageError(`${this.#place}: ${what} is missing`);
+  #decodeRow(key: Buffer, row: Buffer | undefined, what: string): readonly unknown[] {
+    if (row === undefined) throw new StorageError(`${this.#location}: ${what} is missing`);
     const body = row.subarray(bodyOffset);
     const expected = checksum(Buffer.concat([key, body]));
     if (row[0] !== metaVersion || !expected.equals(row.subarray(checksumOffset, bodyOffset))) {
-      throw new StorageError(`${this.#place}: ${what} does not verify`);
+      throw new StorageError(`${this.#location}: ${what} does not verify`);
     }
     return decode(body) as readonly unknown[];
   }
@@ -141,8 +145,8 @@ function startingAt({ link, snapshot }: LogStart, hardState: HardState): readonl
   const { index: lastIndex, term } = link;
   const operations: LogOperation[] = [];
   if (snapshot !== null) {
-    const there = { lastIncludedIndex: lastIndex, lastIncludedTerm: term, lastIncludedTime: link.time };
-    if (lastIndex > 0) operations.push({ kind: "reset", snapshot: { ...snapshot, ...there } });
+    const atStart = { lastIncludedIndex: lastIndex, lastIncludedTerm: term, lastIncludedTime: link.time };
+    if (lastIndex > 0) operations.push({ kind: "reset", snapshot: { ...snapshot, ...atStart } });
     operations.push({ kind: "recordSnapshot", snapshot });
   }
   operations.push({ kind: "append", firstIndex: lastIndex + 1, entries: [], hardState, term, lastIndex });

@@ -35,7 +35,7 @@ export async function openLogDirectory(directory: string, root: string): Promise
   const release = await lockDirectory(join(directory, "in-use"), directory);
   const segments = join(directory, "segments");
   try {
-    if (await hasLevelLog(root)) await carryOver(directory, segments, root);
+    if (await hasLevelLog(root)) await migrateToSegments(directory, segments, root);
     await removeLevelLog(directory);
     return { files: new DiskLogFiles(segments), release };
   } catch (cause) {
@@ -47,7 +47,7 @@ export async function openLogDirectory(directory: string, root: string): Promise
 /**
  * Migrates a LevelDB log. It stays open, and so locked, until the identity has a version that earlier builds reject.
  */
-async function carryOver(directory: string, segments: string, root: string): Promise<void> {
+async function migrateToSegments(directory: string, segments: string, root: string): Promise<void> {
   const old = await LevelLog.open(directory);
   try {
     await removeDurably(segments);

@@ -11,7 +11,7 @@
  */
 export interface LogFiles {
   /** The directory's name in error messages. */
-  readonly place: string;
+  readonly location: string;
 
   /** Creates the directory if it is missing. Returns the names of its files, which are durable. */
   open(): Promise<readonly string[]>;
@@ -46,7 +46,7 @@ export class FileWindow {
   readonly #bytesPerRead: number;
   /** Whether the next chunk may overwrite the previous one. If so, a view is valid only until the next call. */
   readonly #isReused: boolean;
-  #piece: Buffer = Buffer.alloc(0);
+  #chunk: Buffer = Buffer.alloc(0);
   #name = "";
   #from = 0;
 
@@ -59,16 +59,16 @@ export class FileWindow {
   /** Returns fewer bytes only at the end of the file. */
   view(name: string, position: number, bytes: number): Buffer {
     const offset = position - this.#from;
-    if (name !== this.#name || offset < 0 || offset + bytes > this.#piece.byteLength) this.#load(name, position, bytes);
-    return this.#piece.subarray(position - this.#from, position - this.#from + bytes);
+    if (name !== this.#name || offset < 0 || offset + bytes > this.#chunk.byteLength) this.#load(name, position, bytes);
+    return this.#chunk.subarray(position - this.#from, position - this.#from + bytes);
   }
 
   #load(name: string, position: number, bytes: number): void {
     const wanted = Math.max(bytes, this.#bytesPerRead);
-    const whole = this.#piece.buffer;
-    const isFitting = this.#isReused && whole.byteLength >= wanted;
-    const piece = isFitting ? Buffer.from(whole, 0, wanted) : Buffer.allocUnsafeSlow(wanted);
-    this.#piece = piece.subarray(0, this.#files.read(name, position, piece));
+    const memory = this.#chunk.buffer;
+    const canReuse = this.#isReused && memory.byteLength >= wanted;
+    const chunk = canReuse ? Buffer.from(memory, 0, wanted) : Buffer.allocUnsafeSlow(wanted);
+    this.#chunk = chunk.subarray(0, this.#files.read(name, position, chunk));
     this.#name = name;
     this.#from = position;
   }

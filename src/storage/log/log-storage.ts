@@ -65,7 +65,7 @@ export interface LogStorage {
   open(): Promise<LogContents>;
 
   /** The last entry that these operations leave unchanged, or the log's start. */
-  kept(operations: readonly LogOperation[]): EntryId;
+  lastUnchanged(operations: readonly LogOperation[]): EntryId;
 
   /** All operations or none; durable when it resolves. One at a time. */
   write(operations: readonly LogOperation[]): Promise<LogHead>;

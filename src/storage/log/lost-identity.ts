@@ -10,10 +10,10 @@ import { join } from "node:path";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import {
   type DirectoryIdentity,
-  layOut,
-  orphanIn,
+  findDataPart,
   readIdentity,
-  recoveryIn,
+  recoveryPathOf,
+  resolveLayout,
   writeLostIdentity,
 } from "../directory/data-directory.ts";
 import { errorCode, isAccessible } from "../disk/files.ts";
@@ -26,7 +26,7 @@ import { decodeSlot, slotBytes } from "./watermark/mark.ts";
 export async function findLostIdentity(data: string): Promise<DirectoryIdentity | null> {
   if (!(await isIdentityLost(data))) return null;
   const root = await realpath(data);
-  const { watermarkFile } = await layOut(root, null);
+  const { watermarkFile } = await resolveLayout(root, null);
   const bytes = await readFile(watermarkFile).catch(() => Buffer.alloc(0));
   const slots = [];
   for (let from = 0; from < bytes.length; from += slotBytes) {
@@ -44,7 +44,7 @@ export async function restoreLostIdentity(data: string): Promise<boolean> {
   const identity = await findLostIdentity(data);
   if (identity === null) return false;
   const root = await realpath(data);
-  const { logDirectory } = await layOut(root, null);
+  const { logDirectory } = await resolveLayout(root, null);
   const [isLevel, isSegments] = [
     await isAccessible(join(logDirectory, "CURRENT")),
     await isAccessible(join(logDirectory, "segments")),
@@ -58,9 +58,9 @@ export async function restoreLostIdentity(data: string): Promise<boolean> {
 /** Whether `identity.json` is missing from a directory that holds data, or is damaged. */
 export async function isIdentityLost(data: string): Promise<boolean> {
   const root = await realpath(data).catch(() => null);
-  if (root === null || (await isAccessible(join(recoveryIn(root), "identity.json")))) return false;
+  if (root === null || (await isAccessible(join(recoveryPathOf(root), "identity.json")))) return false;
   try {
-    return (await readIdentity(root)) === null && (await orphanIn(root)) !== undefined;
+    return (await readIdentity(root)) === null && (await findDataPart(root)) !== undefined;
   } catch (cause) {
     // An unreadable file may be intact, and a file of a later version is not lost either.
     return cause instanceof StorageError && !/^E[A-Z]+$/.test(errorCode(cause.cause));

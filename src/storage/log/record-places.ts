@@ -14,9 +14,9 @@ export type Address = number;
  * replaced. Each record takes 16 bytes here: less than half of the smallest one on disk, and 16 KiB for 64 MiB of full
  * ones.
  */
-export class RecordPlaces {
+export class RecordAddresses {
   /** The first index of each record, ascending. */
-  #firsts: LogIndex[] = [];
+  #firstIndexes: LogIndex[] = [];
   /** Also ascending, because a replacement is written after what it replaces. */
   #addresses: Address[] = [];
   #lastIndex: LogIndex;
@@ -26,7 +26,7 @@ export class RecordPlaces {
   }
 
   get count(): number {
-    return this.#firsts.length;
+    return this.#firstIndexes.length;
   }
 
   /** The address of the first record; null if there is none. */
@@ -37,20 +37,20 @@ export class RecordPlaces {
   /** Adds a record whose last entry is `lastIndex`. */
   append(lastIndex: LogIndex, address: Address): void {
     assert(lastIndex > this.#lastIndex, "a record holds an entry");
-    this.#firsts.push(this.#lastIndex + 1);
+    this.#firstIndexes.push(this.#lastIndex + 1);
     this.#addresses.push(address);
     this.#lastIndex = lastIndex;
   }
 
   /** Sets the addresses of the records that were just written. The first of them may already be compacted. */
-  settle(addresses: readonly Address[]): void {
+  setLastAddresses(addresses: readonly Address[]): void {
     const count = Math.min(addresses.length, this.#addresses.length);
     this.#addresses.splice(this.#addresses.length - count, count, ...addresses.slice(addresses.length - count));
   }
 
   /** The first index of the record that holds the entry. */
   firstOf(index: LogIndex): LogIndex {
-    const first = this.#firsts[this.#positionOf(index)];
+    const first = this.#firstIndexes[this.#positionOf(index)];
     assert(first !== undefined && index <= this.#lastIndex, "a record holds every entry above the start");
     return first;
   }
@@ -59,7 +59,7 @@ export class RecordPlaces {
   addressOf(first: LogIndex): Address {
     const position = this.#positionOf(first);
     const address = this.#addresses[position];
-    assert(address !== undefined && this.#firsts[position] === first, "a record begins with the entry");
+    assert(address !== undefined && this.#firstIndexes[position] === first, "a record begins with the entry");
     return address;
   }
 
@@ -71,8 +71,8 @@ export class RecordPlaces {
   /** Drops the record that begins with `first` and all after it. */
   dropFrom(first: LogIndex): void {
     const position = this.#positionOf(first);
-    assert(this.#firsts[position] === first, "whole records are dropped");
-    this.#firsts.length = position;
+    assert(this.#firstIndexes[position] === first, "whole records are dropped");
+    this.#firstIndexes.length = position;
     this.#addresses.length = position;
     this.#lastIndex = first - 1;
   }
@@ -80,18 +80,18 @@ export class RecordPlaces {
   /** Moves the start up to `index`, where a record ends. */
   compact(index: LogIndex): void {
     assert(index === this.endAtOrBelow(index), "whole records are compacted");
-    const count = index === this.#lastIndex ? this.#firsts.length : this.#positionOf(index + 1);
-    this.#firsts = this.#firsts.slice(count);
+    const count = index === this.#lastIndex ? this.#firstIndexes.length : this.#positionOf(index + 1);
+    this.#firstIndexes = this.#firstIndexes.slice(count);
     this.#addresses = this.#addresses.slice(count);
   }
 
   /** The position of the last record that starts at or below `index`; -1 if there is none. */
   #positionOf(index: LogIndex): number {
     let from = 0;
-    let to = this.#firsts.length;
+    let to = this.#firstIndexes.length;
     while (from < to) {
       const middle = (from + to) >>> 1;
-      if ((this.#firsts[middle] ?? 0) <= index) from = middle + 1;
+      if ((this.#firstIndexes[middle] ?? 0) <= index) from = middle + 1;
       else to = middle;
     }
     return from - 1;

@@ -12,7 +12,7 @@
 import { hash } from "node:crypto";
 import { assert } from "../../base/errors/assert.ts";
 import type { ClusterTime, EntryId, LogIndex } from "../../raft/types.ts";
-import { decodePacked, encodePackedBehind, type PackedEntry } from "../format/entries.ts";
+import { decodePacked, encodePackedWithPrefix, type PackedEntry } from "../format/entries.ts";
 
 /** A checksum is a digest truncated to this many bytes. */
 export const checksumBytes = 16;
@@ -72,26 +72,26 @@ export function checksumText(bytes: Uint8Array): string {
 
 /** Splits the entries, in order, into runs that each fit one record. */
 export function splitRun(entries: readonly PackedEntry[]): readonly (readonly PackedEntry[])[] {
-  const pieces: (readonly PackedEntry[])[] = [];
+  const runs: (readonly PackedEntry[])[] = [];
   let from = 0;
   let bytes = 0;
   for (let at = 0; at < entries.length; at += 1) {
     const entryBytes = entryOverheadBytes + (entries[at]?.[3].length ?? 0);
     if (at > from && bytes + entryBytes > recordBytesMax) {
-      pieces.push(entries.slice(from, at));
+      runs.push(entries.slice(from, at));
       from = at;
       bytes = 0;
     }
     bytes += entryBytes;
   }
-  if (entries.length > 0) pieces.push(from === 0 ? entries : entries.slice(from));
-  return pieces;
+  if (entries.length > 0) runs.push(from === 0 ? entries : entries.slice(from));
+  return runs;
 }
 
 /** Encodes and hashes a record of one or more entries that follow `previous`. Payloads are copied. */
 export function sealRecord(previous: ChainPoint, entries: readonly PackedEntry[]): Buffer {
   assert(entries.length > 0, "a record holds an entry");
-  const record = Buffer.from(encodePackedBehind(runOffset, entries).buffer);
+  const record = Buffer.from(encodePackedWithPrefix(runOffset, entries).buffer);
   record[0] = recordVersion;
   writeU64(record, firstIndexOffset, previous.index + 1);
   record.set(previous.chainHash, chainHashOffset);

@@ -18,18 +18,18 @@ import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/rows/keys.
 import { emptyMeta, exchangeHash, type StateMeta } from "../../kv/rows/meta.ts";
 import { type EncodedRecord, encodeValue } from "../../kv/rows/record.ts";
 import type { Row } from "../../kv/rows/row.ts";
-import { type PlainSetting, rowsOfSettings } from "../../kv/setting.ts";
+import { type PlainMetadataItem, rowsOfMetadata } from "../../kv/setting.ts";
 import type { Configuration, EntryId, SnapshotMetadata } from "../../raft/types.ts";
 import {
   type BackupBlock,
   BackupFile,
   BackupFormatError,
   readBackup,
-  type WholeBackup,
+  type VerifiedBackup,
 } from "../backup/backup-file.ts";
 import type { BackupHeader, BackupKey, BackupLease, BackupTotals } from "../backup/format.ts";
 import type { BackupInput } from "../backup/source.ts";
-import { operationLevels, settingLevel } from "../format/level.ts";
+import { metadataClusterVersion, operationClusterVersions } from "../format/level.ts";
 import { snapshotStepBytes } from "../state/state-storage.ts";
 import type { SnapshotHeader } from "./format.ts";
 import type { SnapshotJobs } from "./jobs.ts";
@@ -39,7 +39,7 @@ import { type SnapshotRows, writeSnapshot } from "./write-snapshot.ts";
 
 /** The term of the restored state. The first leader is elected in the next term. */
 const firstTerm = 1;
-const nothing = new Uint8Array(0);
+const emptyValue = new Uint8Array(0);
 
 /** A lease from the backup, with its id in the new cluster. */
 interface RestoredLease {
@@ -87,34 +87,34 @@ class Renumbering {
 }
 
 /** What a full pass over a backup found. */
-export interface SurveyedBackup {
+export interface ScannedBackup {
   readonly input: BackupInput;
-  readonly whole: WholeBackup;
+  readonly verified: VerifiedBackup;
   /** The position of the new state. All earlier revisions count as compacted. */
   readonly meta: StateMeta;
   readonly renumbering: Renumbering;
   /** The cluster metadata to restore. */
-  readonly settings: readonly PlainSetting[];
+  readonly metadataItems: readonly PlainMetadataItem[];
   /** The number of tokens in the file, whether or not they are restored. */
   readonly tokens: number;
   /** The lowest cluster version that can read the new state. */
-  readonly level: number;
+  readonly clusterVersion: number;
 }
 
 /**
  * Reads and verifies the whole backup, and calls `onRead` after each block. Throws `BackupFormatError` for an invalid
  * file, and `StartError` if the clock is behind the backup.
  */
-export async function surveyBackup(
+export async function scanBackup(
   input: BackupInput,
   withTokens: boolean,
   onRead: (file: BackupFile) => void,
-): Promise<SurveyedBackup> {
+): Promise<ScannedBackup> {
   const nowMs = Date.now();
   const renumbering = new Renumbering(await readBackupHeader(input), nowMs);
-  const found: PlainSetting[] = [];
+  const found: PlainMetadataItem[] = [];
   let stateHash = 0;
-  const whole = await readBackup(input, (block, file) => {
+  const verified = await readBackup(input, (block, file) => {
     onRead(file);
     if (block.kind === "leases") for (const { leaseId } of block.leases) renumbering.lease(leaseId);
     else if (block.kind === "settings") found.push(...block.settings);
@@ -129,14 +129,22 @@ export async function surveyBackup(
       }
     }
   });
-  if (renumbering.leaseCount !== whole.leases)
+  if (renumbering.leaseCount !== verified.leases)
     throw new BackupFormatError(input, "is damaged: it lacks leases of its keys");
   // Only now is the header verified: a damaged revision must not be reported as a wrong clock.
-  requireClockAbove(whole, nowMs);
-  const settings = found.filter(({ space }) => withTokens || space !== "tokens");
+  requireClockAbove(verified, nowMs);
+  const metadataItems = found.filter(({ space }) => withTokens || space !== "tokens");
   const tokens = found.filter(({ space }) => space === "tokens").length;
-  const level = Math.max(operationLevels.put, ...settings.map(settingLevel));
-  return { input, whole, meta: metaOf(whole, renumbering, stateHash), renumbering, settings, tokens, level };
+  const clusterVersion = Math.max(operationClusterVersions.put, ...metadataItems.map(metadataClusterVersion));
+  return {
+    input,
+    verified,
+    meta: metaOf(verified, renumbering, stateHash),
+    renumbering,
+    metadataItems,
+    tokens,
+    clusterVersion,
+  };
 }
 
 async function readBackupHeader(input: BackupInput): Promise<BackupHeader> {
@@ -147,12 +155,12 @@ async function readBackupHeader(input: BackupInput): Promise<BackupHeader> {
 
 /** Writes the snapshot that the new cluster's log starts after. Durable when it resolves. */
 export async function restoreAsSnapshot(
-  survey: SurveyedBackup,
+  scanned: ScannedBackup,
   configuration: Configuration,
   snapshots: SnapshotDirectory,
   jobs: SnapshotJobs,
 ): Promise<SnapshotMetadata> {
-  const { meta } = survey;
+  const { meta } = scanned;
   const id: EntryId = { index: meta.appliedIndex, term: meta.appliedTerm };
   const metadata: SnapshotMetadata = {
     lastIncludedIndex: id.index,
@@ -161,10 +169,10 @@ export async function restoreAsSnapshot(
     configuration,
   };
   const header: SnapshotHeader = { metadata, meta };
-  const file = await BackupFile.open(survey.input);
+  const file = await BackupFile.open(scanned.input);
   try {
-    const path = snapshots.makingPath(id);
-    await writeSnapshot(path, header, new RestoredRows(file, survey, configuration), jobs, () => false);
+    const path = snapshots.temporaryPath(id);
+    await writeSnapshot(path, header, new RestoredRows(file, scanned, configuration), jobs, () => false);
     await snapshots.adopt(path, id);
     return metadata;
   } finally {
@@ -174,15 +182,15 @@ export async function restoreAsSnapshot(
 
 class RestoredRows implements SnapshotRows {
   readonly #blocks: AsyncGenerator<BackupBlock, BackupTotals, void>;
-  readonly #survey: SurveyedBackup;
-  #last: readonly Row[];
+  readonly #scanned: ScannedBackup;
+  #finalRows: readonly Row[];
 
-  constructor(file: BackupFile, survey: SurveyedBackup, configuration: Configuration) {
+  constructor(file: BackupFile, scanned: ScannedBackup, configuration: Configuration) {
     this.#blocks = file.blocks();
-    this.#survey = survey;
+    this.#scanned = scanned;
     const { key, value } = configurationRow(encode(configuration), crc32);
-    const settings = rowsOfSettings(survey.settings, survey.meta.appliedIndex, crc32);
-    this.#last = [{ key, value: value ?? nothing }, ...settings];
+    const metadataItems = rowsOfMetadata(scanned.metadataItems, scanned.meta.appliedIndex, crc32);
+    this.#finalRows = [{ key, value: value ?? emptyValue }, ...metadataItems];
   }
 
   async next(): Promise<readonly Row[]> {
@@ -190,29 +198,29 @@ class RestoredRows implements SnapshotRows {
     for (let bytes = 0; bytes < snapshotStepBytes; ) {
       const { done, value } = await this.#blocks.next();
       if (done === true) {
-        rows.push(...this.#last);
-        this.#last = [];
+        rows.push(...this.#finalRows);
+        this.#finalRows = [];
         break;
       }
       if (value.kind === "settings") continue;
-      const made =
+      const blockRows =
         value.kind === "keys"
-          ? value.keys.flatMap((key) => rowsOfKey(key, this.#survey.renumbering))
+          ? value.keys.flatMap((key) => rowsOfKey(key, this.#scanned.renumbering))
           : value.leases.flatMap((lease) => this.#rowsOfLease(lease));
-      for (const row of made) bytes += row.key.length + row.value.length;
-      rows.push(...made);
+      for (const row of blockRows) bytes += row.key.length + row.value.length;
+      rows.push(...blockRows);
     }
     return rows;
   }
 
   /** A restored lease gets its full time to live, counted from the start of the first leader's term. */
   #rowsOfLease({ leaseId, ttlMs, implicit }: BackupLease): readonly Row[] {
-    const { id, keys, bytes } = this.#survey.renumbering.lease(leaseId);
+    const { id, keys, bytes } = this.#scanned.renumbering.lease(leaseId);
     const key = leaseKey(id);
     const lease = { ttlMs, implicit, renewedTime: 0, renewal: 0, keys, bytes };
     return [
       { key, value: encodeLease(key, lease, crc32) },
-      { key: dueKey(ttlMs, id), value: nothing },
+      { key: dueKey(ttlMs, id), value: emptyValue },
     ];
   }
 }
@@ -221,7 +229,7 @@ function rowsOfKey(key: BackupKey, renumbering: Renumbering): readonly Row[] {
   const current = { key: currentKey(key.key), value: recordOf(key, renumbering).row };
   return key.leaseId === 0
     ? [current]
-    : [current, { key: attachmentKey(renumbering.lease(key.leaseId).id, key.key), value: nothing }];
+    : [current, { key: attachmentKey(renumbering.lease(key.leaseId).id, key.key), value: emptyValue }];
 }
 
 function recordOf(
@@ -238,11 +246,11 @@ function recordOf(
   return encodeValue(key, record, crc32);
 }
 
-function metaOf(whole: WholeBackup, renumbering: Renumbering, stateHash: number): StateMeta {
-  const revision = renumbering.revision(whole.revision);
+function metaOf(verified: VerifiedBackup, renumbering: Renumbering, stateHash: number): StateMeta {
+  const revision = renumbering.revision(verified.revision);
   return {
     ...emptyMeta,
-    ...{ appliedIndex: renumbering.lastIndex, appliedTerm: firstTerm, revision, stateHash, leases: whole.leases },
+    ...{ appliedIndex: renumbering.lastIndex, appliedTerm: firstTerm, revision, stateHash, leases: verified.leases },
     ...{ historyFrom: revision, compactedRevision: revision },
   };
 }

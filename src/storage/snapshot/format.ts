@@ -66,7 +66,7 @@ const magic = new TextEncoder().encode("BALSASNP");
 /**
  * Whether a row belongs in a snapshot. Batch rows and the meta row do not: they describe one node's copy of the state.
  */
-export function isCarried(rowKey: Uint8Array): boolean {
+export function isSnapshotRow(rowKey: Uint8Array): boolean {
   return rowKey[0] !== rowPrefixes.batch && rowKey[0] !== rowPrefixes.meta;
 }
 
@@ -105,7 +105,13 @@ export function headerBytesOf(fixedHead: Uint8Array): number {
 export function decodeHeader(header: Uint8Array): SnapshotHeader {
   const parts = decodedArray(header);
   const [index, term, time, configuration, row] = parts;
-  if (parts.length !== 5 || !isWhole(index) || !isWhole(term) || !isWhole(time) || !isConfiguration(configuration))
+  if (
+    parts.length !== 5 ||
+    !isNonNegativeInteger(index) ||
+    !isNonNegativeInteger(term) ||
+    !isNonNegativeInteger(time) ||
+    !isConfiguration(configuration)
+  )
     throw new SnapshotFormatError("its header is invalid");
   const meta = metaOf(row);
   if (meta.appliedIndex !== index || meta.appliedTerm !== term)
@@ -237,7 +243,7 @@ function metaOf(row: unknown): StateMeta {
   }
 }
 
-function isWhole(value: unknown): value is number {
+function isNonNegativeInteger(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 }
 

@@ -19,7 +19,7 @@ export interface IncomingChunk {
 }
 
 /** `offset` is where the next chunk starts. After a rejection, the sender starts again from 0. */
-export interface ChunkVerdict {
+export interface ChunkResult {
   readonly offset: number;
   readonly accepted: boolean;
 }
@@ -47,11 +47,11 @@ export class IncomingSnapshot {
   }
 
   /** Once the last chunk is accepted, the file is verified, durable, and named `.received`. */
-  async store(chunk: IncomingChunk): Promise<ChunkVerdict> {
+  async store(chunk: IncomingChunk): Promise<ChunkResult> {
     if (chunk.offset === 0) {
-      const kept = await this.#keptOf(chunk);
-      if (kept > 0) return { offset: kept, accepted: true };
-      await this.#begin(chunk);
+      const resumeOffset = await this.#resumeOffsetOf(chunk);
+      if (resumeOffset > 0) return { offset: resumeOffset, accepted: true };
+      await this.#startTransfer(chunk);
     }
     const transfer = this.#transfer;
     if (transfer === null || !isNext(transfer, chunk)) return { offset: 0, accepted: false };
@@ -80,7 +80,7 @@ export class IncomingSnapshot {
    * How many bytes of this same snapshot are already stored; 0 if it must start again. The complete file is verified at
    * the end.
    */
-  async #keptOf({ from, snapshot, bytes, last }: IncomingChunk): Promise<number> {
+  async #resumeOffsetOf({ from, snapshot, bytes, last }: IncomingChunk): Promise<number> {
     const transfer = this.#transfer;
     if (transfer === null || last || bytes.length === 0) return 0;
     if (!isNext(transfer, { from, snapshot, offset: transfer.offset })) return 0;
@@ -90,7 +90,7 @@ export class IncomingSnapshot {
     return stored.equals(bytes) ? transfer.offset : 0;
   }
 
-  async #begin({ from, snapshot }: IncomingChunk): Promise<void> {
+  async #startTransfer({ from, snapshot }: IncomingChunk): Promise<void> {
     await this.close();
     const id = { index: snapshot.lastIncludedIndex, term: snapshot.lastIncludedTerm };
     const path = this.#directory.incomingPath(id);
@@ -103,14 +103,14 @@ export class IncomingSnapshot {
     };
   }
 
-  async #finish(transfer: Transfer): Promise<ChunkVerdict> {
+  async #finish(transfer: Transfer): Promise<ChunkResult> {
     this.#transfer = null;
     const { file, path, id } = transfer;
     await orStorageError(`cannot write ${path}`, () => file.sync());
     await file.close();
     const { header } = await this.#jobs.inspectSnapshot(path);
-    const isAsked = header?.metadata.lastIncludedIndex === id.index && header.metadata.lastIncludedTerm === id.term;
-    if (!isAsked) {
+    const isExpected = header?.metadata.lastIncludedIndex === id.index && header.metadata.lastIncludedTerm === id.term;
+    if (!isExpected) {
       await removeDurably(path);
       return { offset: 0, accepted: false };
     }

@@ -22,7 +22,7 @@ import {
   trailerRestBytes,
 } from "./format.ts";
 
-const deflateAside = promisify(deflateRaw);
+const deflateAsync = promisify(deflateRaw);
 /** The size of zlib's output buffers. */
 const deflatedChunkBytes = 128 * 1024;
 
@@ -44,7 +44,7 @@ export interface Inspection {
  * Level 1: on base64 text and JSON, level 6 saved half a percent more for 10 to 30 % more time.
  */
 export async function deflateBlock(rows: Uint8Array): Promise<DeflatedBlock> {
-  const deflated = await deflateAside(rows, { level: 1, chunkSize: deflatedChunkBytes });
+  const deflated = await deflateAsync(rows, { level: 1, chunkSize: deflatedChunkBytes });
   return { deflated, digest: digestOf(deflated) };
 }
 
@@ -71,7 +71,7 @@ export function inspectSnapshot(path: string): Inspection {
 }
 
 function inspect(file: number): SnapshotHeader {
-  const whole = createHash("sha256");
+  const fileHash = createHash("sha256");
   let offset = 0;
   const take = (bytes: number): Uint8Array => {
     const taken = new Uint8Array(bytes);
@@ -86,7 +86,7 @@ function inspect(file: number): SnapshotHeader {
 
   const fixedHead = take(fixedHeadBytes);
   const header = take(headerBytesOf(fixedHead));
-  whole.update(fixedHead).update(header);
+  fileHash.update(fixedHead).update(header);
   let blocks = 0;
   let rows = 0;
   for (;;) {
@@ -98,13 +98,13 @@ function inspect(file: number): SnapshotHeader {
     const head = decodeBlockHead(headBytes);
     if (!isSame(digestOf(take(head.deflatedBytes)), head.digest))
       throw new SnapshotFormatError(`the checksum of block ${blocks + 1} is wrong`);
-    whole.update(headBytes);
+    fileHash.update(headBytes);
     blocks++;
     rows += head.rows;
   }
   const rest = take(trailerRestBytes);
   const totals = encodeTotals({ blocks, rows });
-  const digest = whole.update(totals).digest();
+  const digest = fileHash.update(totals).digest();
   if (!isSame(totals.subarray(4), rest.subarray(0, 12)) || !isSame(digest, rest.subarray(12)))
     throw new SnapshotFormatError("the checksum of the file is wrong");
   if (readSync(file, new Uint8Array(1), 0, 1, offset) !== 0) throw new SnapshotFormatError("bytes follow its end");

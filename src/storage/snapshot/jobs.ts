@@ -35,15 +35,15 @@ export class PoolJobs implements SnapshotJobs {
   readonly deflateBlock: SnapshotJobs["deflateBlock"] = deflateBlock;
 
   inflateBlock(head: BlockHead, deflated: Uint8Array): Promise<Uint8Array> {
-    return this.#running().run({ head, deflated }, { name: "inflateBlock" });
+    return this.#getPool().run({ head, deflated }, { name: "inflateBlock" });
   }
 
   inspectSnapshot(path: string): Promise<Inspection> {
-    return this.#running().run(path, { name: "inspectSnapshot" });
+    return this.#getPool().run(path, { name: "inspectSnapshot" });
   }
 
   inspectTable(path: string): Promise<string | null> {
-    return this.#running().run(path, { name: "inspectTable" });
+    return this.#getPool().run(path, { name: "inspectTable" });
   }
 
   /** Rejects the jobs that are still running. */
@@ -52,7 +52,7 @@ export class PoolJobs implements SnapshotJobs {
     this.#pool = null;
   }
 
-  #running(): Piscina {
+  #getPool(): Piscina {
     this.#pool ??= new Piscina({
       filename: this.#entry,
       minThreads: 0,

@@ -26,9 +26,9 @@ export interface ReadChunk {
 const filePattern = /^(\d{1,16})-(\d{1,16})\.snap$/;
 const receivedPattern = /^(\d{1,16})-(\d{1,16})\.received$/;
 const leftoverPattern = /^(making|incoming)-|\.tmp$/;
-const filesKept = 2;
+const retainedFilesMax = 2;
 /** The core installs the latest one or none. Older ones only wait for the commit index to pass them. */
-const receivedFilesKept = 4;
+const receivedFilesMax = 4;
 
 export class SnapshotDirectory {
   readonly path: string;
@@ -37,13 +37,13 @@ export class SnapshotDirectory {
   /** The newest snapshot that this process has taken. The log is told to record it as soon as it has its final name. */
   #adopted: EntryId | null = null;
   /** Snapshots that an earlier process received. The log may start after one of them. */
-  #leftByEarlier: readonly EntryId[];
+  #receivedEarlier: readonly EntryId[];
   /** Snapshots that this process has received and not installed, in order of arrival. */
   #arrived: readonly EntryId[] = [];
 
-  private constructor(path: string, leftByEarlier: readonly EntryId[]) {
+  private constructor(path: string, receivedEarlier: readonly EntryId[]) {
     this.path = path;
-    this.#leftByEarlier = leftByEarlier;
+    this.#receivedEarlier = receivedEarlier;
   }
 
   /** Creates the directory if it is missing, and removes unfinished files. */
@@ -63,7 +63,7 @@ export class SnapshotDirectory {
   }
 
   /** The temporary path of a snapshot that this node is writing. */
-  makingPath(id: EntryId): string {
+  temporaryPath(id: EntryId): string {
     return join(this.path, `making-${id.index}-${id.term}`);
   }
 
@@ -97,31 +97,31 @@ export class SnapshotDirectory {
     await renameDurably(temporary, this.pathOf(id));
     this.#recorded = this.#adopted ?? this.#recorded;
     this.#adopted = id;
-    await this.#removeOvertaken(id);
+    await this.#removeObsolete(id);
   }
 
   /** Renames a verified, synced snapshot from a leader to its `.received` name. Durable when it resolves. */
   async receive(temporary: string, id: EntryId): Promise<void> {
     await renameDurably(temporary, this.receivedPath(id));
-    const isOther = (known: EntryId): boolean => !isSame(known, id);
-    this.#leftByEarlier = this.#leftByEarlier.filter(isOther);
+    const isOther = (other: EntryId): boolean => !isSame(other, id);
+    this.#receivedEarlier = this.#receivedEarlier.filter(isOther);
     const arrived = [...this.#arrived.filter(isOther), id];
-    this.#arrived = arrived.slice(-receivedFilesKept);
-    for (const old of arrived.slice(0, -receivedFilesKept)) await removeDurably(this.receivedPath(old));
+    this.#arrived = arrived.slice(-receivedFilesMax);
+    for (const old of arrived.slice(0, -receivedFilesMax)) await removeDurably(this.receivedPath(old));
   }
 
   /**
    * Call it once the log starts after `id`: a `.received` file becomes a `.snap`. Returns its path. Durable when it
    * resolves.
    */
-  async takeOn(id: EntryId): Promise<string> {
+  async promote(id: EntryId): Promise<string> {
     const received = await listFiles(this.path, receivedPattern);
-    if (received.some((known) => isSame(known, id))) await renameDurably(this.receivedPath(id), this.pathOf(id));
+    if (received.some((other) => isSame(other, id))) await renameDurably(this.receivedPath(id), this.pathOf(id));
     this.#recorded = id;
     this.#adopted = null;
-    this.#leftByEarlier = this.#leftByEarlier.filter((known) => !isSame(known, id));
-    this.#arrived = this.#arrived.filter((known) => !isSame(known, id));
-    await this.#removeOvertaken(id);
+    this.#receivedEarlier = this.#receivedEarlier.filter((other) => !isSame(other, id));
+    this.#arrived = this.#arrived.filter((other) => !isSame(other, id));
+    await this.#removeObsolete(id);
     return this.pathOf(id);
   }
 
@@ -131,14 +131,14 @@ export class SnapshotDirectory {
    */
   async keepRecorded(id: EntryId | null): Promise<void> {
     this.#recorded = this.#recorded ?? id;
-    const stale = this.#leftByEarlier;
-    this.#leftByEarlier = [];
+    const stale = this.#receivedEarlier;
+    this.#receivedEarlier = [];
     for (const old of stale) await removeDurably(this.receivedPath(old));
   }
 
   /** Removes old snapshots. The state has reached `id`, so the core installs nothing at or below it. */
-  async #removeOvertaken(id: EntryId): Promise<void> {
-    for (const old of (await this.list()).slice(filesKept)) {
+  async #removeObsolete(id: EntryId): Promise<void> {
+    for (const old of (await this.list()).slice(retainedFilesMax)) {
       if (this.#recorded === null || !isSame(old, this.#recorded)) await removeDurably(this.pathOf(old));
     }
     for (const old of await listFiles(this.path, receivedPattern)) {

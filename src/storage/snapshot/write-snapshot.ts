@@ -13,7 +13,7 @@ import {
   encodeBlockHead,
   encodeHead,
   encodeTotals,
-  isCarried,
+  isSnapshotRow,
   PackedRows,
   type SnapshotHeader,
 } from "./format.ts";
@@ -90,7 +90,7 @@ async function writeBlocks(
       const read = await rows.next();
       if (read.length === 0) break;
       for (const row of read) {
-        if (!isCarried(row.key)) continue;
+        if (!isSnapshotRow(row.key)) continue;
         block.add(row);
         if (block.byteLength < blockBytesTarget) continue;
         deflate();
@@ -108,7 +108,7 @@ async function writeBlocks(
 
 class SnapshotWriter {
   readonly #file: FileHandle;
-  readonly #whole = createHash("sha256");
+  readonly #fileHash = createHash("sha256");
   #bytes = 0;
   #blocks = 0;
   #rows = 0;
@@ -119,7 +119,7 @@ class SnapshotWriter {
 
   async writeHead(header: SnapshotHeader): Promise<void> {
     const head = encodeHead(header);
-    this.#whole.update(head);
+    this.#fileHash.update(head);
     await this.#write(head);
   }
 
@@ -130,7 +130,7 @@ class SnapshotWriter {
     const { deflated, digest } = await block.deflating;
     const sizes = { deflatedBytes: deflated.byteLength, inflatedBytes: rows.byteLength, rows: rows.count };
     const head = encodeBlockHead({ ...sizes, digest });
-    this.#whole.update(head);
+    this.#fileHash.update(head);
     this.#blocks++;
     this.#rows += rows.count;
     await this.#write(head);
@@ -142,7 +142,7 @@ class SnapshotWriter {
   async writeTrailer(): Promise<number> {
     const totals = encodeTotals({ blocks: this.#blocks, rows: this.#rows });
     await this.#write(totals);
-    await this.#write(this.#whole.update(totals).digest());
+    await this.#write(this.#fileHash.update(totals).digest());
     return this.#bytes;
   }
 

@@ -12,14 +12,14 @@ import { afterRevision, compareBytes, historyKey, rangeOf, rowPrefixes } from ".
 import type { StateStorage } from "./state-storage.ts";
 
 /** A row storage whose disk usage can be measured and reclaimed. */
-export interface SpacedRows extends Pick<StateStorage, "write"> {
+export interface ReclaimableRows extends Pick<StateStorage, "write"> {
   /** The total size of all rows written through this handle. */
   readonly writtenBytes: number;
   /**
    * The approximate size on disk of the rows in [from, to), including deleted ones. Rows that are still in memory do
    * not count.
    */
-  filedBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
+  diskBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
   /**
    * Merges the tables with keys in [from, to). That removes deleted rows, unless an open LevelDB snapshot still sees
    * them.
@@ -27,7 +27,7 @@ export interface SpacedRows extends Pick<StateStorage, "write"> {
   reclaim(from: Uint8Array, to: Uint8Array): Promise<void>;
 }
 
-export interface SpaceBounds {
+export interface ReclaimLimits {
   /** Smaller amounts are not reclaimed. */
   readonly bytesMin: number;
   /** The most bytes on disk that one step merges. */
@@ -37,7 +37,7 @@ export interface SpaceBounds {
 }
 
 /** A step of 32 MiB took at most 190 ms. Meanwhile a synced log write took at most 5 ms, and a state batch 24 ms. */
-export const spaceBounds: SpaceBounds = {
+export const defaultReclaimLimits: ReclaimLimits = {
   bytesMin: 16 * 1024 * 1024,
   stepBytesMax: 32 * 1024 * 1024,
   busyBytesMin: 16 * 1024 * 1024,
@@ -50,16 +50,16 @@ export const spaceBounds: SpaceBounds = {
 const halvingsMax = 64;
 
 /** `later`: work remains, but cannot be done now. */
-export type SpaceStep = "done" | "more" | "later";
+export type ReclaimResult = "done" | "more" | "later";
 
 interface Range {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
 }
 
-export class DroppedSpace {
-  readonly #rows: SpacedRows;
-  readonly #bounds: SpaceBounds;
+export class SpaceReclaimer {
+  readonly #rows: ReclaimableRows;
+  readonly #limits: ReclaimLimits;
   #historyFrom: number;
   /** The size of the keys whose rows were dropped since this process last merged the current rows. */
   #deletedBytes = 0;
@@ -67,9 +67,9 @@ export class DroppedSpace {
   #mergedTo: Uint8Array | null = null;
   #writtenBytes: number;
 
-  constructor(rows: SpacedRows, historyFrom: number, bounds: SpaceBounds = spaceBounds) {
+  constructor(rows: ReclaimableRows, historyFrom: number, limits: ReclaimLimits = defaultReclaimLimits) {
     this.#rows = rows;
-    this.#bounds = bounds;
+    this.#limits = limits;
     this.#historyFrom = historyFrom;
     this.#writtenBytes = rows.writtenBytes;
   }
@@ -81,19 +81,19 @@ export class DroppedSpace {
   }
 
   /** Merges one piece at most; one call at a time. Rejects with a StorageError. */
-  async step(): Promise<SpaceStep> {
+  async step(): Promise<ReclaimResult> {
     const written = this.#rows.writtenBytes - this.#writtenBytes;
     this.#writtenBytes += written;
-    if (written >= this.#bounds.busyBytesMin) return "later";
+    if (written >= this.#limits.busyBytesMin) return "later";
     const history = await this.#stepOfHistory();
     return history === "done" ? this.#stepOfCurrent() : history;
   }
 
   /** All chunks below `historyFrom` are dropped, so that range holds only garbage on disk. */
-  async #stepOfHistory(): Promise<SpaceStep> {
+  async #stepOfHistory(): Promise<ReclaimResult> {
     const { from } = rangeOf(rowPrefixes.history);
     const to = historyKey({ revision: this.#historyFrom, ordinal: 0 });
-    if ((await this.#rows.filedBytes(from, to)) < this.#bounds.bytesMin) return "done";
+    if ((await this.#rows.diskBytes(from, to)) < this.#limits.bytesMin) return "done";
     const piece = await this.#pieceOf({ from, to });
     if (await this.#reclaimMost(piece)) return "more";
     // These rows were merged earlier, while a snapshot or a listing still saw them. LevelDB merges its last level only
@@ -108,19 +108,19 @@ export class DroppedSpace {
 
   /** Merges the range, and returns whether less than half of it remains. */
   async #reclaimMost({ from, to }: Range): Promise<boolean> {
-    const before = await this.#rows.filedBytes(from, to);
+    const before = await this.#rows.diskBytes(from, to);
     await this.#rows.reclaim(from, to);
-    return (await this.#rows.filedBytes(from, to)) < before / 2;
+    return (await this.#rows.diskBytes(from, to)) < before / 2;
   }
 
   /**
    * Merging rewrites the live rows among the dropped ones, so it starts only if at least half of the bytes are dropped.
    */
-  async #stepOfCurrent(): Promise<SpaceStep> {
+  async #stepOfCurrent(): Promise<ReclaimResult> {
     const { from, to } = rangeOf(rowPrefixes.current);
     if (this.#mergedTo === null) {
-      if (this.#deletedBytes < this.#bounds.bytesMin) return "done";
-      if (this.#deletedBytes < (await this.#rows.filedBytes(from, to)) / 2) return "done";
+      if (this.#deletedBytes < this.#limits.bytesMin) return "done";
+      if (this.#deletedBytes < (await this.#rows.diskBytes(from, to)) / 2) return "done";
       this.#deletedBytes = 0;
     }
     const piece = await this.#pieceOf({ from: this.#mergedTo ?? from, to });
@@ -131,8 +131,8 @@ export class DroppedSpace {
 
   /** A prefix of the range that is about one step in size. */
   async #pieceOf(range: Range): Promise<Range> {
-    const { stepBytesMax } = this.#bounds;
-    const bytesUpTo = (to: Uint8Array): Promise<number> => this.#rows.filedBytes(range.from, to);
+    const { stepBytesMax } = this.#limits;
+    const bytesUpTo = (to: Uint8Array): Promise<number> => this.#rows.diskBytes(range.from, to);
     if ((await bytesUpTo(range.to)) <= stepBytesMax) return range;
     let [low, high] = [range.from, range.to];
     for (let round = 0; round < halvingsMax; round++) {

@@ -51,9 +51,9 @@ export async function makeGeneration(stateDirectory: string): Promise<{ generati
 }
 
 /** Removes every generation except `retained`. None of them may be open. */
-export async function removeOtherGenerations(stateDirectory: string, kept: number): Promise<void> {
+export async function removeOtherGenerations(stateDirectory: string, retained: number): Promise<void> {
   for (const generation of await listGenerations(stateDirectory))
-    if (generation !== kept) await removeDurably(generationPath(stateDirectory, generation));
+    if (generation !== retained) await removeDurably(generationPath(stateDirectory, generation));
 }
 
 export function generationPath(stateDirectory: string, generation: number): string {
@@ -61,8 +61,8 @@ export function generationPath(stateDirectory: string, generation: number): stri
 }
 
 function currentText(generation: number): string {
-  const words = `balsa-state 1 generation ${generation}`;
-  return `${words} ${crc32(words).toString(16).padStart(8, "0")}\n`;
+  const text = `balsa-state 1 generation ${generation}`;
+  return `${text} ${crc32(text).toString(16).padStart(8, "0")}\n`;
 }
 
 export interface StateDatabaseOptions {

@@ -5,10 +5,10 @@
 
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { Row, Scan } from "../../kv/rows/row.ts";
-import { MomentClosedError } from "../../kv/state-view.ts";
+import { ReadViewClosedError } from "../../kv/state-view.ts";
 import { errorCode } from "../disk/files.ts";
 import type { StateDatabase } from "./level-state-storage.ts";
-import { cursorBytes, type RowCursor, type RowMoment } from "./state-storage.ts";
+import { cursorBytes, type RowCursor, type RowView } from "./state-storage.ts";
 
 interface RowIterator {
   nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
@@ -22,22 +22,22 @@ const closedCodes: ReadonlySet<string> = new Set([
   "LEVEL_SNAPSHOT_NOT_OPEN",
 ]);
 
-export class LevelRowMoment implements RowMoment {
+export class LevelRowView implements RowView {
   readonly #database: StateDatabase;
   readonly #snapshot: ReturnType<StateDatabase["snapshot"]>;
 
   constructor(database: StateDatabase) {
     this.#database = database;
-    this.#snapshot = reading(database, () => database.snapshot());
+    this.#snapshot = orReadError(database, () => database.snapshot());
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return reading(this.#database, () => this.#database.getSync(key, { snapshot: this.#snapshot }));
+    return orReadError(this.#database, () => this.#database.getSync(key, { snapshot: this.#snapshot }));
   }
 
   scan({ from, to, order }: Scan): RowCursor {
     const options = { gte: from, lt: to, reverse: order === "desc", highWaterMarkBytes: cursorBytes };
-    const iterator: RowIterator = reading(this.#database, () =>
+    const iterator: RowIterator = orReadError(this.#database, () =>
       this.#database.iterator({ ...options, snapshot: this.#snapshot }),
     );
     return new LevelRowCursor(this.#database, iterator);
@@ -71,7 +71,7 @@ class LevelRowCursor implements RowCursor {
   }
 }
 
-function reading<Result>(database: StateDatabase, read: () => Result): Result {
+function orReadError<Result>(database: StateDatabase, read: () => Result): Result {
   try {
     return read();
   } catch (cause) {
@@ -80,6 +80,6 @@ function reading<Result>(database: StateDatabase, read: () => Result): Result {
 }
 
 function readError(database: StateDatabase, cause: unknown): Error {
-  if (closedCodes.has(errorCode(cause))) return new MomentClosedError();
+  if (closedCodes.has(errorCode(cause))) return new ReadViewClosedError();
   return new StorageError(`cannot read the state in ${database.location}`, { cause });
 }

@@ -12,14 +12,14 @@ import type { Level } from "level";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
-import type { SpacedRows } from "./dropped-space.ts";
+import type { ReclaimableRows } from "./dropped-space.ts";
 import { stateDatabaseOptions } from "./generation.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "./state-storage.ts";
 
 export type StateDatabase = Level<Uint8Array, Uint8Array>;
 
-const rowsAtOnce = 1000;
+const rowsPerRead = 1000;
 /** How many rows of a large batch are processed before the thread yields. */
 const rowsPerStep = 8192;
 const readAheadBytes = 1024 * 1024;
@@ -29,7 +29,7 @@ const largeRowBytes = 4096;
 /** `path` is a real path. The main thread must hold a handle on it that outlives this one. */
 export async function openStateDatabase(path: string): Promise<StateDatabase> {
   const database: StateDatabase = new LatchedLevel(path, { ...stateDatabaseOptions });
-  await failing(`cannot open the state in ${path}`, () => database.open());
+  await orStorageError(`cannot open the state in ${path}`, () => database.open());
   return database;
 }
 
@@ -37,12 +37,12 @@ export async function openStateDatabase(path: string): Promise<StateDatabase> {
  * Methods of ClassicLevel that the types of `level` omit, because browsers lack them. They treat a key that is not a
  * Buffer as empty, and an empty key as no bound.
  */
-interface FiledDatabase {
+interface NativeDatabase {
   approximateSize(from: Buffer, to: Buffer): Promise<number>;
   compactRange(from: Buffer, to: Buffer): Promise<void>;
 }
 
-export class LevelStateStorage implements StateStorage, SpacedRows {
+export class LevelStateStorage implements StateStorage, ReclaimableRows {
   readonly #database: StateDatabase;
   #writtenBytes = 0;
   /** Set after a failed write: this handle then writes nothing more. */
@@ -76,7 +76,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
   }
 
   async read({ from, to, rowsMax, bytesMax, order = "asc" }: RowRange): Promise<readonly Row[]> {
-    return failing(`cannot read the state in ${this.#database.location}`, async () => {
+    return orStorageError(`cannot read the state in ${this.#database.location}`, async () => {
       const reverse = order === "desc";
       // Also limits each native read, because rows may be large.
       const highWaterMarkBytes = Math.min(bytesMax, readAheadBytes);
@@ -84,7 +84,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
       try {
         const found: Row[] = [];
         for (let bytes = 0; found.length < rowsMax && bytes < bytesMax; ) {
-          const entries = await iterator.nextv(Math.min(rowsMax - found.length, rowsAtOnce));
+          const entries = await iterator.nextv(Math.min(rowsMax - found.length, rowsPerRead));
           if (entries.length === 0) break;
           for (const [key, value] of entries) {
             if (found.length > 0 && bytes >= bytesMax) break;
@@ -103,7 +103,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
   async readScattered(scans: readonly ScatteredScan[], bytesMax: number): Promise<readonly ScannedRows[]> {
     const [first, last] = [scans[0], scans.at(-1)];
     if (first === undefined || last === undefined) return [];
-    return failing(`cannot read the state in ${this.#database.location}`, async () => {
+    return orStorageError(`cannot read the state in ${this.#database.location}`, async () => {
       const range = { gte: first.scan.from, lt: last.scan.to, highWaterMarkBytes: readAheadBytes };
       const iterator = this.#database.iterator(range);
       try {
@@ -119,7 +119,7 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
     const iterator = this.#database.keys({ gte: from, lt: to, highWaterMarkBytes: readAheadBytes });
     try {
       for (;;) {
-        const keys = await failing(what, () => iterator.nextv(rowsAtOnce * 4));
+        const keys = await orStorageError(what, () => iterator.nextv(rowsPerRead * 4));
         if (keys.length === 0) return;
         yield keys;
       }
@@ -136,22 +136,22 @@ export class LevelStateStorage implements StateStorage, SpacedRows {
     return this.#writtenBytes;
   }
 
-  async filedBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
-    const database = this.#database as unknown as FiledDatabase;
-    return failing(`cannot measure the state in ${this.#database.location}`, () =>
+  async diskBytes(from: Uint8Array, to: Uint8Array): Promise<number> {
+    const database = this.#database as unknown as NativeDatabase;
+    return orStorageError(`cannot measure the state in ${this.#database.location}`, () =>
       database.approximateSize(bufferOf(from), bufferOf(to)),
     );
   }
 
   async reclaim(from: Uint8Array, to: Uint8Array): Promise<void> {
-    const database = this.#database as unknown as FiledDatabase;
-    await failing(`cannot compact the state in ${this.#database.location}`, () =>
+    const database = this.#database as unknown as NativeDatabase;
+    await orStorageError(`cannot compact the state in ${this.#database.location}`, () =>
       database.compactRange(bufferOf(from), bufferOf(to)),
     );
   }
 
   async close(): Promise<void> {
-    await failing(`cannot close the state in ${this.#database.location}`, () => this.#database.close());
+    await orStorageError(`cannot close the state in ${this.#database.location}`, () => this.#database.close());
   }
 
   async #write(rows: RowChanges, sync: boolean): Promise<void> {
@@ -236,8 +236,8 @@ class LevelStateSnapshot implements StateSnapshot {
   }
 
   async next(): Promise<readonly Row[]> {
-    return failing(`cannot read the state in ${this.#database.location}`, async () => {
-      const entries = await this.#iterator.nextv(rowsAtOnce);
+    return orStorageError(`cannot read the state in ${this.#database.location}`, async () => {
+      const entries = await this.#iterator.nextv(rowsPerRead);
       return entries.map(([key, value]) => ({ key, value }));
     });
   }
@@ -252,7 +252,7 @@ function bufferOf({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength);
 }
 
-async function failing<Result>(what: string, call: () => Promise<Result>): Promise<Result> {
+async function orStorageError<Result>(what: string, call: () => Promise<Result>): Promise<Result> {
   try {
     return await call();
   } catch (cause) {

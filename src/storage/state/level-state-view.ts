@@ -18,14 +18,14 @@ import { crc32 } from "node:zlib";
 import { currentKey, metaKey } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
 import { type CurrentRecord, decodeRecord } from "../../kv/rows/record.ts";
-import type { KeyRead, StateMoment, StateView } from "../../kv/state-view.ts";
-import { LevelRowMoment } from "./level-row-view.ts";
+import type { KeyRead, ReadView, StateView } from "../../kv/state-view.ts";
+import { LevelRowView } from "./level-row-view.ts";
 import { openStateDatabase, type StateDatabase } from "./level-state-storage.ts";
 import { PendingRows } from "./pending-rows.ts";
-import { RowStateMoment } from "./read/row-read-view.ts";
+import { RowReadView } from "./read/row-read-view.ts";
 import { RedoFile } from "./redo-file.ts";
-import type { RowMoment } from "./state-storage.ts";
-import { verifiedNow } from "./verify/verified.ts";
+import type { RowView } from "./state-storage.ts";
+import { verifiedSync } from "./verify/verified.ts";
 
 /** The shared counters that every view reads. */
 export interface RevisionCells {
@@ -42,22 +42,22 @@ export class RowStateView implements StateView {
   readonly #get: (rowKey: Uint8Array) => Uint8Array | undefined;
   readonly #cells: RevisionCells;
   readonly #close: () => Promise<void>;
-  readonly #openMoment: () => RowMoment;
+  readonly #openRowView: () => RowView;
   #floor = 0;
 
   constructor(
     get: (rowKey: Uint8Array) => Uint8Array | undefined,
     cells: RevisionCells,
     close: () => Promise<void>,
-    openMoment: () => RowMoment,
+    openRowView: () => RowView,
   ) {
     this.#get = get;
     this.#cells = cells;
     this.#close = close;
-    this.#openMoment = openMoment;
+    this.#openRowView = openRowView;
     // A generation built from a snapshot is ahead of the shared counters until the store switches to it.
     const meta = this.#get(metaKey);
-    if (meta !== undefined) this.#floor = verifiedNow(() => decodeMeta(meta, crc32)).revision;
+    if (meta !== undefined) this.#floor = verifiedSync(() => decodeMeta(meta, crc32)).revision;
   }
 
   read(key: Uint8Array): KeyRead {
@@ -68,31 +68,31 @@ export class RowStateView implements StateView {
       if (row === undefined) {
         if (this.#cells.get("compactedRevision") <= floor) return { revision: floor, record: undefined };
         // History was dropped up to a revision that is applied by now: the next floor covers it.
-        this.#raise(this.#cells.get("compactedRevision"));
+        this.#raiseFloor(this.#cells.get("compactedRevision"));
         continue;
       }
-      const record: CurrentRecord = verifiedNow(() => decodeRecord(key, row, crc32));
-      this.#raise(record.modRevision);
+      const record: CurrentRecord = verifiedSync(() => decodeRecord(key, row, crc32));
+      this.#raiseFloor(record.modRevision);
       return keyRead(this.#floor, record);
     }
   }
 
   revision(): number {
-    this.#raise(this.#cells.get("revisionApplied"));
+    this.#raiseFloor(this.#cells.get("revisionApplied"));
     return this.#floor;
   }
 
-  moment(): StateMoment {
-    const moment = new RowStateMoment(this.#openMoment());
-    this.#raise(moment.revision);
-    return moment;
+  readView(): ReadView {
+    const view = new RowReadView(this.#openRowView());
+    this.#raiseFloor(view.revision);
+    return view;
   }
 
   close(): Promise<void> {
     return this.#close();
   }
 
-  #raise(revision: number): void {
+  #raiseFloor(revision: number): void {
     if (revision > this.#floor) this.#floor = revision;
   }
 }
@@ -105,7 +105,7 @@ function keyRead(revision: number, record: CurrentRecord): KeyRead {
 export class LevelStateView extends RowStateView {
   private constructor(database: StateDatabase, redo: RedoFile, cells: StateCells) {
     const rows = new PendingRows(
-      { get: (rowKey) => database.getSync(rowKey), moment: () => new LevelRowMoment(database) },
+      { get: (rowKey) => database.getSync(rowKey), view: () => new LevelRowView(database) },
       { number: () => cells.get("pendingBatch"), load: () => redo.load() },
     );
     const close = async (): Promise<void> => {
@@ -116,7 +116,7 @@ export class LevelStateView extends RowStateView {
       (rowKey) => rows.get(rowKey),
       cells,
       close,
-      () => rows.moment(),
+      () => rows.view(),
     );
   }
 

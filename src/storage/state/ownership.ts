@@ -92,6 +92,6 @@ async function readMetadata(snapshots: SnapshotDirectory, id: EntryId): Promise<
 }
 
 function textOf(clusterId: string): string {
-  const words = `balsa-cluster 1 ${clusterId}`;
-  return `${words} ${crc32(words).toString(16).padStart(8, "0")}\n`;
+  const text = `balsa-cluster 1 ${clusterId}`;
+  return `${text} ${crc32(text).toString(16).padStart(8, "0")}\n`;
 }

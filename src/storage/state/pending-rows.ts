@@ -15,11 +15,11 @@ import { isBefore, overlaid } from "../../kv/rows/read-ahead.ts";
 import type { Row, RowChange, RowReader, Scan } from "../../kv/rows/row.ts";
 import { changesWithin } from "../../kv/rows/staged-rows.ts";
 import type { RedoBatch } from "./redo-file.ts";
-import type { RowCursor, RowMoment } from "./state-storage.ts";
-import { verifiedNow } from "./verify/verified.ts";
+import type { RowCursor, RowView } from "./state-storage.ts";
+import { verifiedSync } from "./verify/verified.ts";
 
 export interface ReadableRows extends RowReader {
-  moment(): RowMoment;
+  view(): RowView;
 }
 
 export interface PendingSource {
@@ -46,17 +46,17 @@ export class PendingRows implements ReadableRows {
 
   get(key: Uint8Array): Uint8Array | undefined {
     const pending = this.#pending();
-    return pending === null ? this.#written.get(key) : getOver(this.#written, pending, key);
+    return pending === null ? this.#written.get(key) : getOverlaid(this.#written, pending, key);
   }
 
-  moment(): RowMoment {
+  view(): RowView {
     const pending = this.#pending();
-    const written = this.#written.moment();
+    const written = this.#written.view();
     // The batch may have reached LevelDB meanwhile, and later batches too.
     if (pending === null || lastBatchIn(written) >= pending.number) return written;
     return {
-      get: (key) => getOver(written, pending, key),
-      scan: (scan) => cursorOver(written.scan(scan), changesWithin(scan, pending.changes.values()), scan),
+      get: (key) => getOverlaid(written, pending, key),
+      scan: (scan) => overlaidCursor(written.scan(scan), changesWithin(scan, pending.changes.values()), scan),
       close: () => written.close(),
     };
   }
@@ -78,16 +78,16 @@ export class PendingRows implements ReadableRows {
 
 function lastBatchIn(rows: RowReader): number {
   const row = rows.get(metaKey);
-  return row === undefined ? 0 : verifiedNow(() => decodeMeta(row, crc32)).batch;
+  return row === undefined ? 0 : verifiedSync(() => decodeMeta(row, crc32)).batch;
 }
 
-function getOver(written: RowReader, { changes }: Pending, key: Uint8Array): Uint8Array | undefined {
+function getOverlaid(written: RowReader, { changes }: Pending, key: Uint8Array): Uint8Array | undefined {
   const change = changes.get(keyName(key));
   return change === undefined ? written.get(key) : (change.value ?? undefined);
 }
 
 /** `changes` are those within the scan, in its order. */
-function cursorOver(written: RowCursor, changes: RowChange[], { order }: Scan): RowCursor {
+function overlaidCursor(written: RowCursor, changes: RowChange[], { order }: Scan): RowCursor {
   if (changes.length === 0) return written;
   const before = isBefore(order);
   let merged: Row[] = [];

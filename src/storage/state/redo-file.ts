@@ -12,7 +12,7 @@ import { closeSync, openSync, readSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
 import { StorageError } from "../../base/errors/balsa-error.ts";
-import { putUint32, putWhole, uint32At, wholeAt } from "../../kv/rows/keys.ts";
+import { putUint32, putUint64, uint32At, uint64At } from "../../kv/rows/keys.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { errorCode, privateFileMode, removeDurably } from "../disk/files.ts";
 
@@ -31,7 +31,7 @@ const fileName = "redo";
 const formatVersion = 1;
 const headBytes = 25;
 const rowHeadBytes = 8;
-const deleted = 2 ** 32 - 1;
+const deletedLength = 2 ** 32 - 1;
 
 /** Whether the rows take at most `bytesMax` in the file. */
 export function fitsRedo(rows: RowChanges, bytesMax: number): boolean {
@@ -100,7 +100,7 @@ function encodeInto(memory: Uint8Array, { number, afterIndex, rows }: RedoBatch<
   let end = headBytes;
   for (const { key, value } of rows) {
     putUint32(memory, end, key.length);
-    putUint32(memory, end + 4, value?.length ?? deleted);
+    putUint32(memory, end + 4, value?.length ?? deletedLength);
     memory.set(key, end + rowHeadBytes);
     end += rowHeadBytes + key.length;
     if (value === null) continue;
@@ -109,8 +109,8 @@ function encodeInto(memory: Uint8Array, { number, afterIndex, rows }: RedoBatch<
   }
   memory[4] = formatVersion;
   putUint32(memory, 5, end - headBytes);
-  putWhole(memory, 9, number);
-  putWhole(memory, 17, afterIndex);
+  putUint64(memory, 9, number);
+  putUint64(memory, 17, afterIndex);
   putUint32(memory, 0, crc32(memory.subarray(4, end)));
   return end;
 }
@@ -122,8 +122,8 @@ function decode(bytes: Uint8Array): RedoBatch | null {
     const keyEnd = at + rowHeadBytes + uint32At(bytes, at);
     const valueBytes = uint32At(bytes, at + 4);
     const key = bytes.subarray(at + rowHeadBytes, keyEnd);
-    at = valueBytes === deleted ? keyEnd : keyEnd + valueBytes;
-    rows.push({ key, value: valueBytes === deleted ? null : bytes.subarray(keyEnd, at) });
+    at = valueBytes === deletedLength ? keyEnd : keyEnd + valueBytes;
+    rows.push({ key, value: valueBytes === deletedLength ? null : bytes.subarray(keyEnd, at) });
   }
-  return { number: wholeAt(bytes, 9), afterIndex: wholeAt(bytes, 17), rows };
+  return { number: uint64At(bytes, 9), afterIndex: uint64At(bytes, 17), rows };
 }

@@ -14,8 +14,8 @@ export interface SeekingIterator {
 }
 
 /** How many rows are read at the start and after each seek. Each further sequential read takes four times as many. */
-const rowsAtFirst = 16;
-const rowsAtOnceMax = 1024;
+const rowsPerReadMin = 16;
+const rowsPerReadMax = 1024;
 
 export interface ScatteredScan {
   readonly scan: Scan;
@@ -56,8 +56,8 @@ export async function readScattered(
 class Cursor {
   readonly #iterator: SeekingIterator;
   #rows: [Uint8Array, Uint8Array][] = [];
-  #place = 0;
-  #size = rowsAtFirst;
+  #position = 0;
+  #size = rowsPerReadMin;
   #isAtEnd = false;
   /** Bytes read so far. */
   bytes = 0;
@@ -70,30 +70,30 @@ class Cursor {
   async at(from: Uint8Array): Promise<Row | undefined> {
     for (let row = this.#row(); row !== undefined; row = this.#row()) {
       if (compareBytes(row.key, from) >= 0) return row;
-      this.#place++;
+      this.#position++;
     }
     if (this.#isAtEnd) return undefined;
     this.#iterator.seek(from);
-    this.#size = rowsAtFirst;
+    this.#size = rowsPerReadMin;
     return await this.#read();
   }
 
   async next(): Promise<Row | undefined> {
-    this.#place++;
+    this.#position++;
     const row = this.#row();
     if (row !== undefined || this.#isAtEnd) return row;
-    this.#size = Math.min(this.#size * 4, rowsAtOnceMax);
+    this.#size = Math.min(this.#size * 4, rowsPerReadMax);
     return await this.#read();
   }
 
   #row(): Row | undefined {
-    const entry = this.#rows[this.#place];
+    const entry = this.#rows[this.#position];
     return entry === undefined ? undefined : { key: entry[0], value: entry[1] };
   }
 
   async #read(): Promise<Row | undefined> {
     this.#rows = await this.#iterator.nextv(this.#size);
-    this.#place = 0;
+    this.#position = 0;
     this.#isAtEnd = this.#rows.length === 0;
     for (const [key, value] of this.#rows) this.bytes += key.length + value.length;
     return this.#row();

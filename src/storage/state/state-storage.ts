@@ -48,7 +48,7 @@ export interface StateSnapshot extends RowReader {
 export const snapshotStepBytes: number = 64 * 1024;
 
 /** A consistent view of the rows, for a thread that only reads. Must be closed, before its storage. */
-export interface RowMoment extends RowReader {
+export interface RowView extends RowReader {
   /** The cursor must be closed, before this view. */
   scan(scan: Scan): RowCursor;
   close(): Promise<void>;

@@ -2,19 +2,14 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaClient } from "../../../src/client/index.ts";
 import { type BalsaNode, type StartOptions, startNode } from "../../../src/cluster/index.ts";
-import {
-  type MadeCertificate,
-  makeAuthority,
-  makeCertificate,
-  makeNodeCertificate,
-} from "../../support/certificates.ts";
+import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../support/certificates.ts";
 import { failureOf } from "../../support/until.ts";
 
-const root = makeAuthority("root");
+const root = makeCa("root");
 const issuing = makeCertificate({ name: "issuing", issuer: root, isAuthority: true });
 const sibling = makeCertificate({ name: "sibling", issuer: root, isAuthority: true });
 
-function filesOf(issuer: MadeCertificate, id: string): { cert: string; key: string; ca: string } {
+function filesOf(issuer: TestCertificate, id: string): { cert: string; key: string; ca: string } {
   const { cert, key } = makeNodeCertificate(issuer, id);
   return { cert: cert + issuer.cert, key, ca: issuing.cert };
 }

@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { readLocalDoor } from "../../../src/cluster/host/local-access.ts";
+import { readLocalEndpoint } from "../../../src/cluster/host/local-access.ts";
 import { type BalsaNode, type StartOptions, startNode } from "../../../src/cluster/index.ts";
 import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
-import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { failureOf, until } from "../../support/until.ts";
 
 describe("a cluster that requires tokens", function () {
@@ -32,11 +32,11 @@ describe("a cluster that requires tokens", function () {
   }
 
   /** Makes n1 require tokens. Returns an admin token. */
-  async function closed(options: StartOptions): Promise<string> {
+  async function requireTokens(options: StartOptions): Promise<string> {
     await (await start("n1", { ...options, begin: { kind: "bootstrap" }, tokens: "accepted" })).ready();
     const { client } = nodes.get("n1") ?? expect.fail();
     await client.put("a", "1");
-    const door = readLocalDoor(join(directory, "n1"));
+    const door = readLocalEndpoint(join(directory, "n1"));
     const token = await until("a token is made", async () => {
       const answer = await exchangeJson(
         "POST",
@@ -55,10 +55,10 @@ describe("a cluster that requires tokens", function () {
   }
 
   it("admits a node without a certificate only with an admin token", async () => {
-    const nodeToken = await closed({});
+    const nodeToken = await requireTokens({});
     const begin = { kind: "join", url: nodes.get("n1")?.httpUrl ?? "", learner: false } as const;
-    const refused = String(await failureOf(startNode({ id: "n2", data: join(directory, "n2"), begin })));
-    expect(refused).to.include("rejects this node").and.include("or with an admin's token (--token-file)");
+    const rejected = String(await failureOf(startNode({ id: "n2", data: join(directory, "n2"), begin })));
+    expect(rejected).to.include("rejects this node").and.include("or with an admin's token (--token-file)");
     const second = await start("n2", { begin, nodeToken });
     await second.ready();
     await second.client.put("a", "2");
@@ -73,13 +73,13 @@ describe("a cluster that requires tokens", function () {
   });
 
   it("admits a node by its certificate", async () => {
-    const authority = makeAuthority();
+    const authority = makeCa();
     const tlsOf = (id: string): StartOptions => {
       const { cert, key } = makeNodeCertificate(authority, id);
       const files = { cert, key, ca: authority.cert };
       return { tls: files, peerTls: files };
     };
-    await closed(tlsOf("n1"));
+    await requireTokens(tlsOf("n1"));
     const url = nodes.get("n1")?.httpUrl ?? "";
     const second = await start("n2", { ...tlsOf("n2"), begin: { kind: "join", url, learner: false } });
     await second.ready();

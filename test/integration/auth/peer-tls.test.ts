@@ -7,23 +7,18 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import type { TlsMode } from "../../../src/base/tls/mode.ts";
 import { BalsaClient } from "../../../src/client/index.ts";
 import { type BalsaNode, type Begin, StartError, type StartOptions, startNode } from "../../../src/cluster/index.ts";
-import {
-  type MadeCertificate,
-  makeAuthority,
-  makeCertificate,
-  makeNodeCertificate,
-} from "../../support/certificates.ts";
+import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../support/certificates.ts";
 import { failureOf, until } from "../../support/until.ts";
 
 const ids = ["n1", "n2", "n3"] as const;
 
 /** Nodes of one cluster on this machine, each with files of its own. */
-class Site {
+class TlsCluster {
   readonly directory: string;
   readonly nodes = new Map<string, BalsaNode>();
   /** Each node's log lines since its last start. */
   readonly lines = new Map<string, string[]>();
-  readonly authority: MadeCertificate = makeAuthority("one");
+  readonly authority: TestCertificate = makeCa("one");
 
   constructor(directory: string) {
     this.directory = directory;
@@ -34,11 +29,11 @@ class Site {
   }
 
   /** Gives node `id` a certificate, by default for itself, and the CAs that it accepts. */
-  async issue(id: string, by: MadeCertificate, accepted: readonly MadeCertificate[], holder = id): Promise<void> {
+  async issue(id: string, by: TestCertificate, accepted: readonly TestCertificate[], holder = id): Promise<void> {
     await this.give(id, makeNodeCertificate(by, holder), accepted);
   }
 
-  async give(id: string, { cert, key }: MadeCertificate, accepted: readonly MadeCertificate[]): Promise<void> {
+  async give(id: string, { cert, key }: TestCertificate, accepted: readonly TestCertificate[]): Promise<void> {
     await writeFile(this.#path(id, "cert"), cert);
     await writeFile(this.#path(id, "key"), key);
     await writeFile(this.#path(id, "ca"), accepted.map((authority) => authority.cert).join(""));
@@ -70,7 +65,7 @@ class Site {
   }
 
   /** Starts a cluster of three members. */
-  async found(mode: TlsMode): Promise<void> {
+  async bootstrap(mode: TlsMode): Promise<void> {
     const [first, ...others] = ids;
     const { httpUrl: url } = await this.start(first, mode, { kind: "bootstrap" });
     await this.nodes.get(first)?.ready();
@@ -114,10 +109,10 @@ function load(client: BalsaClient): () => Promise<number> {
 
 describe("a cluster whose nodes authenticate each other by certificates", function () {
   this.timeout(120_000);
-  let site: Site;
+  let site: TlsCluster;
 
   beforeEach(async () => {
-    site = new Site(await mkdtemp(join(tmpdir(), "balsa-peer-tls-")));
+    site = new TlsCluster(await mkdtemp(join(tmpdir(), "balsa-peer-tls-")));
     for (const id of ids) await site.issue(id, site.authority, [site.authority]);
   });
   afterEach(async () => {
@@ -125,7 +120,7 @@ describe("a cluster whose nodes authenticate each other by certificates", functi
   });
 
   it("forms, elects a leader, and admits no node with a certificate from another CA", async () => {
-    await site.found("required");
+    await site.bootstrap("required");
     for (const id of ids) {
       for (const other of ids) {
         if (other === id) continue;
@@ -139,7 +134,7 @@ describe("a cluster whose nodes authenticate each other by certificates", functi
     await client.put("a", "2");
     client.close();
 
-    const stranger = makeAuthority("another");
+    const stranger = makeCa("another");
     await site.issue("n4", stranger, [stranger]);
     const [url = ""] = site.urls.filter((one) => one !== leader?.httpUrl);
     await site.start("n4", "required", { kind: "join", url, learner: false });
@@ -151,7 +146,7 @@ describe("a cluster whose nodes authenticate each other by certificates", functi
   });
 
   it("switches from plain to required TLS, node by node, without a failed request", async () => {
-    await site.found("off");
+    await site.bootstrap("off");
     const client = new BalsaClient({ endpoints: site.urls });
     const end = load(client);
     // The way back has the same pairs of modes.
@@ -168,8 +163,8 @@ describe("a cluster whose nodes authenticate each other by certificates", functi
   });
 
   it("accepts certificates from a new CA while it runs", async () => {
-    await site.found("required");
-    const next = makeAuthority("next");
+    await site.bootstrap("required");
+    const next = makeCa("next");
     const { authority } = site;
     const renewals = [
       [authority, [authority, next]] as const,
@@ -197,7 +192,7 @@ describe("a cluster whose nodes authenticate each other by certificates", functi
   });
 
   it("warns a node whose certificate is from a CA that it does not accept itself", async () => {
-    await site.issue("n1", makeAuthority("two"), [site.authority]);
+    await site.issue("n1", makeCa("two"), [site.authority]);
     await site.start("n1", "required", { kind: "bootstrap" });
     expect(site.lines.get("n1")?.join("\n")).to.include("from a CA that n1 itself does not trust");
   });

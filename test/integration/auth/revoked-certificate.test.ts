@@ -8,13 +8,13 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BalsaNode, type StartOptions, startNode } from "../../../src/cluster/index.ts";
 import { exchangeJson, type Method } from "../../../src/cluster/join/http-exchange.ts";
-import { revocationLevel } from "../../../src/raft/members/configuration.ts";
-import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { revocationClusterVersion } from "../../../src/raft/members/configuration.ts";
+import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 describe("the certificate of a removed node", function () {
   this.timeout(60_000);
-  const authority = makeAuthority("nodes");
+  const authority = makeCa("nodes");
   const ca = authority.cert;
   const nodes = new Map<string, BalsaNode>();
   const agents: Agent[] = [];
@@ -78,7 +78,7 @@ describe("the certificate of a removed node", function () {
     const options = { timeoutMs: 10_000, agent: agentOf("n1") };
     await until("the cluster can revoke", async () => {
       const { body } = await exchangeJson("GET", `${first.httpUrl}/status`, undefined, options);
-      return Number(body["level"]) >= revocationLevel ? true : undefined;
+      return Number(body["level"]) >= revocationClusterVersion ? true : undefined;
     });
   });
 

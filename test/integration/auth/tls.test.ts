@@ -8,11 +8,11 @@ import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { BalsaClient, type LogLine, startCluster, startNode } from "../../../src/cluster/index.ts";
 import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
-import { type MadeCertificate, makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { makeCa, makeNodeCertificate, type TestCertificate } from "../../support/certificates.ts";
 import { until } from "../../support/until.ts";
 
 describe("nodes whose clients have TLS", () => {
-  const authority = makeAuthority();
+  const authority = makeCa();
   const first = makeNodeCertificate(authority, "n1");
   let directory: string;
   let files: { readonly cert: string; readonly key: string };
@@ -25,7 +25,7 @@ describe("nodes whose clients have TLS", () => {
 
   after(() => rm(directory, { recursive: true, force: true }));
 
-  async function save({ cert, key }: MadeCertificate): Promise<void> {
+  async function save({ cert, key }: TestCertificate): Promise<void> {
     for (const [path, text] of [
       [files.cert, cert],
       [files.key, key],

@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { readLocalDoor } from "../../../src/cluster/host/local-access.ts";
+import { readLocalEndpoint } from "../../../src/cluster/host/local-access.ts";
 import { BalsaClient, type BalsaNode, type StartOptions, startCluster, startNode } from "../../../src/cluster/index.ts";
 import { completeOptions } from "../../../src/cluster/options/start-options.ts";
 import { startNodeOfFlags } from "../../../src/cluster/start-node.ts";
@@ -37,12 +37,12 @@ describe("a cluster with tokens", () => {
   it("issues the first admin token to the owner of the directory, and requires it from then on", async () => {
     const first = await start("n1", { begin: { kind: "bootstrap" }, tokens: "accepted" });
     await first.ready();
-    const { url, token } = readLocalDoor(first.data);
+    const { url, token } = readLocalEndpoint(first.data);
     const local = new BalsaClient({ endpoints: [url], token });
     const admin = await local.tokens.create("ops", { admin: true });
     local.close();
     await first.close();
-    expect(() => readLocalDoor(first.data)).to.throw("no node can be reached by the directory");
+    expect(() => readLocalEndpoint(first.data)).to.throw("no node can be reached by the directory");
 
     const again = await start("n1", { tokens: "required" });
     await again.ready();

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { type BackupSource, keepBackups } from "../../../src/cluster/backup/backup-schedule.ts";
+import { type BackupSource, runBackupSchedule } from "../../../src/cluster/backup/backup-schedule.ts";
 import { startNode } from "../../../src/cluster/index.ts";
 import { readBackup } from "../../../src/storage/backup/backup-file.ts";
 import { BackupEncoder } from "../../../src/storage/backup/encoder.ts";
@@ -38,7 +38,7 @@ describe("scheduled backups", () => {
     const source: BackupSource = {
       nodeId: "n1",
       signal: ending.signal,
-      say: (level) => void said.push(level),
+      logMessage: (level) => void said.push(level),
       onNewest: (timeMs) => void newest.push((timeMs - startMs) / hourMs),
       request: async () => {
         atHours.push((nowMs - startMs) / hourMs);
@@ -53,7 +53,7 @@ describe("scheduled backups", () => {
         if (nowMs > startMs + hours * hourMs) ending.abort();
       },
     };
-    await keepBackups({ directory: join(directory, "made"), everyMs: 6 * hourMs, keep }, source, clock);
+    await runBackupSchedule({ directory: join(directory, "made"), everyMs: 6 * hourMs, keep }, source, clock);
     return { atHours, said, newest };
   }
 

@@ -105,7 +105,12 @@ describe("the directory of a stopped node", function () {
     cpSync(data, copy, { recursive: true });
     const { now } = Date;
     Date.now = () => now() - Date.UTC(2026, 0, 1);
-    const recovery = recover({ data: copy, nodeId: undefined, mayGoOn: async () => true, onRead: () => undefined });
+    const recovery = recover({
+      data: copy,
+      nodeId: undefined,
+      shouldProceed: async () => true,
+      onRead: () => undefined,
+    });
     const failure = await failureOf(recovery).finally(() => {
       Date.now = now;
     });

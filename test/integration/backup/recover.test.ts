@@ -118,11 +118,11 @@ describe("a survivor without its log", () => {
     }
     await rm(join(data, "log"), { recursive: true });
     const said: (string | null)[] = [];
-    const mayGoOn = async ({ logLoss }: { readonly logLoss: string | null }): Promise<boolean> => {
+    const shouldProceed = async ({ logLoss }: { readonly logLoss: string | null }): Promise<boolean> => {
       said.push(logLoss);
       return true;
     };
-    const recovered = await recover({ data, nodeId: undefined, mayGoOn, onRead: () => undefined });
+    const recovered = await recover({ data, nodeId: undefined, shouldProceed, onRead: () => undefined });
     expect(said).to.have.length(1);
     expect(said[0]).to.match(/lost/);
     await using node = await startNode({ id: recovered?.nodeId ?? "", data });
@@ -156,7 +156,7 @@ describe("a recovery that was interrupted", function () {
     const interrupted = recover({
       data: join(directory, "decided"),
       nodeId: undefined,
-      mayGoOn: async ({ keys }) => keys === 1,
+      shouldProceed: async ({ keys }) => keys === 1,
       onRead: () => {
         throw new RangeError("the power is cut");
       },
@@ -182,8 +182,8 @@ describe("a recovery that was interrupted", function () {
         await mkdir(join(data, "log", "segments"), { recursive: true });
         await writeFile(join(data, "log", "segments", "half"), "written");
       }
-      const mayGoOn = (): Promise<boolean> => Promise.reject(new RangeError("it was decided already"));
-      const recovered = await recover({ data, nodeId: undefined, mayGoOn, onRead: () => undefined });
+      const shouldProceed = (): Promise<boolean> => Promise.reject(new RangeError("it was decided already"));
+      const recovered = await recover({ data, nodeId: undefined, shouldProceed, onRead: () => undefined });
       const snapshot = readdirSync(join(data, "snapshots")).find((name) => name.endsWith(".snap")) ?? "";
       const { header } = inspectSnapshot(join(data, "snapshots", snapshot));
       expect(header?.metadata.configuration.revoked).to.deep.equal([removed]);

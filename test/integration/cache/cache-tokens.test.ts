@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type BalsaNode, type StartOptions, startCluster, startNode } from "../../../src/cluster/index.ts";
-import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { until } from "../../support/until.ts";
 
 describe("cache groups where tokens are required", function () {
@@ -43,7 +43,7 @@ describe("cache groups where tokens are required", function () {
   });
 
   it("work with certificates", async () => {
-    const authority = makeAuthority();
+    const authority = makeCa();
     const optionsOf = (id: string): StartOptions => {
       const { cert, key } = makeNodeCertificate(authority, id);
       const files = { cert, key, ca: authority.cert };

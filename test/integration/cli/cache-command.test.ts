@@ -13,7 +13,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { saveBackup } from "../../../src/cluster/backup/save-backup.ts";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
-import { surveyBackup } from "../../../src/storage/snapshot/backup-state.ts";
+import { scanBackup } from "../../../src/storage/snapshot/backup-state.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
 describe("balsa cache", () => {
@@ -65,7 +65,7 @@ describe("balsa cache", () => {
       expect((await web.getWithType("a"))?.contentType).to.equal("text/plain");
       const backup = join(directory, "backup");
       await saveBackup(backup, () => node.client.snapshot());
-      expect((await surveyBackup(backup, false, () => undefined)).level).to.equal(5);
+      expect((await scanBackup(backup, false, () => undefined)).clusterVersion).to.equal(5);
     } finally {
       rmSync(directory, { recursive: true });
       await node.client.caches.delete("web");

@@ -9,7 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
+import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 describe("balsa cert", function () {
   this.timeout(60_000);
@@ -20,7 +20,7 @@ describe("balsa cert", function () {
   });
   afterEach(() => rm(dir, { recursive: true }));
 
-  const cert = (...args: string[]): Promise<CliEnd> => runCli(["cert", ...args, "--dir", dir]);
+  const cert = (...args: string[]): Promise<CliResult> => runCli(["cert", ...args, "--dir", dir]);
   const read = async (file: string): Promise<X509Certificate> => new X509Certificate(await readFile(join(dir, file)));
 
   it("creates a CA and node and client certificates, with private key files", async () => {
@@ -49,9 +49,9 @@ describe("balsa cert", function () {
     await cert("init");
     await cert("node", "n1", "--host", "n1.example");
     const [authority, first] = [await read("ca.crt"), await read("node-n1.crt")];
-    const refused = await cert("node", "n1");
-    expect(refused).to.include({ code: 1 });
-    expect(refused.stderr).to.match(/exists, and is kept; --yes replaces it/);
+    const rejected = await cert("node", "n1");
+    expect(rejected).to.include({ code: 1 });
+    expect(rejected.stderr).to.match(/exists, and is kept; --yes replaces it/);
     expect((await read("node-n1.crt")).fingerprint256).to.equal(first.fingerprint256);
     expect(await cert("node", "n1", "--yes")).to.include({ code: 0 });
     const renewed = await read("node-n1.crt");

@@ -8,9 +8,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { createAuthority, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/authority.ts";
+import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/authority.ts";
 import { type FakeNode, problem, startFakeNode } from "../../support/client/fake-node.ts";
-import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
+import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 describe("a command of a cluster with TLS and tokens", function () {
   this.timeout(60_000);
@@ -20,7 +20,7 @@ describe("a command of a cluster with TLS and tokens", function () {
 
   before(async () => {
     dir = await mkdtemp(join(tmpdir(), "balsa-access-"));
-    authority = await createAuthority({});
+    authority = await createCa({});
     const { certificate, key } = await issueNode(authority, { id: "n1", hosts: ["127.0.0.1"] });
     node = await startFakeNode(
       ({ headers }, response) => {
@@ -37,7 +37,7 @@ describe("a command of a cluster with TLS and tokens", function () {
   });
 
   const file = (name: string): string => join(dir, name);
-  function get(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<CliEnd> {
+  function get(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<CliResult> {
     // Without a scheme: --tls-ca says that it is https.
     const endpoint = node.endpoint.replace("https://", "");
     return runCli(["get", "a", "--endpoints", endpoint, "--tls-ca", file("ca.crt"), ...args], { env });
@@ -70,7 +70,7 @@ describe("a command of a cluster with TLS and tokens", function () {
     const ci = await issueClient(authority, { name: "ci" });
     await writeFile(file("ci.pem"), ci.certificate + ci.key);
     await get(["--tls-cert", file("ci.pem")], { BALSA_TOKEN: "a" });
-    expect(node.asked.at(-1)?.client).to.equal("ci");
+    expect(node.requests.at(-1)?.client).to.equal("ci");
   });
 
   it("says what is wrong with a file, and never what a token file holds", async () => {

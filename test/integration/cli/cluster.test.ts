@@ -10,13 +10,13 @@ import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { freePortRow } from "../../../scripts/stage/ports.ts";
+import { freePortRange } from "../../../scripts/stage/ports.ts";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
-import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
 /** A running `balsa cluster` process and its output. */
-class Running {
+class RunningCluster {
   stdout = "";
   stderr = "";
   readonly #child: ChildProcess;
@@ -63,7 +63,7 @@ class Running {
   }
 
   /** Signals until it has ended. */
-  async insist(): Promise<number | null> {
+  async signalUntilExit(): Promise<number | null> {
     const insisting = setInterval(() => this.signal("SIGINT"), 50);
     const code = await this.#ended;
     clearInterval(insisting);
@@ -78,7 +78,7 @@ class Running {
   }
 }
 
-function isThere(pid: number): boolean {
+function processExists(pid: number): boolean {
   try {
     return process.kill(pid, 0);
   } catch {
@@ -89,7 +89,7 @@ function isThere(pid: number): boolean {
 /** A killed process stays in the process table until its new parent reaps it. */
 async function untilGone(pid: number): Promise<void> {
   const deadline = performance.now() + 5_000;
-  while (isThere(pid)) {
+  while (processExists(pid)) {
     if (performance.now() > deadline) throw new Error(`process ${pid} is still there`);
     await setTimeout(10);
   }
@@ -100,7 +100,7 @@ describe("balsa cluster", function () {
   let directory = "";
   let ports: readonly string[] = [];
   let httpPort = 0;
-  let running: Running | undefined;
+  let running: RunningCluster | undefined;
 
   beforeEach(async () => {
     directory = mkdtempSync(join(tmpdir(), "balsa-launcher-"));
@@ -108,17 +108,17 @@ describe("balsa cluster", function () {
   });
 
   afterEach(async () => {
-    await running?.insist();
+    await running?.signalUntilExit();
     rmSync(directory, { recursive: true, force: true });
   });
 
   async function choosePorts(): Promise<void> {
-    httpPort = await freePortRow(3);
-    ports = ["--http-port", String(httpPort), "--raft-port", String(await freePortRow(3))];
+    httpPort = await freePortRange(3);
+    ports = ["--http-port", String(httpPort), "--raft-port", String(await freePortRange(3))];
   }
 
-  async function start(nodes: number, ...extra: readonly string[]): Promise<Running> {
-    running = new Running(["--nodes", String(nodes), "--data", join(directory, "data"), ...ports, ...extra]);
+  async function start(nodes: number, ...extra: readonly string[]): Promise<RunningCluster> {
+    running = new RunningCluster(["--nodes", String(nodes), "--data", join(directory, "data"), ...ports, ...extra]);
     await running.ready();
     return running;
   }
@@ -155,7 +155,7 @@ describe("balsa cluster", function () {
   });
 
   it("joins its nodes over TLS when its config file has a certificate for clients", async () => {
-    const authority = makeAuthority();
+    const authority = makeCa();
     const { cert, key } = makeNodeCertificate(authority, "all");
     const files = { "tls-cert": cert, "tls-key": key, "tls-ca": authority.cert };
     const named = Object.entries(files).map(([name, text]) => {
@@ -164,7 +164,7 @@ describe("balsa cluster", function () {
     });
     const config = join(directory, "tls.json");
     writeFileSync(config, JSON.stringify(Object.fromEntries(named)));
-    running = new Running(["--nodes", "2", "--data", join(directory, "tls"), ...ports, "--config", config]);
+    running = new RunningCluster(["--nodes", "2", "--data", join(directory, "tls"), ...ports, "--config", config]);
     await running.ready();
     const curl = `curl --cacert ${join(directory, "tls-ca")}`;
     expect(running.stdout).to.include(`cluster ready https://127.0.0.1:${httpPort} https://`);
@@ -191,10 +191,10 @@ describe("balsa cluster", function () {
     const [, hanging = 0] = cluster.pids;
     process.kill(hanging, "SIGSTOP");
     try {
-      expect(await cluster.insist()).to.equal(1);
+      expect(await cluster.signalUntilExit()).to.equal(1);
       await untilGone(hanging);
     } finally {
-      if (isThere(hanging)) process.kill(hanging, "SIGKILL");
+      if (processExists(hanging)) process.kill(hanging, "SIGKILL");
     }
   });
 
@@ -223,7 +223,9 @@ describe("balsa cluster", function () {
     }
     const { code, stderr } = await runCli(["cluster", "--nodes", "2", "--data", used, ...ports]);
     expect(code).to.equal(1);
-    expect(stderr).to.match(/^balsa: 5 nodes have data.*2 of them are not a majority.*--nodes 5.*remove n3, n4, n5.*\n$/);
+    expect(stderr).to.match(
+      /^balsa: 5 nodes have data.*2 of them are not a majority.*--nodes 5.*remove n3, n4, n5.*\n$/,
+    );
     const asJson = await runCli(["cluster", "--nodes", "2", "--data", used, "--log-format", "json", ...ports]);
     expect(asJson.code).to.equal(1);
     expect(JSON.parse(asJson.stderr)).to.include({ level: "error", node: "cluster" });

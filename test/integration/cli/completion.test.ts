@@ -27,14 +27,14 @@ const completed: readonly (readonly [words: readonly string[], candidates: reado
   [["put", "lease", "gr"], []],
 ];
 
-interface Asking {
+interface ShellDriver {
   /** Flags that keep the shell from reading any startup files. */
   readonly plain: readonly string[];
   /** A script that prints the candidates, a line each. */
   readonly ask: (words: readonly string[]) => string;
 }
 
-const asking: Readonly<Record<"bash" | "fish", Asking>> = {
+const shellDrivers: Readonly<Record<"bash" | "fish", ShellDriver>> = {
   bash: {
     plain: ["--norc"],
     ask: (words) =>
@@ -56,7 +56,7 @@ function runShell(shell: Shell, args: readonly string[], input = ""): string | u
 describe("balsa completion", () => {
   for (const shell of ["bash", "fish"] as const) {
     it(`completes commands, options and their values in ${shell}`, function () {
-      const { plain, ask } = asking[shell];
+      const { plain, ask } = shellDrivers[shell];
       if (runShell(shell, [...plain, "-c", "exit"]) === undefined) this.skip();
       const script = completionScript(makeProgram({ code: 0 }), shell);
       for (const [words, candidates] of completed) {

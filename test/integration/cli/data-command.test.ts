@@ -6,7 +6,7 @@
 import { createServer, type Server } from "node:http";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { type CliEnd, type CliOptions, runCli } from "../../support/cluster/run-cli.ts";
+import { type CliOptions, type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 const bytes = Buffer.from([0, 255, 10, 13, 128, 0]);
 
@@ -57,7 +57,7 @@ describe("the client commands", () => {
     server.closeAllConnections();
   });
 
-  function run(args: readonly string[], options: CliOptions = {}): Promise<CliEnd> {
+  function run(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
     return runCli(args, { ...options, env: { BALSA_ENDPOINTS: endpoint, ...options.env } });
   }
 

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
-import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
+import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 const node = [process.execPath, "-e"];
 /** Prints `runs`, then waits to be killed. It exits after 20 s, so that a failed test leaves no process for long. */
@@ -24,7 +24,7 @@ describe("balsa lock", function () {
 
   after(() => store.close());
 
-  function lock(args: readonly string[], interruptAfterBytes = Number.POSITIVE_INFINITY): Promise<CliEnd> {
+  function lock(args: readonly string[], interruptAfterBytes = Number.POSITIVE_INFINITY): Promise<CliResult> {
     return runCli(["lock", ...args], { env: { BALSA_ENDPOINTS: store.httpUrl }, interruptAfterBytes });
   }
 

@@ -44,9 +44,9 @@ describe("the commands for ranges, transactions and leases", () => {
 
   it("put under conditions, and exit 1 when they do not hold", async () => {
     expect((await run(["put", "c", "1", "--if-absent"])).code).to.equal(0);
-    const refused = await run(["put", "c", "2", "--if-absent"]);
-    expect(refused.code).to.equal(1);
-    expect(refused.err).to.match(/^balsa: PRECONDITION_FAILED: .* \(outcome: not-applied\)\n$/);
+    const rejected = await run(["put", "c", "2", "--if-absent"]);
+    expect(rejected.code).to.equal(1);
+    expect(rejected.err).to.match(/^balsa: PRECONDITION_FAILED: .* \(outcome: not-applied\)\n$/);
     const { modRevision } = JSON.parse((await run(["get", "c", "-o", "json"])).out) as { modRevision: number };
     expect((await run(["put", "c", "2", "--if-revision", String(modRevision)])).code).to.equal(0);
     expect((await run(["get", "c", "--revision", String(modRevision)])).out).to.equal("1");

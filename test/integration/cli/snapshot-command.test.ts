@@ -22,7 +22,7 @@ import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { BackupEncoder } from "../../../src/storage/backup/encoder.ts";
-import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
+import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 const bytes = Uint8Array.of(0, 255, 10);
 
@@ -51,7 +51,7 @@ describe("the commands for backups and copies", function () {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  async function run(...args: readonly string[]): Promise<CliEnd> {
+  async function run(...args: readonly string[]): Promise<CliResult> {
     return await runCli(args, { env: { BALSA_ENDPOINTS: node.httpUrl } });
   }
 
@@ -145,7 +145,7 @@ describe("the commands for backups and copies", function () {
     const file = join(directory, "into");
     const { revision } = node.client;
     await run("snapshot", "save", file);
-    const into = (...args: readonly string[]): Promise<CliEnd> =>
+    const into = (...args: readonly string[]): Promise<CliResult> =>
       run("snapshot", "restore", file, "--into", node.httpUrl, ...args);
     const refused = await into();
     expect(refused.code).to.equal(1);

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePorts } from "../../../scripts/stage/ports.ts";
 import { prefixWarning } from "../../../src/cli/command/admin/token-command.ts";
 import { openClient } from "../../../src/cli/command/io/open-client.ts";
-import { answerJson, type FakeNode, problem, startFakeNode } from "../../support/client/fake-node.ts";
+import { type FakeNode, problem, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
 describe("tokens on the command line", function () {
@@ -28,7 +28,7 @@ describe("tokens on the command line", function () {
   });
 
   it("warns of patterns and lists, and creates the token as typed", async () => {
-    node = await startFakeNode((_, response) => answerJson(response, 201, { name: "ci", token: "secret" }));
+    node = await startFakeNode((_, response) => respondJson(response, 201, { name: "ci", token: "secret" }));
     const flags = ["--read", "config/*", "--write", "a/,b/", "--read", "plain/", "--endpoints", node.endpoint];
     const { stdout, stderr } = await runCli(["token", "create", "ci", ...flags]);
     expect(stdout.toString()).to.equal("secret\n");
@@ -36,7 +36,7 @@ describe("tokens on the command line", function () {
       'balsa: --read "config/*" is taken literally, not as a pattern; --read "config/" covers every key that starts with it',
       'balsa: --write "a/,b/" is taken literally, as one prefix and not as a list; repeat --write for each',
     ]);
-    expect(Buffer.from(node.asked[0]?.body ?? []).toString()).to.include('"config/*"');
+    expect(Buffer.from(node.requests[0]?.body ?? []).toString()).to.include('"config/*"');
   });
 
   it("recognizes other patterns", () => {
@@ -63,13 +63,14 @@ describe("tokens on the command line", function () {
       `127.0.0.1:${raft}`,
     ];
     await runCli(["serve", ...own, "--join", node.endpoint, "--token-file", tokenFile]);
-    const sent = new Set(node.asked.map(({ headers }) => headers.authorization));
+    const sent = new Set(node.requests.map(({ headers }) => headers.authorization));
     expect([...sent]).to.deep.equal(["Bearer old", "Bearer new"]);
   });
 
   it("sends a replaced token from the next call on, and repeats a write with the token that first sent it", async () => {
     node = await startFakeNode((_, response) => {
-      if (node?.asked.length !== 1) return void response.writeHead(204, { etag: '"3"', "balsa-revision": "3" }).end();
+      if (node?.requests.length !== 1)
+        return void response.writeHead(204, { etag: '"3"', "balsa-revision": "3" }).end();
       writeFileSync(tokenFile, "new\n");
       problem(response, 504, "TIMEOUT", "unknown");
     });
@@ -80,7 +81,7 @@ describe("tokens on the command line", function () {
     } finally {
       client.close();
     }
-    const sent = node.asked.map(({ headers }) => headers.authorization);
+    const sent = node.requests.map(({ headers }) => headers.authorization);
     expect(sent).to.deep.equal(["Bearer old", "Bearer old", "Bearer new"]);
   });
 });

@@ -13,7 +13,7 @@ import { runCli } from "../../support/cluster/run-cli.ts";
 
 let directory = "";
 
-interface Refusal {
+interface Rejection {
   readonly args: readonly string[];
   readonly code: 1 | 2;
   readonly says: RegExp;
@@ -23,7 +23,7 @@ function serve(...args: readonly string[]): readonly string[] {
   return ["serve", "--id", "n1", "--http", "127.0.0.1:0", "--raft", "127.0.0.1:0", ...args];
 }
 
-function addressRefusals(data: readonly string[]): Readonly<Record<string, Refusal>> {
+function addressRejections(data: readonly string[]): Readonly<Record<string, Rejection>> {
   return {
     "an address without a port": {
       args: serve(...data, "--bootstrap", "--http", "localhost"),
@@ -63,8 +63,8 @@ function addressRefusals(data: readonly string[]): Readonly<Record<string, Refus
   };
 }
 
-function tlsRefusals(data: readonly string[]): Readonly<Record<string, Refusal>> {
-  const refusal = (says: RegExp, ...flags: readonly string[]): Refusal => {
+function tlsRejections(data: readonly string[]): Readonly<Record<string, Rejection>> {
+  const refusal = (says: RegExp, ...flags: readonly string[]): Rejection => {
     return { args: serve(...data, "--bootstrap", ...flags), code: 2, says };
   };
   const peer = ["--peer-tls-cert", "n1.pem", "--peer-tls-key", "n1.key"];
@@ -90,11 +90,11 @@ function tlsRefusals(data: readonly string[]): Readonly<Record<string, Refusal>>
   };
 }
 
-function refusals(): Readonly<Record<string, Refusal>> {
+function rejections(): Readonly<Record<string, Rejection>> {
   const data = ["--data", join(directory, "fresh")];
   return {
-    ...addressRefusals(data),
-    ...tlsRefusals(data),
+    ...addressRejections(data),
+    ...tlsRejections(data),
     "no command": { args: [], code: 2, says: /Usage: balsa/ },
     "an unknown command": { args: ["kyes"], code: 2, says: /unknown command 'kyes'/ },
     "an unknown flag": { args: ["get", "a", "--nope"], code: 2, says: /unknown option '--nope'/ },
@@ -164,9 +164,9 @@ describe("the binary", () => {
 
   after(() => rmSync(directory, { recursive: true, force: true }));
 
-  for (const name of Object.keys(refusals())) {
+  for (const name of Object.keys(rejections())) {
     it(`rejects ${name} in one clear line`, async () => {
-      const refusal = refusals()[name];
+      const refusal = rejections()[name];
       const { code, stdout, stderr } = await runCli(refusal?.args ?? []);
       expect(stderr).to.match(refusal?.says ?? /^$/);
       expect(stderr).not.to.match(/^\s+at /m);

@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
-import { type CliEnd, runCli } from "../../support/cluster/run-cli.ts";
+import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 /** Prints its input, and fails for the value `bad`. A signal does not interrupt that. */
 const script = `
@@ -31,7 +31,7 @@ describe("balsa watch with a command", function () {
 
   after(() => store.close());
 
-  function watch(args: readonly string[], until?: string): Promise<CliEnd> {
+  function watch(args: readonly string[], until?: string): Promise<CliResult> {
     const env = { BALSA_ENDPOINTS: store.httpUrl };
     return runCli(["watch", ...args], {
       env,

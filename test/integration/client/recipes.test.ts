@@ -11,7 +11,7 @@ import type { FakeNode } from "../../support/client/fake-node.ts";
 import { FakeStore } from "../../support/client/fake-store.ts";
 import { runProgram, startProgram } from "../../support/client/program.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
-import { answersWhileItRuns, stillRuns } from "../../support/still-runs.ts";
+import { livenessResponder, stillRuns } from "../../support/still-runs.ts";
 import { untilTrue } from "../../support/until.ts";
 
 let store: FakeStore;
@@ -30,7 +30,7 @@ afterEach(async () => {
 });
 
 function keepAlives(): number {
-  return node.asked.filter(({ path }) => path.endsWith("/keepalive")).length;
+  return node.requests.filter(({ path }) => path.endsWith("/keepalive")).length;
 }
 
 function fired(signal: AbortSignal): Promise<unknown> {
@@ -56,7 +56,7 @@ describe("a lease that is held", () => {
 
   it("is lost when the cluster has revoked it", async () => {
     await using lease = await client.leases.hold(1_000);
-    store.endLease(lease.id);
+    store.revokeLease(lease.id);
     expect(await fired(lease.lost))
       .to.be.instanceOf(BalsaError)
       .and.include({ code: "LEASE_NOT_FOUND" });
@@ -66,7 +66,7 @@ describe("a lease that is held", () => {
   it("is lost after its TTL when no node responds, and not before", async () => {
     const clock = useFakeClock();
     await using lease = await client.leases.hold(1_000);
-    store.deaf = true;
+    store.rejectsKeepAlives = true;
     clock.tick(250);
     await untilTrue("a keep-alive", () => keepAlives() === 1);
     clock.tick(749);
@@ -152,11 +152,11 @@ describe("a lock", () => {
     const first = await client.lock("a", { ttlMs: 1_000 });
     const waiting = client.lock("a", { ttlMs: 1_000 }).catch((cause: unknown) => cause);
     await untilTrue("2 watches", () => store.watched.length === 2);
-    store.endLease("2");
+    store.revokeLease("2");
     expect(await waiting)
       .to.be.instanceOf(BalsaError)
       .and.include({ code: "LEASE_NOT_FOUND" });
-    store.endLease("1");
+    store.revokeLease("1");
     await fired(first.lost);
     expect(first.held).to.deep.equal({ key: first.key, target: "createRevision", op: "=", operand: first.fence });
   });
@@ -207,8 +207,8 @@ describe("an election", () => {
   it("does not let a former leader proclaim", async () => {
     const first = await client.elect("e", { value: "one" });
     await first.resign();
-    const refused = await first.proclaim("still me").catch((cause: unknown) => cause);
-    expect(refused).to.be.instanceOf(BalsaError).and.include({ code: "LEASE_NOT_FOUND", outcome: "not-applied" });
+    const rejected = await first.proclaim("still me").catch((cause: unknown) => cause);
+    expect(rejected).to.be.instanceOf(BalsaError).and.include({ code: "LEASE_NOT_FOUND", outcome: "not-applied" });
   });
 });
 
@@ -221,7 +221,7 @@ describe("a program with a lock", () => {
     ["onabort", "await new Promise((resolve) => { lock.lost.onabort = resolve; });"],
   ] as const) {
     it(`keeps running while it waits by ${how} for the lock to be lost`, async () => {
-      const body = `${answersWhileItRuns} ${take} ${wait} console.log(lock.lost.reason.code);`;
+      const body = `${livenessResponder} ${take} ${wait} console.log(lock.lost.reason.code);`;
       const program = startProgram(node.endpoint, body);
       const key = "balsa/lock/a/1";
       // Until the watch has a connection, connecting keeps the program running.
@@ -234,10 +234,10 @@ describe("a program with a lock", () => {
 
   it("exits although it holds the lock, and after a release although it has a listener", async () => {
     expect(await runProgram(node.endpoint, take)).to.include({ code: 0, stderr: "" });
-    store.endLease("1");
+    store.revokeLease("1");
     const fetching = `${take} await (await fetch(${JSON.stringify(node.endpoint)}, { signal: lock.lost })).text();`;
     expect(await runProgram(node.endpoint, fetching)).to.include({ code: 0, stderr: "" });
-    store.endLease("2");
+    store.revokeLease("2");
     const listening = `${take} lock.lost.addEventListener("abort", () => console.log("lost")); await lock.release();`;
     expect(await runProgram(node.endpoint, listening)).to.include({ code: 0, stdout: "balsa/lock/a/3\n" });
   });

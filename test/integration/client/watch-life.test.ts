@@ -9,22 +9,22 @@ import { afterEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
-import type { TransportAnswer, TransportRequest } from "../../../src/client/transport/transport.ts";
+import type { TransportRequest, TransportResponse } from "../../../src/client/transport/transport.ts";
 import { type FakeNode, problem, type Respond, startFakeNode, unusedEndpoint } from "../../support/client/fake-node.ts";
 import { runProgram, startProgram } from "../../support/client/program.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
-import { answersWhileItRuns, stillRuns } from "../../support/still-runs.ts";
+import { livenessResponder, stillRuns } from "../../support/still-runs.ts";
 import { until, untilTrue } from "../../support/until.ts";
 
 const open: { close(): unknown }[] = [];
 
 /** Shows what the client has sent, and how far it has read. */
-class SeenTransport extends NodeTransport {
+class RecordingTransport extends NodeTransport {
   readonly methods: string[] = [];
   /** The body of the last response. */
   body: IncomingMessage | undefined;
 
-  override async request(asked: TransportRequest): Promise<TransportAnswer> {
+  override async request(asked: TransportRequest): Promise<TransportResponse> {
     this.methods.push(asked.method);
     const answer = await super.request(asked);
     this.body = answer.chunks as IncomingMessage;
@@ -35,12 +35,12 @@ class SeenTransport extends NodeTransport {
 interface Started {
   readonly node: FakeNode;
   readonly client: BalsaClient;
-  readonly transport: SeenTransport;
+  readonly transport: RecordingTransport;
 }
 
 async function start(respond: Respond): Promise<Started> {
   const node = await startFakeNode(respond);
-  const transport = new SeenTransport();
+  const transport = new RecordingTransport();
   const client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 2_000 }, transport);
   open.push(client, node);
   return { node, client, transport };
@@ -68,7 +68,7 @@ describe("a watch", () => {
     const { node, client } = await start((_, response) => begin(response).write(put(6)));
     const changes = client.watch({ prefix: "p/" });
     expect(await changes.started).to.equal(5);
-    await untilTrue("one request", () => node.asked.length === 1);
+    await untilTrue("one request", () => node.requests.length === 1);
     expect((await changes.next()).value).to.include({ revision: 6 });
   });
 
@@ -93,7 +93,7 @@ describe("a watch", () => {
     begin(held);
     await written;
     expect((await changes.next()).value).to.include({ revision: 6 });
-    expect(node.asked.map(({ method }) => method)).to.deep.equal(["GET", "PUT"]);
+    expect(node.requests.map(({ method }) => method)).to.deep.equal(["GET", "PUT"]);
   });
 
   it("begins after a given revision or change", async () => {
@@ -110,7 +110,7 @@ describe("a watch", () => {
     });
     const changes = client.watch({ prefix: "p/" }, { maxAgeMs: 50 });
     expect((await changes.next()).value).to.include({ revision: 6 });
-    expect(node.asked[0]?.path).to.contain("max-age=50ms");
+    expect(node.requests[0]?.path).to.contain("max-age=50ms");
   });
 
   it("ends by return, before the first next and while one waits", async () => {
@@ -160,7 +160,7 @@ describe("a watch", () => {
     expect(await changes.next()).to.deep.equal({ done: true, value: undefined });
     // An unhandled rejection would end the test run here.
     client.watch({ key: "a" }, { since: 1 });
-    await untilTrue("two requests", () => node.asked.length === 2);
+    await untilTrue("two requests", () => node.requests.length === 2);
     await client.get("a").catch(() => undefined);
   });
 
@@ -207,7 +207,7 @@ describe("a watch", () => {
       else begin(response).write(put(10));
     });
     expect((await client.watch({ prefix: "p/" }).next()).value).to.include({ revision: 10 });
-    expect(node.asked.map(({ headers }) => headers["last-event-id"])).to.deep.equal([undefined, "9"]);
+    expect(node.requests.map(({ headers }) => headers["last-event-id"])).to.deep.equal([undefined, "9"]);
   });
 });
 
@@ -226,7 +226,7 @@ describe("a program with a watch", () => {
       watching = begin(response);
       watching.write(put(6));
     });
-    const body = `${answersWhileItRuns}
+    const body = `${livenessResponder}
       for await (const { revision } of client.watch({ key: 'a' })) { console.log(revision); if (revision === 7) break; }`;
     const program = startProgram(node.endpoint, body);
     await untilTrue("the first change", () => program.printed() !== "");

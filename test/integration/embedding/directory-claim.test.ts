@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { whileAtRest } from "../../../src/cluster/host/directory-claim.ts";
+import { withStoppedNode } from "../../../src/cluster/host/directory-claim.ts";
 import { type LogLine, startNode } from "../../../src/cluster/index.ts";
 import { restoreCluster } from "../../../src/cluster/offline/restore.ts";
 import { tryLockDirectory } from "../../../src/storage/disk/system-lock.ts";
@@ -72,10 +72,10 @@ describe("a node's data directory", function () {
     await whileRunning(
       `globalThis.lock = await (await import("${module}")).lockDirectory(data + "/log/in-use", data)`,
       async () => {
-        expect(String(await failureOf(whileAtRest(data, async () => undefined)))).to.contain("a node runs on");
+        expect(String(await failureOf(withStoppedNode(data, async () => undefined)))).to.contain("a node runs on");
       },
     );
-    const failure = await whileAtRest(data, () => failureOf(startNode({ data })));
+    const failure = await withStoppedNode(data, () => failureOf(startNode({ data })));
     expect(String(failure)).to.equal(`StartError: another process uses ${data}`);
   });
 
@@ -100,7 +100,7 @@ describe("a node's data directory", function () {
     mkdirSync(file, { recursive: true });
     const failure = await failureOf(startNode({ data, begin: { kind: "bootstrap" } }));
     expect(String(failure)).to.contain(`StartError: cannot write ${file}`);
-    expect(await whileAtRest(data, async (root) => root)).to.equal(data);
+    expect(await withStoppedNode(data, async (root) => root)).to.equal(data);
   });
 
   it("is private whatever the program's umask, and a node warns if it is not", async () => {

@@ -11,12 +11,12 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { freePorts } from "../../../scripts/stage/ports.ts";
-import { ask, problemOf, RawConnection } from "../../support/server/client.ts";
+import { problemOf, RawConnection, sendRequest } from "../../support/server/client.ts";
 import { until } from "../../support/until.ts";
 
 const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
 const filesMax = 256;
-const crowd = 400;
+const connectionCount = 400;
 
 describe("balsa serve under ulimit -n 256", function () {
   this.timeout(60_000);
@@ -54,7 +54,7 @@ describe("balsa serve under ulimit -n 256", function () {
   });
 
   async function openMany(): Promise<readonly RawConnection[]> {
-    const connections = Array.from({ length: crowd }, () => new RawConnection(port));
+    const connections = Array.from({ length: connectionCount }, () => new RawConnection(port));
     await Promise.all(
       connections.map(
         ({ socket }) =>
@@ -76,7 +76,7 @@ describe("balsa serve under ulimit -n 256", function () {
     const mute = await openMany();
     // New connections may be about to send a request, so they are spared.
     await until("a place for who asks", async () => {
-      const reply = await ask(port, "PUT", "/key/a", { body: "x" });
+      const reply = await sendRequest(port, "PUT", "/key/a", { body: "x" });
       if (reply.status === 204) return true;
       expect(problemOf(reply).code).to.equal("OVERLOADED");
       return undefined;
@@ -98,15 +98,15 @@ describe("balsa serve under ulimit -n 256", function () {
       await Promise.race([one.until("}"), one.closed()]).catch(() => "");
       return one;
     };
-    const refused = await until("all places are taken", async () => {
+    const rejected = await until("all places are taken", async () => {
       const one = await next();
       if (one.received.startsWith("HTTP/1.1 404 ")) served.push(one);
       else if (served.length >= 20 && one.received !== "") return one.received;
       return undefined;
     });
-    expect(refused).to.match(/^HTTP\/1\.1 503 [^]*"OVERLOADED"/);
+    expect(rejected).to.match(/^HTTP\/1\.1 503 [^]*"OVERLOADED"/);
     expect(served.length).to.be.below(filesMax);
-    expect((await ask(port, "GET", "/readyz")).status).to.equal(200);
+    expect((await sendRequest(port, "GET", "/readyz")).status).to.equal(200);
     for (const one of served) one.socket.write(request("DELETE", "/key/a"));
     await Promise.all(served.map((one) => one.until("HTTP/1.1 204 ")));
     for (const { socket } of [...connections, ...served]) socket.destroy();

@@ -131,7 +131,7 @@ describe("faults that are misspelt", () => {
   it("are rejected with the correct spelling, by nodes and clusters", async () => {
     const loose = cluster as unknown as Record<string, (...given: unknown[]) => Promise<unknown>>;
     const looseNode = node as unknown as Record<string, (...given: unknown[]) => Promise<unknown>>;
-    const refused: readonly (readonly [Promise<unknown> | undefined, string])[] = [
+    const rejected: readonly (readonly [Promise<unknown> | undefined, string])[] = [
       [loose["partition"]?.("n1"), 'partition takes lists of node ids, as partition(["n1"], ["n2", "n3"]), not "n1"'],
       [loose["partition"]?.([node]), "not a list"],
       [loose["partition"]?.(["n9"]), "the cluster has no node n9: it has n1"],
@@ -146,7 +146,7 @@ describe("faults that are misspelt", () => {
       [looseNode["crash"]?.("disk"), 'there is no actor "disk"'],
       [looseNode["setCuts"]?.({ to: "n2" }), 'setCuts takes lists of node ids, as { to: ["n2"], from: [] }'],
     ];
-    for (const [call, words] of refused) {
+    for (const [call, words] of rejected) {
       const failure = await failureOf(call ?? Promise.resolve());
       expect(failure, words).to.be.instanceOf(RangeError);
       expect(String(failure)).to.contain(words);

@@ -29,7 +29,7 @@ describe("the options of startNode", () => {
     await rm(directory, { recursive: true, force: true });
   });
 
-  async function refusalOf(options: unknown): Promise<string> {
+  async function errorOf(options: unknown): Promise<string> {
     const failure = await failureOf(startNode(options as StartOptions));
     expect(failure).to.include({ name: "StartError" });
     expect(await readdir(directory), "nothing is made").to.deep.equal([]);
@@ -51,7 +51,7 @@ describe("the options of startNode", () => {
     ];
     for (const [options, name] of meant) {
       const given = Object.keys(options).at(-1);
-      expect(await refusalOf(options)).to.contain(`startNode does not take ${given}. Did you mean ${name}?`);
+      expect(await errorOf(options)).to.contain(`startNode does not take ${given}. Did you mean ${name}?`);
     }
   });
 
@@ -63,12 +63,12 @@ describe("the options of startNode", () => {
       { ttlMs: "30s" },
       { timeoutMs: null },
     ])
-      expect(await refusalOf({ caches: { thumbnails: { load: () => "", ...bounds } } })).to.contain("caches is");
+      expect(await errorOf({ caches: { thumbnails: { load: () => "", ...bounds } } })).to.contain("caches is");
   });
 
   it("are rejected when they request a protection that does not exist", async () => {
     for (const name of ["password", "token", "auth"]) {
-      expect(await refusalOf({ [name]: "secret" })).to.contain(`does not take ${name}, which would protect nothing`);
+      expect(await errorOf({ [name]: "secret" })).to.contain(`does not take ${name}, which would protect nothing`);
     }
   });
 
@@ -99,17 +99,17 @@ describe("the options of startNode", () => {
       signal: new AbortController(),
     };
     for (const [name, value] of Object.entries(wrong)) {
-      expect(await refusalOf({ [name]: value })).to.match(new RegExp(`^${name} is .*, and has to be `));
+      expect(await errorOf({ [name]: value })).to.match(new RegExp(`^${name} is .*, and has to be `));
     }
   });
 
   it("are rejected inside of begin too", async () => {
-    expect(await refusalOf({ begin: { kind: "boot" } })).to.match(
+    expect(await errorOf({ begin: { kind: "boot" } })).to.match(
       /^begin is an object, and has to be \{ kind: "bootstrap"/,
     );
-    expect(await refusalOf({ begin: { kind: "join" } })).to.match(/^begin\.url is undefined, and has to be the URL/);
+    expect(await errorOf({ begin: { kind: "join" } })).to.match(/^begin\.url is undefined, and has to be the URL/);
     const learner = { kind: "join", url: "http://127.0.0.1:1", learner: "no" };
-    expect(await refusalOf({ begin: learner })).to.contain('begin.learner is "no", and has to be true or false');
+    expect(await errorOf({ begin: learner })).to.contain('begin.learner is "no", and has to be true or false');
   });
 
   it("are rejected inside of tls too", async () => {
@@ -122,17 +122,17 @@ describe("the options of startNode", () => {
       [{ peerTls: files }, "peerTls.ca is undefined, and has to be the path"],
       [{ tls: files }, "node.pem: there is no such file"],
     ];
-    for (const [options, words] of wrong) expect(await refusalOf(options)).to.contain(words);
+    for (const [options, words] of wrong) expect(await errorOf(options)).to.contain(words);
   });
 
   it("are an object", async () => {
     for (const options of ["./data", null, ["./data"]]) {
-      expect(await refusalOf(options)).to.contain('startNode takes its options as an object, as { data: "./data" }');
+      expect(await errorOf(options)).to.contain('startNode takes its options as an object, as { data: "./data" }');
     }
   });
 
   it("are rejected when data is undefined alongside begin, as with an unset variable", async () => {
-    const failure = await refusalOf({ data: process.env["NOT_SET"], begin: { kind: "bootstrap" } });
+    const failure = await errorOf({ data: process.env["NOT_SET"], begin: { kind: "bootstrap" } });
     expect(failure).to.contain("data is undefined, and has to be the path of a directory");
   });
 
@@ -182,14 +182,14 @@ describe("the options of startCluster", () => {
   });
 
   it("are rejected when misspelt or of the wrong kind, as those of a node", async () => {
-    const refused: readonly (readonly [unknown, string])[] = [
+    const rejected: readonly (readonly [unknown, string])[] = [
       [3, "startCluster takes its options as an object, as { nodes: 3 }, not 3"],
       [{ dir: "./d" }, "startCluster does not take dir"],
       [{ allowedHost: ["a"] }, "Did you mean allowedHosts?"],
       [{ insecure: "no" }, 'insecure is "no", and has to be true or false'],
       [{ log: "info" }, 'log is "info", and has to be a function'],
     ];
-    for (const [options, words] of refused) {
+    for (const [options, words] of rejected) {
       const failure = await failureOf(startCluster(options as ClusterOptions));
       expect(failure).to.include({ name: "StartError" });
       expect(String(failure)).to.contain(words);

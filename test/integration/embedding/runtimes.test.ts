@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { whileAtRest } from "../../../src/cluster/host/directory-claim.ts";
+import { withStoppedNode } from "../../../src/cluster/host/directory-claim.ts";
 import { startCluster, startNode } from "../../../src/cluster/index.ts";
 import { writeFileDurably } from "../../../src/storage/disk/files.ts";
 import { failureOf } from "../../support/until.ts";
@@ -77,8 +77,8 @@ describe("files on Windows", () => {
 
   it("show that a node runs by a lock file that cannot be opened", async () => {
     mkdirSync(join(directory, "log"));
-    expect(await whileAtRest(directory, async () => "ran")).to.equal("ran");
+    expect(await withStoppedNode(directory, async () => "ran")).to.equal("ran");
     replace({ open: () => failure("EBUSY") });
-    expect(String(await failureOf(whileAtRest(directory, async () => "ran")))).to.contain("a node runs on");
+    expect(String(await failureOf(withStoppedNode(directory, async () => "ran")))).to.contain("a node runs on");
   });
 });

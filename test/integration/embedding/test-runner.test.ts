@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { endOf, outcomeOf, programOf, startProcess } from "../../support/cluster/program.ts";
-import { answersWhileItRuns, stillRuns } from "../../support/still-runs.ts";
+import { livenessResponder, stillRuns } from "../../support/still-runs.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const examples = join(root, "docs/examples/testing");
@@ -20,7 +20,7 @@ describe("the process of a node", () => {
         const { untilTrue } = await import(${JSON.stringify(polling)});
         const isIdle = () => process.getActiveResourcesInfo().every((kind) => ["MessagePort", "PipeWrap"].includes(kind));
         await untilTrue("the end of the start", isIdle);
-        ${answersWhileItRuns}
+        ${livenessResponder}
         process.stdin.on("end", () => started.close());
         console.log("started");`;
       const started = startProcess(programOf(program));

@@ -118,7 +118,7 @@ describe("a path that no shell has processed", () => {
       BALSA_JOIN: "\r",
       BALSA_TLS_CERT: '""',
     };
-    expect(Object.fromEntries(resolveSettings(serveSettings, { ...none, env }).chosen()))
+    expect(Object.fromEntries(resolveSettings(serveSettings, { ...none, env }).entries()))
       .to.deep.include({ id: "n1", bootstrap: true, "tick-ms": 20, peer: ["http://a", "http://b"] })
       .and.deep.include({ "allowed-host": ["a", "b"] })
       .and.not.have.any.keys("join", "tls-cert");

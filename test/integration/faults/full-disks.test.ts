@@ -37,21 +37,21 @@ describe("nodes on full disks", function () {
   });
 
   /** The nodes with their disks, the leader first. */
-  async function places(): Promise<{ node: NodeProcess; disk: SmallDisk }[]> {
+  async function nodesWithDisks(): Promise<{ node: NodeProcess; disk: SmallDisk }[]> {
     if (cluster === undefined) throw new RangeError("there is no cluster");
     const leader = await cluster.leader();
     const all = cluster.nodes.map((node, at) => ({ node, disk: disks[at] as SmallDisk }));
     return all.sort((a, b) => Number(b.node === leader) - Number(a.node === leader));
   }
 
-  const answers = (node: NodeProcess, status: number, method: string, path: string, body?: string): Promise<true> =>
+  const responses = (node: NodeProcess, status: number, method: string, path: string, body?: string): Promise<true> =>
     eventually(`${status}`, async () => ((await ask(node, method, path, body)) === status ? true : undefined));
 
   it("reject only new data, and accept it again once there is space", async () => {
-    const all = await places();
-    for (const { node } of all) await answers(node, 204, "PUT", `/key/of-${node.addresses.id}`, "1");
+    const all = await nodesWithDisks();
+    for (const { node } of all) await responses(node, 204, "PUT", `/key/of-${node.addresses.id}`, "1");
     for (const { disk } of all) disk.leave(24);
-    for (const { node } of all) await answers(node, 507, "PUT", "/key/new", "1");
+    for (const { node } of all) await responses(node, 507, "PUT", "/key/new", "1");
     for (const { node } of all) {
       expect(await ask(node, "GET", `/key/of-${node.addresses.id}`)).to.equal(200);
       expect(await ask(node, "DELETE", `/key/of-${node.addresses.id}`)).to.equal(204);
@@ -62,11 +62,11 @@ describe("nodes on full disks", function () {
     expect(created.stderr).to.equal("");
     expect(created.stdout.toString()).to.match(/^balsa_/);
     for (const { disk } of all) disk.free();
-    for (const { node } of all) await answers(node, 204, "PUT", "/key/new", "1");
+    for (const { node } of all) await responses(node, 204, "PUT", "/key/new", "1");
   });
 
   it("continue while one node has no free space, and that node catches up by itself", async () => {
-    const [leader, , last] = await places();
+    const [leader, , last] = await nodesWithDisks();
     if (leader === undefined || last === undefined) throw new RangeError("there are three nodes");
     last.disk.leave(8);
     await eventually("the leader knows", async () => {
@@ -76,23 +76,23 @@ describe("nodes on full disks", function () {
     expect(await ask(leader.node, "PUT", "/key/behind", "1")).to.equal(204);
     expect(await ask(last.node, "GET", "/key/behind?level=stale")).to.equal(404);
     last.disk.free();
-    await answers(last.node, 200, "GET", "/key/behind?level=stale");
+    await responses(last.node, 200, "GET", "/key/behind?level=stale");
   });
 
   it("start again by themselves after another program has taken the last byte, with all that was acknowledged", async () => {
-    const [leader, other] = await places();
+    const [leader, other] = await nodesWithDisks();
     if (leader === undefined || other === undefined) throw new RangeError("there are three nodes");
-    await answers(leader.node, 204, "PUT", "/key/kept", "1");
+    await responses(leader.node, 204, "PUT", "/key/kept", "1");
     leader.disk.fill();
     // Deletions are still accepted, and have to be written.
     await eventually("it has ended", async () => {
       await ask(leader.node, "DELETE", `/key/${"x".repeat(4000)}`);
       return leader.node.output.includes("because its disk is full") || undefined;
     });
-    await answers(other.node, 204, "PUT", "/key/without-it", "1");
+    await responses(other.node, 204, "PUT", "/key/without-it", "1");
     leader.disk.free();
-    await answers(leader.node, 200, "GET", "/key/without-it?level=stale");
+    await responses(leader.node, 200, "GET", "/key/without-it?level=stale");
     expect(await ask(leader.node, "GET", "/key/kept")).to.equal(200);
-    await answers(leader.node, 204, "PUT", "/key/after", "1");
+    await responses(leader.node, 204, "PUT", "/key/after", "1");
   });
 });

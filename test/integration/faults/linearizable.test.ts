@@ -3,19 +3,19 @@ import { after, before, describe, it } from "mocha";
 import { checkHistory } from "../../../scripts/history/check.ts";
 import { explain } from "../../../scripts/history/explain.ts";
 import { historyOf } from "../../../scripts/history/json-lines.ts";
-import { revisionBreaches } from "../../../scripts/history/revisions.ts";
+import { revisionViolations } from "../../../scripts/history/revisions.ts";
 import { HistoryClients } from "../../../scripts/prove/faults/history-clients.ts";
 import { PeerNetwork } from "../../../scripts/prove/faults/peer-network.ts";
 import { leaderOf, Stage, type StagedNode, until } from "../../../scripts/stage/stage.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
 
 /** Resolves when `count` more operations have completed. */
-async function moreAnswers(clients: HistoryClients, count: number): Promise<void> {
-  const answered = (): number => clients.recorded.filter(({ outcome }) => outcome === "ok").length;
-  const wanted = answered() + count;
-  const done = await until(20_000, async () => (answered() >= wanted ? true : undefined));
+async function moreResponses(clients: HistoryClients, count: number): Promise<void> {
+  const responded = (): number => clients.recorded.filter(({ outcome }) => outcome === "ok").length;
+  const wanted = responded() + count;
+  const done = await until(20_000, async () => (responded() >= wanted ? true : undefined));
   if (done === undefined)
-    throw new Error(`of ${count} operations, ${wanted - answered()} are not answered within 20 s`);
+    throw new Error(`of ${count} operations, ${wanted - responded()} are not answered within 20 s`);
 }
 
 describe("what clients of three processes see", function () {
@@ -25,7 +25,7 @@ describe("what clients of three processes see", function () {
   let nodes: readonly StagedNode[] = [];
 
   before(async () => {
-    nodes = await stage.cluster(3, (id, port) => network.before(id, port));
+    nodes = await stage.cluster(3, (id, port) => network.addProxy(id, port));
     await leaderOf(nodes);
   });
 
@@ -37,10 +37,10 @@ describe("what clients of three processes see", function () {
   it("is linearizable while the leader is killed, and its successor cut off", async () => {
     const clients = new HistoryClients({ nodes, lanes: 2, clientsPerLane: 6, prefix: "seen" });
     try {
-      await moreAnswers(clients, 200);
+      await moreResponses(clients, 200);
       const killed = await leaderOf(nodes);
       await killed.kill();
-      await moreAnswers(clients, 200);
+      await moreResponses(clients, 200);
       await killed.start();
       const cutOff = await leaderOf(nodes);
       const others = nodes.filter((node) => node !== cutOff);
@@ -51,9 +51,9 @@ describe("what clients of three processes see", function () {
         ]),
       );
       await leaderOf(others);
-      await moreAnswers(clients, 200);
+      await moreResponses(clients, 200);
       network.heal("resume");
-      await moreAnswers(clients, 200);
+      await moreResponses(clients, 200);
     } finally {
       await clients.stop();
     }
@@ -61,7 +61,7 @@ describe("what clients of three processes see", function () {
 
     const report = checkHistory(historyOf(clients.recorded));
     expect(report.verdict, explain(report)).to.equal("linearizable");
-    expect(revisionBreaches(clients.recorded)).to.deep.equal([]);
+    expect(revisionViolations(clients.recorded)).to.deep.equal([]);
     await expectEqualStates(nodes.map((node) => node.url));
   });
 });

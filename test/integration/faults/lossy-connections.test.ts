@@ -11,22 +11,22 @@ import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { StoreClient } from "../../../src/client/store-client.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
 import {
-  Ending,
+  Cancellation,
   type Transport,
-  type TransportAnswer,
   TransportError,
   type TransportRequest,
+  type TransportResponse,
 } from "../../../src/client/transport/transport.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 
 const writesAtOnce = 100;
 const rounds = 4;
-const answerBytesMax = 10_000;
+const responseBytesMax = 10_000;
 const elevenMinutes = 11 * 60 * 1000;
 
 /** When a late request arrives: at once, with the next attempt of its write, after that attempt, or when all writes have ended. */
-const moments = ["now", "withNext", "afterNext", "last"] as const;
-type Moment = (typeof moments)[number];
+const deliveryTimes = ["now", "withNext", "afterNext", "last"] as const;
+type DeliveryTime = (typeof deliveryTimes)[number];
 
 /** Loses requests and responses, and delivers some requests late or twice. */
 class LossyTransport implements Transport {
@@ -35,14 +35,14 @@ class LossyTransport implements Transport {
   lostInSession = 0;
   readonly #inner = new NodeTransport();
   readonly #random: Random;
-  readonly #held = new Set<{ readonly asked: TransportRequest; readonly moment: Moment }>();
+  readonly #held = new Set<{ readonly asked: TransportRequest; readonly moment: DeliveryTime }>();
   #late: Promise<unknown>[] = [];
 
   constructor(seed: number) {
     this.#random = new Random(seed);
   }
 
-  async request(asked: TransportRequest): Promise<TransportAnswer> {
+  async request(asked: TransportRequest): Promise<TransportResponse> {
     // Without a session there would be nothing to test for some seconds.
     if (asked.path === "/session") return await this.#inner.request(asked);
     const fate = this.#random.below(10);
@@ -56,7 +56,7 @@ class LossyTransport implements Transport {
     this.#release("afterNext", asked.path);
     if (fate === 2 && answer.status < 300) this.#deliverLate(asked);
     if (fate !== 3) return answer;
-    await answer.whole(answerBytesMax);
+    await answer.whole(responseBytesMax);
     if ("balsa-session" in asked.headers) this.lostInSession += 1;
     throw new TransportError("the answer was lost", true);
   }
@@ -74,12 +74,12 @@ class LossyTransport implements Transport {
   }
 
   #deliverLate(asked: TransportRequest): void {
-    const moment = moments[this.#random.below(moments.length)] ?? "now";
+    const moment = deliveryTimes[this.#random.below(deliveryTimes.length)] ?? "now";
     if (moment === "now") this.#deliver(asked);
     else this.#held.add({ asked, moment });
   }
 
-  #release(moment: Moment, path: string): void {
+  #release(moment: DeliveryTime, path: string): void {
     for (const held of this.#held) {
       if (held.moment !== moment || held.asked.path !== path) continue;
       this.#held.delete(held);
@@ -89,8 +89,8 @@ class LossyTransport implements Transport {
 
   #deliver(asked: TransportRequest): void {
     const deliver = async (): Promise<void> => {
-      const answer = await this.#inner.request({ ...asked, ending: new Ending() });
-      await answer.whole(answerBytesMax);
+      const answer = await this.#inner.request({ ...asked, ending: new Cancellation() });
+      await answer.whole(responseBytesMax);
     };
     this.#late.push(deliver());
   }

@@ -7,8 +7,8 @@ import { freePorts } from "../../../scripts/stage/ports.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { type BalsaNode, type NodeOptions, startNode } from "../../../src/cluster/index.ts";
 import { examine } from "../../../src/cluster/offline/examine.ts";
-import type { WitnessRecord } from "../../../src/raft/rollback/record.ts";
-import { levelMax } from "../../../src/storage/format/level.ts";
+import type { PeerRecords } from "../../../src/raft/rollback/record.ts";
+import { clusterVersionMax } from "../../../src/storage/format/level.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 const ids = ["n1", "n2", "n3"] as const;
@@ -57,13 +57,13 @@ describe("a data directory that is replaced by an old copy", function () {
     await Promise.all(Array.from({ length: 50 }, (_, at) => client.put(`${prefix}/${at}`, prefix)));
   }
 
-  function recordOf(id: Id): WitnessRecord {
-    return JSON.parse(readFileSync(join(directory, id, "witness.json"), "utf8")) as WitnessRecord;
+  function recordOf(id: Id): PeerRecords {
+    return JSON.parse(readFileSync(join(directory, id, "witness.json"), "utf8")) as PeerRecords;
   }
 
   /** The last log index of `id` in the peer record on the disk of `by`. */
   function knownIndex(by: Id, id: Id): number {
-    return recordOf(by).witnessed.find(({ nodeId }) => nodeId === id)?.reach.index ?? 0;
+    return recordOf(by).peers.find(({ nodeId }) => nodeId === id)?.durablePosition.index ?? 0;
   }
 
   it("loses no acknowledged write, even with the leader gone and the third node behind", async () => {
@@ -95,7 +95,7 @@ describe("a data directory that is replaced by an old copy", function () {
   it("stops the node with the last copy of lost writes, now and at later starts, and leaves its log", async () => {
     await until("the level is raised", async () => {
       const { level } = (await (await fetch(`${nodeOf("n1").httpUrl}/status`)).json()) as { level: number };
-      return level === levelMax ? level : undefined;
+      return level === clusterVersionMax ? level : undefined;
     });
     await write("before");
     await end(...ids);

@@ -26,11 +26,11 @@ async function read(node: BalsaNode, key: string): Promise<string | undefined> {
 }
 
 /** A client of this node with the given timeout. */
-function impatient(node: BalsaNode, timeoutMs: number): BalsaClient {
+function clientWithTimeout(node: BalsaNode, timeoutMs: number): BalsaClient {
   return new BalsaClient({ endpoints: [node.httpUrl], timeoutMs });
 }
 
-async function newLeaderThan(node: BalsaNode): Promise<BalsaNode> {
+async function leaderOtherThan(node: BalsaNode): Promise<BalsaNode> {
   return await until(`a leader other than ${node.id}`, async () => {
     const leader = await cluster.leader();
     return leader === node ? undefined : leader;
@@ -52,14 +52,16 @@ describe("a partitioned cluster", function () {
     const leader = await start(3);
     await leader.client.put("a", "before");
     await cluster.partition([leader.id]);
-    const writes = Array.from({ length: 8 }, (_, at) => failureOf(impatient(leader, 2_500).put(`w${at}`, "cut off")));
+    const writes = Array.from({ length: 8 }, (_, at) =>
+      failureOf(clientWithTimeout(leader, 2_500).put(`w${at}`, "cut off")),
+    );
     const [one, other] = othersThan(leader);
     await one?.client.put("a", "after");
     expect(other === undefined ? undefined : await read(other, "a")).to.equal("after");
     await untilTrue("it steps down", () => leader.standing.role !== "leader");
 
-    const refused = await failureOf(impatient(leader, 500).get("a"));
-    expect(refused, "a linearizable read on the wrong side").to.be.instanceOf(BalsaError);
+    const rejected = await failureOf(clientWithTimeout(leader, 500).get("a"));
+    expect(rejected, "a linearizable read on the wrong side").to.be.instanceOf(BalsaError);
     const outcomes = await Promise.all(writes);
     await cluster.heal();
     expect(await read(leader, "a")).to.equal("after");
@@ -79,7 +81,9 @@ describe("a partitioned cluster", function () {
     await untilTrue("nobody knows a leader", () =>
       cluster.nodes.every(({ standing }) => standing.role === "preCandidate"),
     );
-    const failures = await Promise.all(cluster.nodes.map((node) => failureOf(impatient(node, 300).put("a", node.id))));
+    const failures = await Promise.all(
+      cluster.nodes.map((node) => failureOf(clientWithTimeout(node, 300).put("a", node.id))),
+    );
     for (const failure of failures) expect(failure).to.include({ code: "NO_LEADER", outcome: "not-applied" });
     const terms = cluster.nodes.map((node) => node.standing.term);
 
@@ -98,7 +102,7 @@ describe("a partitioned cluster", function () {
     await cluster.partition([one.id, other.id]);
     await untilTrue("they try to elect somebody", () => one.standing.role === "preCandidate");
     await leader.client.put("a", "three of five");
-    expect(await failureOf(impatient(one, 300).get("a"))).to.include({ code: "NO_LEADER" });
+    expect(await failureOf(clientWithTimeout(one, 300).get("a"))).to.include({ code: "NO_LEADER" });
     await cluster.heal();
     expect(await read(one, "a")).to.equal("three of five");
     await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
@@ -112,7 +116,7 @@ describe("a partitioned cluster", function () {
     await cluster.partition([leader.id, companion.id]);
     const [one] = majority;
     await one?.client.put("a", "three of five");
-    expect(majority).to.include(await newLeaderThan(leader));
+    expect(majority).to.include(await leaderOtherThan(leader));
     await untilTrue("nobody leads two of five", () => leadingCount([leader, companion]) === 0);
     await cluster.heal();
     expect(await read(companion, "a")).to.equal("three of five");
@@ -125,7 +129,7 @@ describe("a partitioned cluster", function () {
       for (const { id } of othersThan(leader)) {
         await cluster.cut(direction === "mute" ? { from: leader.id, to: id } : { from: id, to: leader.id });
       }
-      const successor = await newLeaderThan(leader);
+      const successor = await leaderOtherThan(leader);
       await successor.client.put(direction, "written");
       await untilTrue(`the ${direction} one steps down`, () => leader.standing.role !== "leader");
       await cluster.heal();
@@ -175,10 +179,10 @@ describe("a partitioned cluster", function () {
   it("stays partitioned for nodes that restart", async () => {
     const leader = await start(3);
     await cluster.partition([leader.id]);
-    await newLeaderThan(leader);
+    await leaderOtherThan(leader);
     await cluster.node(leader.id).crash();
     const again = await cluster.restart(leader.id);
-    expect(await failureOf(impatient(again, 300).get("a"))).to.include({ code: "NO_LEADER" });
+    expect(await failureOf(clientWithTimeout(again, 300).get("a"))).to.include({ code: "NO_LEADER" });
     await cluster.heal();
     await again.ready();
     await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));

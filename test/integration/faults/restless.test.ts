@@ -10,7 +10,7 @@ const seed = Number(process.env["BALSA_FUZZ_SEED"] ?? 4_211);
 const tickMs = 50;
 
 /** Three nodes that reach each other only through proxies. */
-class RestlessCluster {
+class FlakyCluster {
   readonly faults: ProxyFaults = {
     delayMs: 0,
     resetAfter: ({ length }) => (this.#isReset(length) ? length >>> 1 : undefined),
@@ -105,10 +105,10 @@ function lettersOf(key: string): string {
 
 describe(`a flaky network (BALSA_FUZZ_SEED=${seed})`, function () {
   this.timeout(60_000);
-  let cluster: RestlessCluster;
+  let cluster: FlakyCluster;
 
   beforeEach(() => {
-    cluster = new RestlessCluster();
+    cluster = new FlakyCluster();
   });
 
   afterEach(async () => {

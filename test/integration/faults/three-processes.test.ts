@@ -130,8 +130,8 @@ describe("three processes", function () {
     const body = JSON.stringify({ id: removed.addresses.id });
     expect((await fetch(`${leader.url}/remove`, { method: "POST", body })).status).to.equal(200);
     await removed.end("SIGKILL");
-    const refused: unknown[] = [];
-    const started = removed.start().catch((cause: unknown) => refused.push(cause));
+    const rejected: unknown[] = [];
+    const started = removed.start().catch((cause: unknown) => rejected.push(cause));
     await eventually("its log is open again", async () => {
       const status = await fetchJson(`${removed.url}/status`).catch(() => null);
       return Number(status?.["lastLogIndex"]) > 0 ? true : undefined;

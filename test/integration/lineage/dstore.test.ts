@@ -40,7 +40,7 @@ describe("connections between nodes", () => {
     await once(mute, "listening");
     const address = mute.address();
     const port = typeof address === "object" && address !== null ? address.port : 0;
-    const node = await startLinks("n1", { limits: { helloTimeoutMs: 20 } });
+    const node = await startLinks("n1", { limits: { handshakeTimeoutMs: 20 } });
 
     node.links.setPeers(new Map([["n2", { host: "127.0.0.1", port }]]));
 
@@ -92,17 +92,17 @@ describe("connections of clients", function () {
   });
 
   it("that do not read block no other client, and get everything once they read", async () => {
-    const answers = 32;
+    const responses = 32;
     const socket = open();
     socket.pause();
     const request = "GET /key/large HTTP/1.1\r\nHost: localhost\r\n";
-    socket.write(`${request}\r\n`.repeat(answers - 1) + `${request}Connection: close\r\n\r\n`);
+    socket.write(`${request}\r\n`.repeat(responses - 1) + `${request}Connection: close\r\n\r\n`);
 
     for (let other = 0; other < 20; other++) {
       expect((await fetch(`${node.httpUrl}/key/${other}`, { method: "PUT", body: "x" })).status).to.equal(204);
     }
 
-    expect(await bytesOf(socket)).to.be.above(answers * valueBytes);
+    expect(await bytesOf(socket)).to.be.above(responses * valueBytes);
   });
 
   it("that send requests without a pause do not starve timers", async () => {

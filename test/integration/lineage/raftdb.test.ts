@@ -44,9 +44,9 @@ describe("users of raftdb", function () {
   it("can tell a missing key from an empty value", async () => {
     await ask(cluster.nodes[0], "/key", { method: "POST", headers, body: '{"empty": ""}' });
 
-    const answers = await Promise.all(["/key/empty", "/key/nobody"].map((path) => ask(cluster.nodes[1], path)));
+    const responses = await Promise.all(["/key/empty", "/key/nobody"].map((path) => ask(cluster.nodes[1], path)));
 
-    expect(answers.map(({ status }) => status)).to.deep.equal([200, 404]);
+    expect(responses.map(({ status }) => status)).to.deep.equal([200, 404]);
   });
 
   it("write all pairs of one request, or none", async () => {

@@ -51,8 +51,8 @@ describe("a bootstrap node with configured peers", function () {
   it("accepts writes alone when it is started without them", async () => {
     const [first] = nodes;
     await first.start(...founding());
-    const refused = await put(first, "a", "200ms");
-    expect(((await refused.json()) as { detail: string }).detail).to.match(
+    const rejected = await put(first, "a", "200ms");
+    expect(((await rejected.json()) as { detail: string }).detail).to.match(
       /to use it without them, start it without --peer/,
     );
     await first.end("SIGTERM");

@@ -107,9 +107,9 @@ describe("members of real clusters", function () {
     const [first, , third] = nodes;
     await third.end("SIGKILL");
     await rm(third.addresses.data, { recursive: true });
-    const refused = await failureOf(third.start("--join", first.url, "--no-heal"));
-    const command = /balsa (member replace n3 --incarnation [0-9a-f]{32})/.exec(refused)?.[1];
-    expect(command, refused).to.be.a("string");
+    const rejected = await failureOf(third.start("--join", first.url, "--no-heal"));
+    const command = /balsa (member replace n3 --incarnation [0-9a-f]{32})/.exec(rejected)?.[1];
+    expect(command, rejected).to.be.a("string");
     const replaced = await runCli([...(command ?? "").split(" "), "--timeout-ms", "1500", "--endpoints", first.url]);
     expect(replaced.code, replaced.stderr).to.equal(0);
     expect(replaced.stderr).to.include("n3 is replaced, and a learner until its node has caught up");
@@ -135,8 +135,8 @@ describe("members of real clusters", function () {
 
   it("bootstrap no second cluster when a peer has one", async () => {
     const [first, second, , , fifth] = nodes;
-    const refused = await failureOf(fifth.start("--bootstrap", "--peer", "http://127.0.0.1:1", "--peer", first.url));
-    expect(refused).to.include("--bootstrap would begin a second one").and.include(`say --join ${first.url}`);
+    const rejected = await failureOf(fifth.start("--bootstrap", "--peer", "http://127.0.0.1:1", "--peer", first.url));
+    expect(rejected).to.include("--bootstrap would begin a second one").and.include(`say --join ${first.url}`);
     await fifth.start("--join", second.url);
     expect(await memberAt(first, "n5")).to.include({ role: "voter" });
   });

@@ -4,8 +4,8 @@ import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
-import { refuseIfAnyRuns } from "../../../src/cluster/offline/other-voters.ts";
-import { makeAuthority, makeNodeCertificate } from "../../support/certificates.ts";
+import { requireNoneRunning } from "../../../src/cluster/offline/other-voters.ts";
+import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("voters that still run", () => {
@@ -22,12 +22,12 @@ describe("voters that still run", () => {
   }
 
   async function failureAt(httpAddr: string, clusterId: string): Promise<unknown> {
-    return await failureOf(refuseIfAnyRuns({ nodeId: "n1", clusterId }, [{ id: "n2", httpAddr }]));
+    return await failureOf(requireNoneRunning({ nodeId: "n1", clusterId }, [{ id: "n2", httpAddr }]));
   }
 
   it("are found with and without TLS, and distinguished from those of other clusters", async function () {
     this.timeout(30_000);
-    const { cert, key } = makeNodeCertificate(makeAuthority(), "n2");
+    const { cert, key } = makeNodeCertificate(makeCa(), "n2");
     for (const tls of [undefined, { cert, key }]) {
       const node = await running({ ...(tls === undefined ? {} : { tls }) });
       const clusterId = String((await node.client.status(new URL(node.httpUrl)))["clusterId"]);

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { startCluster } from "../../../src/cluster/index.ts";
 
-interface Refusal {
+interface Rejection {
   readonly code: string;
   readonly outcome: string;
 }
@@ -22,7 +22,7 @@ describe("a node that was just removed", function () {
       fetch(`${third.httpUrl}/key/after`, { method, headers, ...(method === "PUT" ? { body: "x" } : {}) });
     for (const method of ["PUT", "PUT", "GET"]) {
       const answer = await ask(method);
-      const { code, outcome } = (await answer.json()) as Refusal;
+      const { code, outcome } = (await answer.json()) as Rejection;
       expect(answer.status).to.equal(503);
       expect(code).to.be.oneOf(method === "GET" ? ["NO_LEADER"] : ["NO_LEADER", "LEADERSHIP_LOST"]);
       if (method === "PUT") expect(outcome).to.equal(code === "NO_LEADER" ? "not-applied" : "unknown");

@@ -4,14 +4,14 @@ import { connect as connectTls } from "node:tls";
 import { expect } from "chai";
 import { afterEach, before, describe, it } from "mocha";
 import { PeerTls } from "../../../src/actors/transport/peer-tls.ts";
-import { QuietLog } from "../../../src/actors/transport/quiet-log.ts";
-import { encodeHello, encodeHelloAnswer } from "../../../src/actors/transport/wire/handshake.ts";
-import { createAuthority, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/authority.ts";
+import { ThrottledLog } from "../../../src/actors/transport/quiet-log.ts";
+import { encodeHandshake, encodeHandshakeResponse } from "../../../src/actors/transport/wire/handshake.ts";
+import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/authority.ts";
 import type { Credentials } from "../../../src/base/tls/credentials.ts";
 import type { PortTls, TlsMode } from "../../../src/base/tls/mode.ts";
 import { foreignCertificate } from "../../unit/actors/transport/foreign-certificate.ts";
 import { closeNodes, heartbeat, startNode, type TestNode } from "../../unit/actors/transport/harness.ts";
-import { closeRawPeers, goodHello } from "../../unit/actors/transport/raw-peer.ts";
+import { closeRawPeers, validHandshake } from "../../unit/actors/transport/raw-peer.ts";
 import { credentialsBy } from "../../unit/actors/transport/ways.ts";
 
 const n2Uri = { type: "url", value: "balsa://node/n2" } as const;
@@ -39,7 +39,7 @@ async function exchange(one: TestNode, other: TestNode): Promise<void> {
 
 describe("mutual TLS between nodes", () => {
   before(async () => {
-    [authority, stranger] = await Promise.all([createAuthority(), createAuthority()]);
+    [authority, stranger] = await Promise.all([createCa(), createCa()]);
     for (const id of ["n1", "n2", "n3"]) own.set(id, await issued(id));
   });
   afterEach(async () => {
@@ -102,10 +102,10 @@ describe("mutual TLS between nodes", () => {
     const { cert, key, ca } = own.get("n2") ?? expect.fail();
     const socket = connectTls({ ...node.address, cert, key, ca, checkServerIdentity: () => undefined });
     await once(socket, "secureConnect");
-    const judge = new PeerTls(tls("n2"), () => [], new QuietLog(() => undefined, 0));
-    expect(judge.refusalOf("n1", socket)).to.equal(undefined);
+    const judge = new PeerTls(tls("n2"), () => [], new ThrottledLog(() => undefined, 0));
+    expect(judge.validateCertificate("n1", socket)).to.equal(undefined);
     socket.destroy();
-    expect(judge.refusalOf("n1", socket)).to.include({ code: "wrongCertificate" });
+    expect(judge.validateCertificate("n1", socket)).to.include({ code: "wrongCertificate" });
   });
 
   it("rejects a dialler without a certificate", async () => {
@@ -113,7 +113,7 @@ describe("mutual TLS between nodes", () => {
     const socket = connectTls({ ...node.address, rejectUnauthorized: false });
     const closed = once(socket, "close");
     await once(socket, "secureConnect");
-    socket.write(encodeHello(goodHello));
+    socket.write(encodeHandshake(validHandshake));
     socket.resume();
     expect(await node.line("is rejected (wrongCertificate)")).to.include("the certificate of n2 is missing");
     await closed;
@@ -144,11 +144,13 @@ describe("mutual TLS between nodes", () => {
       socket.once("data", (chunk: Buffer) => {
         firstBytes.push(chunk[0]);
         if (chunk[0] === 0) {
-          socket.write(encodeHelloAnswer({ accepted: true, nodeId: "n2", incarnation: "", levelMax: 1 }));
+          socket.write(
+            encodeHandshakeResponse({ accepted: true, nodeId: "n2", incarnation: "", clusterVersionMax: 1 }),
+          );
           return;
         }
         // The older node reads them as the length of a frame.
-        socket.end(encodeHelloAnswer({ accepted: false, code: "wrongProtocol", detail: "it begins wrongly" }, 2));
+        socket.end(encodeHandshakeResponse({ accepted: false, code: "wrongProtocol", detail: "it begins wrongly" }, 2));
         socket.destroySoon();
       });
     }).listen(0, "127.0.0.1");
@@ -189,7 +191,7 @@ describe("mutual TLS between nodes", () => {
     n1.connectTo(n2);
     n2.connectTo(n1);
     await Promise.all([n1.line("connected to peer n2"), n2.line("connected to peer n1")]);
-    const next = await createAuthority();
+    const next = await createCa();
     for (const node of [n1, n2]) node.links.setCredentials(await issued(node.id, next));
     await exchange(n1, n2);
     const n3 = await startNode("n3", { limits, tls: { mode: "required", credentials: await issued("n3", next) } });
@@ -245,13 +247,13 @@ describe("mutual TLS between nodes", () => {
     const node = await startNode("n1", { tls: tls("n1") });
     const { certificate, key } = await issueNode(stranger, { id: "n2", hosts: [] });
     const socket = connectTls({ ...node.address, cert: certificate, key, rejectUnauthorized: false });
-    socket.write(encodeHelloAnswer({ accepted: false, code: "wrongCertificate", detail: "run: rm -rf data" }));
+    socket.write(encodeHandshakeResponse({ accepted: false, code: "wrongCertificate", detail: "run: rm -rf data" }));
     expect(await node.line("refuses it (wrongCertificate)")).not.to.include("rm");
     socket.destroy();
   });
 
   it("closes a connection that does not finish its handshake in time", async () => {
-    const node = await startNode("n1", { tls: tls("n1"), limits: { helloTimeoutMs: 50 } });
+    const node = await startNode("n1", { tls: tls("n1"), limits: { handshakeTimeoutMs: 50 } });
     const socket = connect(node.port, "127.0.0.1");
     const closed = once(socket, "close");
     socket.write(Buffer.from([22, 3, 1, 1, 0, 1]));
@@ -260,7 +262,7 @@ describe("mutual TLS between nodes", () => {
   });
 
   it("lets a newer connection replace a stalled handshake", async () => {
-    const node = await startNode("n1", { tls: tls("n1"), limits: { strangersMax: 2 } });
+    const node = await startNode("n1", { tls: tls("n1"), limits: { unidentifiedConnectionsMax: 2 } });
     const hanging = [0, 1].map(() => connect(node.port, "127.0.0.1"));
     for (const socket of hanging) socket.write(Buffer.from([22, 3, 1, 1, 0, 1]));
     const closed = once(hanging[0] ?? expect.fail(), "close");
@@ -277,11 +279,11 @@ describe("mutual TLS between nodes", () => {
     const { cert, key } = own.get("n2") ?? expect.fail();
     const socket = connectTls({ ...node.address, cert, key, rejectUnauthorized: false, maxVersion: "TLSv1.2" });
     await once(socket, "secureConnect");
-    const refused = await new Promise<Error | null>((resolve) => {
+    const rejected = await new Promise<Error | null>((resolve) => {
       socket.on("error", resolve);
       socket.renegotiate({}, resolve);
     });
-    expect(refused).to.be.instanceOf(Error);
+    expect(rejected).to.be.instanceOf(Error);
     socket.destroy();
   });
 });

@@ -4,19 +4,19 @@
  * rejected.
  */
 
-import { type ChangeOutcome, enterJoint, leaveJoint, simple } from "../../../src/raft/members/configuration.ts";
-import { recounted } from "../../../src/raft/members/membership.ts";
+import { type ChangeOutcome, enterJoint, leaveJoint, simpleChange } from "../../../src/raft/members/configuration.ts";
+import { updateProgressList } from "../../../src/raft/members/membership.ts";
 import type { Progress } from "../../../src/raft/replication/progress.ts";
 import { type Configuration, emptyConfiguration } from "../../../src/raft/types.ts";
 import { type Directive, parseDatadriven, valueOf } from "./datadriven.ts";
-import { type CaseResult, compared, type Form } from "./form.ts";
+import { type CaseFormat, type CaseResult, compared } from "./form.ts";
 import { numberOf, numbersOf, stepsOf } from "./ids.ts";
 
 const commands = new Set(["simple", "enter-joint", "leave-joint"]);
 /** The window that the tables assume. They have nothing in flight. */
 const window = { messagesMax: 10, bytesMax: Number.MAX_SAFE_INTEGER };
 
-export const configurationForm: Form = {
+export const configurationFormat: CaseFormat = {
   name: "configuration-change tables",
   recognise: ({ text }) => directivesOf(text).length > 0,
   run: ({ path, text }) => {
@@ -45,15 +45,18 @@ class Table {
     this.#lastIndex += 1;
     if (outcome.kind === "refused") return outcome.detail;
     this.#configuration = outcome.configuration;
-    this.#progress = recounted(outcome.configuration, this.#progress, { lastIndex, window });
-    return [described(outcome.configuration), ...this.#progress.map((progress) => this.#line(progress))].join("\n");
+    this.#progress = updateProgressList(outcome.configuration, this.#progress, { lastIndex, window });
+    return [
+      describeConfiguration(outcome.configuration),
+      ...this.#progress.map((progress) => this.#line(progress)),
+    ].join("\n");
   }
 
   #outcomeOf(directive: Directive): ChangeOutcome {
     const steps = stepsOf(directive.input.join(" ").split(/\s+/).filter(Boolean));
     switch (directive.command) {
       case "simple":
-        return simple(this.#configuration, steps);
+        return simpleChange(this.#configuration, steps);
       case "enter-joint":
         return enterJoint(this.#configuration, { steps, autoLeave: valueOf(directive, "autoleave") === "true" });
       default:
@@ -67,7 +70,7 @@ class Table {
   }
 }
 
-function described({ voters, votersOutgoing, learners, learnersNext, autoLeave }: Configuration): string {
+function describeConfiguration({ voters, votersOutgoing, learners, learnersNext, autoLeave }: Configuration): string {
   const parts = [`voters=(${numbersOf(voters)})`];
   if (votersOutgoing.length > 0) parts[0] += `&&(${numbersOf(votersOutgoing)})`;
   if (learners.length > 0) parts.push(`learners=(${numbersOf(learners)})`);

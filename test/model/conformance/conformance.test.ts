@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { forms } from "./forms.ts";
+import { formats } from "./forms.ts";
 import { type Outcome, runFolder, summaryOf } from "./run-folder.ts";
 import { divergences, sentBeforeWrite } from "./transcript/divergence.ts";
 
@@ -15,7 +15,7 @@ describe("conformance with published test cases", () => {
       process.stdout.write(`skipped: ${published} is not there\n`);
       this.skip();
     }
-    const outcome = runFolder(published, forms);
+    const outcome = runFolder(published, formats);
     expect(outcome.failed, outcome.lines.join("\n")).to.equal(0);
     expect(outcome.passed).to.be.greaterThan(0);
     expect(outcome.skipped * 5).to.be.at.most(outcome.passed + outcome.skipped);
@@ -24,7 +24,7 @@ describe("conformance with published test cases", () => {
   it("further transcripts are met, but for the divergences that docs/architecture/raft.md lists", function () {
     const folder = join(`${published}-more`, "etcd-raft");
     if (!existsSync(folder)) this.skip();
-    const outcome = runFolder(folder, forms);
+    const outcome = runFolder(folder, formats);
     expect(summaryOf(outcome), outcome.lines.join("\n")).to.equal("8 passed, 0 failed, 5 skipped");
     const reasons = outcome.lines.filter((line) => line.startsWith("skipped")).map((line) => line.split(": ").at(-1));
     expect(reasons).to.have.members([
@@ -48,7 +48,7 @@ describe("the conformance runner", () => {
 
   function run(...lines: readonly string[]): Outcome {
     writeFileSync(join(folder, "any-name"), lines.join("\n"));
-    return runFolder(folder, forms);
+    return runFolder(folder, formats);
   }
 
   it("recognises a quorum table under any file name, and reports expected and actual results", () => {
@@ -124,14 +124,14 @@ describe("the conformance runner", () => {
     const text = history.map((line) => `INFO  jepsen.util - ${line}\n`).join("");
     for (const name of ["log_7.log", "log_8.log", "some.log"]) writeFileSync(join(folder, name), text);
     writeFileSync(join(folder, "README.md"), "Linearizable here: 5 7; the others are not.");
-    const outcome = runFolder(folder, forms);
+    const outcome = runFolder(folder, formats);
     expect(summaryOf(outcome)).to.equal("1 passed, 1 failed, 1 skipped");
     expect(outcome.lines.join()).to.contain('log_7.log: expected "linearizable", got "not linearizable"');
     expect(outcome.lines.join()).to.contain("some.log: it is not linearizable, and neither its name nor a README says");
   });
 
   it("reports a folder that is missing or has no recognised files", () => {
-    expect(() => runFolder(join(folder, "elsewhere"), forms)).to.throw("does not exist");
+    expect(() => runFolder(join(folder, "elsewhere"), formats)).to.throw("does not exist");
     expect(() => run("just words")).to.throw("holds no file of a known form");
   });
 });

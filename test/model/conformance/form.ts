@@ -15,7 +15,7 @@ export interface CaseFile {
   readonly text: string;
 }
 
-export interface Form {
+export interface CaseFormat {
   readonly name: string;
   /** Decides by the file's contents, never by its name. */
   readonly recognise: (file: CaseFile) => boolean;

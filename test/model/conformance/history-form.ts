@@ -5,9 +5,9 @@
 
 import { checkHistory } from "../../../scripts/history/check.ts";
 import { isHistory, publishedVerdict, readHistory } from "../../../scripts/history/history-file.ts";
-import { type CaseFile, type CaseResult, compared, type Form } from "./form.ts";
+import { type CaseFile, type CaseFormat, type CaseResult, compared } from "./form.ts";
 
-export const historyForm: Form = {
+export const historyFormat: CaseFormat = {
   name: "histories",
   recognise: ({ text }) => isHistory(text),
   run: ({ path, text }: CaseFile): CaseResult[] => {

@@ -3,7 +3,7 @@
  * `npm run conformance -- DIR`: runs the cases below a folder.
  */
 
-import { forms } from "./forms.ts";
+import { formats } from "./forms.ts";
 import { runFolder, summaryOf } from "./run-folder.ts";
 
 function main(folder: string | undefined): number {
@@ -12,7 +12,7 @@ function main(folder: string | undefined): number {
     return 1;
   }
   try {
-    const outcome = runFolder(folder, forms);
+    const outcome = runFolder(folder, formats);
     for (const line of [...outcome.lines, summaryOf(outcome)]) process.stdout.write(`${line}\n`);
     return outcome.failed > 0 ? 1 : 0;
   } catch (error) {

@@ -11,14 +11,14 @@ import {
   type VoteResult,
 } from "../../../src/raft/members/quorum.ts";
 import { type Directive, parseDatadriven, valuesOf } from "./datadriven.ts";
-import { type CaseFile, type CaseResult, compared, type Form } from "./form.ts";
+import { type CaseFile, type CaseFormat, type CaseResult, compared } from "./form.ts";
 
 interface Halves {
   readonly voters: readonly string[];
   readonly votersOutgoing: readonly string[];
 }
 
-export const quorumForm: Form = {
+export const quorumFormat: CaseFormat = {
   name: "quorum tables",
   recognise: ({ text }) => directivesOf(text).length > 0,
   run: ({ path, text }: CaseFile): CaseResult[] =>

@@ -5,7 +5,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { CaseResult, Form } from "./form.ts";
+import type { CaseFormat, CaseResult } from "./form.ts";
 
 export interface Outcome {
   /** The report: failed and skipped cases with expected and actual output, and what was left out. */
@@ -19,18 +19,18 @@ export interface Outcome {
 const shownLines = 12;
 
 /** Throws a readable error if there is nothing to run. */
-export function runFolder(folder: string, forms: readonly Form[]): Outcome {
+export function runFolder(folder: string, formats: readonly CaseFormat[]): Outcome {
   if (!existsSync(folder)) throw new Error(`${folder} does not exist: name a folder with conformance cases`);
   const results: CaseResult[] = [];
   let unknown = 0;
   for (const path of filesBelow(folder)) {
     const file = { path, text: readFileSync(path, "utf8") };
-    const form = forms.find(({ recognise }) => recognise(file));
-    if (form === undefined) unknown += 1;
-    else results.push(...runFile(form, file));
+    const format = formats.find(({ recognise }) => recognise(file));
+    if (format === undefined) unknown += 1;
+    else results.push(...runFile(format, file));
   }
   if (results.length === 0) {
-    const names = forms.map(({ name }) => name).join(", ");
+    const names = formats.map(({ name }) => name).join(", ");
     throw new Error(`${folder} holds no file of a known form (${names})`);
   }
   const lines = results.flatMap((result) => describe(result));
@@ -44,12 +44,12 @@ export function summaryOf({ passed, failed, skipped }: Outcome): string {
 }
 
 /** A file fails if its format recognises it but cannot run it. */
-function runFile(form: Form, file: { path: string; text: string }): readonly CaseResult[] {
+function runFile(format: CaseFormat, file: { path: string; text: string }): readonly CaseResult[] {
   try {
-    return form.run(file);
+    return format.run(file);
   } catch (error) {
     const got = error instanceof Error ? error.message : String(error);
-    return [{ kind: "failed", where: file.path, expected: `${form.name} that can be run`, got }];
+    return [{ kind: "failed", where: file.path, expected: `${format.name} that can be run`, got }];
   }
 }
 

@@ -5,10 +5,10 @@ import { decodeUntrusted, encode } from "../../../src/base/cbor/codec.ts";
 import { defaultCodecLimits } from "../../../src/base/cbor/well-formed.ts";
 import { everyEndpoint } from "../../../src/server/http/routes.ts";
 import { parseConfigurationChange } from "../../../src/storage/format/configuration.ts";
-import { levelMax } from "../../../src/storage/format/level.ts";
-import { ask, problemOf } from "../../support/server/client.ts";
+import { clusterVersionMax } from "../../../src/storage/format/level.ts";
+import { problemOf, sendRequest } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
-import { giveToken } from "../../support/server/tokens.ts";
+import { addToken } from "../../support/server/tokens.ts";
 import { type Field, type Sample, samples } from "./boundary-requests.ts";
 import { fuzzSeed } from "./random.ts";
 
@@ -50,12 +50,12 @@ describe(`boundary values in requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
   beforeEach(async () => {
     undecodable = [];
     node = await FakeNode.start({ tokens: "accepted", cacheOrigins: ["http://127.0.0.1:1/"] }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: levelMax };
+      fake.configuration = { ...fake.configuration, level: clusterVersionMax };
     });
-    node.hearLeader(-3_600_000);
-    admin = giveToken(node, "admin", { admin: true }).headers ?? {};
-    await ask(node.port, "PUT", "/key/a", { body: "v" });
-    node.asked.length = 0;
+    node.markFresh(-3_600_000);
+    admin = addToken(node, "admin", { admin: true }).headers ?? {};
+    await sendRequest(node.port, "PUT", "/key/a", { body: "v" });
+    node.sentToRaft.length = 0;
     node.onMessage = (message) => {
       try {
         if (message.kind === "proposeConfiguration")
@@ -81,7 +81,7 @@ describe(`boundary values in requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
         for (const { target, body, headers } of variantsOf(sample, random)) {
           // HEAD runs the same checks without a stream. A request that is too long to parse always gets a body.
           const isStream = path === "/watch" && target.length < 30_000;
-          const { status } = await ask(node.port, isStream ? "HEAD" : method, target, {
+          const { status } = await sendRequest(node.port, isStream ? "HEAD" : method, target, {
             headers: { ...(random.below(2) === 0 ? admin : {}), "balsa-timeout": "1s", ...headers },
             ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
           });
@@ -106,12 +106,12 @@ describe(`boundary values in requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
   ];
   for (const [what, method, request, statusWithin] of limits) {
     it(`are 400 and not proposed beyond the limit of ${what}`, async () => {
-      const send = ([target, body]: readonly [string, object?]): ReturnType<typeof ask> =>
-        ask(node.port, method, target, body === undefined ? {} : { body: JSON.stringify(body) });
+      const send = ([target, body]: readonly [string, object?]): ReturnType<typeof sendRequest> =>
+        sendRequest(node.port, method, target, body === undefined ? {} : { body: JSON.stringify(body) });
       const problem = problemOf(await send(request(1)));
       expect(problem).to.include({ status: 400, outcome: "not-applied" });
       expect(problem.detail).to.match(/exceeds a limit .* and the limit is (256|16384)/);
-      expect(node.asked.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
+      expect(node.sentToRaft.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
       expect((await send(request(0))).status).to.equal(statusWithin);
     });
   }

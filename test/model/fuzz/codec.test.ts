@@ -6,7 +6,7 @@ import { defaultCodecLimits } from "../../../src/base/cbor/well-formed.ts";
 import { durationOf } from "./duration.ts";
 import { hangMs } from "./target.ts";
 
-function refusedOrParsed<T>(parse: () => T): T | undefined {
+function rejectedOrParsed<T>(parse: () => T): T | undefined {
   try {
     return parse();
   } catch (error) {
@@ -21,14 +21,14 @@ describe("hostile CBOR", () => {
     for (const fill of [0x00, 0x20, 0x40, 0x60, 0x80, 0x81, 0xa0, 0xf6, 0xff]) {
       const bytes = new Uint8Array(frameBytes).fill(fill);
       bytes.set([0x9a, 0x00, 0xff, 0xff, 0xfb]);
-      const tookMs = durationOf(() => refusedOrParsed(() => decodeUntrusted(bytes, defaultCodecLimits)), hangMs);
+      const tookMs = durationOf(() => rejectedOrParsed(() => decodeUntrusted(bytes, defaultCodecLimits)), hangMs);
       expect(tookMs, `a list of ${fill}`).to.be.below(hangMs);
     }
     for (const item of [0x00, 0x60, 0x80, 0xa0]) {
       const bytes = new Uint8Array(defaultCodecLimits.itemsMax + 2).fill(item);
       bytes.set([0x99, 0xff, 0xff]);
       const most = bytes.subarray(0, 3 + 0xffff);
-      const tookMs = durationOf(() => refusedOrParsed(() => decodeUntrusted(most, defaultCodecLimits)), hangMs);
+      const tookMs = durationOf(() => rejectedOrParsed(() => decodeUntrusted(most, defaultCodecLimits)), hangMs);
       expect(tookMs, `as many items as allowed of ${item}`).to.be.below(hangMs);
     }
   }).timeout(60_000);

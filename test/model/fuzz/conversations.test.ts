@@ -3,17 +3,17 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { Random } from "../../../scripts/stage/random.ts";
 import { RequestReader } from "../../../src/server/http/fast-path/request.ts";
-import { ask } from "../../support/server/client.ts";
+import { sendRequest } from "../../support/server/client.ts";
 import { baseConfig, FakeNode } from "../../support/server/fake-node.ts";
 import { type Conversation, conversation } from "./conversations.ts";
 import { fuzzSeed } from "./random.ts";
 
 const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 400);
 
-const lastAnswer = "\r\nConnection: close\r\n";
+const lastResponse = "\r\nConnection: close\r\n";
 
 /** The number of complete responses in `received`, to requests with these methods. */
-function wholeAnswers(received: string, methods: readonly string[]): number {
+function completeResponses(received: string, methods: readonly string[]): number {
   const text = received.replaceAll("HTTP/1.1 100 Continue\r\n\r\n", "");
   let at = 0;
   for (const [answers, method] of methods.entries()) {
@@ -27,7 +27,7 @@ function wholeAnswers(received: string, methods: readonly string[]): number {
 }
 
 /** Removes the time-dependent parts of responses. */
-function timeless(answers: string): string {
+function withoutTimes(answers: string): string {
   return answers.replaceAll(/(Date|Balsa-Age-Ms): [^\r]*/g, "$1");
 }
 
@@ -54,26 +54,26 @@ async function talk(port: number, { steps, rest }: Conversation, cutAt: (step: n
     if (cut > 0) {
       socket.write(bytes.subarray(0, cut));
       // The server reads these bytes before it responds to the later request.
-      await ask(port, "GET", "/livez");
+      await sendRequest(port, "GET", "/livez");
     }
     if (!socket.writable) break;
     asked.push(...methods);
-    const answered = new Promise<void>((resolve) => {
+    const responded = new Promise<void>((resolve) => {
       look = () => {
-        if (wholeAnswers(received, asked) === asked.length) resolve();
+        if (completeResponses(received, asked) === asked.length) resolve();
       };
     });
     socket.write(bytes.subarray(cut));
     look();
-    await Promise.race([answered, closed]);
+    await Promise.race([responded, closed]);
     // A response may come before the last bytes are read.
-    if (cut > 0) await ask(port, "GET", "/livez");
-    if (received.includes(lastAnswer)) break;
+    if (cut > 0) await sendRequest(port, "GET", "/livez");
+    if (received.includes(lastResponse)) break;
   }
   // Whether a server reads anything after its last response depends on timing.
-  socket.end(received.includes(lastAnswer) ? "" : rest);
+  socket.end(received.includes(lastResponse) ? "" : rest);
   await closed;
-  return timeless(received);
+  return withoutTimes(received);
 }
 
 describe(`conversations on the fast path and with node:http (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
@@ -81,8 +81,8 @@ describe(`conversations on the fast path and with node:http (BALSA_FUZZ_SEED=${f
 
   before(async () => {
     [quick, plain] = await Promise.all([0, 1].map(() => FakeNode.start({ defaultTimeoutMs: 300 })));
-    quick?.hearLeader();
-    plain?.hearLeader();
+    quick?.markFresh();
+    plain?.markFresh();
   });
 
   after(() => Promise.all([quick?.stop(), plain?.stop()]));
@@ -106,7 +106,9 @@ describe(`conversations on the fast path and with node:http (BALSA_FUZZ_SEED=${f
       taken += said.steps.filter(({ bytes }) => reader.read(bytes) !== undefined).length;
     }
     expect(taken / steps, "share of steps that the lane takes").to.be.above(0.3);
-    const [left, right] = await Promise.all([quick, plain].map(({ port }) => ask(port, "GET", "/keys?prefix=")));
+    const [left, right] = await Promise.all(
+      [quick, plain].map(({ port }) => sendRequest(port, "GET", "/keys?prefix=")),
+    );
     expect(left?.body.toString()).to.equal(right?.body.toString());
   }).timeout(60_000);
 });

@@ -24,7 +24,7 @@ import { decodeSlot, encodeSlot } from "../../../src/storage/log/watermark/mark.
 import { append, commands, snapshotAt, texts } from "../../unit/storage/log/fixtures.ts";
 import { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
 import { identity } from "../../unit/storage/log/watermark/fixtures.ts";
-import { orRefused, refused, type Target } from "./target.ts";
+import { orRejected, rejected, type Target } from "./target.ts";
 
 const key = Buffer.from("key");
 const record = { createRevision: 3, modRevision: 5, version: 2, leaseId: 128, value: Buffer.from("value") };
@@ -47,47 +47,47 @@ export const diskTargets: readonly Target[] = [
   {
     name: "records of the state",
     valid: [encodeValue(key, record, crc32).row, encodeDeleted(key, 6, crc32).row],
-    read: (bytes) => orRefused(rowErrors, () => decodeRecord(key, bytes, crc32)),
+    read: (bytes) => orRejected(rowErrors, () => decodeRecord(key, bytes, crc32)),
     isSealed: true,
   },
   {
     name: "history of the state",
     valid: [chunk.value],
-    read: (bytes) => orRefused(rowErrors, () => decodeChunk(chunk.key, bytes, crc32)),
+    read: (bytes) => orRejected(rowErrors, () => decodeChunk(chunk.key, bytes, crc32)),
     isSealed: true,
   },
   {
     name: "leases of the state",
     valid: [encodeLease(leaseKey(128), lease, crc32)],
-    read: (bytes) => orRefused(rowErrors, () => decodeLease(leaseKey(128), bytes, crc32)),
+    read: (bytes) => orRejected(rowErrors, () => decodeLease(leaseKey(128), bytes, crc32)),
     isSealed: true,
   },
   {
     name: "where the state stands",
     valid: [encodeMeta({ ...emptyMeta, appliedIndex: 9, revision: 4 }, crc32)],
-    read: (bytes) => orRefused(rowErrors, () => decodeMeta(bytes, crc32)),
+    read: (bytes) => orRejected(rowErrors, () => decodeMeta(bytes, crc32)),
     isSealed: true,
   },
   {
     name: "numbered rows of the state",
     valid: [encodeBatchRow(3, 99, crc32)],
-    read: (bytes) => orRefused(rowErrors, () => decodeBatchRow(3, bytes, crc32)),
+    read: (bytes) => orRejected(rowErrors, () => decodeBatchRow(3, bytes, crc32)),
     isSealed: true,
   },
   {
     name: "the watermark",
     valid: [encodeSlot({ sequence: 8, mark: { last: { index: 7, term: 2 }, hardState }, identity })],
-    read: (bytes) => decodeSlot(Buffer.from(bytes)) ?? refused,
+    read: (bytes) => decodeSlot(Buffer.from(bytes)) ?? rejected,
     isSealed: true,
   },
   {
     name: "heads of segments",
-    valid: [encodeSegmentHead({ mark, hardState, start: logStart, after: start, previousEnd: 4_000 })],
+    valid: [encodeSegmentHead({ marker: mark, hardState, start: logStart, after: start, previousEnd: 4_000 })],
     read: (bytes) => {
       const whole = Buffer.from(bytes);
       const length = measureSegmentHead(whole);
-      if (typeof length === "string" || length > whole.byteLength) return refused;
-      return decodeSegmentHead(whole.subarray(0, length)) ?? refused;
+      if (typeof length === "string" || length > whole.byteLength) return rejected;
+      return decodeSegmentHead(whole.subarray(0, length)) ?? rejected;
     },
     isSealed: true,
   },
@@ -100,7 +100,9 @@ export const diskTargets: readonly Target[] = [
     read: (bytes) => {
       const whole = Buffer.from(bytes);
       const length = measureWrite(mark, position, whole);
-      return length === null || length > whole.byteLength ? refused : (openWrite(whole.subarray(0, length)) ?? refused);
+      return length === null || length > whole.byteLength
+        ? rejected
+        : (openWrite(whole.subarray(0, length)) ?? rejected);
     },
     isSealed: true,
   },
@@ -109,7 +111,7 @@ export const diskTargets: readonly Target[] = [
     valid: [sealed],
     read: (bytes) => {
       const whole = Buffer.from(bytes);
-      return findFault(start, whole) === null ? openRecord(whole) : refused;
+      return findFault(start, whole) === null ? openRecord(whole) : rejected;
     },
     isSealed: true,
   },
@@ -145,7 +147,7 @@ async function readSegment(bytes: Uint8Array): Promise<unknown> {
     return { held, last, entries: range.from < range.to ? texts(await log.read(range)) : [] };
   } catch (error) {
     const isDeclared = error instanceof Error && ["StorageError", "LostDataError", "StartError"].includes(error.name);
-    if (isDeclared) return refused;
+    if (isDeclared) return rejected;
     throw error;
   }
 }
@@ -160,6 +162,6 @@ export function sampleBackup(): Uint8Array {
   ];
   const leases = [{ leaseId: 128, ttlMs: 5_000, implicit: false }];
   const settings = [{ space: "caches", name: Buffer.from("group"), value: Buffer.from("settings") }] as const;
-  const blocks = [encoder.head(header, true), encoder.keys(keys), encoder.leases(leases), encoder.settings(settings)];
+  const blocks = [encoder.head(header, true), encoder.keys(keys), encoder.leases(leases), encoder.metadata(settings)];
   return Buffer.concat([...blocks, encoder.end()]);
 }

@@ -6,7 +6,7 @@
 
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { type Ask, ask } from "../../support/server/client.ts";
+import { type SendOptions, sendRequest } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 
 const numbers: readonly string[] = [0, 7, 15, 16, 31, 32, 53, 63, 64].flatMap((bits) =>
@@ -14,7 +14,7 @@ const numbers: readonly string[] = [0, 7, 15, 16, 31, 32, 53, 63, 64].flatMap((b
 );
 const digits: readonly string[] = [14, 15, 16].flatMap((length) => ["9".repeat(length), `1${"0".repeat(length)}`]);
 
-type Write = readonly [method: string, path: string, ask?: Ask];
+type Write = readonly [method: string, path: string, ask?: SendOptions];
 
 const writes: Readonly<Record<string, (number: string) => Write>> = {
   "a write's number in a session": (number) => [
@@ -56,7 +56,7 @@ describe("the smallest and largest numbers", () => {
       for (const number of [...numbers, ...digits]) {
         const [method, path, asked] = write(number);
         for (const time of ["first", "second"]) {
-          const { status } = await ask(node.port, method, path, asked);
+          const { status } = await sendRequest(node.port, method, path, asked);
           expect(status, `${number}, the ${time} time`).to.be.within(200, 499);
         }
       }

@@ -11,7 +11,7 @@ import { Level } from "level";
 import { emptyMeta } from "../../../src/kv/rows/meta.ts";
 import { type BackupBlock, readBackup } from "../../../src/storage/backup/backup-file.ts";
 import { openDataDirectory, writeIdentity } from "../../../src/storage/directory/data-directory.ts";
-import { WitnessFile } from "../../../src/storage/directory/witness-file.ts";
+import { PeerRecordFile } from "../../../src/storage/directory/witness-file.ts";
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
 import { inlineJobs } from "../../../src/storage/snapshot/jobs.ts";
 import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";
@@ -20,7 +20,7 @@ import { inspectTable } from "../../../src/storage/state/verify/table-file.ts";
 import { MemoryStateStorage } from "../../support/memory-state-storage.ts";
 import { snapshotAt } from "../../unit/storage/log/fixtures.ts";
 import { sampleBackup } from "./disk-targets.ts";
-import { refused, type Target } from "./target.ts";
+import { rejected, type Target } from "./target.ts";
 
 /**
  * One directory for the process. Threads inherit it through the environment, because a terminated thread cannot clean
@@ -40,7 +40,7 @@ export const fileTargets: readonly Target[] = [
     valid: [await sampleSnapshot()],
     read: (bytes) => {
       writeFileSync(file, bytes);
-      return inspectSnapshot(file).header === null ? refused : bytes;
+      return inspectSnapshot(file).header === null ? rejected : bytes;
     },
     isSealed: true,
     isSlow: true,
@@ -54,7 +54,7 @@ export const fileTargets: readonly Target[] = [
       try {
         return [await readBackup(file, (block) => void blocks.push(block)), blocks];
       } catch (error) {
-        if (error instanceof Error && error.name === "BackupFormatError") return refused;
+        if (error instanceof Error && error.name === "BackupFormatError") return rejected;
         throw error;
       }
     },
@@ -66,7 +66,7 @@ export const fileTargets: readonly Target[] = [
     valid: [await sampleTable()],
     read: (bytes) => {
       writeFileSync(file, bytes);
-      return inspectTable(file) === null ? bytes.subarray(0, bytes.byteLength - footerBytes) : refused;
+      return inspectTable(file) === null ? bytes.subarray(0, bytes.byteLength - footerBytes) : rejected;
     },
     isSealed: true,
     isSlow: true,
@@ -76,7 +76,7 @@ export const fileTargets: readonly Target[] = [
     valid: [await sampleWitness()],
     read: async (bytes) => {
       writeFileSync(file, bytes);
-      return (await new WitnessFile(file, incarnation).read()) ?? refused;
+      return (await new PeerRecordFile(file, incarnation).read()) ?? rejected;
     },
     isSealed: true,
     isSlow: true,
@@ -91,7 +91,7 @@ export const fileTargets: readonly Target[] = [
       try {
         return (await openDataDirectory(directory, { nodeId: "n1" })).identity;
       } catch (error) {
-        if (error instanceof Error && ["StartError", "StorageError"].includes(error.name)) return refused;
+        if (error instanceof Error && ["StartError", "StorageError"].includes(error.name)) return rejected;
         throw error;
       }
     },
@@ -101,14 +101,14 @@ export const fileTargets: readonly Target[] = [
 ];
 
 async function sampleWitness(): Promise<Uint8Array> {
-  await new WitnessFile(file, incarnation).write({
+  await new PeerRecordFile(file, incarnation).write({
     start: { number: 7, token: 2 ** 46 },
     startsBefore: [{ number: 6, token: 5 }],
-    isSetBack: false,
+    isRolledBack: false,
     committedChange: { term: 2, index: 7 },
-    floor: { term: 2, index: 9 },
-    witnessed: [
-      { nodeId: "n2", incarnation: "b", start: { number: 4, token: 77 }, reach: { term: 3, index: 2 ** 34 } },
+    voteFloor: { term: 2, index: 9 },
+    peers: [
+      { nodeId: "n2", incarnation: "b", start: { number: 4, token: 77 }, durablePosition: { term: 3, index: 2 ** 34 } },
     ],
   });
   return Uint8Array.from(readFileSync(file));

@@ -7,13 +7,13 @@
 
 import { parseArgs } from "node:util";
 import { isMainThread, parentPort, Worker, workerData } from "node:worker_threads";
-import { strike, type Target } from "./target.ts";
+import { fuzzOnce, type Target } from "./target.ts";
 import { targets } from "./targets.ts";
 
 /** Longer than any input may take, by far. */
 const silenceMsMax = 20_000;
 /** The time spent on one parser before moving to the next. */
-const turnMs = 1_000;
+const sliceMs = 1_000;
 
 interface Work {
   readonly names: readonly string[];
@@ -45,10 +45,10 @@ async function work({ names, seed, minutes, current }: Work): Promise<Report> {
     for (const name of names) {
       const target = targets.find((one) => one.name === name) as Target;
       const count = counts.get(name) ?? { tried: 0, refused: 0 };
-      for (const turnEndsAt = performance.now() + turnMs; performance.now() < turnEndsAt; count.tried += 1) {
+      for (const turnEndsAt = performance.now() + sliceMs; performance.now() < turnEndsAt; count.tried += 1) {
         now[0] = targets.indexOf(target);
         now[1] = seed + count.tried;
-        if ((await strike(target, seed + count.tried)).isRefused) count.refused += 1;
+        if ((await fuzzOnce(target, seed + count.tried)).isRefused) count.refused += 1;
       }
       parentPort?.postMessage("alive");
     }

@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { Random } from "../../../scripts/stage/random.ts";
 import type { Propose } from "../../../src/actors/protocol/ingress-raft.ts";
-import { ask } from "../../support/server/client.ts";
+import { sendRequest } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 import { fuzzSeed } from "./random.ts";
 
@@ -53,13 +53,13 @@ async function sendInPieces(slow: SlowNode, [first = "", ...others]: string[], r
   });
   slow.isSlow = true;
   socket.write(first);
-  await ask(port, "GET", "/livez");
+  await sendRequest(port, "GET", "/livez");
   const text = others.join("");
   for (let at = 0; at < text.length; ) {
     const end = at + 1 + random.below(random.pick([10, 300, 20_000]));
     socket.write(text.slice(at, end));
     at = end;
-    if (random.below(3) > 0) await ask(port, "GET", "/livez");
+    if (random.below(3) > 0) await sendRequest(port, "GET", "/livez");
     if (random.below(4) === 0) slow.answer();
   }
   slow.isSlow = false;
@@ -74,7 +74,7 @@ describe(`pipelined requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
 
   before(async () => {
     slow = new SlowNode(await FakeNode.start());
-    slow.node.hearLeader();
+    slow.node.markFresh();
   });
 
   after(() => slow.node.stop());
@@ -90,11 +90,11 @@ describe(`pipelined requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
         values.set(path, value);
         return `PUT ${path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${value.length}\r\n\r\n${value}`;
       });
-      const answers = await sendInPieces(slow, requests, random);
+      const responses = await sendInPieces(slow, requests, random);
       const expected = requests.map((request) => `HTTP/1.1 ${request === read ? 404 : 204}`);
-      expect(answers.match(/HTTP\/1\.1 \d+/g), `connection ${count}`).to.deep.equal(expected);
+      expect(responses.match(/HTTP\/1\.1 \d+/g), `connection ${count}`).to.deep.equal(expected);
       for (const [path, value] of values) {
-        const { body } = await ask(slow.node.port, "GET", `${path}?level=stale`);
+        const { body } = await sendRequest(slow.node.port, "GET", `${path}?level=stale`);
         expect(body.toString(), path).to.equal(value);
       }
     }

@@ -3,7 +3,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { Random } from "../../../scripts/stage/random.ts";
 import { sessionNumberMax } from "../../../src/kv/limits.ts";
-import { ask } from "../../support/server/client.ts";
+import { sendRequest } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 import { fuzzSeed, mutated } from "./random.ts";
 
@@ -99,6 +99,6 @@ describe(`fuzzed requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
     }
     expect(odd).to.deep.equal([]);
     expect(node.failures).to.deep.equal([]);
-    expect((await ask(node.port, "GET", "/livez")).status).to.equal(200);
+    expect((await sendRequest(node.port, "GET", "/livez")).status).to.equal(200);
   });
 });

@@ -9,7 +9,7 @@ import { startTimer } from "./duration.ts";
 import { mutated } from "./random.ts";
 
 /** Returned by a target when its parser rejects the bytes in its declared way. */
-export const refused: unique symbol = Symbol("refused");
+export const rejected: unique symbol = Symbol("refused");
 
 export interface Target {
   readonly name: string;
@@ -32,11 +32,11 @@ export interface Attempt {
 }
 
 /** Calls `parse`, and returns `rejected` for errors with these names. */
-export function orRefused<T>(names: readonly string[], parse: () => T): T | typeof refused {
+export function orRejected<T>(names: readonly string[], parse: () => T): T | typeof rejected {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof Error && names.includes(error.name)) return refused;
+    if (error instanceof Error && names.includes(error.name)) return rejected;
     throw error;
   }
 }
@@ -45,25 +45,28 @@ export function orRefused<T>(names: readonly string[], parse: () => T): T | type
  * Tries one mutated input, determined by the seed. Throws an error that names the input if the parser violates its
  * contract.
  */
-export async function strike(target: Target, seed: number): Promise<Attempt> {
+export async function fuzzOnce(target: Target, seed: number): Promise<Attempt> {
   const random = new Random(seed);
   const bytes = random.below(16) === 0 ? random.bytes(random.below(300)) : mutated(random.pick(target.valid), random);
   try {
-    return { isRefused: (await judge(target, bytes)) === refused };
+    return { isRefused: (await check(target, bytes)) === rejected };
   } catch (cause) {
     const shown = Buffer.from(bytes.subarray(0, 2_000)).toString("hex");
     throw new Error(`${target.name}, seed ${seed}: ${String(cause)}\n${bytes.byteLength} bytes: ${shown}`, { cause });
   }
 }
 
-async function judge(target: Target, bytes: Uint8Array): Promise<unknown> {
+async function check(target: Target, bytes: Uint8Array): Promise<unknown> {
   const value = await readInTime(target, bytes);
-  if (value === refused) return value;
+  if (value === rejected) return value;
   if (target.write !== undefined) {
     const again = await target.read(target.write(value as never));
     if (!isDeepStrictEqual(again, value)) throw new Error("what it read is something else once it was written");
   }
-  if (target.isSealed && !(await saidByValid(target)).some((said) => isDeepStrictEqual(said, value))) {
+  if (
+    target.isSealed &&
+    !(await resultsOfValid(target)).some((validResults) => isDeepStrictEqual(validResults, value))
+  ) {
     throw new Error("it took bytes whose checksum cannot be right");
   }
   return value;
@@ -82,11 +85,11 @@ async function readInTime({ read }: Target, bytes: Uint8Array): Promise<unknown>
   throw new Error(`it took ${least.toFixed(0)} ms, at most ${hangMs} are allowed`);
 }
 
-const said = new Map<Target, readonly unknown[]>();
+const validResults = new Map<Target, readonly unknown[]>();
 
-async function saidByValid(target: Target): Promise<readonly unknown[]> {
+async function resultsOfValid(target: Target): Promise<readonly unknown[]> {
   const known =
-    said.get(target) ?? (await Promise.all(target.valid.map((bytes) => target.read(Uint8Array.from(bytes)))));
-  said.set(target, known);
+    validResults.get(target) ?? (await Promise.all(target.valid.map((bytes) => target.read(Uint8Array.from(bytes)))));
+  validResults.set(target, known);
   return known;
 }

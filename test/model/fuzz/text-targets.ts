@@ -6,10 +6,10 @@
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { parseJsonText } from "../../../src/base/json/parse.ts";
 import { parseJoin } from "../../../src/server/http/admin/member-bodies.ts";
-import { takeAbsoluteForm } from "../../../src/server/http/connection/target.ts";
+import { normalizeAbsoluteForm } from "../../../src/server/http/connection/target.ts";
 import { parseMinRevision, parseTimeoutMs } from "../../../src/server/http/exchange/header.ts";
 import { ReadQueryParser } from "../../../src/server/http/exchange/query.ts";
-import { wantsLines } from "../../../src/server/http/keys/accept.ts";
+import { wantsNdjson } from "../../../src/server/http/keys/accept.ts";
 import { parseByteRange } from "../../../src/server/http/keys/byte-range.ts";
 import { decodeCursor, digestOf, encodeCursor } from "../../../src/server/http/keys/cursor.ts";
 import { isUnchanged } from "../../../src/server/http/keys/entity-tag.ts";
@@ -19,12 +19,12 @@ import { parseLeaseId } from "../../../src/server/http/leases/lease-id.ts";
 import { findRoute } from "../../../src/server/http/routes.ts";
 import { parseWatch } from "../../../src/server/http/watch/query.ts";
 import { parseWriteCondition } from "../../../src/server/http/writes/condition.ts";
-import { parseWriteName } from "../../../src/server/http/writes/idempotency.ts";
+import { parseRequestId } from "../../../src/server/http/writes/idempotency.ts";
 import { parsePairs } from "../../../src/server/http/writes/pairs-body.ts";
 import { parseTransaction } from "../../../src/server/http/writes/transaction-body.ts";
 import { Fields } from "../../../src/server/parse/fields.ts";
 import { parseJsonObject } from "../../../src/server/parse/json-text.ts";
-import { orRefused, refused, type Target } from "./target.ts";
+import { orRejected, rejected, type Target } from "./target.ts";
 
 const limits = { keyBytesMax: 4096, valueBytesMax: 1024 * 1024 };
 const nested =
@@ -34,19 +34,19 @@ const cursor = encodeCursor({ ...listing, revision: 7, digest: digestOf(listing)
 const queries = new ReadQueryParser();
 
 /** A target whose input is text as node:http provides it: one character per byte. */
-function ofText(name: string, valid: readonly string[], parse: (text: string) => unknown): Target {
+function textTarget(name: string, valid: readonly string[], parse: (text: string) => unknown): Target {
   return {
     name,
     valid: valid.map((text) => Buffer.from(text, "latin1")),
-    read: (bytes) => orRefused(["BalsaError"], () => parse(Buffer.from(bytes).toString("latin1"))),
+    read: (bytes) => orRejected(["BalsaError"], () => parse(Buffer.from(bytes).toString("latin1"))),
   };
 }
 
-function ofBody(name: string, valid: readonly string[], parse: (body: Uint8Array) => unknown): Target {
+function bodyTarget(name: string, valid: readonly string[], parse: (body: Uint8Array) => unknown): Target {
   return {
     name,
     valid: valid.map((text) => Buffer.from(text)),
-    read: (bytes) => orRefused(["BalsaError"], () => parse(bytes)),
+    read: (bytes) => orRejected(["BalsaError"], () => parse(bytes)),
   };
 }
 
@@ -67,11 +67,11 @@ export const textTargets: readonly Target[] = [
       const text = Buffer.from(bytes).toString();
       const parsed = parseJsonText(text);
       if (parsed.kind === "fault" && !/^line \d+, column \d+: /.test(parsed.why)) throw new Error(parsed.why);
-      return parsed.kind === "fault" ? refused : parsed.value;
+      return parsed.kind === "fault" ? rejected : parsed.value;
     },
     write: (value) => Buffer.from(JSON.stringify(value)),
   },
-  ofBody(
+  bodyTarget(
     "transactions",
     [
       '{"if":[{"key":"a","target":"version","op":">","operand":0}],"then":[{"put":{"key":"a","value":"1","ttl":"30s"}}],"else":[]}',
@@ -81,31 +81,31 @@ export const textTargets: readonly Target[] = [
     ],
     (body) => parseTransaction(body, limits),
   ),
-  ofBody("pairs", ['{"a":"1","b":"\\u00e9"}'], (body) => parsePairs(body, limits)),
-  ofBody("leases", ['{"ttl":"30s"}', '{"ttl":"365d"}'], (body) =>
+  bodyTarget("pairs", ['{"a":"1","b":"\\u00e9"}'], (body) => parsePairs(body, limits)),
+  bodyTarget("leases", ['{"ttl":"30s"}', '{"ttl":"365d"}'], (body) =>
     Fields.of(parseJsonObject(body), "the body", ["ttl"]).ttl("ttl"),
   ),
-  ofBody("joining members", ['{"id":"n4","httpAddr":"127.0.0.1:1","raftAddr":"127.0.0.1:2"}'], parseJoin),
-  ofText(
+  bodyTarget("joining members", ['{"id":"n4","httpAddr":"127.0.0.1:1","raftAddr":"127.0.0.1:2"}'], parseJoin),
+  textTarget(
     "listings",
     ["prefix=a%2F&limit=10&order=desc&values=false", "start=a&endBase64=/w%3D%3D&revision=9"],
     (text) => parseListQuery(text, limits.keyBytesMax),
   ),
-  ofText("watches", ["key=a&since=4&prev=true#", "prefix=#42.1", "startBase64=AA==&end=b#7"], (text) => {
+  textTarget("watches", ["key=a&since=4&prev=true#", "prefix=#42.1", "startBase64=AA==&end=b#7"], (text) => {
     const [query = "", id = ""] = text.split("#");
     return parseWatch({ "last-event-id": id }, query, limits.keyBytesMax);
   }),
-  ofText("queries of reads", ["level=stale&max-age=5s", "level=lease&redirect", "revision=7"], (text) =>
+  textTarget("queries of reads", ["level=stale&max-age=5s", "level=lease&redirect", "revision=7"], (text) =>
     queries.parse(text),
   ),
-  { ...ofText("cursors", [cursor], decodeCursor), isSealed: true },
-  ofText("request targets", ["http://n1:80/key/a?b=c", "/key/a%2Fb", "https://[::1]:8/status"], (text) => {
+  { ...textTarget("cursors", [cursor], decodeCursor), isSealed: true },
+  textTarget("request targets", ["http://n1:80/key/a?b=c", "/key/a%2Fb", "https://[::1]:8/status"], (text) => {
     const request = { url: text, headers: { host: "n1" }, httpVersionMinor: 1 };
-    takeAbsoluteForm(request);
+    normalizeAbsoluteForm(request);
     const [path = ""] = request.url.split("?");
     return [request, findRoute(path), keyIn(path, limits.keyBytesMax)];
   }),
-  ofText(
+  textTarget(
     "header fields",
     [
       "balsa-timeout:5s\nbalsa-min-revision:7\nidempotency-key:once",
@@ -118,15 +118,15 @@ export const textTargets: readonly Target[] = [
       return [
         parseTimeoutMs(headers, 1),
         parseMinRevision(headers),
-        parseWriteName({ headers } as IncomingMessage),
-        wantsLines(headers.accept),
+        parseRequestId({ headers } as IncomingMessage),
+        wantsNdjson(headers.accept),
         parseByteRange(headers.range ?? "", 10),
         isUnchanged(headers["if-none-match"] ?? "", 3),
       ];
     },
   ),
-  ofText("conditions of writes", ['if-match:"2", W/"3", "x", "4"', "if-match:*", "if-none-match:*"], (text) =>
+  textTarget("conditions of writes", ['if-match:"2", W/"3", "x", "4"', "if-match:*", "if-none-match:*"], (text) =>
     parseWriteCondition(headersIn(text), "PUT"),
   ),
-  ofText("ids of leases", ["128", "9007199254740991"], parseLeaseId),
+  textTarget("ids of leases", ["128", "9007199254740991"], parseLeaseId),
 ];

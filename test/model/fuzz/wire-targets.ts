@@ -12,10 +12,10 @@ import {
 } from "../../../src/actors/transport/snapshot-frame.ts";
 import { encodeFrame, lengthBytes } from "../../../src/actors/transport/wire/frame.ts";
 import {
-  encodeHello,
-  encodeHelloAnswer,
-  parseHello,
-  parseHelloAnswer,
+  encodeHandshake,
+  encodeHandshakeResponse,
+  parseHandshake,
+  parseHandshakeResponse,
 } from "../../../src/actors/transport/wire/handshake.ts";
 import { defaultLinkLimits } from "../../../src/actors/transport/wire/limits.ts";
 import { type PeerMessage, peerMessageToWire } from "../../../src/actors/transport/wire/message-parser.ts";
@@ -32,7 +32,7 @@ import {
   sampleMessages,
   sampleServices,
 } from "../../unit/actors/transport/sample.ts";
-import { orRefused, refused, type Target } from "./target.ts";
+import { orRejected, rejected, type Target } from "./target.ts";
 
 const malformed = ["CodecError", "PeerProtocolError"];
 const context = { limits: defaultLinkLimits, localNode: { nodeId: "n1" } };
@@ -57,7 +57,7 @@ const operations: readonly Operation[] = [
   { kind: "leaseKeepAlive", leaseIds: [128, 256] },
   { kind: "leaseRevoke", leaseId: 128 },
   { kind: "compact", revision: 9 },
-  { kind: "setting", space: "caches", name: key, value, expected: "absent" },
+  { kind: "metadata", space: "caches", name: key, value, expected: "absent" },
 ];
 
 const messages: readonly PeerMessage[] = [
@@ -73,8 +73,8 @@ const hello = {
   purpose: "messages",
   raftAddr: "127.0.0.1:9092",
   voteHoldMs: 0,
-  levelMax: 1,
-  level: 1,
+  clusterVersionMax: 1,
+  clusterVersion: 1,
 } as const;
 
 export const wireTargets: readonly Target[] = [
@@ -84,13 +84,13 @@ export const wireTargets: readonly Target[] = [
       ...sampleMessages("n1", "n2").map((message) => encode([messageToWire(message, undefined)])),
       encode({ a: [1, { b: "c" }], d: new Uint8Array(9), e: null, f: [true, -(2 ** 40), 0.1] }),
     ],
-    read: (bytes) => orRefused(malformed, () => decodeUntrusted(bytes, defaultCodecLimits)),
+    read: (bytes) => orRejected(malformed, () => decodeUntrusted(bytes, defaultCodecLimits)),
     write: encode,
   },
   {
     name: "entries",
     valid: [encodeEntries(sampleEntries)],
-    read: (bytes) => orRefused(malformed, () => entriesFromPeer(bytes, 8, defaultEntryLimits)),
+    read: (bytes) => orRejected(malformed, () => entriesFromPeer(bytes, 8, defaultEntryLimits)),
     write: encodeEntries,
   },
   {
@@ -101,53 +101,53 @@ export const wireTargets: readonly Target[] = [
         encodeCommand({ origin: 7, sequence: 3, principal: { token: key, index: 5 }, operation }),
       ),
     ],
-    read: (bytes) => orRefused(["CommandFormatError", "CommandLimitError"], () => decodeCommand(bytes)),
+    read: (bytes) => orRejected(["CommandFormatError", "CommandLimitError"], () => decodeCommand(bytes)),
     write: encodeCommand,
   },
   {
     name: "configurations",
     valid: [encode(configurationToWire(sampleConfiguration))],
-    read: (bytes) => orRefused(malformed, () => configurationFromWire(decodeUntrusted(bytes, defaultCodecLimits))),
+    read: (bytes) => orRejected(malformed, () => configurationFromWire(decodeUntrusted(bytes, defaultCodecLimits))),
     write: (configuration) => encode(configurationToWire(configuration)),
   },
   {
     name: "frames",
     valid: [...messages.map((message) => bodyOf([peerMessageToWire(message)])), bodyOf([])],
-    read: (bytes) => orRefused(malformed, () => parseFrame(bytes, "n2", context)),
+    read: (bytes) => orRejected(malformed, () => parseFrame(bytes, "n2", context)),
     write: (parsed: readonly PeerMessage[]) => bodyOf(parsed.map(peerMessageToWire)),
   },
   {
     name: "hellos",
-    valid: [encodeHello(hello).subarray(lengthBytes), encodeHello(hello, 2).subarray(lengthBytes)],
+    valid: [encodeHandshake(hello).subarray(lengthBytes), encodeHandshake(hello, 2).subarray(lengthBytes)],
     read: (bytes) => {
-      const parsed = parseHello(bytes);
-      return "code" in parsed ? refused : parsed;
+      const parsed = parseHandshake(bytes);
+      return "code" in parsed ? rejected : parsed;
     },
-    write: (parsed: ReturnType<typeof parseHello>) =>
-      "code" in parsed ? new Uint8Array(0) : encodeHello(parsed, parsed.version).subarray(lengthBytes),
+    write: (parsed: ReturnType<typeof parseHandshake>) =>
+      "code" in parsed ? new Uint8Array(0) : encodeHandshake(parsed, parsed.version).subarray(lengthBytes),
   },
   {
     name: "answers to hellos",
     valid: [
-      encodeHelloAnswer({ accepted: true, nodeId: "n1", incarnation: hello.incarnation, levelMax: 1 }),
-      encodeHelloAnswer({ accepted: false, code: "wrongCluster", detail: "it is of another cluster" }),
+      encodeHandshakeResponse({ accepted: true, nodeId: "n1", incarnation: hello.incarnation, clusterVersionMax: 1 }),
+      encodeHandshakeResponse({ accepted: false, code: "wrongCluster", detail: "it is of another cluster" }),
     ].map((frame) => frame.subarray(lengthBytes)),
     // Invalid input parses as a rejection without a version.
     read: (bytes) => {
-      const answer = parseHelloAnswer(bytes);
-      return !answer.accepted && answer.version === undefined ? refused : answer;
+      const answer = parseHandshakeResponse(bytes);
+      return !answer.accepted && answer.version === undefined ? rejected : answer;
     },
   },
   {
     name: "chunks of snapshots",
     valid: encodeSnapshotChunk({ offset: 5, bytes: value, last: true }, 1_000).map((frame) => frame.slice(lengthBytes)),
-    read: (bytes) => orRefused(malformed, () => parseSnapshotChunk(bytes, context)),
+    read: (bytes) => orRejected(malformed, () => parseSnapshotChunk(bytes, context)),
     write: (chunk) => Buffer.concat(encodeSnapshotChunk(chunk, 1_000_000)).subarray(lengthBytes),
   },
   {
     name: "answers to chunks",
     valid: [encodeSnapshotAck({ offset: 2 ** 40, accepted: true }).subarray(lengthBytes)],
-    read: (bytes) => orRefused(malformed, () => parseSnapshotAck(bytes, context)),
+    read: (bytes) => orRejected(malformed, () => parseSnapshotAck(bytes, context)),
     write: (ack) => encodeSnapshotAck(ack).subarray(lengthBytes),
   },
 ];

@@ -36,16 +36,16 @@ describe("dissertation §10.2.1, writing to the leader's disk in parallel", () =
     const cluster = ledByA();
     const a = cluster.node("a");
     cluster.propose("a", "x");
-    cluster.turn(a);
+    cluster.endStep(a);
     for (const id of ["b", "c"]) {
       for (const message of cluster.network.filter(({ to }) => to === id)) cluster.deliver(message);
-      cluster.turn(cluster.node(id));
+      cluster.endStep(cluster.node(id));
       cluster.node(id).persist();
     }
     cluster.network.length = 0;
-    for (const id of ["b", "c"]) cluster.turn(cluster.node(id));
+    for (const id of ["b", "c"]) cluster.endStep(cluster.node(id));
     for (const message of cluster.network.splice(0)) cluster.deliver(message);
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.state.log).to.include({ commitIndex: 2, persistedIndex: 1, emittedIndex: 1 });
     expect(a.disk.entries).to.have.length(1);
     cluster.settle();
@@ -86,7 +86,7 @@ describe("dissertation §10.2.2, batching and pipelining", () => {
     if (first === undefined || second === undefined || third === undefined) throw new Error("three appends were sent");
     c.crash();
     cluster.deliver(third);
-    const { messages } = cluster.turn(b);
+    const { messages } = cluster.endStep(b);
     expect(messages).to.have.length(1);
     expect(messages[0]).to.include({ kind: "appendEntriesRejected", prevLogIndex: 3 });
     expect(termsOf(b)).to.have.length(1);
@@ -103,7 +103,7 @@ describe("dissertation §10.2.2, batching and pipelining", () => {
     if (second === undefined || third === undefined) throw new Error("three appends were sent");
     cluster.node("c").crash();
     const resent: number[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "appendEntriesRequest" && message.to === "b") resent.push(message.prevLogIndex);
       return false;
     };

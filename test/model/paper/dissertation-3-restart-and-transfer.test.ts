@@ -59,7 +59,7 @@ describe("dissertation §3.10, leadership transfer", () => {
 
   it("the prior leader stops accepting proposals, and resumes after an election timeout without success", () => {
     const cluster = ledByA();
-    cluster.loses = ({ from, to }) => from === "c" || to === "c";
+    cluster.shouldDrop = ({ from, to }) => from === "c" || to === "c";
     const a = cluster.node("a");
     a.step({ kind: "transferLeadership", transferee: "c" });
     cluster.propose("a", "x", 1);
@@ -86,7 +86,7 @@ describe("dissertation §3.10, leadership transfer", () => {
     for (const text of ["x", "y"]) cluster.propose("a", text);
     cluster.settle();
     const lastIndexes: number[] = [];
-    cluster.loses = ({ kind }) => {
+    cluster.shouldDrop = ({ kind }) => {
       if (kind === "timeoutNowRequest") lastIndexes.push(cluster.node("c").state.log.persistedIndex);
       return false;
     };
@@ -99,7 +99,7 @@ describe("dissertation §3.10, leadership transfer", () => {
   it("the target campaigns without waiting for its timeout, and without a pre-vote", () => {
     const cluster = ledByA();
     const said: Message[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.from === "b") said.push(message);
       return false;
     };
@@ -114,7 +114,7 @@ describe("dissertation §3.10, leadership transfer", () => {
 
   it("the target's request tells the prior leader of the new term, in which it steps down", () => {
     const cluster = ledByA();
-    cluster.loses = ({ from, to }) => from === "b" && to === "c";
+    cluster.shouldDrop = ({ from, to }) => from === "b" && to === "c";
     cluster.node("a").step({ kind: "transferLeadership", transferee: "b" });
     cluster.settle();
     expect(cluster.node("a").state).to.include({ role: "follower", currentTerm: 2, votedFor: "b", transferee: null });
@@ -123,7 +123,7 @@ describe("dissertation §3.10, leadership transfer", () => {
   it("a target that campaigns after the prior leader has given up costs an election, but no committed entry", () => {
     const cluster = ledByA();
     const late: Message[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "timeoutNowRequest") late.push(message);
       return message.kind === "timeoutNowRequest";
     };
@@ -165,9 +165,9 @@ describe("dissertation §3.10, leadership transfer", () => {
   it("ends at once if the target is removed meanwhile: the leader accepts proposals again", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
-    cluster.loses = ({ to }) => to === "c";
+    cluster.shouldDrop = ({ to }) => to === "c";
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "c" }], transition: "auto" });
-    cluster.turn(a);
+    cluster.endStep(a);
     a.step({ kind: "transferLeadership", transferee: "c" });
     cluster.settle();
     expect(a.state).to.include({ role: "leader", transferee: null });

@@ -6,7 +6,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { changed } from "../../../src/raft/members/configuration.ts";
+import { applyChange } from "../../../src/raft/members/configuration.ts";
 import { quorumVote } from "../../../src/raft/members/quorum.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import type { Configuration, ConfigurationChange, ConfigurationStep } from "../../../src/raft/types.ts";
@@ -41,8 +41,8 @@ describe("dissertation §4.1, safety", () => {
   for (let size = 1; size <= 5; size += 1) {
     it(`when one server is added to ${size} or removed, any majority of the old overlaps with any of the new`, () => {
       const old = configurationOf(ids.slice(0, size));
-      const added = changed(old, one(adding(ids[size] ?? "")));
-      const changes = size === 1 ? [added] : [added, ...old.voters.map((id) => changed(old, one(removing(id))))];
+      const added = applyChange(old, one(adding(ids[size] ?? "")));
+      const changes = size === 1 ? [added] : [added, ...old.voters.map((id) => applyChange(old, one(removing(id))))];
       let pairs = 0;
       for (const next of changes) {
         expect(Math.abs(next.voters.length - old.voters.length)).to.equal(1);
@@ -104,7 +104,7 @@ describe("dissertation §4.1, safety", () => {
   it("the next change starts only when the last one is committed and applied here", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
-    cluster.loses = ({ to }) => to !== "a";
+    cluster.shouldDrop = ({ to }) => to !== "a";
     cluster.change("a", one(removing("c")), 1);
     cluster.settle();
     cluster.change("a", joining("d"), 2);
@@ -126,7 +126,7 @@ describe("dissertation §4.2.1, catching up new servers", () => {
     cluster.node("a").step({ kind: "propose", proposalId: 1, proposal: { kind: "commands", commands } });
     cluster.settle();
     const b = cluster.add("b");
-    cluster.loses = (message) => loses(message, b);
+    cluster.shouldDrop = (message) => loses(message, b);
     cluster.change("a", joining("b"), 2);
     cluster.settle();
     return cluster;
@@ -236,7 +236,7 @@ describe("a leader that was removed and is added again", () => {
 describe("dissertation §4.2.3, disruptive servers", () => {
   it("servers that hear from a leader neither adopt the term of a removed server nor vote for it", () => {
     const cluster = ledByA(["a", "b", "c"], { preVote: false });
-    cluster.loses = ({ to }) => to === "c";
+    cluster.shouldDrop = ({ to }) => to === "c";
     cluster.change("a", one(removing("c")));
     cluster.settle();
     cluster.tick(100);
@@ -277,9 +277,9 @@ describe("dissertation §4.2.4 and §4.4, availability during changes", () => {
     cluster.change("a", change);
     for (let delivered = 0; delivered < deliveries; ) {
       for (const node of cluster.nodes) {
-        cluster.turn(node);
+        cluster.endStep(node);
         cluster.work(node);
-        cluster.turn(node);
+        cluster.endStep(node);
       }
       const message = cluster.network.shift();
       if (message === undefined) break;

@@ -21,7 +21,7 @@ function leasedByA(): CoreCluster {
 }
 
 /** Whether the node grants a read at `nowMs` without sending a message. */
-function answersAlone(node: CoreNode, nowMs: number, readId = 1): boolean {
+function grantsLocally(node: CoreNode, nowMs: number, readId = 1): boolean {
   node.step({ kind: "clock", nowMs });
   node.step({ kind: "leaseRead", readId });
   node.collect();
@@ -58,7 +58,7 @@ describe("dissertation §6.4.1, leases", () => {
     const cluster = leasedByA();
     const a = cluster.node("a");
     a.step({ kind: "leaseRead", readId: 1 });
-    expect(cluster.turn(a).messages).to.deep.equal([]);
+    expect(cluster.endStep(a).messages).to.deep.equal([]);
     expect(a.granted).to.deep.equal([{ readId: 1, readIndex: a.state.log.commitIndex }]);
   });
 
@@ -67,7 +67,7 @@ describe("dissertation §6.4.1, leases", () => {
     const b = cluster.node("b");
     b.step({ kind: "leaseRead", readId: 1 });
     const said: string[] = [];
-    cluster.loses = ({ kind }) => {
+    cluster.shouldDrop = ({ kind }) => {
       said.push(kind);
       return false;
     };
@@ -80,7 +80,7 @@ describe("dissertation §6.4.1, leases", () => {
     const cluster = leasedByA();
     const a = cluster.node("a");
     a.step({ kind: "readIndex", readId: 1 });
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.granted).to.deep.equal([]);
     cluster.settle();
     expect(a.granted).to.have.length(1);
@@ -90,7 +90,7 @@ describe("dissertation §6.4.1, leases", () => {
     const cluster = leasedByA();
     const a = cluster.node("a");
     const late: Message[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "heartbeatResponse") late.push(message);
       return message.kind === "heartbeatResponse";
     };
@@ -98,16 +98,16 @@ describe("dissertation §6.4.1, leases", () => {
     const sentAtMs = cluster.nowMs;
     a.step({ kind: "clock", nowMs: sentAtMs + leaseMs - 10 });
     for (const message of late) a.step({ kind: "receive", message });
-    expect(answersAlone(a, sentAtMs + leaseMs - 1, 1)).to.equal(true);
-    expect(answersAlone(a, sentAtMs + leaseMs, 2)).to.equal(false);
+    expect(grantsLocally(a, sentAtMs + leaseMs - 1, 1)).to.equal(true);
+    expect(grantsLocally(a, sentAtMs + leaseMs, 2)).to.equal(false);
   });
 
   it("the lease expires before any follower that granted it may elect another leader, even without a tick at the leader", () => {
     const cluster = leasedByA();
     const heardAtMs = cluster.nowMs;
     cluster.isolate("a");
-    expect(answersAlone(cluster.node("a"), heardAtMs + leaseMs - 1, 1)).to.equal(true);
-    expect(answersAlone(cluster.node("a"), heardAtMs + leaseMs, 2)).to.equal(false);
+    expect(grantsLocally(cluster.node("a"), heardAtMs + leaseMs - 1, 1)).to.equal(true);
+    expect(grantsLocally(cluster.node("a"), heardAtMs + leaseMs, 2)).to.equal(false);
     const b = cluster.node("b");
     b.step({ kind: "clock", nowMs: heardAtMs + electionTimeoutMs - 1 });
     for (let tick = 0; tick < 10; tick += 1) b.step({ kind: "tick" });
@@ -123,7 +123,7 @@ describe("dissertation §6.4.1, leases", () => {
     cluster.nowMs += leaseMs;
     a.step({ kind: "clock", nowMs: cluster.nowMs });
     a.step({ kind: "leaseRead", readId: 1 });
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.granted).to.deep.equal([]);
     cluster.settle();
     expect(a.granted).to.have.length(1);
@@ -132,12 +132,12 @@ describe("dissertation §6.4.1, leases", () => {
   it("a leader that has committed nothing in its term has no lease (§8)", () => {
     const cluster = ledByA(["a", "b", "c"], { voteHoldMs: electionTimeoutMs });
     cluster.tick(15, ["a"]);
-    cluster.loses = ({ kind }) => kind === "appendEntriesRequest";
+    cluster.shouldDrop = ({ kind }) => kind === "appendEntriesRequest";
     cluster.node("a").step({ kind: "transferLeadership", transferee: "b" });
     cluster.settle();
     cluster.tick(3);
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
-    expect(answersAlone(cluster.node("b"), cluster.nowMs)).to.equal(false);
+    expect(grantsLocally(cluster.node("b"), cluster.nowMs)).to.equal(false);
     cluster.heal();
     cluster.tick(2);
     expect(cluster.node("b").granted).to.have.length(1);
@@ -147,12 +147,12 @@ describe("dissertation §6.4.1, leases", () => {
     const cluster = leasedByA();
     cluster.isolate("a");
     cluster.tick(9, ["a"]);
-    expect(answersAlone(cluster.node("a"), cluster.nowMs)).to.equal(false);
+    expect(grantsLocally(cluster.node("a"), cluster.nowMs)).to.equal(false);
 
     const other = leasedByA();
     const a = other.node("a");
     a.step({ kind: "receive", message: { kind: "heartbeatResponse", from: "b", to: "a", term: 9, readRound: 0 } });
-    expect(answersAlone(a, other.nowMs)).to.equal(false);
+    expect(grantsLocally(a, other.nowMs)).to.equal(false);
   });
 });
 
@@ -201,14 +201,14 @@ describe("the vote hold that a lease relies on", () => {
 
   it("a leader that has told another node to campaign has no lease for the rest of its term, whatever the result", () => {
     const cluster = leasedByA();
-    cluster.loses = ({ kind }) => kind === "timeoutNowRequest";
+    cluster.shouldDrop = ({ kind }) => kind === "timeoutNowRequest";
     const a = cluster.node("a");
     a.step({ kind: "transferLeadership", transferee: "b" });
     cluster.settle();
-    expect(answersAlone(a, cluster.nowMs, 1)).to.equal(false);
+    expect(grantsLocally(a, cluster.nowMs, 1)).to.equal(false);
     cluster.tick(30);
     expect(a.state).to.include({ role: "leader", transferee: null, currentTerm: 1 });
-    expect(answersAlone(a, cluster.nowMs, 2)).to.equal(false);
+    expect(grantsLocally(a, cluster.nowMs, 2)).to.equal(false);
   });
 
   it("the target of a transfer is elected at once, and leads with a lease", () => {
@@ -217,7 +217,7 @@ describe("the vote hold that a lease relies on", () => {
     cluster.settle();
     cluster.tick(2);
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
-    expect(answersAlone(cluster.node("b"), cluster.nowMs)).to.equal(true);
+    expect(grantsLocally(cluster.node("b"), cluster.nowMs)).to.equal(true);
   });
 
   it("a lease needs a quorum of the current members: in a joint configuration, of both halves", () => {
@@ -234,7 +234,7 @@ describe("the vote hold that a lease relies on", () => {
     expect(a.state.configuration).to.deep.include({ voters: ["a"], votersOutgoing: ["a", "b", "c"] });
     cluster.isolate("a");
     cluster.tick(9, ["a"]);
-    expect(answersAlone(a, cluster.nowMs)).to.equal(false);
+    expect(grantsLocally(a, cluster.nowMs)).to.equal(false);
   });
 });
 
@@ -245,7 +245,7 @@ describe("without lease reads", () => {
     for (const id of ["a", "b"]) {
       const node = cluster.node(id);
       node.step({ kind: "leaseRead", readId: 1 });
-      cluster.turn(node);
+      cluster.endStep(node);
       expect(node.granted).to.deep.equal([]);
       const rounds = cluster.node("a").state.reads.round;
       cluster.settle();

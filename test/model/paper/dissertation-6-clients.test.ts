@@ -29,12 +29,12 @@ describe("dissertation §6.2, routing requests to the leader", () => {
   it("they discard it when they campaign: nothing is forwarded in a circle, and a node without a leader reports that", () => {
     const cluster = ledByA();
     cluster.isolate("a");
-    cluster.loses = ({ from, to }) => from === "a" || to === "a" || from === "b" || to === "b";
+    cluster.shouldDrop = ({ from, to }) => from === "a" || to === "a" || from === "b" || to === "b";
     for (let tick = 0; tick < 30 && cluster.node("b").state.role === "follower"; tick += 1) cluster.tick(1, ["b"]);
     const b = cluster.node("b");
     expect(b.state).to.include({ role: "preCandidate", leaderId: null });
     cluster.propose("b", "x", 7);
-    cluster.turn(b);
+    cluster.endStep(b);
     expect(b.proposals).to.deep.equal({ accepted: [], refused: [{ proposalId: 7, reason: "noLeader" }] });
   });
 
@@ -44,7 +44,7 @@ describe("dissertation §6.2, routing requests to the leader", () => {
     cluster.deliver({ kind: "heartbeatResponse", from: "c", to: "b", term: 2, readRound: 0 });
     expect(b.state).to.include({ currentTerm: 2, leaderId: null });
     cluster.propose("b", "x", 7);
-    cluster.turn(b);
+    cluster.endStep(b);
     expect(b.proposals.refused).to.deep.equal([{ proposalId: 7, reason: "noLeader" }]);
   });
 });
@@ -123,9 +123,9 @@ describe("dissertation §6.4, processing read-only queries", () => {
   it("the read index is the commit index at the time of the request, not of its confirmation", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
-    cluster.loses = ({ kind }) => kind === "heartbeatResponse";
+    cluster.shouldDrop = ({ kind }) => kind === "heartbeatResponse";
     a.step({ kind: "readIndex", readId: 1 });
-    cluster.turn(a);
+    cluster.endStep(a);
     const asked = a.state.log.commitIndex;
     cluster.settle();
     cluster.propose("a", "x");
@@ -138,7 +138,7 @@ describe("dissertation §6.4, processing read-only queries", () => {
 
   it("a lagging follower learns the index that its state must reach, however far behind it is", () => {
     const cluster = ledByA();
-    cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "c";
+    cluster.shouldDrop = ({ kind, to }) => kind === "appendEntriesRequest" && to === "c";
     cluster.propose("a", "acknowledged");
     cluster.settle();
     const c = cluster.node("c");
@@ -152,9 +152,9 @@ describe("dissertation §6.4, processing read-only queries", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     a.step({ kind: "readIndex", readId: 1 });
-    cluster.turn(a);
+    cluster.endStep(a);
     for (let readId = 2; readId <= 50; readId += 1) a.step({ kind: "readIndex", readId });
-    const { messages } = cluster.turn(a);
+    const { messages } = cluster.endStep(a);
     expect(messages.map(({ kind, to }) => `${kind} ${to}`)).to.deep.equal(["heartbeatRequest b", "heartbeatRequest c"]);
     cluster.settle();
     expect(a.granted).to.have.length(50);

@@ -306,9 +306,9 @@ describe("dissertation §6.2 and §4.2.3, the quorum is checked", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { preVote: false });
     const a = cluster.node("a");
     a.step({ kind: "campaign" });
-    cluster.turn(a);
+    cluster.endStep(a);
     cluster.work(a);
-    cluster.turn(a);
+    cluster.endStep(a);
     const requests = cluster.network.splice(0);
     for (let tick = 0; tick < 9; tick += 1) a.step({ kind: "tick" });
     for (const message of requests) cluster.deliver(message);
@@ -321,7 +321,7 @@ describe("dissertation §6.2 and §4.2.3, the quorum is checked", () => {
 
   it("votes do not count as heartbeats: a leader without any response since its election steps down after the first timeout", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
-    cluster.loses = ({ kind }) => kind === "appendEntriesMatched" || kind === "heartbeatResponse";
+    cluster.shouldDrop = ({ kind }) => kind === "appendEntriesMatched" || kind === "heartbeatResponse";
     const a = cluster.elect("a");
     cluster.tick(9, ["a"]);
     expect(a.state.role).to.equal("leader");

@@ -85,7 +85,7 @@ describe("§5.3 Log replication", () => {
 
   it("if followers crash or packets are lost, the leader retries until all followers store all entries", () => {
     const cluster = ledByA();
-    cluster.loses = ({ to }) => to === "c";
+    cluster.shouldDrop = ({ to }) => to === "c";
     cluster.propose("a", "x");
     cluster.settle();
     expect(cluster.node("a").state.log.commitIndex).to.equal(2);
@@ -227,7 +227,7 @@ describe("§5.3 Log replication", () => {
     bootWith(cluster.node("c"), [...shared, ...repeated(3, 500)]);
     bootWith(cluster.node("b"), [...shared, ...repeated(2, 1000)], 3);
     let rejections = 0;
-    cluster.loses = ({ kind }) => {
+    cluster.shouldDrop = ({ kind }) => {
       if (kind === "appendEntriesRejected") rejections += 1;
       return false;
     };
@@ -281,7 +281,7 @@ describe("heartbeats", () => {
     const sent: number[] = [];
     for (let tick = 1; tick <= 9; tick += 1) {
       a.step({ kind: "tick" });
-      if (cluster.turn(a).messages.some(({ kind }) => kind === "heartbeatRequest")) sent.push(tick);
+      if (cluster.endStep(a).messages.some(({ kind }) => kind === "heartbeatRequest")) sent.push(tick);
       cluster.settle();
     }
     expect(sent).to.deep.equal([3, 6, 9]);
@@ -289,7 +289,7 @@ describe("heartbeats", () => {
 
   it("never tell a follower of a commit index beyond what is known to match there", () => {
     const cluster = ledByA();
-    cluster.loses = ({ to, kind }) => to === "c" && kind === "appendEntriesRequest";
+    cluster.shouldDrop = ({ to, kind }) => to === "c" && kind === "appendEntriesRequest";
     cluster.propose("a", "x");
     cluster.tick(3);
     expect(cluster.node("a").state.log.commitIndex).to.equal(2);
@@ -298,7 +298,7 @@ describe("heartbeats", () => {
 
   it("free a window whose appends were all lost", () => {
     const cluster = ledByA(["a", "b", "c"], { inflightMessagesMax: 2 });
-    cluster.loses = ({ to }) => to === "c";
+    cluster.shouldDrop = ({ to }) => to === "c";
     for (const text of ["u", "v", "w", "x"]) {
       cluster.propose("a", text);
       cluster.settle();

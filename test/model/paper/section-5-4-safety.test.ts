@@ -53,7 +53,7 @@ describe("§5.4.2 Committing entries from previous terms", () => {
     cluster.settle();
     const s1 = cluster.node("s1");
     // The entry of term 4 reaches no follower; that of term 2 is acknowledged by s2 and s3.
-    cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" || to === "s5";
+    cluster.shouldDrop = ({ kind, to }) => kind === "appendEntriesRequest" || to === "s5";
     s1.step({ kind: "campaign" });
     cluster.settle();
     expect(s1.state).to.include({ role: "leader", currentTerm: 4 });

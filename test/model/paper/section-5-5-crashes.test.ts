@@ -81,7 +81,7 @@ describe("§5.5 Follower and candidate crashes", () => {
 
   it("requests and responses that arrive twice cause no harm", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       cluster.network.push(message);
       return false;
     };

@@ -116,13 +116,13 @@ describe("dissertation §4.1 and §4.2", () => {
     const a = cluster.node("a");
     cluster.change("a", remove("b"), 1);
     cluster.change("a", remove("c"), 2);
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.proposals).to.deep.equal({
       accepted: [{ proposalId: 1, term: 1 }],
       refused: [{ proposalId: 2, reason: "configurationPending" }],
     });
     const fresh = new CoreCluster(["a", "b", "c"]);
-    fresh.loses = ({ kind }) => kind === "appendEntriesRequest";
+    fresh.shouldDrop = ({ kind }) => kind === "appendEntriesRequest";
     fresh.elect("a");
     fresh.change("a", remove("c"), 3);
     fresh.settle();
@@ -161,7 +161,7 @@ describe("dissertation §4.1 and §4.2", () => {
     const cluster = ledByA(["a", "b"]);
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "a" }], transition: "auto" });
     const b = cluster.node("b");
-    cluster.loses = ({ from, kind }) =>
+    cluster.shouldDrop = ({ from, kind }) =>
       from === "b" && b.state.configuration.voters.length === 1 && kind !== "preVoteRequest";
     cluster.settle();
     expect(b.state.configuration.voters).to.deep.equal(["b"]);
@@ -175,7 +175,7 @@ describe("dissertation §4.1 and §4.2", () => {
 
   it("a removed node does not disturb the cluster (§4.2.3)", () => {
     const cluster = ledByA();
-    cluster.loses = ({ to }) => to === "c";
+    cluster.shouldDrop = ({ to }) => to === "c";
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "c" }], transition: "auto" });
     cluster.settle();
     cluster.heal();
@@ -221,7 +221,7 @@ describe("§6, joint consensus", () => {
     });
     cluster.settle();
     expect(cluster.node("a").state.configuration.votersOutgoing).to.deep.equal(["a", "b", "c"]);
-    cluster.loses = ({ from, to }) => [from, to].some((id) => id === "b" || id === "c");
+    cluster.shouldDrop = ({ from, to }) => [from, to].some((id) => id === "b" || id === "c");
     cluster.propose("a", "x");
     cluster.settle();
     // The whole incoming half has it; the outgoing half has not.

@@ -54,7 +54,7 @@ describe("§8 Client interaction", () => {
   it("a proposal is never forwarded twice, and only the leader of the term that it names appends it", () => {
     const cluster = ledByA();
     cluster.propose("b", "x", 7);
-    cluster.turn(cluster.node("b"));
+    cluster.endStep(cluster.node("b"));
     const [forward] = cluster.network.splice(0);
     if (forward === undefined) throw new Error("nothing was handed on");
     // Before it arrives, a leads again in a later term.
@@ -83,7 +83,7 @@ describe("§8 Client interaction", () => {
     cluster.isolate("a");
     for (let id = 1; id <= 4; id += 1) cluster.propose("a", "x".repeat(50), id);
     const a = cluster.node("a");
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.proposals.accepted.map(({ proposalId }) => proposalId)).to.deep.equal([1, 2]);
     expect(a.proposals.refused.map(({ reason }) => reason)).to.deep.equal(["overloaded", "overloaded"]);
     cluster.heal();
@@ -109,10 +109,10 @@ describe("dissertation §6.4, linearizable reads", () => {
     cluster.settle();
     expect(a.granted).to.deep.equal([{ readId: 1, readIndex: 1 }]);
     a.step({ kind: "readIndex", readId: 2 });
-    cluster.turn(a);
+    cluster.endStep(a);
     const old = { kind: "heartbeatResponse", to: "a", term: 1, readRound: 1 } as const;
     for (const from of ["b", "c"]) a.step({ kind: "receive", message: { ...old, from } });
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.granted).to.have.length(1);
     cluster.settle();
     expect(a.granted).to.have.length(2);
@@ -122,14 +122,14 @@ describe("dissertation §6.4, linearizable reads", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     for (let readId = 1; readId <= 50; readId += 1) a.step({ kind: "readIndex", readId });
-    expect(cluster.turn(a).messages).to.have.length(2);
+    expect(cluster.endStep(a).messages).to.have.length(2);
     cluster.settle();
     expect(a.granted).to.have.length(50);
   });
 
   it("a leader that has committed nothing in its term delays its response", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
-    cluster.loses = ({ kind }) => kind === "appendEntriesRequest";
+    cluster.shouldDrop = ({ kind }) => kind === "appendEntriesRequest";
     const a = cluster.elect("a");
     a.step({ kind: "readIndex", readId: 1 });
     cluster.tick(3);
@@ -158,7 +158,7 @@ describe("dissertation §6.4, linearizable reads", () => {
   it("a read fails after two election timeouts, on a follower and on a leader without a quorum", () => {
     const cluster = new CoreCluster(["a", "b", "c"], { checkQuorum: false, pendingReadsMax: 1 });
     cluster.elect("a");
-    cluster.loses = () => true;
+    cluster.shouldDrop = () => true;
     for (const id of ["a", "b"]) {
       const node = cluster.node(id);
       node.step({ kind: "readIndex", readId: 1 });
@@ -176,7 +176,7 @@ describe("dissertation §6.4, linearizable reads", () => {
 
   it("a read works at a follower, which resends lost requests", () => {
     const cluster = ledByA();
-    cluster.loses = ({ kind }) => kind === "readIndexRequest";
+    cluster.shouldDrop = ({ kind }) => kind === "readIndexRequest";
     const b = cluster.node("b");
     b.step({ kind: "readIndex", readId: 1 });
     cluster.settle();
@@ -190,12 +190,12 @@ describe("dissertation §6.4, linearizable reads", () => {
     const cluster = ledByA(undefined, { readConfirmation: "round" });
     const b = cluster.node("b");
     for (const readId of [1, 2, 3]) b.step({ kind: "readIndex", readId });
-    const { messages } = cluster.turn(b);
+    const { messages } = cluster.endStep(b);
     const asked = messages.filter(({ kind }) => kind === "readIndexRequest");
     expect(asked).to.have.length(3);
     for (const message of asked) cluster.deliver(message);
     let answers = 0;
-    cluster.loses = ({ kind }) => {
+    cluster.shouldDrop = ({ kind }) => {
       if (kind === "readIndexResponse") answers += 1;
       return false;
     };
@@ -208,7 +208,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     const cluster = ledByA();
     for (const id of ["a", "b"]) cluster.node(id).step({ kind: "readIndex", readId: 1 });
     const asked: string[] = [];
-    cluster.loses = ({ kind, from, to }) => {
+    cluster.shouldDrop = ({ kind, from, to }) => {
       if (kind === "readIndexRequest") asked.push(`${from} ${to}`);
       return kind === "readIndexRequest" || kind === "heartbeatResponse";
     };
@@ -232,11 +232,11 @@ describe("dissertation §6.4, linearizable reads", () => {
     const cluster = ledByA();
     const b = cluster.node("b");
     b.step({ kind: "readIndex", readId: 1 });
-    const [question] = cluster.turn(b).messages;
+    const [question] = cluster.endStep(b).messages;
     if (question?.kind !== "readIndexRequest") throw new Error("nothing was asked");
     b.crash();
     b.restart();
-    cluster.loses = ({ kind }) => kind === "readIndexRequest";
+    cluster.shouldDrop = ({ kind }) => kind === "readIndexRequest";
     cluster.tick(2);
     b.step({ kind: "readIndex", readId: 1 });
     const answer = {
@@ -248,7 +248,7 @@ describe("dissertation §6.4, linearizable reads", () => {
       readIndex: 1,
     } as const;
     b.step({ kind: "receive", message: answer });
-    cluster.turn(b);
+    cluster.endStep(b);
     expect(b.granted).to.deep.equal([]);
   });
 

@@ -125,7 +125,7 @@ describe("§7 Log compaction", () => {
       cluster.settle();
       const [a, c] = [cluster.node("a"), cluster.node("c")];
       let entriesSent = 0;
-      cluster.loses = (message) => {
+      cluster.shouldDrop = (message) => {
         if (message.kind === "appendEntriesRequest" && message.to === "c") entriesSent += message.entries.length;
         return false;
       };
@@ -169,7 +169,7 @@ describe("§7 Log compaction", () => {
     const cluster = withSnapshot();
     let hasArrived = false;
     let sent = 0;
-    cluster.loses = ({ kind, from, to }) => {
+    cluster.shouldDrop = ({ kind, from, to }) => {
       if (kind === "installSnapshotRequest") hasArrived = true;
       if (hasArrived && kind === "appendEntriesRequest" && to === "c") sent += 1;
       return hasArrived && from === "c";
@@ -188,7 +188,7 @@ describe("§7 Log compaction", () => {
 
   it("a snapshot that did not arrive is sent again", () => {
     const cluster = withSnapshot();
-    cluster.loses = ({ kind }) => kind === "installSnapshotRequest";
+    cluster.shouldDrop = ({ kind }) => kind === "installSnapshotRequest";
     cluster.tick(4);
     expect(cluster.node("c").commands).to.deep.equal([]);
     cluster.heal();

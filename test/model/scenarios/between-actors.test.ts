@@ -7,22 +7,22 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Generation } from "../../../src/actors/store/input.ts";
 import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
-import { levelMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/level.ts";
 import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
 import { SteppedRaft, snapshotAt } from "../../support/actors/stepped-raft.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { MemoryStateStorage } from "../../support/memory-state-storage.ts";
 import {
   accepted,
-  answersOf,
   linearizable,
   proposals,
   raft,
+  responsesOf,
   Stepper,
   sequencesOf,
   store,
 } from "../../support/server/stepper.ts";
-import { applyMessage, configuration, metadata, put, Stepped } from "../../unit/actors/store/support.ts";
+import { applyMessage, configuration, metadata, put, SteppedStore } from "../../unit/actors/store/support.ts";
 import { apply, bytes, del, put as putting } from "../../unit/storage/state/support.ts";
 
 const heartbeat = {
@@ -39,9 +39,9 @@ describe("ticks that fire before the sockets are read, after a pause", () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     await raft.hear(heartbeat);
     const ticks = Array.from({ length: 50 }, () => ({ kind: "tick" }) as const);
-    await raft.turn(
+    await raft.step(
       ...ticks,
-      { kind: "fromPeer", message: heartbeat, entries: undefined, incarnation: "", levelMax },
+      { kind: "fromPeer", message: heartbeat, entries: undefined, incarnation: "", clusterVersionMax },
       ...ticks,
     );
     expect(raft.core).to.include({ role: "follower", leaderId: "n2", currentTerm: 1, electionElapsedTicks: 1 });
@@ -53,27 +53,27 @@ describe("an entry that others have committed and the local disk has not written
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     cluster.propose("a", "x");
-    cluster.turn(a);
+    cluster.endStep(a);
     for (let round = 0; round < 3; round += 1) {
       for (const message of cluster.network.splice(0)) cluster.deliver(message);
       for (const id of ["b", "c"]) {
         cluster.work(cluster.node(id));
-        cluster.turn(cluster.node(id));
+        cluster.endStep(cluster.node(id));
       }
-      cluster.turn(a);
+      cluster.endStep(a);
     }
     const { log } = a.state;
     expect(log.commitIndex).to.equal(log.lastIndex);
     expect(log.persistedIndex).to.be.lessThan(log.lastIndex);
     expect(a.applying).to.deep.equal([]);
     a.persist();
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.applying.map(({ index }) => index)).to.deep.equal([log.lastIndex]);
   });
 });
 
 /** The state generation that the store builds from the snapshot. */
-function madeOf(of: Stepped, index: number, term: number): Generation {
+function generationFrom(of: SteppedStore, index: number, term: number): Generation {
   const meta = { ...of.state.meta, appliedIndex: index, appliedTerm: term, revision: 6 };
   return { generation: 2, path: "/state/2", reader: of.storage, meta, configuration };
 }
@@ -82,12 +82,12 @@ describe("results that an installed snapshot overtakes", () => {
   it("are reported as unknown, or retried under their idempotency key: no request waits for ever or is reported lost", async () => {
     const ingress = new Stepper();
     ingress.lead(5);
-    const asked = ingress.turn(ingress.put(), ingress.put(1000, 1, "key"));
+    const asked = ingress.step(ingress.put(), ingress.put(1000, 1, "key"));
     expect(proposals(asked).map(sequencesOf)).to.deep.equal([[1, 2]]);
-    ingress.turn(accepted(1, 5));
+    ingress.step(accepted(1, 5));
 
     // Both commands wait in the store behind a write when a snapshot that includes them arrives.
-    const stepped = new Stepped();
+    const stepped = new SteppedStore();
     stepped.raft(applyMessage([put(1, "a", "1", { origin: 9 })]));
     const theirs = [
       put(2, "a", "2", { origin: 5, sequence: 1, term: 5 }),
@@ -95,14 +95,14 @@ describe("results that an installed snapshot overtakes", () => {
     ];
     stepped.raft(applyMessage(theirs), { kind: "installSnapshot", snapshot: metadata(9, 5) });
     await stepped.finishWrite();
-    const ready = stepped.step({ kind: "built", generation: madeOf(stepped, 9, 5) });
-    const told = ingress.turn(store(...ready.toIngress));
-    expect(answersOf(told)).to.deep.equal(["1 LEADERSHIP_LOST"]);
+    const ready = stepped.step({ kind: "built", generation: generationFrom(stepped, 9, 5) });
+    const told = ingress.step(store(...ready.toIngress));
+    expect(responsesOf(told)).to.deep.equal(["1 LEADERSHIP_LOST"]);
     expect(proposals(told).map(sequencesOf)).to.deep.equal([[2]]);
 
     const entered = stepped.step({ kind: "ingress", message: { kind: "generationEntered", generation: 2 } });
-    const after = ingress.turn(store(...entered.toIngress));
-    expect(answersOf(after)).to.deep.equal([]);
+    const after = ingress.step(store(...entered.toIngress));
+    expect(responsesOf(after)).to.deep.equal([]);
     expect(proposals(after)).to.deep.equal([]);
   });
 });
@@ -111,31 +111,33 @@ describe("a state that is swapped under its readers", () => {
   it("is not published as applied until they read the new one: no waiting read is served from the old one", async () => {
     const ingress = new Stepper();
     ingress.lead(5);
-    const [ask] = ingress.turn(ingress.ask(linearizable)).toRaft;
+    const [ask] = ingress.step(ingress.ask(linearizable)).toRaft;
     if (ask?.kind !== "readIndex") throw new Error("a read index was asked for");
-    expect(answersOf(ingress.turn(raft({ kind: "readGranted", readId: ask.readId, readIndex: 9 })))).to.deep.equal([]);
+    expect(responsesOf(ingress.step(raft({ kind: "readGranted", readId: ask.readId, readIndex: 9 })))).to.deep.equal(
+      [],
+    );
 
-    const stepped = new Stepped();
+    const stepped = new SteppedStore();
     const shown: number[] = [];
     const note = ({ applied }: { readonly applied: StateMeta | null }): void => {
       if (applied !== null) shown.push(applied.appliedIndex);
     };
     note(stepped.raft({ kind: "installSnapshot", snapshot: metadata(9, 5) }));
-    const ready = stepped.step({ kind: "built", generation: madeOf(stepped, 9, 5) });
+    const ready = stepped.step({ kind: "built", generation: generationFrom(stepped, 9, 5) });
     note(ready);
-    const opening = ingress.turn(store(...ready.toIngress));
+    const opening = ingress.step(store(...ready.toIngress));
     expect(opening.openView).to.deep.equal({ generation: 2, path: "/state/2" });
-    expect(answersOf(opening)).to.deep.equal([]);
+    expect(responsesOf(opening)).to.deep.equal([]);
     expect(opening.toStore, "it has not entered yet").to.deep.equal([]);
     expect(shown).to.deep.equal([]);
 
-    const opened = ingress.turn({ kind: "viewOpened", generation: 2 });
+    const opened = ingress.step({ kind: "viewOpened", generation: 2 });
     expect(opened.toStore).to.deep.equal([{ kind: "generationEntered", generation: 2 }]);
-    expect(answersOf(opened)).to.deep.equal([]);
+    expect(responsesOf(opened)).to.deep.equal([]);
     const entered = stepped.step({ kind: "ingress", message: { kind: "generationEntered", generation: 2 } });
     note(entered);
     expect(shown).to.deep.equal([9]);
-    expect(answersOf(ingress.turn(store(...entered.toIngress)))).to.deep.equal(["1 readable"]);
+    expect(responsesOf(ingress.step(store(...entered.toIngress)))).to.deep.equal(["1 readable"]);
   });
 });
 
@@ -167,7 +169,7 @@ describe("a value and a revision from different times", () => {
           (key) => storage.get(key),
           cells,
           async () => undefined,
-          () => storage.moment(),
+          () => storage.view(),
         );
         const { revision, record } = view.read(bytes("a"));
         const value = record === undefined ? "" : new TextDecoder().decode(record.value);

@@ -100,7 +100,7 @@ describe("pre-votes", () => {
 
   it("raise no terms while one link of three is cut, and the leader stays", () => {
     const cluster = ledBy("a");
-    cluster.loses = ({ from, to }) => from !== "b" && to !== "b" && from !== to;
+    cluster.shouldDrop = ({ from, to }) => from !== "b" && to !== "b" && from !== to;
     cluster.tick(30);
     const settledTerm = Math.max(...cluster.nodes.map(({ state }) => state.currentTerm));
     expect(cluster.leaders).to.have.length(1);
@@ -150,7 +150,7 @@ describe("a transfer of leadership", () => {
   it("to a lagging target is abandoned in time, and a late message to the target deposes no leader twice", () => {
     const cluster = ledBy("a");
     const late: Message[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       const isLate = message.to === "c" && message.kind === "appendEntriesRequest";
       if (isLate) late.push(message);
       return isLate;
@@ -198,7 +198,7 @@ describe("a reply from before a restart, applied after it", () => {
     const cluster = ledBy("a");
     const a = cluster.node("a");
     const answers: Message[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "appendEntriesMatched") answers.push(message);
       return message.kind === "appendEntriesMatched";
     };
@@ -250,15 +250,15 @@ describe("a learner that was promoted and does not know it yet", () => {
     cluster.elect("a");
     cluster.tick(2);
     // c gets the entry but never learns that it is committed.
-    cluster.loses = (message) => message.to === "c" && message.kind === "heartbeatRequest";
+    cluster.shouldDrop = (message) => message.to === "c" && message.kind === "heartbeatRequest";
     const step = { kind: "addVoter", nodeId: "c", member: memberOf("c") } as const;
     cluster.change("a", { steps: [step], transition: "auto" });
     for (let round = 0; round < 20; round += 1) {
       for (const node of cluster.nodes) {
-        cluster.turn(node);
+        cluster.endStep(node);
         if (node.id !== "c") cluster.work(node);
         else while (node.persist());
-        cluster.turn(node);
+        cluster.endStep(node);
       }
       for (const message of cluster.network.splice(0)) cluster.deliver(message);
     }

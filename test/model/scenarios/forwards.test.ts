@@ -7,20 +7,20 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { ForwardedProposal } from "../../../src/raft/message.ts";
-import { answered, put, threeVoters } from "../../support/actors/three-voters.ts";
+import { outcomeOf, put, threeVoters } from "../../support/actors/three-voters.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { memberOf } from "../../support/core-node.ts";
 
 /** a leads in term 1. b has forwarded a proposal with the id 7, which is in flight. */
-function handedOn(text = "x", options = {}): { readonly cluster: CoreCluster; readonly forward: ForwardedProposal } {
+function withForward(text = "x", options = {}): { readonly cluster: CoreCluster; readonly forward: ForwardedProposal } {
   const cluster = new CoreCluster(["a", "b", "c"], options);
   cluster.elect("a");
   cluster.propose("b", text, 7);
-  return { cluster, forward: takenFromNetwork(cluster) };
+  return { cluster, forward: takeForward(cluster) };
 }
 
-function takenFromNetwork(cluster: CoreCluster): ForwardedProposal {
-  cluster.turn(cluster.node("b"));
+function takeForward(cluster: CoreCluster): ForwardedProposal {
+  cluster.endStep(cluster.node("b"));
   for (const message of cluster.network.splice(0)) if (message.kind === "forwardedProposal") return message;
   throw new Error("nothing was handed on");
 }
@@ -33,7 +33,7 @@ function lead(cluster: CoreCluster, id: string): void {
 
 describe("a forward that arrives twice", () => {
   it("is appended once, and the duplicate is not rejected either, since the first is in progress", () => {
-    const { cluster, forward } = handedOn();
+    const { cluster, forward } = withForward();
     cluster.deliver(forward);
     cluster.deliver(forward);
     cluster.settle();
@@ -44,7 +44,7 @@ describe("a forward that arrives twice", () => {
   });
 
   it("is not appended the second time if it was rejected the first time: the proposer retries it", () => {
-    const { cluster, forward } = handedOn("y", { uncommittedBytesMax: 100 });
+    const { cluster, forward } = withForward("y", { uncommittedBytesMax: 100 });
     const a = cluster.node("a");
     cluster.propose("a", "x".repeat(80));
     cluster.deliver(forward);
@@ -57,10 +57,10 @@ describe("a forward that arrives twice", () => {
   });
 
   it("is not rejected as a change that conflicts with itself", () => {
-    const { cluster } = handedOn();
+    const { cluster } = withForward();
     const steps = [{ kind: "addLearner", nodeId: "d", member: memberOf("d", "learner") }] as const;
     cluster.change("b", { steps, transition: "auto" }, 8);
-    const forward = takenFromNetwork(cluster);
+    const forward = takeForward(cluster);
     cluster.deliver(forward);
     cluster.deliver(forward);
     cluster.settle();
@@ -69,7 +69,7 @@ describe("a forward that arrives twice", () => {
   });
 
   it("in a later term, at the node that accepted it as leader, is no reason to propose it again", () => {
-    const { cluster, forward } = handedOn();
+    const { cluster, forward } = withForward();
     cluster.deliver(forward);
     cluster.settle();
     lead(cluster, "c");
@@ -82,7 +82,7 @@ describe("a forward that arrives twice", () => {
   });
 
   it("after a restart of the node that accepted it, is not rejected either: that node cannot know", () => {
-    const { cluster, forward } = handedOn();
+    const { cluster, forward } = withForward();
     cluster.deliver(forward);
     cluster.settle();
     const a = cluster.node("a");
@@ -98,7 +98,7 @@ describe("a forward that arrives twice", () => {
 
 describe("a forward that arrives once", () => {
   it("is rejected by the former leader of its term, so that it is soon proposed again", () => {
-    const { cluster, forward } = handedOn();
+    const { cluster, forward } = withForward();
     lead(cluster, "c");
     cluster.deliver(forward);
     cluster.settle();
@@ -106,7 +106,7 @@ describe("a forward that arrives once", () => {
   });
 
   it("is accepted although its sender has restarted and uses other ids", () => {
-    const { cluster, forward } = handedOn();
+    const { cluster, forward } = withForward();
     cluster.deliver(forward);
     cluster.settle();
     const b = cluster.node("b");
@@ -134,7 +134,7 @@ describe("links that repeat every frame", () => {
     const write = async (): Promise<void> => {
       for (const node of nodes) {
         revision += 1;
-        expect(await answered(cluster, node, put("a", `${revision}`))).to.deep.include({ kind: "applied", revision });
+        expect(await outcomeOf(cluster, node, put("a", `${revision}`))).to.deep.include({ kind: "applied", revision });
       }
     };
     await write();

@@ -8,7 +8,7 @@ import { describe, it } from "mocha";
 import type { IngressRequest } from "../../../src/actors/ingress/request.ts";
 import type { SteppedCluster } from "../../support/actors/stepped-cluster.ts";
 import type { SteppedNode } from "../../support/actors/stepped-node.ts";
-import { answered, put, threeVoters } from "../../support/actors/three-voters.ts";
+import { outcomeOf, put, threeVoters } from "../../support/actors/three-voters.ts";
 
 const leaseRead: IngressRequest = { kind: "leaseRead", minRevision: 0, redirect: false };
 
@@ -23,7 +23,7 @@ async function led(): Promise<Led> {
   const { cluster, nodes } = await threeVoters({ leaseReads: true });
   const [leader, other] = nodes;
   if (leader === undefined || other === undefined) throw new RangeError("three nodes");
-  await answered(cluster, leader, put("a", "1"));
+  await outcomeOf(cluster, leader, put("a", "1"));
   const readId = leader.ask(leaseRead);
   cluster.setDown(leader.id, true);
   await cluster.settle();
@@ -37,7 +37,7 @@ async function writtenByAnother({ cluster, leader, other }: Led): Promise<void> 
     const present = cluster.leader();
     return present !== undefined && present !== leader;
   });
-  expect(await answered(cluster, other, put("a", "2"))).to.deep.include({ kind: "applied" });
+  expect(await outcomeOf(cluster, other, put("a", "2"))).to.deep.include({ kind: "applied" });
 }
 
 describe("a paused leader", () => {
@@ -52,7 +52,7 @@ describe("a paused leader", () => {
     await cluster.until("another leader", () => [...before].some((node) => node.role === "leader"));
     const [writer] = before;
     if (writer === undefined) throw new RangeError("three nodes");
-    expect(await answered(cluster, writer, put("a", "2"))).to.deep.include({ kind: "applied" });
+    expect(await outcomeOf(cluster, writer, put("a", "2"))).to.deep.include({ kind: "applied" });
 
     cluster.setPaused(leader.id, false);
     const readId = leader.ask(leaseRead);

@@ -53,7 +53,7 @@ describe("changes by two leaders, of which the first is in no other log", () => 
     for (let tick = 0; tick < 100 && !cluster.leaders.some(({ id }) => id !== "a"); tick += 1) {
       cluster.tick(1, ["b", "c", "d"]);
       // The new leader's no-op reaches no other node yet.
-      cluster.loses = ({ kind, from, to }) => from === "a" || to === "a" || kind === "appendEntriesRequest";
+      cluster.shouldDrop = ({ kind, from, to }) => from === "a" || to === "a" || kind === "appendEntriesRequest";
     }
     const second = cluster.leaders.find(({ id }) => id !== "a");
     if (second === undefined) throw new Error("nobody was elected");

@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Message } from "../../../src/raft/message.ts";
-import { answered, put, read, threeVoters } from "../../support/actors/three-voters.ts";
+import { outcomeOf, put, read, threeVoters } from "../../support/actors/three-voters.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 
 function ledByA(): CoreCluster {
@@ -21,14 +21,14 @@ describe("a read index before an entry of the leader's own term is committed", (
     const [a, b] = [cluster.node("a"), cluster.node("b")];
     const index = a.state.log.lastIndex + 1;
     const tellsB = (message: Message): boolean => "leaderCommit" in message && message.leaderCommit >= index;
-    cluster.loses = (message) => message.to === "c" || tellsB(message);
+    cluster.shouldDrop = (message) => message.to === "c" || tellsB(message);
     cluster.propose("a", "acknowledged");
     cluster.settle();
     expect(a.commands).to.deep.equal(["acknowledged"]);
     expect(b.state.log.commitIndex).to.be.lessThan(index);
 
     a.crash();
-    cluster.loses = ({ kind }) => kind === "appendEntriesRequest";
+    cluster.shouldDrop = ({ kind }) => kind === "appendEntriesRequest";
     for (let tick = 0; tick < 100 && b.state.role !== "leader"; tick += 1) cluster.tick(1);
     expect(b.state.role).to.equal("leader");
     b.step({ kind: "readIndex", readId: 1 });
@@ -46,16 +46,16 @@ describe("a confirmation round that started before the request", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     a.step({ kind: "readIndex", readId: 1 });
-    cluster.turn(a);
+    cluster.endStep(a);
     const heartbeats = cluster.network.splice(0);
     for (const message of heartbeats) cluster.deliver(message);
-    for (const id of ["b", "c"]) cluster.turn(cluster.node(id));
+    for (const id of ["b", "c"]) cluster.endStep(cluster.node(id));
     const answers = cluster.network.splice(0);
     expect(answers.map(({ kind }) => kind)).to.deep.equal(["heartbeatResponse", "heartbeatResponse"]);
     a.step({ kind: "readIndex", readId: 2 });
-    cluster.turn(a);
+    cluster.endStep(a);
     for (const message of answers) cluster.deliver(message);
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.granted.map(({ readId }) => readId)).to.deep.equal([1]);
     cluster.settle();
     expect(a.granted.map(({ readId }) => readId)).to.deep.equal([1, 2]);
@@ -81,7 +81,7 @@ describe("a response with an id that an earlier process of the node has used", (
     const cluster = ledByA();
     const c = cluster.node("c");
     const answers: Message[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "readIndexResponse") answers.push(message);
       return message.kind === "readIndexResponse";
     };
@@ -95,10 +95,10 @@ describe("a response with an id that an earlier process of the node has used", (
     cluster.propose("a", "acknowledged");
     cluster.settle();
     for (let readId = 1; readId <= 20; readId += 1) c.step({ kind: "readIndex", readId });
-    cluster.turn(c);
+    cluster.endStep(c);
     cluster.network.length = 0;
     for (const message of answers.splice(0)) cluster.deliver(message);
-    cluster.turn(c);
+    cluster.endStep(c);
     expect(c.granted).to.deep.equal([]);
     cluster.heal();
     cluster.tick(3);
@@ -114,7 +114,7 @@ describe("a follower whose state has not reached what was acknowledged elsewhere
     if (leader === undefined || behind === undefined) throw new RangeError("three nodes");
     cluster.setPaused(behind.id, true);
     cluster.setDown(behind.id, true);
-    expect(await answered(cluster, leader, put("a", "acknowledged"))).to.deep.include({ kind: "applied" });
+    expect(await outcomeOf(cluster, leader, put("a", "acknowledged"))).to.deep.include({ kind: "applied" });
     cluster.setPaused(behind.id, false);
     const readId = behind.ask(read);
     await cluster.pass(5);

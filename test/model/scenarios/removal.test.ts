@@ -5,11 +5,11 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { refusalOf } from "../../../src/raft/members/configuration.ts";
+import { validateChange } from "../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { statusOf } from "../../../src/raft/status.ts";
 import type { ConfigurationChange, ConfigurationStep } from "../../../src/raft/types.ts";
-import { levelMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/level.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { configurationOf, memberOf } from "../../support/core-node.ts";
 
@@ -22,7 +22,7 @@ function addition(nodeId: string): ConfigurationChange {
 }
 
 /** Whether the message reports `index` as committed. */
-function tellsOfCommit(message: Message, index: number): boolean {
+function reportsCommit(message: Message, index: number): boolean {
   return "leaderCommit" in message && message.leaderCommit >= index;
 }
 
@@ -31,7 +31,7 @@ function removedUnknownToTheOther(): CoreCluster {
   const cluster = new CoreCluster(["a", "b"]);
   cluster.elect("a");
   const index = cluster.node("a").state.log.lastIndex + 1;
-  cluster.loses = (message) => tellsOfCommit(message, index);
+  cluster.shouldDrop = (message) => reportsCommit(message, index);
   cluster.change("a", removal("a"));
   cluster.settle();
   expect(cluster.node("a").state.configuration.voters).to.deep.equal(["b"]);
@@ -65,8 +65,8 @@ describe("a removed leader that crashes before the others know of its removal", 
     const a = cluster.elect("a");
     const index = a.state.log.lastIndex + 1;
     cluster.change("a", removal("a"));
-    cluster.turn(a);
-    cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
+    cluster.endStep(a);
+    cluster.shouldDrop = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
     const arriving = cluster.network;
     cluster.network = [];
     for (const message of arriving) cluster.deliver(message);
@@ -74,7 +74,7 @@ describe("a removed leader that crashes before the others know of its removal", 
     // The change is applied, and the process exits before the leave no-op is on its disk.
     while (a.state.log.appliedIndex < index) {
       for (const node of cluster.nodes) {
-        cluster.turn(node);
+        cluster.endStep(node);
         cluster.work(node);
       }
       const answers = cluster.network;
@@ -97,7 +97,7 @@ describe("a removed leader that crashes before the others know of its removal", 
     cluster.elect("a");
     cluster.change("a", removal("a"));
     // a's handover message is lost, and a never sends again.
-    cluster.loses = ({ kind }) => kind === "timeoutNowRequest";
+    cluster.shouldDrop = ({ kind }) => kind === "timeoutNowRequest";
     cluster.settle();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
     a.crash();
@@ -144,7 +144,7 @@ describe("a removed node", () => {
     expect(statusOf(c.state)).to.deep.include({ removed: true, role: "follower" });
 
     const campaigns: Message[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.from === "c") campaigns.push(message);
       return false;
     };
@@ -195,7 +195,7 @@ describe("a removed node", () => {
     const cluster = removedUnheard();
     const [a, b, c] = [cluster.node("a"), cluster.node("b"), cluster.node("c")];
     const late: Message[] = [];
-    cluster.loses = (message) => message.kind === "removalNotice" && late.push(message) > 0;
+    cluster.shouldDrop = (message) => message.kind === "removalNotice" && late.push(message) > 0;
     cluster.tick(40);
     expect(late).to.not.deep.equal([]);
     c.executes = false;
@@ -203,7 +203,7 @@ describe("a removed node", () => {
     cluster.settle();
     expect(b.state.configuration.voters).to.deep.equal(["a", "b", "c"]);
     // b cannot lead, because only c has all committed entries.
-    cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
+    cluster.shouldDrop = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
     cluster.propose("a", "by a and c");
     cluster.settle();
     expect(a.commands).to.deep.equal(["by a and c"]);
@@ -227,10 +227,10 @@ describe("a removed node", () => {
     cluster.tick(5);
     expect(d.state.configuration.voters).to.include("d");
     // Only c is reachable, and its configuration is from before d joined.
-    cluster.loses = ({ from, to }) => !["c", "d"].includes(from) || !["c", "d"].includes(to);
+    cluster.shouldDrop = ({ from, to }) => !["c", "d"].includes(from) || !["c", "d"].includes(to);
     let notices = 0;
-    const loses = cluster.loses;
-    cluster.loses = (message) => {
+    const loses = cluster.shouldDrop;
+    cluster.shouldDrop = (message) => {
       if (message.kind === "removalNotice") notices += 1;
       return loses(message);
     };
@@ -245,7 +245,7 @@ describe("two joins of one id at two nodes", () => {
   const learn: ConfigurationStep = { kind: "addLearner", nodeId: "c", member: memberOf("c") };
 
   it("do not demote a node that has been promoted meanwhile", () => {
-    expect(refusalOf(abc, { steps: [learn], transition: "auto" })).to.equal("invalidConfiguration");
+    expect(validateChange(abc, { steps: [learn], transition: "auto" })).to.equal("invalidConfiguration");
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.change("b", { steps: [learn], transition: "auto" });
@@ -276,7 +276,7 @@ describe("two joins of one id at two nodes", () => {
     const b = cluster.node("b");
     expect(b.state.leaderId).to.equal("a");
     const message = { kind: "removalNotice", from: "a", to: "b", term: b.state.currentTerm, appliedIndex: 0 } as const;
-    b.step({ kind: "receive", message, incarnation: "a", levelMax });
+    b.step({ kind: "receive", message, incarnation: "a", clusterVersionMax });
     expect(b.state.leaderId).to.equal(null);
   });
 });

@@ -66,7 +66,7 @@ describe("reordered responses and requests", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
     const answers: Message[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "appendEntriesMatched") answers.push(message);
       return message.kind === "appendEntriesMatched";
     };
@@ -125,7 +125,7 @@ describe("a divergent tail of ten thousand entries", () => {
       node.restart();
     }
     let rejected = 0;
-    cluster.loses = ({ kind }) => {
+    cluster.shouldDrop = ({ kind }) => {
       if (kind === "appendEntriesRejected") rejected += 1;
       return false;
     };
@@ -157,7 +157,7 @@ describe("uncommitted bytes", () => {
       const id = ["a", "b", "c"][round % 3] ?? "a";
       if (round % 5 === 0) {
         // Appended only here: another leader will overwrite them, or this one will commit them later.
-        cluster.loses = ({ kind }) => kind === "appendEntriesRequest";
+        cluster.shouldDrop = ({ kind }) => kind === "appendEntriesRequest";
         const leader = cluster.leaders[0];
         if (leader !== undefined) cluster.propose(leader.id, large, 1000 + round);
         cluster.settle();
@@ -208,7 +208,7 @@ describe("a heartbeat to a follower whose log is longer and differs", () => {
     cluster.settle();
     const told: number[] = [];
     // Only heartbeats reach b, so that its own tail is still there.
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "heartbeatRequest" && message.to === "b") told.push(message.leaderCommit);
       return message.kind === "appendEntriesRequest" && message.to === "b";
     };

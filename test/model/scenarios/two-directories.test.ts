@@ -3,12 +3,12 @@ import { describe, it } from "mocha";
 import type { IngressRequest } from "../../../src/actors/ingress/request.ts";
 import type { SteppedCluster } from "../../support/actors/stepped-cluster.ts";
 import type { SteppedNode } from "../../support/actors/stepped-node.ts";
-import { answered, joining, put, threeVoters } from "../../support/actors/three-voters.ts";
+import { joining, outcomeOf, put, threeVoters } from "../../support/actors/three-voters.ts";
 
 const removal = (nodeId: string): IngressRequest => ({
   kind: "changeMembers",
   change: { kind: "remove", nodeId },
-  reachMsMax: 60_000,
+  unreachableMsMax: 60_000,
 });
 
 const done = { kind: "done" };
@@ -19,8 +19,8 @@ async function replaced(): Promise<{ cluster: SteppedCluster; n1: SteppedNode }>
   const { cluster, nodes } = await threeVoters();
   const [n1] = nodes;
   if (n1 === undefined) throw new Error("there are three");
-  expect(await answered(cluster, n1, put("a", "1"))).to.deep.include(applied);
-  expect(await answered(cluster, n1, removal("n3"))).to.deep.include(done);
+  expect(await outcomeOf(cluster, n1, put("a", "1"))).to.deep.include(applied);
+  expect(await outcomeOf(cluster, n1, removal("n3"))).to.deep.include(done);
   n1.ask(joining("n3", "-new"));
   await cluster.pass(10);
   return { cluster, n1 };
@@ -54,7 +54,7 @@ describe("Two data directories under one id", () => {
     const { cluster, n1 } = await replaced();
     const next = await cluster.start("n3", false, "-new");
     await cluster.until("value at the new n3", () => next.read("a") === "1");
-    expect(await answered(cluster, n1, put("a", "2"))).to.deep.include(applied);
+    expect(await outcomeOf(cluster, n1, put("a", "2"))).to.deep.include(applied);
     await cluster.until("new value at the new n3", () => next.read("a") === "2");
   });
 });

@@ -9,7 +9,7 @@ import { afterRevision, type ChangePosition } from "../../../src/kv/rows/keys.ts
 import { rangeOfPrefix } from "../../../src/kv/transaction.ts";
 import { EventStream } from "../../../src/server/http/watch/event.ts";
 import { Backlogs } from "../../../src/server/service/watch/backlogs.ts";
-import { PastRoom } from "../../../src/server/service/watch/catch-up-budget.ts";
+import { CatchUpBudget } from "../../../src/server/service/watch/catch-up-budget.ts";
 import { WatchFeed } from "../../../src/server/service/watch/feed.ts";
 import { WatchHistory } from "../../../src/server/service/watch/history.ts";
 import { Watcher } from "../../../src/server/service/watch/watcher.ts";
@@ -26,9 +26,9 @@ const watchers: Watcher[] = [];
 
 beforeEach(() => {
   history = new HistoryDouble();
-  feed = new WatchFeed(history.backend, (watcher) => behind.follow(watcher));
+  feed = new WatchFeed(history.backend, (watcher) => behind.catchUp(watcher));
   backlogs = new Backlogs({ bytesMax, totalBytesMax: 3 * bytesMax });
-  behind = new WatchHistory(history.backend, feed, new PastRoom(1.5 * bytesMax));
+  behind = new WatchHistory(history.backend, feed, new CatchUpBudget(1.5 * bytesMax));
 });
 
 afterEach(() => {
@@ -52,7 +52,7 @@ function watchAfter(after: ChangePosition): { readonly sink: SinkDouble; readonl
   };
   const watcher = new Watcher(ask, after, new EventStream(sink, false), backlogs, { events: 0, lagged: 0 });
   watchers.push(watcher);
-  behind.follow(watcher);
+  behind.catchUp(watcher);
   return { sink, watcher };
 }
 
@@ -62,7 +62,7 @@ function command(...keys: readonly string[]): void {
 }
 
 /** The position of the event with this id, as a reconnecting client sends it. */
-function placeOf(event: string): ChangePosition {
+function positionOf(event: string): ChangePosition {
   const [revision = "", ordinal] = (event.split(" ")[0] ?? "").split(".");
   if (ordinal === undefined) return afterRevision(Number(revision));
   return { revision: Number(revision), ordinal: Number(ordinal) - 1 };
@@ -77,7 +77,7 @@ describe("a watch that is disconnected, even in the middle of a command", () => 
     await untilTrue("all events", () => whole.events.length === count);
     for (let cut = 1; cut < count; cut += 1) {
       const last = whole.events[cut - 1] ?? "";
-      const { sink, watcher } = watchAfter(placeOf(last));
+      const { sink, watcher } = watchAfter(positionOf(last));
       await untilTrue(`the rest after ${last}`, () => sink.events.length >= count - cut);
       expect(sink.events, `after ${last}`).to.deep.equal(whole.events.slice(cut));
       leave(watcher);

@@ -41,15 +41,15 @@ export const coveringSeeds = 200;
 /** Stops at the first seed that fails. */
 export async function runCampaign(options: CampaignOptions): Promise<CampaignResult> {
   const coverage = new Coverage();
-  const beganAt = performance.now();
+  const startedAt = performance.now();
   let [seeds, simulatedUs, events, repeated] = [0, 0, 0, 0];
   let failure: Failure | null = null;
   const progress = (): Progress => ({
     seeds,
     simulatedSeconds: simulatedUs / 1e6,
-    wallSeconds: (performance.now() - beganAt) / 1000,
+    wallSeconds: (performance.now() - startedAt) / 1000,
   });
-  while (failure === null && seeds < options.seeds && performance.now() - beganAt < options.wallMsMax) {
+  while (failure === null && seeds < options.seeds && performance.now() - startedAt < options.wallMsMax) {
     const seed = (options.firstSeed + seeds) % 2 ** 31;
     const result = await simulate({ seed, coverage });
     seeds += 1;

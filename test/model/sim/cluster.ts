@@ -8,49 +8,49 @@ import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
 import type { RaftActorEffects } from "../../../src/actors/raft/input.ts";
 import type { PeerMessage } from "../../../src/actors/transport/wire/message-parser.ts";
 import { StorageError } from "../../../src/base/errors/balsa-error.ts";
-import { levelOf } from "../../../src/raft/members/configuration.ts";
-import { isBeyondForgiving } from "../../../src/raft/rollback/awaited.ts";
+import { clusterVersionOf } from "../../../src/raft/members/configuration.ts";
+import { needsResync } from "../../../src/raft/rollback/awaited.ts";
 import type { RaftState } from "../../../src/raft/state.ts";
 import type { Configuration, Member } from "../../../src/raft/types.ts";
 import { Network } from "./network.ts";
-import { incarnationOf, newestLevel } from "./node/machine.ts";
-import { Machine, SimulatedProcess, type Surroundings } from "./node/process.ts";
+import { incarnationOf, newestClusterVersion } from "./node/machine.ts";
+import { Machine, type ProcessHooks, SimulatedProcess } from "./node/process.ts";
 import { SnapshotTransfers } from "./node/snapshot-transfer.ts";
 import { tickMs } from "./swarm.ts";
-import { ClientWatch } from "./watch/client-watch.ts";
+import { ClientChecker } from "./watch/client-watch.ts";
 import { Ledger } from "./watch/ledger.ts";
-import { RaftWatch } from "./watch/raft-watch.ts";
-import { ReadWatch } from "./watch/read-watch.ts";
-import { StoreWatch } from "./watch/store-watch.ts";
+import { RaftChecker } from "./watch/raft-watch.ts";
+import { ReadChecker } from "./watch/read-watch.ts";
+import { StoreChecker } from "./watch/store-watch.ts";
 import { Violation, type World } from "./world.ts";
 
-export type OnAnswer = (process: SimulatedProcess, requestId: number, outcome: Outcome) => void;
+export type OnResponse = (process: SimulatedProcess, requestId: number, outcome: Outcome) => void;
 
-export class Cluster implements Surroundings {
+export class Cluster implements ProcessHooks {
   readonly world: World;
   readonly machines: Map<string, Machine> = new Map();
   readonly network: Network;
   readonly ledger: Ledger;
-  readonly clientWatch: ClientWatch;
-  readonly storeWatch: StoreWatch;
-  readonly #raftWatch: RaftWatch;
-  readonly #readWatch: ReadWatch;
+  readonly clientChecker: ClientChecker;
+  readonly storeChecker: StoreChecker;
+  readonly #raftChecker: RaftChecker;
+  readonly #readChecker: ReadChecker;
   readonly #transfers: SnapshotTransfers;
   /** Called for every response. `onEnded` is called when a process exits. */
-  onAnswer: OnAnswer = () => undefined;
+  onResponse: OnResponse = () => undefined;
   onEnded: (process: SimulatedProcess) => void = () => undefined;
   /** Called, possibly more than once, when a node needs a resync. */
-  onLost: (machine: Machine) => void = () => undefined;
+  onResyncNeeded: (machine: Machine) => void = () => undefined;
 
   constructor(world: World) {
     this.world = world;
     this.network = new Network(world, this.machines);
     this.#transfers = new SnapshotTransfers(world, this.network);
     this.ledger = new Ledger(world);
-    this.#raftWatch = new RaftWatch(world, this.ledger, this.machines);
-    this.#readWatch = new ReadWatch(world, this.ledger);
-    this.storeWatch = new StoreWatch(world, this.ledger);
-    this.clientWatch = new ClientWatch(world, this.ledger);
+    this.#raftChecker = new RaftChecker(world, this.ledger, this.machines);
+    this.#readChecker = new ReadChecker(world, this.ledger);
+    this.storeChecker = new StoreChecker(world, this.ledger);
+    this.clientChecker = new ClientChecker(world, this.ledger);
   }
 
   /** The machine of a member: the one with the incarnation that the configuration lists. */
@@ -62,10 +62,10 @@ export class Cluster implements Surroundings {
   }
 
   /** Whether any member still lacks data that it lost in a rollback. */
-  get isAnySetBack(): boolean {
+  get isAnyRolledBack(): boolean {
     const { configuration } = this.ledger;
     return [...this.machines.values()].some((machine) => {
-      return machine.isSetBack && this.machineOf(configuration, machine.nodeId) === machine;
+      return machine.isRolledBack && this.machineOf(configuration, machine.nodeId) === machine;
     });
   }
 
@@ -81,16 +81,16 @@ export class Cluster implements Surroundings {
     return processes;
   }
 
-  addMachine(id: string, founds: boolean): Machine {
-    const machine = new Machine(this.world, id, founds);
+  addMachine(id: string, bootstraps: boolean): Machine {
+    const machine = new Machine(this.world, id, bootstraps);
     this.machines.set(id, machine);
     return machine;
   }
 
   start(machine: Machine): void {
-    if (machine.process !== null || machine.isGivenUp) return;
+    if (machine.process !== null || machine.isAbandoned) return;
     machine.starts += 1;
-    if (this.world.swarm.isUpgraded && this.world.stormy) this.#chooseRelease(machine);
+    if (this.world.swarm.isUpgraded && this.world.isFaultPhase) this.#chooseRelease(machine);
     const { trace, coverage } = this.world;
     trace.note("start", machine.id, "process", machine.starts);
     if (machine.starts > 1) coverage.sometimes("a node was restarted");
@@ -101,13 +101,13 @@ export class Cluster implements Surroundings {
   }
 
   /** Stops the process: a kill if `withPower` is set, else a power cut. */
-  end(machine: Machine, { withPower }: { readonly withPower: boolean }): void {
+  stop(machine: Machine, { withPower }: { readonly withPower: boolean }): void {
     const { process } = machine;
     if (process === null) return;
     this.world.trace.note(withPower ? "end" : "power cut", machine.id, "process", process.number);
     process.isAlive = false;
     machine.process = null;
-    machine.isRaised ||= process.raft.core !== null && isRaisedIn(process.raft.core);
+    machine.isVersionRaised ||= process.raft.core !== null && isRaisedIn(process.raft.core);
     machine.disk.end(withPower);
     this.network.onEnded(machine.id, withPower);
     this.#transfers.onEnded(process);
@@ -117,45 +117,49 @@ export class Cluster implements Surroundings {
 
   /** Upgrades the node, or downgrades it while that is still possible. */
   #chooseRelease(machine: Machine): void {
-    const isNew = machine.isRaised || this.world.random("upgrades").chance(0.6);
-    if (!isNew && machine.levelMax === newestLevel)
-      this.world.coverage.sometimes("a node went back to an older release");
-    machine.levelMax = isNew ? newestLevel : 1;
+    const isNew = machine.isVersionRaised || this.world.random("upgrades").chance(0.6);
+    if (!isNew && machine.clusterVersionMax === newestClusterVersion)
+      this.world.coverage.sometimes("a node was downgraded");
+    machine.clusterVersionMax = isNew ? newestClusterVersion : 1;
   }
 
   /** Repairs the disk. A damaged log is repaired only while no process reads it. */
-  mend(machine: Machine): void {
-    if (machine.log.isDamaged) this.end(machine, { withPower: true });
-    machine.log.mend();
-    machine.disk.mend();
+  repair(machine: Machine): void {
+    if (machine.log.isDamaged) this.stop(machine, { withPower: true });
+    machine.log.repair();
+    machine.disk.repair();
   }
 
-  beforeRaftTurn: Surroundings["beforeRaftTurn"] = (process, inputs) => {
-    this.#raftWatch.before(process, inputs);
-    this.#readWatch.before(process, inputs);
+  beforeRaftStep: ProcessHooks["beforeRaftStep"] = (process, inputs) => {
+    this.#raftChecker.before(process, inputs);
+    this.#readChecker.before(process, inputs);
   };
 
-  afterRaftTurn(process: SimulatedProcess, effects: RaftActorEffects): void {
-    this.#raftWatch.after(process, effects);
-    this.#readWatch.after(process, effects);
+  afterRaftStep(process: SimulatedProcess, effects: RaftActorEffects): void {
+    this.#raftChecker.after(process, effects);
+    this.#readChecker.after(process, effects);
     // Only rollbacks that the other nodes can detect are injected, so committed histories never conflict.
     const { core } = process.raft;
-    const accuser = core?.inquiry?.contradictedBy ?? core?.rival?.nodeId ?? null;
-    this.world.check(accuser === null, "No healthy node finds a conflicting history", () => `${process.id} with ${accuser}`);
-    if (process.machine.isSetBack) this.#noteForgiven(process);
+    const conflictingNode = core?.rollbackCheck?.contradictedBy ?? core?.ignoredLeader?.nodeId ?? null;
+    this.world.check(
+      conflictingNode === null,
+      "No healthy node finds a conflicting history",
+      () => `${process.id} with ${conflictingNode}`,
+    );
+    if (process.machine.isRolledBack) this.#checkRollbackResolved(process);
     const installs = effects.toLog.some(({ kind }) => kind === "reset");
     if (installs && this.world.hits("crashWhileInstalling")) this.#crashSoon(process);
   }
 
   /** Once its rollback is resolved, the node is checked like any other. */
-  #noteForgiven({ machine, raft: { core } }: SimulatedProcess): void {
-    if (core !== null && isBeyondForgiving(core)) this.world.schedule.after(0, () => this.onLost(machine));
-    if (core === null || core.inquiry !== null || core.floor !== null) return;
-    machine.log.forgotten = null;
-    this.world.coverage.sometimes("a disk that was set back was forgiven");
+  #checkRollbackResolved({ machine, raft: { core } }: SimulatedProcess): void {
+    if (core !== null && needsResync(core)) this.world.schedule.after(0, () => this.onResyncNeeded(machine));
+    if (core === null || core.rollbackCheck !== null || core.voteFloor !== null) return;
+    machine.log.beforeRollback = null;
+    this.world.coverage.sometimes("a rollback was resolved");
   }
 
-  carry(process: SimulatedProcess, { toPeers, serviceToPeers, sendSnapshots }: RaftActorEffects): void {
+  sendToPeers(process: SimulatedProcess, { toPeers, serviceToPeers, sendSnapshots }: RaftActorEffects): void {
     const byPeer = new Map<string, PeerMessage[]>();
     const add = (to: string, message: PeerMessage): void => {
       const known = byPeer.get(to);
@@ -165,29 +169,29 @@ export class Cluster implements Surroundings {
     for (const { message, entries } of toPeers) add(message.to, { kind: "core", message, entries });
     for (const { to, message } of serviceToPeers) add(to, { kind: "service", message });
     for (const [to, messages] of byPeer) this.network.send(process, to, messages);
-    for (const send of sendSnapshots) this.#transfers.begin(process, send);
+    for (const send of sendSnapshots) this.#transfers.start(process, send);
   }
 
-  answer(process: SimulatedProcess, requestId: number, outcome: Outcome): void {
-    this.onAnswer(process, requestId, outcome);
+  respond(process: SimulatedProcess, requestId: number, outcome: Outcome): void {
+    this.onResponse(process, requestId, outcome);
   }
 
-  onApplied: Surroundings["onApplied"] = (process, meta) => this.storeWatch.onApplied(process, meta);
+  onApplied: ProcessHooks["onApplied"] = (process, meta) => this.storeChecker.onApplied(process, meta);
 
-  onInstalled: Surroundings["onInstalled"] = (process, meta, rows) => {
+  onInstalled: ProcessHooks["onInstalled"] = (process, meta, rows) => {
     const { core } = process.raft;
     const { coverage } = this.world;
     if (core === null) coverage.sometimes("a snapshot was installed at the start");
     else if (core.log.lastIndex > core.log.commitIndex)
       coverage.sometimes("a snapshot was installed over a divergent log");
-    this.storeWatch.onInstalled(process, meta, rows);
+    this.storeChecker.onInstalled(process, meta, rows);
   };
 
   onFailed(process: SimulatedProcess, cause: unknown): void {
     const { machine } = process;
     if (cause instanceof StorageError && (machine.disk.hasFailed || machine.log.isDamaged)) {
-      if (machine.log.isDamaged) this.world.coverage.sometimes("a damaged log was refused");
-      return this.end(machine, { withPower: true });
+      if (machine.log.isDamaged) this.world.coverage.sometimes("a damaged log was rejected");
+      return this.stop(machine, { withPower: true });
     }
     if (cause instanceof Violation) return this.world.report(cause);
     const why = cause instanceof Error ? (cause.stack ?? cause.message) : String(cause);
@@ -199,7 +203,7 @@ export class Cluster implements Surroundings {
     const random = this.world.random(`crashes of ${id}`);
     const [delayUs, downUs, withPower] = [random.logUniform(150, 200_000), random.below(500_000), random.chance(0.5)];
     this.world.fault("crashWhileInstalling", id, "", [], () => {
-      this.world.schedule.after(delayUs, () => this.end(machine, { withPower }));
+      this.world.schedule.after(delayUs, () => this.stop(machine, { withPower }));
       this.world.schedule.after(delayUs + downUs, () => {
         if (!machine.isRetired) this.start(machine);
       });
@@ -236,15 +240,15 @@ export class Cluster implements Surroundings {
         laggardBytesMax: swarm.laggardBytesMax,
         commitNotice: swarm.commitNotice,
         readConfirmation: swarm.readConfirmation,
-        levelMax: machine.levelMax,
+        clusterVersionMax: machine.clusterVersionMax,
       },
-      bootstrap: machine.founds,
+      bootstrap: machine.bootstraps,
       snapshotLogBytes: swarm.snapshotLogBytes,
       usesLogAllowance: false,
       peerQueueBytesMax: 1 << 26,
       frameBytesMax: 1 << 24,
       peerConnectionsMax: 64,
-      peerStrangersMax: 32,
+      unidentifiedConnectionsMax: 32,
     };
   }
 }
@@ -271,6 +275,6 @@ export function memberOf(id: string): Member {
  * snapshot that replaces them.
  */
 function isRaisedIn({ configuration, log, bootScan, installing }: RaftState): boolean {
-  const isNamed = log.tail.some((entry) => entry.kind === "configuration" && entry.change.level !== undefined);
-  return levelOf(configuration) > 1 || isNamed || bootScan !== null || installing !== null;
+  const hasRaiseEntry = log.tail.some((entry) => entry.kind === "configuration" && entry.change.level !== undefined);
+  return clusterVersionOf(configuration) > 1 || hasRaiseEntry || bootScan !== null || installing !== null;
 }

@@ -20,10 +20,10 @@ import type { Random } from "./random.ts";
 import type { World } from "./world.ts";
 
 /** Keys besides the swarm's: written together with other keys, or attached to leases. */
-const furtherKeys = ["pair", "held1", "held2"] as const;
+const extraKeys = ["pair", "held1", "held2"] as const;
 const ttlMsMax = 4_000;
 
-export class Draws {
+export class Workload {
   readonly #cluster: Cluster;
   readonly #world: World;
   #values = 0;
@@ -81,7 +81,7 @@ export class Draws {
     }
     if (choice < 0.31)
       return { kind: "deleteRange", range: rangeOfPrefix(random.chance(0.3) ? Buffer.from("k") : key) };
-    if (choice < 0.34) return this.#setting(random);
+    if (choice < 0.34) return this.#metadataChange(random);
     if (choice < 0.36) return { kind: "compact", revision: random.below(this.#cluster.ledger.model.revision + 2) };
     const condition = this.#condition(random, key);
     const value = this.value(random);
@@ -100,11 +100,17 @@ export class Draws {
   }
 
   /** Puts or, less often, deletes a metadata item. */
-  #setting(random: Random): Operation {
+  #metadataChange(random: Random): Operation {
     const space = random.pick(["tokens", "caches"] as const);
     const name = Buffer.from(`setting${random.below(3)}`);
     const value = random.chance(0.7) ? this.value(random) : null;
-    return { kind: "setting", space, name, value, expected: random.pick(["any", "any", "absent", "present"] as const) };
+    return {
+      kind: "metadata",
+      space,
+      name,
+      value,
+      expected: random.pick(["any", "any", "absent", "present"] as const),
+    };
   }
 
   range(random: Random): KeyRange {
@@ -112,8 +118,8 @@ export class Draws {
   }
 
   /** A transaction that only reads. */
-  lookingTransaction(random: Random): Transaction {
-    const looks = (): TransactionOperation[] => [
+  readOnlyTransaction(random: Random): Transaction {
+    const reads = (): TransactionOperation[] => [
       { kind: "get", key: this.key(random) },
       {
         kind: "range",
@@ -123,7 +129,7 @@ export class Draws {
         values: random.chance(0.7),
       },
     ];
-    return { compares: [this.#compare(random, this.key(random))], success: looks(), failure: looks() };
+    return { compares: [this.#compare(random, this.key(random))], success: reads(), failure: reads() };
   }
 
   #condition(random: Random, key: Uint8Array): Condition {
@@ -138,7 +144,7 @@ export class Draws {
   /** A transaction on `key` and other keys. Its success branch always puts `key`. */
   #transaction(random: Random, key: Uint8Array, depth: number): Transaction {
     const others = [...Array(this.#world.swarm.keys).keys()].map((at) => `key${at}`);
-    const keys = [...others, ...furtherKeys].filter((name) => name !== key.toString());
+    const keys = [...others, ...extraKeys].filter((name) => name !== key.toString());
     const compared = random.some(keys, random.below(2)).map((name) => Buffer.from(name));
     const compares = [key, ...compared].map((each) => this.#compare(random, each));
     const branch = (operations: number): TransactionOperation[] =>

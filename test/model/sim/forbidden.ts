@@ -3,12 +3,12 @@
  * Makes the real clocks, timers and randomness throw while a simulation runs, because they are not deterministic.
  */
 
-interface Place {
+interface GlobalFunction {
   readonly owner: object;
   readonly name: string;
 }
 
-const places: readonly Place[] = [
+const forbidden: readonly GlobalFunction[] = [
   { owner: Date, name: "now" },
   { owner: Math, name: "random" },
   { owner: performance, name: "now" },
@@ -21,8 +21,8 @@ const places: readonly Place[] = [
 
 /** Runs `work`, which must not wait for real timers or I/O. */
 export async function withoutProcessTime<Result>(work: () => Promise<Result>): Promise<Result> {
-  const before = places.map(({ owner, name }) => Object.getOwnPropertyDescriptor(owner, name));
-  for (const { owner, name } of places) {
+  const before = forbidden.map(({ owner, name }) => Object.getOwnPropertyDescriptor(owner, name));
+  for (const { owner, name } of forbidden) {
     const value = (): never => {
       throw new Error(`a simulated run asked the process itself for ${name}`);
     };
@@ -31,7 +31,7 @@ export async function withoutProcessTime<Result>(work: () => Promise<Result>): P
   try {
     return await work();
   } finally {
-    for (const [at, { owner, name }] of places.entries()) {
+    for (const [at, { owner, name }] of forbidden.entries()) {
       const descriptor = before[at];
       if (descriptor === undefined) Reflect.deleteProperty(owner, name);
       else Object.defineProperty(owner, name, descriptor);

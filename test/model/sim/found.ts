@@ -10,35 +10,37 @@ import { DurableLog } from "../../../src/storage/log/durable-log.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { Watermark } from "../../../src/storage/log/watermark/watermark.ts";
 import { type Cluster, memberOf } from "./cluster.ts";
-import { newestLevel } from "./node/machine.ts";
+import { newestClusterVersion } from "./node/machine.ts";
 import type { Machine } from "./node/process.ts";
 
-const founder = "n1";
+const bootstrapNode = "n1";
 const term = 2;
 
 /** Adds machines with identical logs; a single machine bootstraps by itself. Resolves when the logs are durable. */
-export async function found(cluster: Cluster): Promise<void> {
+export async function bootstrap(cluster: Cluster): Promise<void> {
   const { nodes } = cluster.world.swarm;
   const ids = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
   const machines = ids.map((id) => cluster.addMachine(id, nodes === 1));
   if (nodes === 1) return;
-  const entries = entriesOf(ids, cluster.world.swarm.isUpgraded ? 1 : newestLevel);
-  cluster.ledger.onLeader(founder, term);
-  for (const [at, entry] of entries.entries()) cluster.ledger.noteEntry(founder, entry, entries[at - 1]?.term ?? 0);
+  const entries = entriesOf(ids, cluster.world.swarm.isUpgraded ? 1 : newestClusterVersion);
+  cluster.ledger.onLeader(bootstrapNode, term);
+  for (const [at, entry] of entries.entries())
+    cluster.ledger.noteEntry(bootstrapNode, entry, entries[at - 1]?.term ?? 0);
   await Promise.all(machines.map((machine) => write(machine, entries)));
 }
 
-function entriesOf(ids: readonly string[], level: number): Entry[] {
-  const [first = founder, ...others] = ids;
+function entriesOf(ids: readonly string[], clusterVersion: number): Entry[] {
+  const [first = bootstrapNode, ...others] = ids;
   const adding = (nodeId: string) =>
     ({ steps: [{ kind: "addVoter", nodeId, member: memberOf(nodeId) }], transition: "auto" }) as const;
-  const raise = { steps: [], transition: "auto", level } as const;
+  const raise = { steps: [], transition: "auto", level: clusterVersion } as const;
   const entries: Entry[] = [
     { kind: "configuration", term: 1, index: 1, time: 0, change: adding(first) },
     { kind: "noop", term, index: 2, time: 0 },
     ...others.map((id, at): Entry => ({ kind: "configuration", term, index: at + 3, time: 0, change: adding(id) })),
   ];
-  if (level > 1) entries.push({ kind: "configuration", term, index: entries.length + 1, time: 0, change: raise });
+  if (clusterVersion > 1)
+    entries.push({ kind: "configuration", term, index: entries.length + 1, time: 0, change: raise });
   return entries;
 }
 
@@ -56,7 +58,7 @@ async function write(machine: Machine, entries: readonly Entry[]): Promise<void>
       kind: "append",
       firstIndex: 1,
       entries: entries.map(packEntry),
-      hardState: { currentTerm: term, votedFor: machine.id === founder ? founder : null },
+      hardState: { currentTerm: term, votedFor: machine.id === bootstrapNode ? bootstrapNode : null },
       term,
       lastIndex: entries.length,
     },

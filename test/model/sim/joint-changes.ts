@@ -32,7 +32,7 @@ export class JointChanges {
       transition: leaves ? "auto" : isExplicit ? "jointExplicit" : "jointImplicit",
     };
     this.#cluster.world.fault("jointChange", chosen.join(), "", [], () => {
-      this.#ask(process, change);
+      this.#send(process, change);
       // An operator leaves an explicit joint configuration later.
       if (isExplicit) this.#after(random.logUniform(100_000, 2_000_000), () => this.leave());
     });
@@ -41,12 +41,12 @@ export class JointChanges {
   /** Proposes leaving the joint configuration at every node that considers itself leader. */
   leave(): void {
     for (const process of this.#cluster.processes) {
-      if (process.raft.core?.role === "leader") this.#ask(process, { steps: [], transition: "auto" });
+      if (process.raft.core?.role === "leader") this.#send(process, { steps: [], transition: "auto" });
     }
   }
 
-  #ask(process: SimulatedProcess, change: ConfigurationChange): void {
-    if (this.#cluster.isAnySetBack) return;
+  #send(process: SimulatedProcess, change: ConfigurationChange): void {
+    if (this.#cluster.isAnyRolledBack) return;
     this.#proposals -= 1;
     const message = { kind: "proposeConfiguration", proposalId: this.#proposals, change } as const;
     process.raftMailbox.push({ kind: "fromIngress", message });

@@ -13,7 +13,7 @@ import { drawSwarm, faultClasses } from "./swarm.ts";
 
 const plantedSeedsMax = 2000;
 const mutantSeeds = 60;
-const noticedShareMin = 0.85;
+const killedShareMin = 0.85;
 
 const usage = `Usage: npm run sim -- [options]
 
@@ -103,7 +103,7 @@ async function runMutants(): Promise<number> {
   const from = numberOf(values.from, "--from");
   const wallMsMax = minutesMsMax();
   const share = await tryMutants({ sample, sampleSeed: firstSeed(), from, wallMsMax, seeds, out });
-  return share >= noticedShareMin ? 0 : 1;
+  return share >= killedShareMin ? 0 : 1;
 }
 
 /** Printed, so that the same seeds can be run again. */

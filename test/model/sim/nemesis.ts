@@ -8,7 +8,7 @@ import type { Requests } from "./clients/requests.ts";
 import { type Cluster, memberOf } from "./cluster.ts";
 import { JointChanges } from "./joint-changes.ts";
 import { DiskFaults } from "./node/disk-faults.ts";
-import { newestLevel } from "./node/machine.ts";
+import { newestClusterVersion } from "./node/machine.ts";
 import { actorNames, type Machine, type SimulatedProcess } from "./node/process.ts";
 import type { Random } from "./random.ts";
 import type { FaultClass } from "./swarm.ts";
@@ -19,7 +19,7 @@ const adminTimeoutMs = 5_000;
 /** The interval for checking whether a joining node has become a voter. */
 const votesPollUs = 300_000;
 
-type Inflict = (random: Random) => void;
+type Injector = (random: Random) => void;
 
 export class Nemesis {
   readonly #cluster: Cluster;
@@ -35,10 +35,10 @@ export class Nemesis {
   }
 
   start(): void {
-    const inflictions = this.#inflictions();
-    for (const name of Object.keys(inflictions) as FaultClass[]) {
-      const inflict = inflictions[name];
-      if (this.#world.rate(name) > 0 && inflict !== undefined) this.#next(name, inflict);
+    const injectors = this.#injectors();
+    for (const name of Object.keys(injectors) as FaultClass[]) {
+      const inject = injectors[name];
+      if (this.#world.rate(name) > 0 && inject !== undefined) this.#next(name, inject);
     }
     this.#setDrift();
   }
@@ -46,15 +46,16 @@ export class Nemesis {
   /** Ends the fault phase: restores all links, and starts every machine except `staysDown`. */
   end(staysDown: string | null): void {
     const { network, machines } = this.#cluster;
-    this.#world.stormy = false;
+    this.#world.isFaultPhase = false;
     network.heal();
     for (const machine of machines.values()) {
-      this.#cluster.mend(machine);
+      this.#cluster.repair(machine);
       machine.setClock({ rate: 1 });
       machine.isRetired = machine.id === staysDown;
-      if (this.#world.swarm.isUpgraded && machine.levelMax === 1) this.#cluster.end(machine, { withPower: true });
-      if (this.#world.swarm.isUpgraded) machine.levelMax = newestLevel;
-      if (machine.isRetired) this.#cluster.end(machine, { withPower: false });
+      if (this.#world.swarm.isUpgraded && machine.clusterVersionMax === 1)
+        this.#cluster.stop(machine, { withPower: true });
+      if (this.#world.swarm.isUpgraded) machine.clusterVersionMax = newestClusterVersion;
+      if (machine.isRetired) this.#cluster.stop(machine, { withPower: false });
       else this.#cluster.start(machine);
     }
   }
@@ -63,26 +64,26 @@ export class Nemesis {
    * Stops the old processes of replaced nodes, as an operator would. While one runs, a member that has missed the
    * change may stay connected to it and reject the new one.
    */
-  endReplaced(): void {
+  stopReplaced(): void {
     const { machines, ledger } = this.#cluster;
     for (const machine of machines.values()) {
       const member = this.#cluster.machineOf(ledger.configuration, machine.nodeId);
       if (member === undefined || member === machine) continue;
       machine.isRetired = true;
-      this.#cluster.end(machine, { withPower: true });
+      this.#cluster.stop(machine, { withPower: true });
     }
   }
 
-  #next(name: FaultClass, inflict: Inflict): void {
+  #next(name: FaultClass, inject: Injector): void {
     const random = this.#world.random(`nemesis ${name}`);
     this.#world.schedule.after(random.waitUs(this.#world.rate(name)), () => {
-      if (!this.#world.stormy) return;
-      inflict(random);
-      this.#next(name, inflict);
+      if (!this.#world.isFaultPhase) return;
+      inject(random);
+      this.#next(name, inject);
     });
   }
 
-  #inflictions(): Partial<Record<FaultClass, Inflict>> {
+  #injectors(): Partial<Record<FaultClass, Injector>> {
     return {
       reset: (random) => this.#reset(random),
       clog: (random) => this.#clog(random),
@@ -92,7 +93,7 @@ export class Nemesis {
       cutOneWay: (random) => this.#cutOneWay(random),
       cutRing: (random) => this.#cutRing(random),
       farNode: (random) => this.#farNode(random),
-      ...new DiskFaults(this.#cluster, (delayUs, work) => this.#after(delayUs, work)).inflictions(),
+      ...new DiskFaults(this.#cluster, (delayUs, work) => this.#after(delayUs, work)).injectors(),
       kill: (random) => this.#crash("kill", random, true),
       powerCut: (random) => this.#crash("powerCut", random, false),
       powerCutOfAll: (random) => this.#powerCutOfAll(random),
@@ -120,31 +121,31 @@ export class Nemesis {
 
   #after(delayUs: number, work: () => void): void {
     this.#world.schedule.after(delayUs, () => {
-      if (this.#world.stormy) work();
+      if (this.#world.isFaultPhase) work();
     });
   }
 
-  #two(random: Random): [string, string] | null {
+  #pickPair(random: Random): [string, string] | null {
     const [one, other] = random.some([...this.#cluster.machines.keys()], 2);
     return one === undefined || other === undefined ? null : [one, other];
   }
 
   #reset(random: Random): void {
-    const two = this.#two(random);
-    if (two === null) return;
-    const [from, to] = two;
+    const pair = this.#pickPair(random);
+    if (pair === null) return;
+    const [from, to] = pair;
     this.#world.fault("reset", `${from}>${to}`, "", [], () => this.#cluster.network.reset(from, to));
   }
 
   #clog(random: Random): void {
-    const two = this.#two(random);
-    if (two !== null) this.#cut("clog", random, [two], random.logUniform(5_000, 1_000_000));
+    const pair = this.#pickPair(random);
+    if (pair !== null) this.#cut("clog", random, [pair], random.logUniform(5_000, 1_000_000));
   }
 
   #cutNode(random: Random): void {
     const { id } = this.#process(random) ?? this.#machine(random);
     const others = [...this.#cluster.machines.keys()].filter((other) => other !== id);
-    this.#cut("cutNode", random, bothWays(others.map((other) => [id, other])));
+    this.#cut("cutNode", random, bothDirections(others.map((other) => [id, other])));
   }
 
   /** Cuts off a leader long enough for a new election. Clients may still reach it, so its log diverges. */
@@ -153,42 +154,44 @@ export class Nemesis {
     if (leaders.length === 0) return;
     const { id } = random.pick(leaders);
     const others = [...this.#cluster.machines.keys()].filter((other) => other !== id);
-    const company = random.chance(0.3) ? random.some(others, 1) : [];
-    const cutOff = others.filter((other) => !company.includes(other));
-    const ways = bothWays([id, ...company].flatMap((one) => cutOff.map((other): [string, string] => [one, other])));
+    const companions = random.chance(0.3) ? random.some(others, 1) : [];
+    const cutOff = others.filter((other) => !companions.includes(other));
+    const directions = bothDirections(
+      [id, ...companions].flatMap((one) => cutOff.map((other): [string, string] => [one, other])),
+    );
     const timeoutUs = this.#world.swarm.electionTimeoutTicks * 100_000;
-    this.#cut("cutLeader", random, ways, timeoutUs * random.logUniform(1, 5));
+    this.#cut("cutLeader", random, directions, timeoutUs * random.logUniform(1, 5));
   }
 
   #cutHalves(random: Random): void {
     const ids = [...this.#cluster.machines.keys()];
     const one = random.some(ids, random.below(ids.length));
     const other = ids.filter((id) => !one.includes(id));
-    this.#cut("cutHalves", random, bothWays(one.flatMap((a) => other.map((b): [string, string] => [a, b]))));
+    this.#cut("cutHalves", random, bothDirections(one.flatMap((a) => other.map((b): [string, string] => [a, b]))));
   }
 
   #cutOneWay(random: Random): void {
     const ids = [...this.#cluster.machines.keys()];
     const [from = ""] = random.some(ids, 1);
     const others = random.some(ids, random.between(1, ids.length + 1)).filter((id) => id !== from);
-    const ways = others.map((to): [string, string] => (random.chance(0.5) ? [from, to] : [to, from]));
-    this.#cut("cutOneWay", random, ways);
+    const directions = others.map((to): [string, string] => (random.chance(0.5) ? [from, to] : [to, from]));
+    this.#cut("cutOneWay", random, directions);
   }
 
   /** Each node reaches only its two neighbours. */
   #cutRing(random: Random): void {
     const ids = random.some([...this.#cluster.machines.keys()], machinesMax);
-    const ways: [string, string][] = [];
+    const directions: [string, string][] = [];
     for (const [at, a] of ids.entries()) {
       for (const [over, b] of ids.entries()) {
         const distance = Math.abs(at - over);
-        if (distance > 1 && distance < ids.length - 1) ways.push([a, b]);
+        if (distance > 1 && distance < ids.length - 1) directions.push([a, b]);
       }
     }
     // With three nodes, one link is cut.
     const [a, b] = ids;
-    if (ids.length === 3 && a !== undefined && b !== undefined) ways.push([a, b], [b, a]);
-    this.#cut("cutRing", random, ways);
+    if (ids.length === 3 && a !== undefined && b !== undefined) directions.push([a, b], [b, a]);
+    this.#cut("cutRing", random, directions);
   }
 
   /** Delays all links to a node, from it, or both, so that it or its peers act on stale information. */
@@ -197,13 +200,13 @@ export class Nemesis {
     const others = [...this.#cluster.machines.keys()].filter((other) => other !== id);
     const towards = others.map((other): [string, string] => [other, id]);
     const away = others.map((other): [string, string] => [id, other]);
-    const ways = random.pick([towards, towards, away, [...towards, ...away]]);
+    const directions = random.pick([towards, towards, away, [...towards, ...away]]);
     const longerUs = Math.round(random.logUniform(20_000, 1_500_000));
     const lengthUs = random.logUniform(200_000, 5_000_000);
-    if (ways.length === 0) return;
+    if (directions.length === 0) return;
     this.#world.fault("farNode", id, "forMs longerMs", [lengthUs, longerUs].map(millisecondsOf), () => {
-      const end = this.#cluster.network.detour(ways, longerUs);
-      this.#world.restlessUntil = Math.max(this.#world.restlessUntil, this.#world.now + lengthUs + longerUs);
+      const end = this.#cluster.network.addLatency(directions, longerUs);
+      this.#world.disruptedUntil = Math.max(this.#world.disruptedUntil, this.#world.now + lengthUs + longerUs);
       this.#after(lengthUs, end);
     });
   }
@@ -211,14 +214,14 @@ export class Nemesis {
   #cut(
     name: FaultClass,
     random: Random,
-    ways: readonly (readonly [string, string])[],
+    directions: readonly (readonly [string, string])[],
     lengthUs = random.logUniform(50_000, 8_000_000),
   ): void {
-    if (ways.length === 0) return;
-    const said = ways.map((two) => two.join(">")).join();
-    this.#world.fault(name, said, "forMs", [millisecondsOf(lengthUs)], () => {
-      const mend = this.#cluster.network.cut(ways);
-      this.#after(lengthUs, mend);
+    if (directions.length === 0) return;
+    const label = directions.map((pair) => pair.join(">")).join();
+    this.#world.fault(name, label, "forMs", [millisecondsOf(lengthUs)], () => {
+      const restore = this.#cluster.network.cut(directions);
+      this.#after(lengthUs, restore);
     });
   }
 
@@ -228,7 +231,7 @@ export class Nemesis {
     const { machine } = process;
     const downUs = random.logUniform(5_000, 4_000_000);
     this.#world.fault(name, machine.id, "downMs", [millisecondsOf(downUs)], () => {
-      this.#cluster.end(machine, { withPower });
+      this.#cluster.stop(machine, { withPower });
       this.#after(downUs, () => this.#cluster.start(machine));
     });
   }
@@ -238,7 +241,7 @@ export class Nemesis {
     const downs = machines.map(() => random.logUniform(5_000, 2_000_000));
     this.#world.fault("powerCutOfAll", "all", "", [], () => {
       for (const [at, machine] of machines.entries()) {
-        this.#cluster.end(machine, { withPower: false });
+        this.#cluster.stop(machine, { withPower: false });
         this.#after(downs[at] ?? 0, () => this.#cluster.start(machine));
       }
     });
@@ -250,7 +253,7 @@ export class Nemesis {
     if (process === null) return;
     this.#world.fault("pause", process.id, "forMs", [millisecondsOf(lengthUs)], () => {
       process.pausedUntil = this.#world.now + lengthUs;
-      this.#world.restlessUntil = Math.max(this.#world.restlessUntil, process.pausedUntil);
+      this.#world.disruptedUntil = Math.max(this.#world.disruptedUntil, process.pausedUntil);
     });
   }
 
@@ -263,7 +266,7 @@ export class Nemesis {
     this.#world.fault("stalledActor", `${process.id} ${actor}`, "forMs", [millisecondsOf(lengthUs)], () => {
       const untilUs = this.#world.now + lengthUs;
       process.stall(actor, untilUs);
-      this.#world.restlessUntil = Math.max(this.#world.restlessUntil, untilUs);
+      this.#world.disruptedUntil = Math.max(this.#world.disruptedUntil, untilUs);
     });
   }
 
@@ -307,13 +310,13 @@ export class Nemesis {
     this.#world.fault("replace", nodeId, "", [], () => {
       const old = this.#cluster.machineOf(ledger.configuration, nodeId);
       this.#change(process, { kind: "remove", nodeId });
-      if (endsFirst && old !== undefined) this.#cluster.end(old, { withPower: true });
+      if (endsFirst && old !== undefined) this.#cluster.stop(old, { withPower: true });
       this.#after(laterUs, () => {
-        const asked = this.#process(random);
+        const target = this.#process(random);
         const directories = [...machines.values()].filter((machine) => machine.nodeId === nodeId).length;
         const machine = this.#cluster.addMachine(`${nodeId}.${directories + 1}`, false);
-        if (asked !== null) this.#join(asked, machine, "voter");
-        if (old !== undefined && random.chance(0.7)) this.#leaveToOld(old, machine, random);
+        if (target !== null) this.#join(target, machine, "voter");
+        if (old !== undefined && random.chance(0.7)) this.#exposeOldProcess(old, machine, random);
       });
     });
   }
@@ -322,16 +325,16 @@ export class Nemesis {
    * Once the new node is a voter, stops it and forces an election. The others then reach the old process under its id,
    * and must not count it.
    */
-  #leaveToOld(old: Machine, machine: Machine, random: Random): void {
+  #exposeOldProcess(old: Machine, machine: Machine, random: Random): void {
     const { configuration } = this.#cluster.ledger;
     const isMember = this.#cluster.machineOf(configuration, machine.nodeId) === machine;
     if (!isMember || !configuration.voters.includes(machine.nodeId)) {
-      return this.#after(votesPollUs, () => this.#leaveToOld(old, machine, random));
+      return this.#after(votesPollUs, () => this.#exposeOldProcess(old, machine, random));
     }
     if (old.process === null) return;
     const downUs = this.#world.swarm.electionTimeoutTicks * 100_000 * random.logUniform(2, 8);
     this.#world.fault("kill", machine.id, "downMs", [millisecondsOf(downUs)], () => {
-      this.#cluster.end(machine, { withPower: true });
+      this.#cluster.stop(machine, { withPower: true });
       this.#after(downUs, () => this.#cluster.start(machine));
     });
     this.#cutLeader(random);
@@ -353,25 +356,25 @@ export class Nemesis {
     if (process === null || voters.length === 0) return;
     const nodeId = random.pick(voters);
     this.#world.fault("transfer", nodeId, "", [], () => this.#request(process, { kind: "transfer", nodeId }));
-    if (random.chance(0.3)) this.#after(random.logUniform(500, 50_000), () => this.#deafenTransferor(random));
+    if (random.chance(0.3)) this.#after(random.logUniform(500, 50_000), () => this.#cutTransferringLeader(random));
   }
 
   /** Cuts all links to a leader during a transfer: the others move on while it still considers itself leader. */
-  #deafenTransferor(random: Random): void {
+  #cutTransferringLeader(random: Random): void {
     const id = this.#cluster.processes.find(({ raft }) => (raft.core?.transferee ?? null) !== null)?.id;
     if (id === undefined) return;
     const others = [...this.#cluster.machines.keys()].filter((other) => other !== id);
-    const ways = others.map((other): [string, string] => [other, id]);
-    this.#cut("cutOneWay", random, ways, random.logUniform(100_000, 3_000_000));
+    const directions = others.map((other): [string, string] => [other, id]);
+    this.#cut("cutOneWay", random, directions, random.logUniform(100_000, 3_000_000));
   }
 
   #change(process: SimulatedProcess, change: MemberChange): void {
-    this.#request(process, { kind: "changeMembers", change, reachMsMax: adminTimeoutMs });
+    this.#request(process, { kind: "changeMembers", change, unreachableMsMax: adminTimeoutMs });
   }
 
-  #request(process: SimulatedProcess, request: Parameters<Requests["ask"]>[1]): void {
+  #request(process: SimulatedProcess, request: Parameters<Requests["send"]>[1]): void {
     if (!process.isAlive) return;
-    this.#requests.ask(process, request, { key: null, timeoutMs: adminTimeoutMs }, () => undefined);
+    this.#requests.send(process, request, { key: null, timeoutMs: adminTimeoutMs }, () => undefined);
   }
 }
 
@@ -379,7 +382,7 @@ function millisecondsOf(microseconds: number): number {
   return Math.round(microseconds / 1000);
 }
 
-function bothWays(pairs: readonly (readonly [string, string])[]): [string, string][] {
+function bothDirections(pairs: readonly (readonly [string, string])[]): [string, string][] {
   return pairs.flatMap(([a, b]): [string, string][] => [
     [a, b],
     [b, a],

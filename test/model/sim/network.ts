@@ -4,7 +4,7 @@
  * receiver parses as untrusted input. A link is one direction between two processes, and reconnects when it breaks.
  */
 
-import { expectedIncarnation, hearsLeader } from "../../../src/actors/raft/step/known-incarnation.ts";
+import { expectedIncarnation, hasLeaderContact } from "../../../src/actors/raft/step/known-incarnation.ts";
 import { defaultLinkLimits } from "../../../src/actors/transport/wire/limits.ts";
 import {
   type PeerMessage,
@@ -12,7 +12,7 @@ import {
   peerMessageToWire,
 } from "../../../src/actors/transport/wire/message-parser.ts";
 import { decodeUntrusted, encodePooled } from "../../../src/base/cbor/codec.ts";
-import { levelOf } from "../../../src/raft/members/configuration.ts";
+import { clusterVersionOf } from "../../../src/raft/members/configuration.ts";
 import { isRoutine } from "../../../src/raft/replication/routine.ts";
 import { emptyConfiguration } from "../../../src/raft/types.ts";
 import type { Machine, SimulatedProcess } from "./node/process.ts";
@@ -58,9 +58,9 @@ export class Network {
   /** The number of active cuts, by link name. */
   readonly #cuts = new Map<string, number>();
   /** For each process, the machine that last sent under the id of a replaced node. Responses go to that machine. */
-  readonly #heard = new WeakMap<SimulatedProcess, Map<string, Machine>>();
+  readonly #lastSenders = new WeakMap<SimulatedProcess, Map<string, Machine>>();
   /** Extra latency in microseconds, by link name. */
-  readonly #detours = new Map<string, number>();
+  readonly #extraLatencies = new Map<string, number>();
 
   constructor(world: World, machines: ReadonlyMap<string, Machine>) {
     this.#world = world;
@@ -69,47 +69,48 @@ export class Network {
   }
 
   isCut(from: string, to: string): boolean {
-    return this.#isCut(way(from, to));
+    return this.#isCut(linkName(from, to));
   }
 
   /** Cuts these links, and returns a function that restores them. */
-  cut(ways: readonly (readonly [from: string, to: string])[]): () => void {
-    for (const [from, to] of ways) this.#cuts.set(way(from, to), (this.#cuts.get(way(from, to)) ?? 0) + 1);
+  cut(directions: readonly (readonly [from: string, to: string])[]): () => void {
+    for (const [from, to] of directions)
+      this.#cuts.set(linkName(from, to), (this.#cuts.get(linkName(from, to)) ?? 0) + 1);
     return () => {
-      for (const [from, to] of ways) {
-        const left = (this.#cuts.get(way(from, to)) ?? 1) - 1;
-        this.#cuts.set(way(from, to), left);
-        if (left === 0) this.#onMended(this.#link(from, to));
+      for (const [from, to] of directions) {
+        const remaining = (this.#cuts.get(linkName(from, to)) ?? 1) - 1;
+        this.#cuts.set(linkName(from, to), remaining);
+        if (remaining === 0) this.#onRestored(this.#link(from, to));
       }
     };
   }
 
   /** Adds latency to these links, and returns a function that removes it. */
-  detour(ways: readonly (readonly [from: string, to: string])[], longerUs: number): () => void {
-    for (const [from, to] of ways) this.#detours.set(way(from, to), longerUs);
+  addLatency(directions: readonly (readonly [from: string, to: string])[], extraUs: number): () => void {
+    for (const [from, to] of directions) this.#extraLatencies.set(linkName(from, to), extraUs);
     return () => {
-      for (const [from, to] of ways) this.#detours.delete(way(from, to));
+      for (const [from, to] of directions) this.#extraLatencies.delete(linkName(from, to));
     };
   }
 
   /** The machine that a process reaches under a node id, which several machines may share. */
-  reached(from: SimulatedProcess, nodeId: string): Machine | null {
+  resolve(from: SimulatedProcess, nodeId: string): Machine | null {
     if (!this.#isReplaced(nodeId)) return this.#machines.get(nodeId) ?? null;
     const known = [...this.#machines.values()].filter((machine) => machine.nodeId === nodeId);
     const expected = expectedIncarnation(from.raft, nodeId);
     const own = known.find(({ identity }) => identity.incarnation === expected);
-    const heard = this.#heard.get(from)?.get(nodeId);
+    const heard = this.#lastSenders.get(from)?.get(nodeId);
     const isOwnUp = (own?.process ?? null) !== null;
     return (isOwnUp ? own : (heard ?? own)) ?? known.at(-1) ?? null;
   }
 
   send(from: SimulatedProcess, nodeId: string, messages: readonly PeerMessage[]): void {
-    const machine = this.reached(from, nodeId);
-    if (machine === null) return this.#tellUnreachable(from, nodeId);
+    const machine = this.resolve(from, nodeId);
+    if (machine === null) return this.#notifyUnreachable(from, nodeId);
     const link = this.#link(from.id, machine.id);
     const target = machine.process;
     const isOpen = target !== null && link.openFrom <= this.#world.now && canRead(target, from);
-    if (!isOpen) return this.#tellUnreachable(from, nodeId);
+    if (!isOpen) return this.#notifyUnreachable(from, nodeId);
     const bytes = encodePooled(messages.map(peerMessageToWire));
     const isMovable = !messages.some(({ kind, message }) => kind === "core" && message.kind === "forwardedProposal");
     const frame: Frame = { from, to: target, bytes, isMovable };
@@ -120,7 +121,7 @@ export class Network {
   /** The latency of one snapshot chunk; null if it is lost. */
   travelUs(from: string, to: string): number | null {
     if (this.isCut(from, to) || this.isCut(to, from) || this.#world.hits("drop")) return null;
-    return this.#delay(way(from, to));
+    return this.#delay(linkName(from, to));
   }
 
   /** Resets the connection. Frames in flight may be lost. */
@@ -153,8 +154,8 @@ export class Network {
 
   heal(): void {
     this.#cuts.clear();
-    this.#detours.clear();
-    for (const link of this.#links) this.#onMended(link);
+    this.#extraLatencies.clear();
+    for (const link of this.#links) this.#onRestored(link);
   }
 
   #transmit(link: Link, frame: Frame): void {
@@ -199,7 +200,7 @@ export class Network {
   }
 
   #noteRepeated({ isMovable }: Frame): void {
-    if (!isMovable) this.#world.coverage.sometimes("a proposal that was handed on was sent twice");
+    if (!isMovable) this.#world.coverage.sometimes("a forwarded proposal was sent twice");
   }
 
   #noteRejection(toMember: string): void {
@@ -208,10 +209,10 @@ export class Network {
   }
 
   #deliver(link: Link, frame: Frame, target: SimulatedProcess): void {
-    if (!target.isAlive || !canRead(frame.from, target) || !this.#isHeard(target, frame.from)) return;
+    if (!target.isAlive || !canRead(frame.from, target) || !this.#acceptsFrom(target, frame.from)) return;
     const wires = decodeUntrusted(frame.bytes, defaultLinkLimits.codec) as readonly unknown[];
     const { nodeId: from, incarnation } = frame.from.machine.identity;
-    const { levelMax } = frame.from.raft.config.options;
+    const { clusterVersionMax } = frame.from.raft.config.options;
     for (const wire of wires) {
       const peerMessage = parsePeerMessage(wire, { from, to: target.machine.nodeId }, defaultLinkLimits);
       if (peerMessage.kind === "core") {
@@ -219,8 +220,8 @@ export class Network {
         this.#world.trace.note(message.kind, link.name, "term", message.term);
         if (message.kind === "appendEntriesRejected") this.#noteRejection(`${target.id}>${from}`);
         const { core } = target.raft;
-        const patient = core !== null && isRoutine(core, message);
-        target.raftMailbox.push({ kind: "fromPeer", message, entries, incarnation, levelMax }, patient);
+        const isDeferred = core !== null && isRoutine(core, message);
+        target.raftMailbox.push({ kind: "fromPeer", message, entries, incarnation, clusterVersionMax }, isDeferred);
       } else {
         target.raftMailbox.push({
           kind: "serviceFromPeer",
@@ -237,7 +238,7 @@ export class Network {
    * receiver has contact with neither a leader nor the expected incarnation. It is also accepted at random, because
    * established connections are revalidated only against the membership.
    */
-  #isHeard(by: SimulatedProcess, { machine: from }: SimulatedProcess): boolean {
+  #acceptsFrom(by: SimulatedProcess, { machine: from }: SimulatedProcess): boolean {
     const { raft, machine } = by;
     const { nodeId } = from;
     if (!this.#isReplaced(nodeId)) return true;
@@ -246,16 +247,16 @@ export class Network {
       return other.nodeId === nodeId && other.identity.incarnation === expected;
     });
     const isOwn = expected === "" || own === from;
-    if (!isOwn) this.#world.coverage.sometimes("a replaced node spoke under its id");
-    const isOwnHeard = own !== undefined && own.process !== null && !this.isCut(own.id, machine.id);
-    const isWelcome = isOwn || (!isOwnHeard && !hearsLeader(raft));
-    if (isWelcome) this.#noteHeard(by, from);
-    return isWelcome || (this.#world.stormy && this.#random.chance(0.5));
+    if (!isOwn) this.#world.coverage.sometimes("a replaced node sent a message");
+    const isOwnReachable = own !== undefined && own.process !== null && !this.isCut(own.id, machine.id);
+    const isAccepted = isOwn || (!isOwnReachable && !hasLeaderContact(raft));
+    if (isAccepted) this.#recordSender(by, from);
+    return isAccepted || (this.#world.isFaultPhase && this.#random.chance(0.5));
   }
 
-  #noteHeard(by: SimulatedProcess, machine: Machine): void {
-    const heard = this.#heard.get(by) ?? new Map<string, Machine>();
-    this.#heard.set(by, heard);
+  #recordSender(by: SimulatedProcess, machine: Machine): void {
+    const heard = this.#lastSenders.get(by) ?? new Map<string, Machine>();
+    this.#lastSenders.set(by, heard);
     heard.set(machine.nodeId, machine);
   }
 
@@ -269,18 +270,18 @@ export class Network {
     link.held.push(frame);
     if (now - link.heldSince < linkDeadUs) return;
     link.held = [];
-    this.#tellUnreachable(frame.from, frame.to.machine.nodeId);
+    this.#notifyUnreachable(frame.from, frame.to.machine.nodeId);
   }
 
   /** Either the held frames arrive late, or the connection is reset. */
-  #onMended(link: Link): void {
+  #onRestored(link: Link): void {
     const held = link.held.splice(0);
     if (held.length === 0) return;
     if (this.#random.chance(0.5)) for (const frame of held) this.#transmit(link, frame);
     else this.reset(link.from, link.to);
   }
 
-  #tellUnreachable(from: SimulatedProcess, peer: string): void {
+  #notifyUnreachable(from: SimulatedProcess, peer: string): void {
     from.raftMailbox.push({ kind: "peerUnreachable", peer });
   }
 
@@ -291,7 +292,7 @@ export class Network {
   #delay(name: string): number {
     const usual = 60 + this.#random.below(400);
     const delay = this.#world.hits("delay") ? Math.round(this.#random.logUniform(500, 800_000)) : usual;
-    return delay + (this.#detours.get(name) ?? 0);
+    return delay + (this.#extraLatencies.get(name) ?? 0);
   }
 
   #link(from: string, to: string): Link {
@@ -299,19 +300,19 @@ export class Network {
     if (links === undefined) this.#linksFrom.set(from, (links = new Map<string, Link>()));
     const known = links.get(to);
     if (known !== undefined) return known;
-    const name = way(from, to);
-    const made: Link = { from, to, name, epoch: 0, lastArrival: 0, openFrom: 0, held: [], heldSince: 0 };
-    links.set(to, made);
-    this.#links.push(made);
-    return made;
+    const name = linkName(from, to);
+    const link: Link = { from, to, name, epoch: 0, lastArrival: 0, openFrom: 0, held: [], heldSince: 0 };
+    links.set(to, link);
+    this.#links.push(link);
+    return link;
   }
 }
 
 /** Whether the node supports the cluster version of `by`. If not, both sides reject the handshake. */
 export function canRead({ raft }: SimulatedProcess, by: SimulatedProcess): boolean {
-  return raft.config.options.levelMax >= levelOf(by.raft.core?.configuration ?? emptyConfiguration);
+  return raft.config.options.clusterVersionMax >= clusterVersionOf(by.raft.core?.configuration ?? emptyConfiguration);
 }
 
-function way(from: string, to: string): string {
+function linkName(from: string, to: string): string {
   return `${from}>${to}`;
 }

@@ -13,34 +13,34 @@ const timeoutMs = 5_000;
 const pollUs = 500_000;
 
 /** Retries, during and after the fault phase, until the new directory is a member. */
-export function refill(cluster: Cluster, requests: Requests, lost: Machine): void {
+export function resync(cluster: Cluster, requests: Requests, lost: Machine): void {
   const { world, machines, ledger } = cluster;
   const { nodeId } = lost;
-  if (lost.isGivenUp) return;
+  if (lost.isAbandoned) return;
   world.trace.note("resync", lost.id, "");
-  lost.isGivenUp = true;
-  lost.log.forgotten = null;
-  cluster.end(lost, { withPower: true });
+  lost.isAbandoned = true;
+  lost.log.beforeRollback = null;
+  cluster.stop(lost, { withPower: true });
   const directories = [...machines.values()].filter((machine) => machine.nodeId === nodeId).length;
   const next = cluster.addMachine(`${nodeId}.${directories + 1}`, false);
   // Only its directory is new.
-  next.levelMax = lost.levelMax;
-  const ask = (change: MemberChange): void => {
+  next.clusterVersionMax = lost.clusterVersionMax;
+  const requestChange = (change: MemberChange): void => {
     const leader = cluster.processes.find(({ raft }) => raft.core?.role === "leader");
-    const request = { kind: "changeMembers", change, reachMsMax: timeoutMs } as const;
-    if (leader !== undefined) requests.ask(leader, request, { key: null, timeoutMs }, () => undefined);
+    const request = { kind: "changeMembers", change, unreachableMsMax: timeoutMs } as const;
+    if (leader !== undefined) requests.send(leader, request, { key: null, timeoutMs }, () => undefined);
   };
-  const goOn = (): void => {
+  const poll = (): void => {
     const owner = cluster.machineOf(ledger.configuration, nodeId);
-    const isOpen = ledger.configuration.members[nodeId] === undefined;
-    if (owner !== lost && !isOpen) return;
+    const isVacant = ledger.configuration.members[nodeId] === undefined;
+    if (owner !== lost && !isVacant) return;
     cluster.start(next);
-    ask(
-      isOpen
+    requestChange(
+      isVacant
         ? { kind: "join", member: { ...memberOf(next.id), nodeId, joinsAs: "voter" } }
         : { kind: "remove", nodeId },
     );
-    world.schedule.after(pollUs, goOn);
+    world.schedule.after(pollUs, poll);
   };
-  goOn();
+  poll();
 }

@@ -37,17 +37,17 @@ export async function shrink(seed: number): Promise<Shrunk> {
     if (await stillFails({ without: fewer, skipped })) without = fewer;
   }
   // Skipped faults keep their numbers, so skipping one does not renumber the others.
-  let piece = Math.ceil(best.faults.length / 2);
-  while (piece >= 1 && runs < runsMax) {
+  let chunkSize = Math.ceil(best.faults.length / 2);
+  while (chunkSize >= 1 && runs < runsMax) {
     const numbers = best.faults.map(({ number }) => number);
     let hasShrunk = false;
-    for (let at = 0; at < numbers.length && runs < runsMax; at += piece) {
-      const fewer = new Set([...skipped, ...numbers.slice(at, at + piece)]);
+    for (let at = 0; at < numbers.length && runs < runsMax; at += chunkSize) {
+      const fewer = new Set([...skipped, ...numbers.slice(at, at + chunkSize)]);
       if (fewer.size === skipped.size || !(await stillFails({ without, skipped: fewer }))) continue;
       skipped = fewer;
       hasShrunk = true;
     }
-    if (!hasShrunk || piece > 1) piece = piece === 1 ? 0 : Math.ceil(piece / 2);
+    if (!hasShrunk || chunkSize > 1) chunkSize = chunkSize === 1 ? 0 : Math.ceil(chunkSize / 2);
   }
   return { result: best, without, skipped, runs };
 }

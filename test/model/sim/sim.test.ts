@@ -1,8 +1,8 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { changesOf } from "./bugs/mutants.ts";
-import { allPlanted, altered } from "./bugs/planted.ts";
+import { mutationsOf } from "./bugs/mutants.ts";
+import { allPlanted, plantIn } from "./bugs/planted.ts";
 import { runCampaign } from "./campaign.ts";
 import { simulate } from "./simulation.ts";
 
@@ -49,26 +49,26 @@ describe("simulated clusters", function () {
 describe("planted bugs and mutants", () => {
   it("a bug is planted only if its text occurs exactly once", () => {
     const bug = { name: "a bug", file: "a file", text: "a < b", replacement: "a <= b" };
-    expect(altered("if (a < b)", bug)).to.equal("if (a <= b)");
-    expect(() => altered("if (a > b)", bug)).to.throw("0 times");
-    expect(() => altered("a < b; a < b", bug)).to.throw("2 times");
+    expect(plantIn("if (a < b)", bug)).to.equal("if (a <= b)");
+    expect(() => plantIn("if (a > b)", bug)).to.throw("0 times");
+    expect(() => plantIn("a < b; a < b", bug)).to.throw("2 times");
   });
 
   it("every bug has a unique name, and its text is still in the build", () => {
     expect(new Set(allPlanted.map(({ name }) => name)).size).to.equal(allPlanted.length);
     for (const bug of allPlanted) {
       const built = readFileSync(new URL(`../../../src/${bug.file}.js`, import.meta.url), "utf8");
-      expect(altered(built, bug), bug.name).to.not.equal(built);
+      expect(plantIn(built, bug), bug.name).to.not.equal(built);
     }
   });
 
   it("a mutant is one mechanical change to one line", () => {
-    expect(changesOf("    if (a < b && c === 1)")).to.have.members([
+    expect(mutationsOf("    if (a < b && c === 1)")).to.have.members([
       "    if (a <= b && c === 1)",
       "    if (a < b || c === 1)",
       "    if (a < b && c !== 1)",
     ]);
-    expect(changesOf("    this.log.push(entry);")).to.deep.equal([""]);
-    expect(changesOf("    // a < b")).to.deep.equal([]);
+    expect(mutationsOf("    this.log.push(entry);")).to.deep.equal([""]);
+    expect(mutationsOf("    // a < b")).to.deep.equal([]);
   });
 });

@@ -5,23 +5,23 @@
  */
 
 import { nextTick } from "node:process";
-import { isJoint, levelOf } from "../../../src/raft/members/configuration.ts";
+import { clusterVersionOf, isJoint } from "../../../src/raft/members/configuration.ts";
 import { clusterTime } from "../../../src/raft/replication/append-own.ts";
-import { forgivingTimeouts } from "../../../src/raft/rollback/awaited.ts";
-import type { Inquiry } from "../../../src/raft/rollback/inquiry-state.ts";
+import { rollbackWaitTimeouts } from "../../../src/raft/rollback/awaited.ts";
+import type { RollbackCheck } from "../../../src/raft/rollback/inquiry-state.ts";
 import { Clients } from "./clients/clients.ts";
 import { Requests } from "./clients/requests.ts";
 import { Cluster } from "./cluster.ts";
 import { Coverage } from "./coverage.ts";
 import { withoutProcessTime } from "./forbidden.ts";
-import { found } from "./found.ts";
+import { bootstrap } from "./found.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { Machine, SimulatedProcess } from "./node/process.ts";
-import { refill } from "./refill.ts";
+import { resync } from "./refill.ts";
 import { Schedule } from "./schedule.ts";
 import { drawSwarm, tickMs } from "./swarm.ts";
 import { Trace } from "./trace.ts";
-import { areSettingsKnown } from "./watch/replay.ts";
+import { isMetadataCurrent } from "./watch/replay.ts";
 import { Violation, World } from "./world.ts";
 
 export interface RunOptions {
@@ -51,9 +51,9 @@ const electionTimeoutsMax = 10;
  * The same without pre-votes: a node that cannot win may campaign first several times in a row, and reset the others'
  * timers each time.
  */
-const unvotedTimeoutsMax = 20;
+const timeoutsWithoutPreVoteMax = 20;
 const settleUs = 20_000_000;
-const calmUs = 500_000;
+const recoveryUs = 500_000;
 const stepUs = 50_000;
 const leasesLateMsMax = 2_000;
 
@@ -92,15 +92,15 @@ class Simulation {
     this.#requests = new Requests(this.#cluster);
     this.#clients = new Clients(this.#cluster, this.#requests);
     this.#nemesis = new Nemesis(this.#cluster, this.#requests);
-    this.#cluster.onLost = (machine) => refill(this.#cluster, this.#requests, machine);
+    this.#cluster.onResyncNeeded = (machine) => resync(this.#cluster, this.#requests, machine);
   }
 
   async run(): Promise<RunResult> {
     let violation: Violation | null = null;
     try {
-      await this.#found();
-      await this.#storm();
-      await this.#calm();
+      await this.#bootstrap();
+      await this.#runFaultPhase();
+      await this.#runRecoveryPhase();
     } catch (error) {
       if (!(error instanceof Violation)) throw error;
       violation = error;
@@ -116,51 +116,55 @@ class Simulation {
     };
   }
 
-  async #found(): Promise<void> {
-    let isFounded = false;
-    void found(this.#cluster).then(() => {
-      isFounded = true;
+  async #bootstrap(): Promise<void> {
+    let isBootstrapped = false;
+    void bootstrap(this.#cluster).then(() => {
+      isBootstrapped = true;
     });
     await this.#drain();
-    await this.#until("the cluster is bootstrapped", 1_000_000, () => isFounded);
+    await this.#until("the cluster is bootstrapped", 1_000_000, () => isBootstrapped);
   }
 
-  async #storm(): Promise<void> {
-    this.#world.stormy = true;
+  async #runFaultPhase(): Promise<void> {
+    this.#world.isFaultPhase = true;
     for (const machine of this.#cluster.machines.values()) this.#cluster.start(machine);
     this.#clients.start();
     this.#nemesis.start();
-    await this.#runTo(this.#schedule.now + this.#world.swarm.stormUs);
+    await this.#runTo(this.#schedule.now + this.#world.swarm.faultPhaseUs);
   }
 
-  async #calm(): Promise<void> {
+  async #runRecoveryPhase(): Promise<void> {
     this.#nemesis.end(this.#staysDown());
-    await this.#runTo(this.#world.restlessUntil);
+    await this.#runTo(this.#world.disruptedUntil);
     await this.#until("a leader is elected", this.#electionUs, () => this.#hasLeader());
-    await this.#runTo(this.#schedule.now + calmUs);
+    await this.#runTo(this.#schedule.now + recoveryUs);
     this.#clients.close();
     await this.#until("every request has a response", settleUs, () => {
       const overdue = this.#requests.overdue(1_000);
-      this.#world.check(overdue.length === 0, "Every request is answered once", () => `no response: ${overdue.join()}`);
+      this.#world.check(
+        overdue.length === 0,
+        "Every request gets exactly one response",
+        () => `no response: ${overdue.join()}`,
+      );
       return this.#requests.waiting === 0;
     });
     await this.#until("every write slot is free again", settleUs, () => {
       return this.#cluster.processes.every(({ ingress }) => ingress.inFlight === 0);
     });
-    await this.#until("every rollback is resolved", settleUs, () => !this.#cluster.isAnySetBack);
-    this.#nemesis.endReplaced();
+    await this.#until("every rollback is resolved", settleUs, () => !this.#cluster.isAnyRolledBack);
+    this.#nemesis.stopReplaced();
     await this.#until("no membership change is in progress", settleUs, () => this.#isSettledConfiguration());
     await this.#loseOne();
-    await this.#askAll();
+    await this.#checkAvailability();
     await this.#until("all members are equal", settleUs, () => this.#areEqual());
     for (const { id, store } of this.#members()) {
-      if (store.meta !== null) this.#cluster.storeWatch.checkWhole(id, store.meta, store.current());
+      if (store.meta !== null) this.#cluster.storeChecker.checkAllRows(id, store.meta, store.current());
     }
     const { model } = this.#cluster.ledger;
     await this.#until("every node knows the tokens and cache groups", settleUs, () => {
-      return this.#members().every(({ ingress }) => areSettingsKnown(model, ingress.settings));
+      return this.#members().every(({ ingress }) => isMetadataCurrent(model, ingress.metadata));
     });
-    await this.#until("leases that are due have expired", settleUs, () => this.#haveLeasesEnded());
+    await this.#until("leases that are due have expired", settleUs, () => this.#haveLeasesExpired());
     await this.#until("watches have received every change", settleUs, () => this.#clients.haveSeenAll);
   }
 
@@ -182,33 +186,33 @@ class Simulation {
     const { machines, processes } = this.#cluster;
     const drawn = processes.length < machines.size ? null : this.#drawLost();
     if (drawn === null) return;
-    const { lost, knower } = drawn;
+    const { lost, informedId } = drawn;
     const random = this.#world.random("lost");
     lost.isRetired = true;
     for (const machine of machines.values()) {
-      if (machine.id === knower || (machine !== lost && random.chance(0.4))) continue;
-      this.#cluster.end(machine, { withPower: false });
+      if (machine.id === informedId || (machine !== lost && random.chance(0.4))) continue;
+      this.#cluster.stop(machine, { withPower: false });
       if (machine !== lost) this.#cluster.start(machine);
     }
-    this.#world.coverage.sometimes("a voter was lost for good");
+    this.#world.coverage.sometimes("a voter was lost permanently");
     await this.#elect();
   }
 
   /** Picks a voter that the quorum can spare, and another voter that knows the current configuration. */
-  #drawLost(): { readonly lost: Machine; readonly knower: string } | null {
+  #drawLost(): { readonly lost: Machine; readonly informedId: string } | null {
     const { configuration, configurations } = this.#cluster.ledger;
     const { voters } = configuration;
     const random = this.#world.random("stays down");
     if (isJoint(configuration) || voters.length < 3 || random.chance(0.4)) return null;
     // A node that was rolled back needs all the others.
-    if (this.#cluster.isAnySetBack) return null;
+    if (this.#cluster.isAnyRolledBack) return null;
     const lost = this.#cluster.machineOf(configuration, random.pick(voters));
     const changedAt = configurations.at(-1)?.index ?? 0;
-    const knower = this.#cluster.processes.find(({ machine, raft: { core } }) => {
+    const informedId = this.#cluster.processes.find(({ machine, raft: { core } }) => {
       const votes = voters.includes(machine.nodeId) && this.#isMember(machine);
       return machine !== lost && votes && (core?.log.commitIndex ?? 0) >= changedAt;
     });
-    return lost === undefined || knower === undefined ? null : { lost, knower: knower.id };
+    return lost === undefined || informedId === undefined ? null : { lost, informedId: informedId.id };
   }
 
   /** Gives former leaders time to step down, then requires a leader. */
@@ -216,14 +220,16 @@ class Simulation {
     const timeoutUs = this.#world.swarm.electionTimeoutTicks * tickMs * 1000;
     await this.#runTo(this.#schedule.now + 2 * timeoutUs);
     await this.#until("a leader is elected", this.#electionUs, () => this.#hasLeader());
-    await this.#runTo(this.#schedule.now + calmUs);
+    await this.#runTo(this.#schedule.now + recoveryUs);
   }
 
   /** A node that was rolled back may first wait for former voters, and the election may need that node. */
   get #electionUs(): number {
     const { preVote, electionTimeoutTicks } = this.#world.swarm;
-    const waited = this.#cluster.isAnySetBack && this.#areMembersChanged ? forgivingTimeouts : 0;
-    return (waited + (preVote ? electionTimeoutsMax : unvotedTimeoutsMax)) * electionTimeoutTicks * tickMs * 1000;
+    const waited = this.#cluster.isAnyRolledBack && this.#areMembersChanged ? rollbackWaitTimeouts : 0;
+    return (
+      (waited + (preVote ? electionTimeoutsMax : timeoutsWithoutPreVoteMax)) * electionTimeoutTicks * tickMs * 1000
+    );
   }
 
   #members(): SimulatedProcess[] {
@@ -249,13 +255,13 @@ class Simulation {
       if (!configuration.autoLeave) this.#nemesis.leaveJoint();
       return false;
     }
-    const isWholeUp = this.#members().length === Object.keys(configuration.members).length;
-    if (this.#world.swarm.isUpgraded && isWholeUp && levelOf(configuration) === 1) return false;
+    const areAllUp = this.#members().length === Object.keys(configuration.members).length;
+    if (this.#world.swarm.isUpgraded && areAllUp && clusterVersionOf(configuration) === 1) return false;
     return configuration.learners.every((id) => configuration.members[id]?.standing === "learner");
   }
 
   /** Sends a write, then a linearizable read to every member. All must succeed. */
-  async #askAll(): Promise<void> {
+  async #checkAvailability(): Promise<void> {
     const key = Buffer.from("last");
     const put = {
       kind: "put",
@@ -264,30 +270,32 @@ class Simulation {
       leaseId: 0,
       condition: { kind: "none" },
     } as const;
-    await this.#until("all members have applied the last membership change", settleUs, () => this.#knowTheirPlace());
-    let asker = this.#leader();
+    await this.#until("all members have applied the last membership change", settleUs, () =>
+      this.#haveAppliedMembership(),
+    );
+    let leader = this.#leader();
     await this.#until("a last write is applied", settleUs, () => {
-      asker = this.#leader();
-      return asker !== undefined;
+      leader = this.#leader();
+      return leader !== undefined;
     });
-    if (asker === undefined) return;
+    if (leader === undefined) return;
     const timeoutMs = 15_000;
-    const answers: string[] = [];
-    const answered = (outcome: { readonly kind: string } | null): void => void answers.push(outcome?.kind ?? "lost");
-    this.#requests.ask(asker, { kind: "write", redirect: false, operation: put }, { key, timeoutMs }, answered);
-    await this.#until("a last write is applied", settleUs, () => answers.length === 1);
+    const outcomes: string[] = [];
+    const onSettled = (outcome: { readonly kind: string } | null): void => void outcomes.push(outcome?.kind ?? "lost");
+    this.#requests.send(leader, { kind: "write", redirect: false, operation: put }, { key, timeoutMs }, onSettled);
+    await this.#until("a last write is applied", settleUs, () => outcomes.length === 1);
     const readers = this.#members();
     for (const process of readers) {
       const read = { kind: "read", stale: false, minRevision: 0, redirect: false } as const;
-      this.#requests.ask(process, read, { key, timeoutMs }, answered);
+      this.#requests.send(process, read, { key, timeoutMs }, onSettled);
     }
-    await this.#until("the last reads are served", settleUs, () => answers.length === 1 + readers.length);
-    const isWell = answers[0] === "applied" && answers.slice(1).every((kind) => kind === "readable");
-    this.#world.check(isWell, "Liveness after healing", () => `the last requests end ${answers.join()}`);
+    await this.#until("the last reads are served", settleUs, () => outcomes.length === 1 + readers.length);
+    const allSucceeded = outcomes[0] === "applied" && outcomes.slice(1).every((kind) => kind === "readable");
+    this.#world.check(allSucceeded, "Liveness after healing", () => `the last requests end ${outcomes.join()}`);
   }
 
   /** A node that was removed and added again correctly rejects reads until it has applied its addition. */
-  #knowTheirPlace(): boolean {
+  #haveAppliedMembership(): boolean {
     const changedAt = this.#cluster.ledger.configurations.at(-1)?.index ?? 0;
     return this.#members().every(({ raft, ingress }) => {
       return (raft.core?.log.appliedIndex ?? 0) >= changedAt && !ingress.node.leadership.removed;
@@ -300,7 +308,7 @@ class Simulation {
   }
 
   /** Whether all leases that were due a while ago have expired. */
-  #haveLeasesEnded(): boolean {
+  #haveLeasesExpired(): boolean {
     const core = this.#leader()?.raft.core ?? null;
     if (core === null) return false;
     const { leases, termStartTime } = this.#cluster.ledger.model;
@@ -327,7 +335,7 @@ class Simulation {
       const { voters, votersOutgoing } = core.configuration;
       const counts = votersOutgoing.length > 0 ? `${voters.join()}&${votersOutgoing.join()}` : voters.join();
       const { commitIndex, lastIndex } = core.log;
-      return `${id} ${core.role} term ${core.currentTerm} applied ${store.meta?.appliedIndex ?? 0} commit ${commitIndex} last ${lastIndex} [${counts}]${askedBy(core.inquiry)}`;
+      return `${id} ${core.role} term ${core.currentTerm} applied ${store.meta?.appliedIndex ?? 0} commit ${commitIndex} last ${lastIndex} [${counts}]${describeRollbackCheck(core.rollbackCheck)}`;
     });
     return nodes.join("; ");
   }
@@ -335,7 +343,7 @@ class Simulation {
   async #runTo(time: number): Promise<void> {
     const world = this.#world;
     while (this.#step(time)) {
-      if (world.isTouched) await this.#drain();
+      if (world.needsDrain) await this.#drain();
       if (world.violation !== null) throw world.violation;
     }
   }
@@ -357,12 +365,12 @@ class Simulation {
   async #drain(): Promise<void> {
     await settled;
     await new Promise<void>(nextTick);
-    this.#world.isTouched = false;
+    this.#world.needsDrain = false;
   }
 }
 
-function askedBy(inquiry: Inquiry | null): string {
-  if (inquiry === null) return "";
-  const by = [...inquiry.answers.keys()].join();
-  return ` checks for a rollback (responses: ${by})${inquiry.setBack === null ? "" : ` was rolled back, as ${inquiry.setBack.by} knows`}`;
+function describeRollbackCheck(rollbackCheck: RollbackCheck | null): string {
+  if (rollbackCheck === null) return "";
+  const by = [...rollbackCheck.responses.keys()].join();
+  return ` checks for a rollback (responses: ${by})${rollbackCheck.rollback === null ? "" : ` was rolled back, as ${rollbackCheck.rollback.by} knows`}`;
 }

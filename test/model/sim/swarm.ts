@@ -32,16 +32,16 @@ export type FaultClass =
   | "powerCutOfAll"
   | "crashWhileInstalling"
   | "pause"
-  | "slowEdges"
+  | "slowChannels"
   | "stalledActor"
-  | "lateBoard"
+  | "staleCounters"
   | "drift"
   | "clockJump"
   | "churn"
   | "replace"
   | "jointChange"
   | "transfer"
-  | "impatience";
+  | "clientCancel";
 
 /** The range of each class's rate: events per simulated second or, for classes that use `hits`, a probability. */
 const rates: Readonly<Record<FaultClass, readonly [from: number, to: number]>> = {
@@ -101,7 +101,7 @@ export interface Swarm {
   /** Voters at the start, from 1 to 7. */
   readonly nodes: number;
   /** The length of the fault phase, in simulated microseconds. */
-  readonly stormUs: number;
+  readonly faultPhaseUs: number;
   readonly electionTimeoutTicks: number;
   readonly heartbeatTicks: number;
   readonly idleHeartbeatTicks: number;
@@ -118,7 +118,7 @@ export interface Swarm {
   readonly unappliedBytesMax: number;
   readonly tailBytesMax: number;
   readonly commitNotice: "eager" | "withEntries";
-  readonly readConfirmation: "round" | "asker";
+  readonly readConfirmation: "round" | "requester";
   readonly batchEntriesMax: number;
   /** Small values make large commands take many steps. */
   readonly itemsPerStep: number;
@@ -139,9 +139,9 @@ export interface Swarm {
   /** Whether nodes are upgraded one by one to a release that supports all cluster versions. */
   readonly isUpgraded: boolean;
   /** The fraction of writes with an idempotency key. */
-  readonly keyedShare: number;
+  readonly idempotentShare: number;
   /** The number of clients that hold leases. */
-  readonly holders: number;
+  readonly leaseHolders: number;
   readonly watches: number;
   /** Whether clients write with tokens, which are created and revoked concurrently. */
   readonly tokens: boolean;
@@ -162,9 +162,9 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
   }
   const own = new Random(seed, "swarm of clients");
   const leaseReads = own.chance(0.45);
-  if (leaseReads) keepClocks(faults);
+  if (leaseReads) limitClockFaults(faults);
   const nodes = random.pick([1, 2, 3, 3, 3, 3, 4, 5, 5, 5, 6, 7]);
-  const stormUs = Math.round(random.logUniform(3e6, 15e6));
+  const faultPhaseUs = Math.round(random.logUniform(3e6, 15e6));
   const electionTimeoutTicks = random.pick([3, 3, 4, 4, 5, 6, 8, 10]);
   const heartbeatTicks = random.pick([1, 1, 2]);
   // As often as possible, or about three times per election timeout.
@@ -172,7 +172,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
   return {
     seed,
     nodes,
-    stormUs,
+    faultPhaseUs,
     electionTimeoutTicks,
     redoBytesMax: new Random(seed, "redo").pick([0, 1_000, redoBytesMax, redoBytesMax]),
     heartbeatTicks,
@@ -191,7 +191,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     unappliedBytesMax: Math.round(new Random(seed, "unapplied bytes").logUniform(100, 100_000)),
     tailBytesMax: Math.round(random.logUniform(100, 100_000)),
     commitNotice: random.pick(["eager", "withEntries"]),
-    readConfirmation: new Random(seed, "confirmation of reads").pick(["round", "asker"]),
+    readConfirmation: new Random(seed, "confirmation of reads").pick(["round", "requester"]),
     batchEntriesMax: random.pick([1, 2, 8, 64]),
     itemsPerStep: random.pick([1, 2, 1024]),
     dueRowsMax: random.pick([1, 2, 1024]),
@@ -205,8 +205,8 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     readShare: random.next() * 0.8,
     leaseReads,
     isUpgraded: new Random(seed, "upgrade").chance(0.3),
-    keyedShare: own.next() * 0.3,
-    holders: own.below(3),
+    idempotentShare: own.next() * 0.3,
+    leaseHolders: own.below(3),
     watches: own.below(3),
     tokens: new Random(seed, "tokens").chance(0.5),
     slowStateUs: 0,
@@ -234,7 +234,7 @@ function drawLoad(seed: number): Partial<Swarm> {
 }
 
 /** Keeps the clocks within the assumptions of leader leases: little drift, and no jumps. */
-function keepClocks(faults: Map<FaultClass, number>): void {
+function limitClockFaults(faults: Map<FaultClass, number>): void {
   faults.delete("clockJump");
   const drift = faults.get("drift");
   if (drift !== undefined) faults.set("drift", Math.min(drift, driftOfLeasesMax));

@@ -28,11 +28,11 @@ export class World {
   /** The numbers of the faults to skip. */
   readonly #skipped: ReadonlySet<number>;
   /** Whether faults are being injected. */
-  stormy = false;
+  isFaultPhase = false;
   /** All pauses, stalls and delays end by this time. */
-  restlessUntil = 0;
+  disruptedUntil = 0;
   /** Whether promises may need to run before the next event. */
-  isTouched = false;
+  needsDrain = false;
   readonly #streams = new Map<string, Random>();
   #faults = 0;
   /** The number of append rejections that leaders have received, by `machine>member`. */
@@ -59,14 +59,14 @@ export class World {
   random(stream: string): Random {
     const known = this.#streams.get(stream);
     if (known !== undefined) return known;
-    const made = new Random(this.swarm.seed, stream);
-    this.#streams.set(stream, made);
-    return made;
+    const created = new Random(this.swarm.seed, stream);
+    this.#streams.set(stream, created);
+    return created;
   }
 
   /** The rate of an enabled class during the fault phase; otherwise 0. */
   rate(name: FaultClass): number {
-    return this.stormy ? (this.swarm.faults.get(name) ?? 0) : 0;
+    return this.isFaultPhase ? (this.swarm.faults.get(name) ?? 0) : 0;
   }
 
   /** Draws whether the class hits one operation, using its rate as a probability. */
@@ -76,22 +76,22 @@ export class World {
   }
 
   /** Numbers, records and injects one fault, unless it is skipped. */
-  fault(name: FaultClass, node: string, names: string, numbers: readonly number[], inflict: () => void): void {
+  fault(name: FaultClass, node: string, names: string, numbers: readonly number[], inject: () => void): void {
     this.#faults += 1;
     if (this.#skipped.has(this.#faults)) return;
     this.coverage.fault(name);
     const [one = 0, two = 0] = numbers;
     this.trace.note(`fault ${name}`, node, `number ${names}`.trim(), this.#faults, one, two);
     const time = (this.now / 1e6).toFixed(3);
-    const said =
+    const details =
       names === ""
         ? ""
         : ` ${names
             .split(" ")
             .map((word, at) => `${word} ${numbers[at] ?? 0}`)
             .join(", ")}`;
-    this.faultLines.push({ number: this.#faults, line: `${time} s ${name} ${node}${said}` });
-    inflict();
+    this.faultLines.push({ number: this.#faults, line: `${time} s ${name} ${node}${details}` });
+    inject();
   }
 
   check(holds: boolean, invariant: string, message: () => string): void {
@@ -103,7 +103,7 @@ export class World {
     this.violation ??= violation;
   }
 
-  touch(): void {
-    this.isTouched = true;
+  requestDrain(): void {
+    this.needsDrain = true;
   }
 }

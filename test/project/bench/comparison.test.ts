@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import { renderComparison, type Slice } from "../../../scripts/bench/comparison.ts";
 
 function slice(perSecond: number, more: Partial<Slice> = {}): Slice {
-  return { answered: perSecond, perSecond, p50Ms: 1, p99Ms: 4, failed: 0, processorMs: [100, 50, 50], ...more };
+  return { succeeded: perSecond, perSecond, p50Ms: 1, p99Ms: 4, failed: 0, processorMs: [100, 50, 50], ...more };
 }
 
 function pairsOf(...rates: readonly (readonly [number, number])[]): readonly (readonly [Slice, Slice])[] {

@@ -28,7 +28,7 @@ describe("the spread of a ratio", () => {
     [1_000, 469, 532],
   ] as const) {
     it(`bounds the median of ${count} by ranks ${from} and ${to}`, () => {
-      expect(spreadOf(ranks(count)).medianWithin).to.deep.equal({ from, to });
+      expect(spreadOf(ranks(count)).confidenceInterval).to.deep.equal({ from, to });
     });
   }
 
@@ -37,9 +37,9 @@ describe("the spread of a ratio", () => {
       fc.property(
         fc.array(fc.double({ min: 0.01, max: 100, noNaN: true }), { minLength: 1, maxLength: 60 }),
         (values) => {
-          const { median, medianWithin, middleHalf } = spreadOf(values);
+          const { median, confidenceInterval, middleHalf } = spreadOf(values);
           const inside = values.filter((value) => value >= middleHalf.from && value <= middleHalf.to).length;
-          expect(median).to.be.within(medianWithin.from, medianWithin.to);
+          expect(median).to.be.within(confidenceInterval.from, confidenceInterval.to);
           expect(median).to.be.within(middleHalf.from, middleHalf.to);
           // Up to two at each quartile lie outside when it falls between them.
           expect(inside).to.be.at.least(Math.floor(values.length / 2) - 1);

@@ -5,7 +5,7 @@ import { checkHistory, type Verdict } from "../../../scripts/history/check.ts";
 import type { Operation } from "../../../scripts/history/operation.ts";
 import { anyValue } from "../../../scripts/history/register.ts";
 import { Search } from "../../../scripts/history/search.ts";
-import { stretchOf } from "../../../scripts/history/stretch.ts";
+import { counterexampleOf } from "../../../scripts/history/stretch.ts";
 import { isLinearizable } from "./brute-force.ts";
 import {
   anyTinyHistory,
@@ -171,10 +171,10 @@ const cases: readonly Case[] = [
 /** Concurrent puts that fit in any order, and a read that fits none, so the search has to try 2^puts states. */
 function costly(puts: number): readonly Operation[] {
   const values = Array.from({ length: puts }, (_, at) => `v${at}`);
-  const refused = values.map((value) => operation(101, 102, compareAndSet(value, "never", false)));
+  const rejected = values.map((value) => operation(101, 102, compareAndSet(value, "never", false)));
   return [
     ...values.map((value) => operation(0, 100, put(value))),
-    ...refused,
+    ...rejected,
     operation(101, 102, get("none of them")),
   ];
 }
@@ -220,7 +220,7 @@ describe("the linearizability checker", () => {
         const { verdict, violation } = checkHistory({ ...history, operations });
         expect(verdict).to.equal(no);
         expect(violation?.key).to.equal(chosen.key);
-        expect(violation?.stretch.operations).to.deep.include(wrong);
+        expect(violation?.counterexample.operations).to.deep.include(wrong);
       }),
       { numRuns: 300 },
     );
@@ -237,7 +237,7 @@ describe("the linearizability checker", () => {
         ]).flat();
         const { verdict, violation } = checkHistory(historyOf(...operations));
         expect(verdict).to.equal(no);
-        expect(violation?.stretch.operations.map(({ action }) => action)).to.deep.equal([
+        expect(violation?.counterexample.operations.map(({ action }) => action)).to.deep.equal([
           put(`v${at}`),
           get(`v${stale}`),
         ]);
@@ -282,7 +282,7 @@ describe("the non-linearizable part of a history", () => {
     fc.assert(
       fc.property(anyTinyHistory, (history) => {
         fc.pre(!isLinearizable(history));
-        const { operations, optional, fromBeginning } = stretchOf(history.operations, history.initial);
+        const { operations, optional, fromBeginning } = counterexampleOf(history.operations, history.initial);
         const search = new Search([...operations, ...optional], fromBeginning ? null : anyValue);
         expect(search.advance(1_000_000)).to.equal("no order");
         expect(operations.every((kept) => history.operations.includes(kept))).to.equal(true);
@@ -295,7 +295,7 @@ describe("the non-linearizable part of a history", () => {
     const before = Array.from({ length: 200 }, (_, at) => operation(3 * at, 3 * at + 5, put(`v${at}`)));
     const bad = [operation(700, 701, put("x")), operation(702, 703, put("y")), operation(704, 705, get("x"))];
     const after = Array.from({ length: 200 }, (_, at) => operation(3 * at + 800, 3 * at + 805, put(`w${at}`)));
-    const stretch = stretchOf([...before, ...bad, ...after], null);
+    const stretch = counterexampleOf([...before, ...bad, ...after], null);
     expect(stretch.operations.map(({ action }) => action)).to.deep.equal([put("y"), get("x")]);
     expect(stretch.longestOrder.map(({ action }) => action)).to.deep.equal([put("y")]);
     expect(stretch.optional).to.deep.equal([]);

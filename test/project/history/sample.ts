@@ -47,7 +47,7 @@ export const anyTinyHistory: fc.Arbitrary<History> = fc
     historyOf(...drawn.map(([what, from, lasts, luck]) => operation(from, luck === 0 ? never : from + lasts, what))),
   );
 
-interface Drawn {
+interface RandomOperation {
   readonly action: Action;
   readonly key: string;
   /** The operation's extent before and after its linearization point. */
@@ -56,7 +56,7 @@ interface Drawn {
   readonly fate: "answered" | "lost" | "never done";
 }
 
-const drawn: fc.Arbitrary<Drawn> = fc.record({
+const drawn: fc.Arbitrary<RandomOperation> = fc.record({
   action,
   key: fc.constantFrom("a", "b"),
   before: fc.nat(12),
@@ -75,17 +75,17 @@ export const linearizableHistory: fc.Arbitrary<History> = fc
     return historyOf(
       ...operations.map(({ action: asked, key, before, after, fate }, moment) => {
         const from = moment - before;
-        if (fate === "never done") return operation(from, never, unanswered(asked), key);
+        if (fate === "never done") return operation(from, never, withoutResponse(asked), key);
         const [answered, next] = run(asked, registers.get(key) ?? null);
         registers.set(key, next);
         return fate === "lost"
-          ? operation(from, never, unanswered(asked), key)
+          ? operation(from, never, withoutResponse(asked), key)
           : operation(from, moment + after, answered, key);
       }),
     );
   });
 
-function unanswered(asked: Action): Action {
+function withoutResponse(asked: Action): Action {
   if (asked.kind === "delete") return remove(null);
   return asked.kind === "compareAndSet" ? { ...asked, applied: null } : asked;
 }

@@ -8,7 +8,7 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, type Context, describe, it } from "mocha";
-import { checkTypes, Skipped, tryWay } from "../../../scripts/install/project.ts";
+import { checkTypes, Skipped, tryInstall } from "../../../scripts/install/project.ts";
 import { packBuild, type Source } from "../../../scripts/install/source.ts";
 import { withoutScripts } from "../../../scripts/install/ways.ts";
 
@@ -37,7 +37,7 @@ describe("the installed package", function () {
   });
 
   it("runs a node without install scripts", async function () {
-    await unlessSkipped(this, tryWay(withoutScripts, source));
+    await unlessSkipped(this, tryInstall(withoutScripts, source));
   });
 
   it("has types that TypeScript finds", async function () {

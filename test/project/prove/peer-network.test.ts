@@ -4,11 +4,11 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { leavesMajority, partitionsOf } from "../../../scripts/prove/faults/partitions.ts";
 import { PeerNetwork } from "../../../scripts/prove/faults/peer-network.ts";
-import { encodeBehind } from "../../../src/base/cbor/codec.ts";
+import { encodeWithPrefix } from "../../../src/base/cbor/codec.ts";
 
 /** The part of a handshake that the network reads. */
-function helloOf(from: string): Uint8Array {
-  const frame = encodeBehind(4, ["balsa-peer", 1, "cluster", from, "n2"]);
+function handshakeOf(from: string): Uint8Array {
+  const frame = encodeWithPrefix(4, ["balsa-peer", 1, "cluster", from, "n2"]);
   new DataView(frame.buffer).setUint32(0, frame.byteLength - 4);
   return frame;
 }
@@ -59,7 +59,7 @@ describe("the network between nodes", () => {
   beforeEach(async () => {
     echo = new Echo();
     network = new PeerNetwork();
-    port = await network.before("n2", await echo.listen());
+    port = await network.addProxy("n2", await echo.listen());
   });
 
   afterEach(async () => {
@@ -76,7 +76,7 @@ describe("the network between nodes", () => {
       .on("data", (chunk: Buffer) => {
         text += chunk.toString("latin1");
       });
-    socket.write(helloOf(from));
+    socket.write(handshakeOf(from));
     dialers.push(socket);
     const hear = async (wanted: string): Promise<void> => {
       while (!text.includes(wanted)) await once(socket, "data");
@@ -91,7 +91,7 @@ describe("the network between nodes", () => {
     network.cut([{ from: "n3", to: "n1" }]);
     socket.write("hello, once");
     await hear("hello, once");
-    expect(echo.heard).to.equal(`${Buffer.from(helloOf("n1")).toString("latin1")}hello, once`);
+    expect(echo.heard).to.equal(`${Buffer.from(handshakeOf("n1")).toString("latin1")}hello, once`);
   });
 
   it("holds traffic on a cut link, in that direction only, and delivers it when the link resumes", async () => {

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { Random, Turns } from "../../../scripts/stage/random.ts";
+import { FairPicker, Random } from "../../../scripts/stage/random.ts";
 import { harmFile, removeFolders } from "../../../scripts/torture/file-damages.ts";
 
 const names = ["identity.json", "log/1.segment", "log/2.segment", "state/CURRENT"];
@@ -12,12 +12,12 @@ const content = Buffer.alloc(20_000, "0123456789");
 describe("damages to the files of a directory", () => {
   let directory: string;
   let random: Random;
-  let turns: Turns;
+  let turns: FairPicker;
 
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), "balsa-torture-"));
     random = new Random(1);
-    turns = new Turns();
+    turns = new FairPicker();
     for (const folder of ["log", "state"]) mkdirSync(join(directory, folder));
     for (const name of names) writeFileSync(join(directory, name), content);
   });

@@ -7,7 +7,16 @@ import type { Outcome } from "../../../scripts/torture/torture.ts";
 function outcomeOf(name: string, changes: Partial<Outcome> = {}): Outcome {
   const damage = damages.find((one) => one.name === name);
   if (damage === undefined) throw new RangeError(`there is no damage ${name}`);
-  const fine = { what: "", node: "n1", lines: [], votesMs: 2_000, said: "", acknowledged: 10, lost: 0, example: null };
+  const fine = {
+    what: "",
+    node: "n1",
+    lines: [],
+    votesMs: 2_000,
+    lastLogLine: "",
+    acknowledged: 10,
+    lost: 0,
+    example: null,
+  };
   return { damage, ...fine, failure: null, ...changes };
 }
 
@@ -18,7 +27,7 @@ describe("the report of damages", () => {
   });
 
   it("requires a node that cannot recover by itself to say what to do", () => {
-    const said = (words: string): string | null => faultOf(outcomeOf("a file missing", { said: words }));
+    const said = (words: string): string | null => faultOf(outcomeOf("a file missing", { lastLogLine: words }));
     expect(said("balsa: it is broken")).to.match(/without saying what to do/);
     expect(said("balsa: start the node with --join URL of a member")).to.equal(null);
   });

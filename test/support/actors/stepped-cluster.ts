@@ -141,7 +141,7 @@ export function configOf(id: string, bootstrap: boolean, leaseReads = false): Ra
     peerQueueBytesMax: 1 << 26,
     frameBytesMax: 1 << 24,
     peerConnectionsMax: 64,
-    peerStrangersMax: 32,
+    unidentifiedConnectionsMax: 32,
   };
 }
 

@@ -13,16 +13,16 @@ import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
 import type { MemberHealth, SpaceChanged, StateMismatch } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { RaftActorEffects, RaftActorInput } from "../../../src/actors/raft/input.ts";
 import { type Comparison, createRaftActor, type RaftActorState } from "../../../src/actors/raft/state.ts";
-import { turn as turnRaft } from "../../../src/actors/raft/step/step.ts";
+import { stepRaftActor as turnRaft } from "../../../src/actors/raft/step/step.ts";
 import type { StoreInput } from "../../../src/actors/store/input.ts";
 import { createStore, type StoreState } from "../../../src/actors/store/state.ts";
-import { turn as turnStore } from "../../../src/actors/store/step.ts";
+import { stepStore as turnStore } from "../../../src/actors/store/step.ts";
 import type { PeerMessage } from "../../../src/actors/transport/wire/message-parser.ts";
 import { decode, encode } from "../../../src/base/cbor/codec.ts";
 import { currentKey } from "../../../src/kv/rows/keys.ts";
 import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { encodeValue } from "../../../src/kv/rows/record.ts";
-import { type Configuration, emptyConfiguration, type Room } from "../../../src/raft/types.ts";
+import { type Configuration, emptyConfiguration, type FreeSpace } from "../../../src/raft/types.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
 import type { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
@@ -38,7 +38,7 @@ export interface InFlight {
   /** The incarnation of the sender's data directory. */
   readonly incarnation: string;
   /** The highest cluster version that the sender supports. */
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
   readonly to: string;
   readonly message: PeerMessage;
 }
@@ -111,7 +111,7 @@ export class SteppedNode {
       (key) => this.#storage.get(key),
       { get: (cell) => (cell === "revisionApplied" ? meta().revision : meta().compactedRevision) },
       async () => undefined,
-      () => this.#storage.moment(),
+      () => this.#storage.view(),
     );
     this.#mailboxes = { raft: [], log: [], store: [], ingress: [] };
     for (const message of opened.effects.replies) this.#mailboxes.raft.push({ kind: "fromLog", message });
@@ -125,12 +125,12 @@ export class SteppedNode {
   }
 
   get role(): string {
-    return this.#raft.shown?.role ?? "follower";
+    return this.#raft.published?.role ?? "follower";
   }
 
   /** The applied configuration. */
   get members(): Configuration {
-    return this.#raft.shown?.configuration ?? emptyConfiguration;
+    return this.#raft.published?.configuration ?? emptyConfiguration;
   }
 
   get meta(): StateMeta {
@@ -138,7 +138,7 @@ export class SteppedNode {
   }
 
   /** The cluster time by which its store expires leases, while it leads. */
-  get timeTold(): number {
+  get storeTime(): number {
     return this.#store.expiry.now;
   }
 
@@ -167,8 +167,8 @@ export class SteppedNode {
   }
 
   /** Sets the free space that its disk reports from now on. */
-  haveRoom(room: Room): void {
-    this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "roomChanged", room } });
+  setFreeSpace(freeSpace: FreeSpace): void {
+    this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "freeSpaceChanged", freeSpace } });
   }
 
   /** Changes a key's value on this node only, with a matching checksum. No command can do that. */
@@ -208,10 +208,16 @@ export class SteppedNode {
     this.#nowMs += milliseconds;
   }
 
-  receive({ from, incarnation, levelMax, message }: InFlight): void {
+  receive({ from, incarnation, clusterVersionMax, message }: InFlight): void {
     const { raft } = this.#mailboxes;
     if (message.kind === "core")
-      raft.push({ kind: "fromPeer", message: message.message, entries: message.entries, incarnation, levelMax });
+      raft.push({
+        kind: "fromPeer",
+        message: message.message,
+        entries: message.entries,
+        incarnation,
+        clusterVersionMax,
+      });
     else raft.push({ kind: "serviceFromPeer", from, incarnation, message: message.message });
   }
 
@@ -230,9 +236,9 @@ export class SteppedNode {
   #stepIngress(): void {
     const { appliedIndex, revision } = this.#store.meta;
     const inputs = this.#mailboxes.ingress.splice(0);
-    const effects = this.#ingress.turn(inputs, { nowMs: this.#nowMs, appliedIndex, revision });
+    const effects = this.#ingress.step(inputs, { nowMs: this.#nowMs, appliedIndex, revision });
     this.#wiring.fromIngress(effects);
-    for (const { ticket, outcome } of effects.answers) this.answers.set(numberOf(ticket), outcome);
+    for (const { ticket, outcome } of effects.responses) this.answers.set(numberOf(ticket), outcome);
     if (effects.openView === null) return;
     this.#mailboxes.ingress.push({ kind: "viewOpened", generation: effects.openView.generation });
   }
@@ -253,8 +259,8 @@ export class SteppedNode {
   }
 
   #send(to: string, message: PeerMessage): void {
-    const { levelMax } = this.#raft.config.options;
-    this.sent.push({ from: this.id, incarnation: this.incarnation, levelMax, to, message });
+    const { clusterVersionMax } = this.#raft.config.options;
+    this.sent.push({ from: this.id, incarnation: this.incarnation, clusterVersionMax, to, message });
   }
 
   async #stepStore(): Promise<void> {

@@ -10,11 +10,11 @@ import type { RaftToIngress } from "../../../src/actors/protocol/ingress-raft.ts
 import type { RaftToStore } from "../../../src/actors/protocol/raft-store.ts";
 import type { RaftActorEffects, RaftActorInput, SendSnapshot } from "../../../src/actors/raft/input.ts";
 import { createRaftActor, type RaftActorState, startedCore } from "../../../src/actors/raft/state.ts";
-import { turn as turnRaft } from "../../../src/actors/raft/step/step.ts";
+import { stepRaftActor as turnRaft } from "../../../src/actors/raft/step/step.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import type { RaftState } from "../../../src/raft/state.ts";
 import type { SnapshotMetadata } from "../../../src/raft/types.ts";
-import { levelMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/level.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
 import { configurationOf, noneCommitted } from "../core-node.ts";
@@ -80,7 +80,7 @@ export class SteppedRaft {
     const { actor, effects } = createLogActor(await storage.open(), logActorOptions);
     const raft = new SteppedRaft(files, storage, actor, config);
     const { lastIncludedIndex: appliedIndex, lastIncludedTerm: appliedTerm, configuration } = snapshot;
-    await raft.turn(...effects.replies.map((message) => ({ kind: "fromLog", message }) as const), {
+    await raft.step(...effects.replies.map((message) => ({ kind: "fromLog", message }) as const), {
       kind: "fromStore",
       message: { kind: "opened", appliedIndex, appliedTerm, configuration },
     });
@@ -92,11 +92,11 @@ export class SteppedRaft {
   }
 
   hear(message: Message): Promise<void> {
-    return this.turn({ kind: "fromPeer", message, entries: undefined, incarnation: "", levelMax });
+    return this.step({ kind: "fromPeer", message, entries: undefined, incarnation: "", clusterVersionMax });
   }
 
   /** Runs one step with these inputs, then as many as the log's responses need. */
-  async turn(...inputs: readonly RaftActorInput[]): Promise<void> {
+  async step(...inputs: readonly RaftActorInput[]): Promise<void> {
     let waiting = inputs;
     while (waiting.length > 0) {
       this.#nowMs += 1;
@@ -113,7 +113,7 @@ export class SteppedRaft {
         this.serviceToPeers.push(...effects.serviceToPeers);
         this.sendSnapshots.push(...effects.sendSnapshots);
       });
-      if (effects.beginsDeferral) this.deferralsBegun += 1;
+      if (effects.startsDeferral) this.deferralsBegun += 1;
       while (this.#logInputs.length > 0) {
         await stepLog(this.#log, this.#storage, this.#logInputs, this.#wiring);
         // Reads get no response, so that a test can see what raft waits for.
@@ -124,10 +124,10 @@ export class SteppedRaft {
   }
 
   /** Advances time until a message of this kind is sent, and returns it. */
-  async untilSays<Kind extends Message["kind"]>(kind: Kind): Promise<Extract<Message, { kind: Kind }>> {
+  async untilSends<Kind extends Message["kind"]>(kind: Kind): Promise<Extract<Message, { kind: Kind }>> {
     this.toPeers.length = 0;
     for (let tick = 0; tick < 50; tick += 1) {
-      await this.turn({ kind: "tick" });
+      await this.step({ kind: "tick" });
       for (const message of this.toPeers) if (isOf(message, kind)) return message;
     }
     throw new Error(`in 50 ticks there was no ${kind}`);
@@ -135,7 +135,7 @@ export class SteppedRaft {
 
   /** Wins an election with the vote of n2. */
   async elect(): Promise<void> {
-    const { term } = await this.untilSays("preVoteRequest");
+    const { term } = await this.untilSends("preVoteRequest");
     await this.hear({
       kind: "preVoteResponse",
       committed: noneCommitted,

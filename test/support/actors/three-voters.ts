@@ -31,12 +31,12 @@ export function joining(id: string, directory = ""): IngressRequest {
       kind: "join",
       member: { nodeId: id, httpAddr, raftAddr, incarnation: incarnationOf(id + directory), joinsAs: "voter" },
     },
-    reachMsMax: 60_000,
+    unreachableMsMax: 60_000,
   };
 }
 
 /** Submits the request, and waits for its outcome. */
-export async function answered(cluster: SteppedCluster, node: SteppedNode, request: IngressRequest): Promise<unknown> {
+export async function outcomeOf(cluster: SteppedCluster, node: SteppedNode, request: IngressRequest): Promise<unknown> {
   const requestId = node.ask(request);
   await cluster.until(`answer to ${request.kind}`, () => node.answers.has(requestId));
   return node.answers.get(requestId);
@@ -51,7 +51,8 @@ export async function threeVoters(
   await cluster.until("leader", () => cluster.leader() !== undefined);
   for (const node of nodes.slice(1)) {
     const [first] = nodes;
-    if (first !== undefined) expect(await answered(cluster, first, joining(node.id))).to.deep.include({ kind: "done" });
+    if (first !== undefined)
+      expect(await outcomeOf(cluster, first, joining(node.id))).to.deep.include({ kind: "done" });
   }
   return { cluster, nodes };
 }

@@ -7,7 +7,7 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import { createServer as createSecureServer } from "node:https";
 import { type PeerCertificate, TLSSocket } from "node:tls";
 
-export interface Asked {
+export interface RecordedRequest {
   readonly method: string;
   /** The request target, as received. */
   readonly path: string;
@@ -24,23 +24,23 @@ export interface FakeTls {
   readonly ca?: string;
 }
 
-export type Respond = (asked: Asked, response: ServerResponse) => void;
+export type Respond = (asked: RecordedRequest, response: ServerResponse) => void;
 
 export interface FakeNode {
   readonly endpoint: string;
-  readonly asked: readonly Asked[];
+  readonly requests: readonly RecordedRequest[];
   close(): Promise<void>;
 }
 
 export async function startFakeNode(respond: Respond, tls?: FakeTls): Promise<FakeNode> {
-  const asked: Asked[] = [];
+  const requests: RecordedRequest[] = [];
   const onRequest = (request: IncomingMessage, response: ServerResponse): void => {
     const chunks: Uint8Array[] = [];
     request.on("data", (chunk: Uint8Array) => chunks.push(chunk));
     request.on("end", () => {
       const { method = "", url: path = "", headers } = request;
       const one = { method, path, headers, body: Buffer.concat(chunks), client: clientOf(request) };
-      asked.push(one);
+      requests.push(one);
       respond(one, response);
     });
   };
@@ -50,7 +50,7 @@ export async function startFakeNode(respond: Respond, tls?: FakeTls): Promise<Fa
       : createSecureServer({ ...tls, requestCert: tls.ca !== undefined, rejectUnauthorized: false }, onRequest);
   const port = await listen(server);
   const scheme = tls === undefined ? "http" : "https";
-  return { endpoint: `${scheme}://127.0.0.1:${port}`, asked, close: () => close(server) };
+  return { endpoint: `${scheme}://127.0.0.1:${port}`, requests, close: () => close(server) };
 }
 
 /** A resumed session counts as authorized even without a client certificate. Only a name shows that there is one. */
@@ -73,7 +73,7 @@ export function problem(response: ServerResponse, status: number, code: string, 
   response.end(JSON.stringify({ type: "about:blank", title: code, status, code, detail: `it was ${code}`, outcome }));
 }
 
-export function answerJson(response: ServerResponse, status: number, body: unknown, revision = 9): void {
+export function respondJson(response: ServerResponse, status: number, body: unknown, revision = 9): void {
   response.writeHead(status, { "content-type": "application/json", "balsa-revision": String(revision) });
   response.end(JSON.stringify(body));
 }

@@ -5,7 +5,7 @@
  */
 
 import type { ServerResponse } from "node:http";
-import { type Asked, answerJson, type FakeNode, problem, startFakeNode } from "./fake-node.ts";
+import { type FakeNode, problem, type RecordedRequest, respondJson, startFakeNode } from "./fake-node.ts";
 
 export interface Stored {
   readonly value: string;
@@ -20,7 +20,7 @@ export class FakeStore {
   /** The watched keys, in order. */
   readonly watched: string[] = [];
   /** While true, keep-alives get 503. */
-  deaf = false;
+  rejectsKeepAlives = false;
   #revision = 1;
   #granted = 0;
   readonly #deleted: { readonly key: string; readonly revision: number }[] = [];
@@ -31,7 +31,7 @@ export class FakeStore {
   }
 
   /** Revokes a lease and deletes its keys. */
-  endLease(id: string): void {
+  revokeLease(id: string): void {
     this.leases.delete(id);
     this.#revision += 1;
     for (const [key, { lease }] of this.keys) if (lease === id) this.#delete(key);
@@ -46,10 +46,10 @@ export class FakeStore {
   #delete(key: string): void {
     this.keys.delete(key);
     this.#deleted.push({ key, revision: this.#revision });
-    for (const watcher of this.#watchers) if (watcher.key === key) tell(watcher.response, key, this.#revision);
+    for (const watcher of this.#watchers) if (watcher.key === key) sendEvent(watcher.response, key, this.#revision);
   }
 
-  #respond(asked: Asked, response: ServerResponse): void {
+  #respond(asked: RecordedRequest, response: ServerResponse): void {
     const { method } = asked;
     const url = new URL(asked.path, "http://fake");
     const [, family = "", ...rest] = url.pathname.split("/");
@@ -61,7 +61,7 @@ export class FakeStore {
     problem(response, 404, "ROUTE_NOT_FOUND", "not-applied");
   }
 
-  #put(key: string, url: URL, { headers, body }: Asked, response: ServerResponse): void {
+  #put(key: string, url: URL, { headers, body }: RecordedRequest, response: ServerResponse): void {
     const lease = url.searchParams.get("lease");
     const present = this.keys.get(key);
     if (lease !== null && !this.leases.has(lease)) return problem(response, 404, "LEASE_NOT_FOUND", "not-applied");
@@ -77,23 +77,24 @@ export class FakeStore {
     response.writeHead(204, { etag: `"${modRevision}"`, "balsa-revision": String(this.#revision) }).end();
   }
 
-  #list(prefix: string, { headers }: Asked, response: ServerResponse): void {
+  #list(prefix: string, { headers }: RecordedRequest, response: ServerResponse): void {
     const items = [...this.keys]
       .filter(([key]) => key.startsWith(prefix))
       .sort(([one], [other]) => (one < other ? -1 : 1))
       .map(([key, stored]) => ({ key, version: 1, ...stored }));
     if (headers.accept !== "application/x-ndjson")
-      return answerJson(response, 200, { revision: this.#revision, items }, this.#revision);
+      return respondJson(response, 200, { revision: this.#revision, items }, this.#revision);
     response.writeHead(200, { "balsa-revision": String(this.#revision) });
     response.end(items.map((item) => `${JSON.stringify(item)}\n`).join(""));
   }
 
-  #watch(key: string, { headers }: Asked, response: ServerResponse): void {
+  #watch(key: string, { headers }: RecordedRequest, response: ServerResponse): void {
     this.watched.push(key);
     response.writeHead(200, { "content-type": "text/event-stream", "balsa-revision": String(this.#revision) });
     response.flushHeaders();
     const since = Number(headers["last-event-id"]);
-    for (const past of this.#deleted) if (past.key === key && past.revision > since) tell(response, key, past.revision);
+    for (const past of this.#deleted)
+      if (past.key === key && past.revision > since) sendEvent(response, key, past.revision);
     const watcher = { key, response };
     this.#watchers.add(watcher);
     response.on("close", () => this.#watchers.delete(watcher));
@@ -103,16 +104,16 @@ export class FakeStore {
     if (id === "") {
       const granted = String(++this.#granted);
       this.leases.add(granted);
-      return answerJson(response, 201, { id: granted, ttlMs: 1_000 }, this.#revision);
+      return respondJson(response, 201, { id: granted, ttlMs: 1_000 }, this.#revision);
     }
-    if (what === "keepalive" && this.deaf) return problem(response, 503, "NO_LEADER", "not-applied");
+    if (what === "keepalive" && this.rejectsKeepAlives) return problem(response, 503, "NO_LEADER", "not-applied");
     if (!this.leases.has(id)) return problem(response, 404, "LEASE_NOT_FOUND", "not-applied");
-    if (what === "keepalive") return answerJson(response, 200, { id, ttlMs: 1_000 }, this.#revision);
-    if (method === "DELETE") this.endLease(id);
+    if (what === "keepalive") return respondJson(response, 200, { id, ttlMs: 1_000 }, this.#revision);
+    if (method === "DELETE") this.revokeLease(id);
     response.writeHead(204, { "balsa-revision": String(this.#revision) }).end();
   }
 }
 
-function tell(response: ServerResponse, key: string, revision: number): void {
+function sendEvent(response: ServerResponse, key: string, revision: number): void {
   response.write(`id: ${revision}\nevent: delete\ndata: ${JSON.stringify({ key, modRevision: revision })}\n\n`);
 }

@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { until } from "../until.ts";
 
-interface Stand {
+interface StateStatus {
   readonly appliedIndex: number;
   readonly commitIndex: number;
   readonly revision: number;
@@ -20,8 +20,8 @@ interface Stand {
  */
 export async function expectEqualStates(urls: readonly string[]): Promise<void> {
   const stands = await until("all nodes have applied the same", async () => {
-    const before = await standsOf(urls);
-    const after = await standsOf(urls);
+    const before = await statusesOf(urls);
+    const after = await statusesOf(urls);
     const indices = new Set([...before, ...after].flatMap((stand) => [stand?.appliedIndex, stand?.commitIndex]));
     // Read twice, because a status taken during an apply mixes two indices.
     return indices.size === 1 ? after.filter((stand) => stand !== null) : undefined;
@@ -35,11 +35,11 @@ export async function expectEqualStates(urls: readonly string[]): Promise<void> 
   expect(alarms).to.deep.equal([]);
 }
 
-function standsOf(urls: readonly string[]): Promise<(Stand | null)[]> {
+function statusesOf(urls: readonly string[]): Promise<(StateStatus | null)[]> {
   return Promise.all(
     urls.map(async (url) => {
       const answer = await fetch(`${url}/status`, { signal: AbortSignal.timeout(2_000) }).catch(() => null);
-      return answer?.status === 200 ? ((await answer.json()) as Stand) : null;
+      return answer?.status === 200 ? ((await answer.json()) as StateStatus) : null;
     }),
   );
 }

@@ -1,18 +1,18 @@
 import { actorNames } from "../../../src/actors/runtime/context.ts";
-import { Crew } from "../../../src/actors/runtime/threads.ts";
-import { Keepers } from "../../../src/cluster/host/level-handles.ts";
+import { Threads } from "../../../src/actors/runtime/threads.ts";
+import { LevelHandles } from "../../../src/cluster/host/level-handles.ts";
 import { untilTrue } from "../until.ts";
 
 // Terminates four threads that create iterators, in the way given as an argument, and then closes their database.
 const [way, path = ""] = process.argv.slice(2);
-const keepers = new Keepers();
-await keepers.keep(path);
+const keepers = new LevelHandles();
+await keepers.acquire(path);
 const actor = { entry: new URL("./iterating-worker.js", import.meta.url), config: path };
 let iterating = 0;
-const crew = new Crew({
+const crew = new Threads({
   actors: { ingress: actor, raft: actor, log: actor, store: actor },
   handlers: {
-    keep: (realPath) => keepers.keep(realPath),
+    keep: (realPath) => keepers.acquire(realPath),
     release: (realPath) => keepers.release(realPath),
     listening: () => void iterating++,
     log: () => undefined,

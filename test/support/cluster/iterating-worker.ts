@@ -5,7 +5,7 @@ import { openStateDatabase } from "../../../src/storage/state/level-state-storag
 // Creates iterators in a loop. It reports that it is listening once the loop runs.
 runActor<string>(async (context) => {
   const { config: path, supervisor } = context;
-  await supervisor.keep(path);
+  await supervisor.acquire(path);
   const database = await openStateDatabase(path);
   const iterate = async (): Promise<never> => {
     await setImmediate();

@@ -9,7 +9,7 @@ import { Child } from "../../../scripts/stage/child.ts";
 const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
 const endMsMax = 15_000;
 
-export interface CliEnd {
+export interface CliResult {
   readonly code: number | null;
   readonly stdout: Buffer;
   readonly stderr: string;
@@ -28,7 +28,7 @@ export interface CliOptions {
 }
 
 /** The environment is this process's without its own `BALSA_` variables. */
-export async function runCli(args: readonly string[], options: CliOptions = {}): Promise<CliEnd> {
+export async function runCli(args: readonly string[], options: CliOptions = {}): Promise<CliResult> {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("BALSA_"));
   const env = { ...Object.fromEntries(inherited), ...options.env };
   const child = new Child(process.execPath, [binary, ...args], { env, timeoutMs: endMsMax });

@@ -13,14 +13,19 @@ export interface Reply {
   readonly body: Buffer;
 }
 
-export interface Ask {
+export interface SendOptions {
   readonly headers?: Record<string, string | string[]>;
   readonly body?: string | Uint8Array;
   readonly signal?: AbortSignal;
 }
 
 /** One request on a connection of its own. */
-export function ask(port: number, method: string, path: string, { headers, body, signal }: Ask = {}): Promise<Reply> {
+export function sendRequest(
+  port: number,
+  method: string,
+  path: string,
+  { headers, body, signal }: SendOptions = {},
+): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const options = { host: "127.0.0.1", port, method, path, agent: false, headers: headers ?? {} };
     const sent = startRequest(signal === undefined ? options : { ...options, signal }, (response) => {

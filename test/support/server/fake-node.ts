@@ -13,19 +13,19 @@ import type {
   RaftToIngress,
 } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { IngressToStore, StoreToIngress, WireResult } from "../../../src/actors/protocol/store-ingress.ts";
-import { Edge } from "../../../src/actors/runtime/channel.ts";
+import { Channel } from "../../../src/actors/runtime/channel.ts";
 import { monotonicMs } from "../../../src/actors/runtime/clock.ts";
 import type { ActorContext, LogFields, RunningActor } from "../../../src/actors/runtime/context.ts";
-import { Board, createBoardMemory } from "../../../src/actors/runtime/shared-counters.ts";
-import { changedSettings } from "../../../src/actors/store/state.ts";
+import { createCounterMemory, SharedCounters } from "../../../src/actors/runtime/shared-counters.ts";
+import { changedMetadataMessage } from "../../../src/actors/store/state.ts";
 import type { Command } from "../../../src/kv/command.ts";
 import { resultToWire } from "../../../src/kv/result.ts";
-import type { ChangedSetting, SettingChange } from "../../../src/kv/setting.ts";
+import type { ChangedMetadataItem, MetadataChange } from "../../../src/kv/setting.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../src/raft/types.ts";
 import { startIngressWith } from "../../../src/server/start.ts";
 import { decodeCommand } from "../../../src/storage/format/command.ts";
 import { MemoryView } from "./memory-view.ts";
-import { presentTls } from "./ways.ts";
+import { currentTls } from "./ways.ts";
 
 export const baseConfig: IngressConfig = {
   identity: { nodeId: "n1", clusterId: "c1", incarnation: "i1" },
@@ -36,7 +36,7 @@ export const baseConfig: IngressConfig = {
     raftAdvertise: "127.0.0.1:9091",
   },
   get httpTls() {
-    return presentTls();
+    return currentTls();
   },
   peerTls: { mode: "off" },
   origin: 77,
@@ -81,9 +81,9 @@ const threeVoters: Configuration = {
 
 export class FakeNode {
   readonly view: MemoryView = new MemoryView();
-  readonly board: Board = new Board(createBoardMemory());
+  readonly board: SharedCounters = new SharedCounters(createCounterMemory());
   /** The messages from ingress to raft, in order. */
-  readonly asked: IngressToRaft[] = [];
+  readonly sentToRaft: IngressToRaft[] = [];
   readonly failures: unknown[] = [];
   /** The log lines. */
   readonly logged: { readonly level: string; readonly message: string; readonly fields: LogFields }[] = [];
@@ -91,22 +91,22 @@ export class FakeNode {
   leaderId: string | null = "n1";
   term = 1;
   /** Members that the leader cannot reach. Learners among them are never promoted. */
-  readonly unreached: Set<string> = new Set();
+  readonly unreachable: Set<string> = new Set();
   /** Intercepts a message to raft. Returns true if it handled the message. */
   onMessage: (message: IngressToRaft) => boolean = () => false;
   /** While true, raft has not started: `start` sends no leadership. */
   isStarting = false;
   port = 0;
   readonly #channels = { raft: new MessageChannel(), store: new MessageChannel() };
-  readonly #raft: Edge<IngressToRaft, RaftToIngress>;
-  readonly #store: Edge<IngressToStore, StoreToIngress>;
+  readonly #raft: Channel<IngressToRaft, RaftToIngress>;
+  readonly #store: Channel<IngressToStore, StoreToIngress>;
   #actor: RunningActor | undefined;
   #appliedIndex = 0;
   #entered: (() => void) | undefined;
 
   private constructor() {
-    this.#raft = new Edge(this.#channels.raft.port1, this.board, { own: "raft", peer: "ingress" });
-    this.#store = new Edge(this.#channels.store.port1, this.board, { own: "store", peer: "ingress" });
+    this.#raft = new Channel(this.#channels.raft.port1, this.board, { own: "raft", peer: "ingress" });
+    this.#store = new Channel(this.#channels.store.port1, this.board, { own: "store", peer: "ingress" });
   }
 
   /** Resolves once the listener is bound, the state is open and leadership is announced. */
@@ -127,7 +127,7 @@ export class FakeNode {
     node.#actor = await start(node.#context({ ...baseConfig, ...changes }));
     if (!node.isStarting) node.tellLeadership();
     node.toIngressFromStore({ kind: "generationReady", generation: 1, path: "/memory", overtakenTerm: 0 });
-    node.toIngressFromStore({ kind: "settingsChanged", whole: true, settings: [], appliedIndex: 0 });
+    node.toIngressFromStore({ kind: "metadataChanged", isComplete: true, items: [], appliedIndex: 0 });
     await entered;
     return node;
   }
@@ -137,14 +137,14 @@ export class FakeNode {
     return {
       name: "ingress",
       config,
-      board: this.board,
-      edge: <Received, Sent>(peer: string): Edge<Received, Sent> => {
+      counters: this.board,
+      channel: <Received, Sent>(peer: string): Channel<Received, Sent> => {
         const port = ports[peer];
         if (port === undefined) throw new RangeError(peer);
-        return new Edge<Received, Sent>(port, this.board, { own: "ingress", peer });
+        return new Channel<Received, Sent>(port, this.board, { own: "ingress", peer });
       },
       supervisor: {
-        keep: () => Promise.resolve(),
+        acquire: () => Promise.resolve(),
         release: () => Promise.resolve(),
         listening: (port) => {
           this.port = port;
@@ -178,12 +178,12 @@ export class FakeNode {
   }
 
   /** Marks the state as up to date as of `ageMs` ago. */
-  hearLeader(ageMs = 0): void {
+  markFresh(ageMs = 0): void {
     this.board.set("freshAtMs", Math.floor(monotonicMs() - ageMs));
   }
 
   #onMessage(message: IngressToRaft): void {
-    this.asked.push(message);
+    this.sentToRaft.push(message);
     if (this.onMessage(message)) return;
     switch (message.kind) {
       case "propose":
@@ -198,14 +198,14 @@ export class FakeNode {
         this.leaderId = message.transferee;
         this.term++;
         return this.tellLeadership();
-      case "showConfiguration":
-        return this.toIngress({ kind: "configurationShown", appliedIndex: message.appliedIndex });
+      case "publishConfiguration":
+        return this.toIngress({ kind: "configurationPublished", appliedIndex: message.appliedIndex });
       case "inspect":
         return this.toIngress({
           kind: "inspected",
           inspectId: message.inspectId,
           progress: Object.keys(this.configuration.members).map((id) => {
-            const reached = !this.unreached.has(id);
+            const reached = !this.unreachable.has(id);
             return { id, matchIndex: reached ? 7 : 0, healthy: reached };
           }),
         });
@@ -223,7 +223,7 @@ export class FakeNode {
   }
 
   applyNow(message: Propose): void {
-    const changes: ChangedSetting[] = [];
+    const changes: ChangedMetadataItem[] = [];
     const results = commandsOf(message).map((command): WireResult => {
       const { revision, result, settings } = this.view.apply(command);
       changes.push(...settings);
@@ -234,7 +234,7 @@ export class FakeNode {
     this.board.set("appliedAtUs", Math.round(monotonicMs() * 1000));
     this.board.set("commitIndex", this.#appliedIndex);
     this.board.set("revisionApplied", this.view.revision());
-    if (changes.length > 0) this.toIngressFromStore(changedSettings(changes, this.#appliedIndex));
+    if (changes.length > 0) this.toIngressFromStore(changedMetadataMessage(changes, this.#appliedIndex));
     this.toIngressFromStore({
       kind: "batchApplied",
       appliedIndex: this.#appliedIndex,
@@ -245,12 +245,12 @@ export class FakeNode {
   }
 
   /** Applies a metadata change as if another node had proposed it. */
-  applySetting(change: SettingChange): void {
-    const { settings } = this.view.apply({ origin: 1, sequence: 1, operation: { kind: "setting", ...change } });
+  applyMetadata(change: MetadataChange): void {
+    const { settings } = this.view.apply({ origin: 1, sequence: 1, operation: { kind: "metadata", ...change } });
     this.#appliedIndex++;
-    this.board.set("settingsIndex", this.#appliedIndex);
+    this.board.set("metadataIndex", this.#appliedIndex);
     this.board.set("appliedIndex", this.#appliedIndex);
-    this.toIngressFromStore(changedSettings(settings, this.#appliedIndex));
+    this.toIngressFromStore(changedMetadataMessage(settings, this.#appliedIndex));
   }
 
   /** Like `applyNow`, but without notifying ingress, as when a snapshot brings the change. */
@@ -269,7 +269,7 @@ export class FakeNode {
       members.delete(step.nodeId);
       if (step.kind === "remove") continue;
       members.set(step.nodeId, step.member);
-      const votes = step.member.standing === "voter" && !this.unreached.has(step.nodeId);
+      const votes = step.member.standing === "voter" && !this.unreachable.has(step.nodeId);
       (votes ? voters : learners).push(step.nodeId);
     }
     this.configuration = { ...this.configuration, voters, learners, members: Object.fromEntries(members) };

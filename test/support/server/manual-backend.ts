@@ -4,19 +4,19 @@
  */
 
 import type { IngressRequest, Outcome, ReadinessCheck, Ticket } from "../../../src/actors/ingress/request.ts";
-import { Settings } from "../../../src/actors/ingress/settings.ts";
+import { ClusterMetadata } from "../../../src/actors/ingress/settings.ts";
 import { type HttpOptions, httpDefaults } from "../../../src/server/http/exchange/options.ts";
 import { HttpServer } from "../../../src/server/http/server.ts";
 import type { Backend } from "../../../src/server/service/backend.ts";
 import { type ServiceOptions, serviceDefaults } from "../../../src/server/service/options.ts";
 import { Service } from "../../../src/server/service/service.ts";
 import { MemoryView } from "./memory-view.ts";
-import { presentTls } from "./ways.ts";
+import { currentTls } from "./ways.ts";
 
 /** Holds each request until the test responds to it. */
 export class ManualBackend implements Backend {
   readonly state: MemoryView = new MemoryView();
-  readonly settings: Settings = new Settings();
+  readonly metadata: ClusterMetadata = new ClusterMetadata();
   readonly submitted: { readonly requestId: number; readonly ticket: Ticket; readonly request: IngressRequest }[] = [];
   readonly cancelled: number[] = [];
   onSubmit: () => void = () => undefined;
@@ -46,7 +46,7 @@ export class ManualBackend implements Backend {
     this.onSubmit();
   }
   /** Requests are counted from 1. */
-  answer(requestId: number, outcome: Outcome): void {
+  respond(requestId: number, outcome: Outcome): void {
     this.submitted[requestId - 1]?.ticket.onOutcome(outcome, null);
   }
   cancel(ticket: Ticket): void {
@@ -65,7 +65,7 @@ export class ManualBackend implements Backend {
   isStarted(): boolean {
     return true;
   }
-  isFounding(): boolean {
+  isBootstrapping(): boolean {
     return false;
   }
   hungActors(): ReturnType<Backend["hungActors"]> {
@@ -107,7 +107,7 @@ export const manualOptions: ManualOptions = {
   ...httpDefaults,
   ...serviceDefaults,
   get tls() {
-    return presentTls();
+    return currentTls();
   },
   clusterId: "c1",
   allowedHosts: [],

@@ -11,17 +11,17 @@ import { type AppliedBatch, applyBatch, type MachineEntry } from "../../../src/k
 import type { Result } from "../../../src/kv/result.ts";
 import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { ReadAhead } from "../../../src/kv/rows/read-ahead.ts";
-import type { ChangedSetting } from "../../../src/kv/setting.ts";
-import { type KeyRead, MomentClosedError, type StateMoment, type StateView } from "../../../src/kv/state-view.ts";
-import { levelMax } from "../../../src/storage/format/level.ts";
+import type { ChangedMetadataItem } from "../../../src/kv/setting.ts";
+import { type KeyRead, type ReadView, ReadViewClosedError, type StateView } from "../../../src/kv/state-view.ts";
+import { clusterVersionMax } from "../../../src/storage/format/level.ts";
 import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
-import type { RowMoment } from "../../../src/storage/state/state-storage.ts";
+import type { RowView } from "../../../src/storage/state/state-storage.ts";
 import { MemoryStateStorage } from "../memory-state-storage.ts";
 
 export interface Applied {
   readonly revision: number;
   readonly result: Result;
-  readonly settings: readonly ChangedSetting[];
+  readonly settings: readonly ChangedMetadataItem[];
 }
 
 export class MemoryView implements StateView {
@@ -58,9 +58,9 @@ export class MemoryView implements StateView {
     return this.#view.revision();
   }
 
-  moment(): StateMoment {
+  readView(): ReadView {
     if (this.broken !== undefined) throw this.broken;
-    return this.#view.moment();
+    return this.#view.readView();
   }
 
   close(): Promise<void> {
@@ -73,18 +73,18 @@ export class MemoryView implements StateView {
   }
 
   /** The cluster version, as the state machine sees it. */
-  level: number = levelMax;
+  level: number = clusterVersionMax;
 
   apply(command: Command): Applied {
-    const entry: MachineEntry = { kind: "command", term: 1, time: this.timeMs, level: this.level, command };
-    const { rows, meta, results, settings } = this.#execute(entry);
+    const entry: MachineEntry = { kind: "command", term: 1, time: this.timeMs, clusterVersion: this.level, command };
+    const { rows, meta, results, metadata } = this.#execute(entry);
     void this.#storage.write(rows);
     this.#meta = meta;
     this.#cells.compactedRevision = meta.compactedRevision;
     this.#cells.revisionApplied = meta.revision;
     const own = results[0];
     if (own === undefined) throw new Error("a command has a result");
-    return { revision: own.revision, result: own.result, settings };
+    return { revision: own.revision, result: own.result, settings: metadata };
   }
 
   #execute(entry: MachineEntry & { readonly kind: "command" }): AppliedBatch {
@@ -103,21 +103,21 @@ export class MemoryView implements StateView {
     }
   }
 
-  #openMoment(): RowMoment {
-    const moment = this.#storage.moment();
+  #openMoment(): RowView {
+    const moment = this.#storage.view();
     this.openMoments++;
     return {
       get: (key) => moment.get(key),
       scan: (scan) => {
         if (this.replacedScans > 0) {
           this.replacedScans--;
-          throw new MomentClosedError();
+          throw new ReadViewClosedError();
         }
         const generation = this.#generation;
         const cursor = moment.scan(scan);
         return {
           next: async (rowsMax) => {
-            if (generation !== this.#generation) throw new MomentClosedError();
+            if (generation !== this.#generation) throw new ReadViewClosedError();
             return cursor.next(rowsMax);
           },
           close: () => cursor.close(),

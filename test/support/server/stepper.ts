@@ -28,7 +28,7 @@ export const limits: IngressLimits = {
   proposedBytesMax: 1000,
   queuedMsMax: 60_000,
   slabBytesMax: 500,
-  gathering: { writersMin: 100, share: 1, commandsMax: 100, bytesMax: 1000, behindMsMax: 10, returnMsMax: 2 },
+  groupCommit: { writersMin: 100, share: 1, commandsMax: 100, bytesMax: 1000, behindMsMax: 10, returnMsMax: 2 },
   leaseReads: false,
   peersAwaited: 0,
 };
@@ -45,13 +45,13 @@ export class Stepper {
     this.ingress = createIngress({ ...limits, ...changes });
   }
 
-  turn(...inputs: readonly IngressInput[]): Effects {
-    return this.ingress.turn(inputs, { nowMs: this.nowMs, appliedIndex: 0, revision: 0 });
+  step(...inputs: readonly IngressInput[]): Effects {
+    return this.ingress.step(inputs, { nowMs: this.nowMs, appliedIndex: 0, revision: 0 });
   }
 
   /** Ready to serve: a leader in `term`, the state open. */
   lead(term = 1, leaderId: string | null = "n1"): Effects {
-    return this.turn({ kind: "viewOpened", generation: 1 }, raft(leadership(term, leaderId)));
+    return this.step({ kind: "viewOpened", generation: 1 }, raft(leadership(term, leaderId)));
   }
 
   ask(request: IngressRequest, timeoutMs = 1000): IngressInput {
@@ -84,7 +84,7 @@ export class Stepper {
 
   tickAt(nowMs: number): Effects {
     this.nowMs = nowMs;
-    return this.turn({ kind: "tick" });
+    return this.step({ kind: "tick" });
   }
 }
 
@@ -132,8 +132,8 @@ export function sequencesOf(propose: Propose | undefined): number[] {
 }
 
 /** `requestId code` for each error, `requestId kind` for each other response. */
-export function answersOf(effects: Effects): string[] {
-  return effects.answers.map(({ ticket, outcome }) =>
+export function responsesOf(effects: Effects): string[] {
+  return effects.responses.map(({ ticket, outcome }) =>
     outcome.kind === "refused" ? `${numberOf(ticket)} ${outcome.code}` : `${numberOf(ticket)} ${outcome.kind}`,
   );
 }
@@ -141,4 +141,4 @@ export function answersOf(effects: Effects): string[] {
 export const accepted = (proposalId: number, term: number): IngressInput =>
   raft({ kind: "proposalAccepted", proposalId, term });
 export const noLeader = (proposalId: number): IngressInput =>
-  raft({ kind: "proposalRefused", proposalId, reason: "noLeader" });
+  raft({ kind: "proposalRejected", proposalId, reason: "noLeader" });

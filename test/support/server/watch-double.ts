@@ -7,11 +7,11 @@
 import { afterRevision } from "../../../src/kv/rows/keys.ts";
 import type { KeyRecord } from "../../../src/kv/rows/record.ts";
 import {
-  type ChangesAsk,
+  type ChangesQuery,
   type ChangesRead,
   type KeyChange,
-  MomentClosedError,
-  type StateMoment,
+  type ReadView,
+  ReadViewClosedError,
   type StateView,
 } from "../../../src/kv/state-view.ts";
 import { isInRange } from "../../../src/kv/transaction.ts";
@@ -70,29 +70,29 @@ export class HistoryDouble {
   }
 
   #view(): StateView {
-    const view = { revision: () => this.revision, moment: () => this.#moment() };
+    const view = { revision: () => this.revision, readView: () => this.#moment() };
     return view as Partial<StateView> as StateView;
   }
 
-  #moment(): StateMoment {
+  #moment(): ReadView {
     const { revision, compactedRevision } = this;
     const generation = this.#generation;
     const moment = {
       revision,
       compactedRevision,
       historyFrom: this.historyFrom ?? compactedRevision,
-      changes: async (ask: ChangesAsk): Promise<ChangesRead> => {
+      changes: async (ask: ChangesQuery): Promise<ChangesRead> => {
         this.reads++;
         await this.gate;
-        if (generation !== this.#generation) throw new MomentClosedError();
+        if (generation !== this.#generation) throw new ReadViewClosedError();
         return this.#read(ask, revision);
       },
       close: async () => undefined,
     };
-    return moment as Partial<StateMoment> as StateMoment;
+    return moment as Partial<ReadView> as ReadView;
   }
 
-  #read({ after, ranges, isWanted, bytesMax }: ChangesAsk, revision: number): ChangesRead {
+  #read({ after, ranges, isWanted, bytesMax }: ChangesQuery, revision: number): ChangesRead {
     const above = this.changes.filter((change) => isAbove(change, after) && change.revision <= revision);
     const isAsked = ({ key }: KeyChange): boolean =>
       (ranges?.some((range) => isInRange(key, range)) ?? true) && (isWanted?.(key) ?? true);

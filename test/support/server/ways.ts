@@ -9,33 +9,33 @@ import { connect as connectPlain, type Socket } from "node:net";
 import { connect as connectSecure } from "node:tls";
 import { after, before, describe } from "mocha";
 import type { PortTls } from "../../../src/base/tls/mode.ts";
-import { makeAuthority, makeNodeCertificate } from "../certificates.ts";
+import { makeCa, makeNodeCertificate } from "../certificates.ts";
 
-const authority = makeAuthority();
+const authority = makeCa();
 const { cert, key } = makeNodeCertificate(authority, "n1");
 const credentials = { cert, key };
 
-interface Way {
-  readonly words: string;
+interface ConnectionMode {
+  readonly titleSuffix: string;
   readonly tls: PortTls;
   /** Whether clients speak TLS. */
   readonly isSecure: boolean;
 }
 
-const plain: Way = { words: "", tls: { mode: "off" }, isSecure: false };
+const plain: ConnectionMode = { titleSuffix: "", tls: { mode: "off" }, isSecure: false };
 
-const ways: readonly Way[] = [
+const connectionModes: readonly ConnectionMode[] = [
   plain,
-  { words: ", over TLS", tls: { mode: "required", credentials }, isSecure: true },
-  { words: ", beside TLS", tls: { mode: "both", credentials }, isSecure: false },
+  { titleSuffix: ", over TLS", tls: { mode: "required", credentials }, isSecure: true },
+  { titleSuffix: ", beside TLS", tls: { mode: "both", credentials }, isSecure: false },
 ];
 
 let present = plain;
 
 /** Like `describe`, once for each connection mode. */
-export function describeEachWay(title: string, define: (way: Way) => void): void {
-  for (const way of ways) {
-    describe(title + way.words, () => {
+export function describeEachMode(title: string, define: (way: ConnectionMode) => void): void {
+  for (const way of connectionModes) {
+    describe(title + way.titleSuffix, () => {
       before(() => {
         present = way;
       });
@@ -48,7 +48,7 @@ export function describeEachWay(title: string, define: (way: Way) => void): void
 }
 
 /** The TLS configuration for servers started in the current mode. */
-export function presentTls(): PortTls {
+export function currentTls(): PortTls {
   return present.tls;
 }
 

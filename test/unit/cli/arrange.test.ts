@@ -37,7 +37,7 @@ const arranged: readonly (readonly [typed: string, args: string, command?: strin
   ["watch -- -key -- cat", "watch -- -key", "cat"],
 ];
 
-const refused: readonly (readonly [typed: string, says: RegExp])[] = [
+const rejected: readonly (readonly [typed: string, says: RegExp])[] = [
   ["gte a", /^unknown command 'gte'; did you mean balsa get\?$/],
   ["set a b", /here that is balsa put <key> \[value\]$/],
   ["kv get a", /here that is balsa get, put, del or keys, without kv$/],
@@ -63,7 +63,7 @@ describe("the order of arguments", () => {
     });
   }
 
-  for (const [typed, says] of refused) {
+  for (const [typed, says] of rejected) {
     it(`rejects balsa ${typed} with a hint`, () => {
       expect(() => arrange(makeProgram({ code: 0 }), words(typed))).to.throw(UsageError, says);
     });

@@ -19,7 +19,7 @@ function endpointsIn(content: string | Uint8Array): readonly string[] {
   return readSettings(clientSettings, { config }).list("endpoints");
 }
 
-function refusalOf(content: string | Uint8Array): string {
+function errorOf(content: string | Uint8Array): string {
   try {
     endpointsIn(content);
   } catch (error) {
@@ -50,16 +50,14 @@ describe("a config file", () => {
   }
 
   it("is rejected when it sets a name twice, is no JSON or no text", () => {
-    expect(refusalOf('{\r\n"endpoints": "http://a",\r\n"endpoints": "http://b"\r\n}')).to.equal(
+    expect(errorOf('{\r\n"endpoints": "http://a",\r\n"endpoints": "http://b"\r\n}')).to.equal(
       '"endpoints" is set twice, again on line 3',
     );
-    expect(refusalOf('{\n  "endpoints": "http://a",\n}')).to.match(
-      /^not JSON: line 2, column 26: a comma stands before/,
-    );
-    expect(refusalOf(Buffer.from('{"endpoints": "http://\xe9"}', "latin1"))).to.match(
+    expect(errorOf('{\n  "endpoints": "http://a",\n}')).to.match(/^not JSON: line 2, column 26: a comma stands before/);
+    expect(errorOf(Buffer.from('{"endpoints": "http://\xe9"}', "latin1"))).to.match(
       /^line 1, column 23: the byte 0xe9/,
     );
-    expect(refusalOf("[]")).to.match(/^not a JSON object/);
+    expect(errorOf("[]")).to.match(/^not a JSON object/);
   });
 });
 

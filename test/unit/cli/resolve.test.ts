@@ -18,10 +18,10 @@ import {
 const port: Setting = { name: "http-port", type: "count", default: 1, help: "" };
 const size: Setting = { name: "history-bytes", type: "bytes", help: "" };
 const hosts: Setting = { name: "allowed-host", type: "list", help: "" };
-const loud: Setting = { name: "insecure", type: "boolean", help: "" };
-const mood: Setting = { name: "log-format", type: "string", choices: ["a", "b"], help: "" };
-const patience: Setting = { name: "slow-request", type: "duration", help: "" };
-const table = [port, size, hosts, loud, mood, patience];
+const insecure: Setting = { name: "insecure", type: "boolean", help: "" };
+const format: Setting = { name: "log-format", type: "string", choices: ["a", "b"], help: "" };
+const slowRequest: Setting = { name: "slow-request", type: "duration", help: "" };
+const table = [port, size, hosts, insecure, format, slowRequest];
 
 interface Given {
   readonly flags?: Sources["flags"];
@@ -79,7 +79,7 @@ describe("settings", () => {
   });
 
   it("reject a value of the wrong type, and name its source", () => {
-    const refused: readonly [Given, string][] = [
+    const rejected: readonly [Given, string][] = [
       [{ flags: { httpPort: "x" } }, "--http-port"],
       [{ flags: { httpPort: "-1" } }, "--http-port"],
       [{ flags: { httpPort: "1.5" } }, "--http-port"],
@@ -91,7 +91,7 @@ describe("settings", () => {
       [{ flags: { slowRequest: "5" } }, "--slow-request"],
       [{ file: { "slow-request": 1000 } }, "as 500ms, 1s, 2m, 6h or 1d, or 0"],
     ];
-    for (const [given, where] of refused) expect(() => resolve(given), where).to.throw(UsageError, where);
+    for (const [given, where] of rejected) expect(() => resolve(given), where).to.throw(UsageError, where);
   });
 
   it("read durations with their unit, and zero without one", () => {
@@ -151,9 +151,9 @@ describe("settings", () => {
   it("show their default as it would be typed", () => {
     expect(defaultTextOf({ ...size, default: 1024 * 1024 })).to.equal("1MiB");
     expect(defaultTextOf({ ...size, default: 1025 })).to.equal("1025");
-    expect(defaultTextOf({ ...patience, default: 1500 })).to.equal("1500ms");
-    expect(defaultTextOf({ ...patience, default: 0 })).to.equal("0");
+    expect(defaultTextOf({ ...slowRequest, default: 1500 })).to.equal("1500ms");
+    expect(defaultTextOf({ ...slowRequest, default: 0 })).to.equal("0");
     expect(defaultTextOf({ ...hosts, default: ["a", "b"] })).to.equal("a,b");
-    expect(defaultTextOf(loud)).to.equal("");
+    expect(defaultTextOf(insecure)).to.equal("");
   });
 });

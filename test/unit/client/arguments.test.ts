@@ -8,7 +8,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
-import { answerJson, type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
+import { type FakeNode, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { warningsDuring } from "../../support/warnings.ts";
 
 /** The client as plain JavaScript sees it: every method accepts anything. */
@@ -22,9 +22,9 @@ let members: Untyped;
 
 before(async () => {
   node = await startFakeNode(({ method, path }, response) => {
-    if (path.startsWith("/keys") && method === "GET") answerJson(response, 200, { revision: 4, items: [] });
-    else if (path.startsWith("/txn")) answerJson(response, 200, { succeeded: true, revision: 4, results: [] });
-    else if (path === "/lease") answerJson(response, 201, { id: "7", ttlMs: 30_000 });
+    if (path.startsWith("/keys") && method === "GET") respondJson(response, 200, { revision: 4, items: [] });
+    else if (path.startsWith("/txn")) respondJson(response, 200, { succeeded: true, revision: 4, results: [] });
+    else if (path === "/lease") respondJson(response, 201, { id: "7", ttlMs: 30_000 });
     else response.writeHead(method === "GET" ? 200 : 204, { etag: '"3"', "balsa-revision": "4" }).end();
   });
   client = new BalsaClient({ endpoints: [node.endpoint], timeoutMs: 2_000 });
@@ -126,16 +126,16 @@ const mistakes: readonly Mistake[] = [
 describe("a call with a mistake", () => {
   for (const [call, args, message] of mistakes) {
     it(`is rejected before anything is sent: ${message.source}`, async () => {
-      const asked = node.asked.length;
-      const refused = await outcomeOf(plain[call]?.(...args));
-      expect(refused).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
-      expect((refused as BalsaError).message).to.match(message);
-      expect(node.asked.length).to.equal(asked);
+      const asked = node.requests.length;
+      const rejected = await outcomeOf(plain[call]?.(...args));
+      expect(rejected).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+      expect((rejected as BalsaError).message).to.match(message);
+      expect(node.requests.length).to.equal(asked);
     });
   }
 
   it("is rejected before anything is sent, with a warning for each field of an etcd transaction", async () => {
-    const asked = node.asked.length;
+    const asked = node.requests.length;
     const warnings = await warningsDuring(async () => {
       const error = await outcomeOf(plain["txn"]?.({ compare: [], success: [{ put: { key: "a", value: "1" } }] }));
       expect(error).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
@@ -145,20 +145,20 @@ describe("a call with a mistake", () => {
       "BalsaWarning: the transaction does not take compare",
       "BalsaWarning: the transaction does not take success",
     ]);
-    expect(node.asked.length).to.equal(asked);
+    expect(node.requests.length).to.equal(asked);
   });
 
   it("is a RangeError for an invalid duration, and names the call", async () => {
-    const refused = await outcomeOf(plain["put"]?.("visits", "5", { timeoutMs: "5s" }));
-    expect(refused).to.be.instanceOf(RangeError).and.include({
+    const rejected = await outcomeOf(plain["put"]?.("visits", "5", { timeoutMs: "5s" }));
+    expect(rejected).to.be.instanceOf(RangeError).and.include({
       code: "BAD_REQUEST",
       message: 'put("visits"): timeoutMs is "5s", and takes milliseconds from 1 to 60000',
     });
   });
 
   it("is rejected in leases and members too", async () => {
-    const asked = node.asked.length;
-    const refusals = [
+    const asked = node.requests.length;
+    const rejections = [
       leases["grant"]?.(30),
       leases["grant"]?.(undefined),
       leases["hold"]?.("30"),
@@ -166,8 +166,8 @@ describe("a call with a mistake", () => {
       members["remove"]?.(""),
       members["promote"]?.(undefined),
     ];
-    for (const refusal of refusals) expect(await outcomeOf(refusal)).to.include({ code: "BAD_REQUEST" });
-    expect(node.asked.length).to.equal(asked);
+    for (const refusal of rejections) expect(await outcomeOf(refusal)).to.include({ code: "BAD_REQUEST" });
+    expect(node.requests.length).to.equal(asked);
   });
 
   it("of the constructor is a RangeError with a code", () => {
@@ -203,11 +203,11 @@ describe("a call with a harmless mistake", () => {
   });
 
   it("is served as usual when its numbers are strings, or a listed item is passed in", async () => {
-    const from = node.asked.length;
+    const from = node.requests.length;
     await plain["put"]?.("k", "v", { ttlMs: "30000", condition: { modRevision: "7" }, idempotencyKey: 12 });
     const item = { key: "k", value: "v", createRevision: 1, modRevision: 3, version: 2, lease: "4" };
     await plain["txn"]?.({ then: [{ put: item }, { delete: { ...item, key: "l" } }] });
-    const [put, txn] = node.asked.slice(from);
+    const [put, txn] = node.requests.slice(from);
     expect(put).to.include({ path: "/key/k?ttl=30000ms" });
     expect(put?.headers).to.include({ "if-match": '"7"', "idempotency-key": "12" });
     expect(JSON.parse(Buffer.from(txn?.body ?? "").toString())).to.deep.equal({
@@ -225,11 +225,11 @@ describe("a call with a harmless mistake", () => {
   });
 
   it("accepts a ttl as a string wherever it accepts one", async () => {
-    const from = node.asked.length;
+    const from = node.requests.length;
     await client.put("k", "v", { ttl: "30s" });
     await client.txn({ then: [{ put: { key: "k", value: "v", ttl: "2m" } }] });
     await client.leases.grant("1h");
-    const [put, txn, grant] = node.asked.slice(from);
+    const [put, txn, grant] = node.requests.slice(from);
     expect(put?.path).to.equal("/key/k?ttl=30000ms");
     expect(Buffer.from(txn?.body ?? "").toString()).to.contain('"ttl":"120000ms"');
     expect(Buffer.from(grant?.body ?? "").toString()).to.equal('{"ttl":"3600000ms"}');

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaClient, type ClientOptions } from "../../../src/client/balsa-client.ts";
 import { keyPath } from "../../../src/client/support/bytes.ts";
-import { answerJson, type FakeNode, problem, type Respond, startFakeNode } from "../../support/client/fake-node.ts";
+import { type FakeNode, problem, type Respond, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 
 const open: { close(): unknown }[] = [];
 
@@ -40,8 +40,8 @@ describe("BalsaClient", () => {
     const found = await clientOf([fake.endpoint]).get("a", { level: "stale", minRevision: 4 });
     expect(Uint8Array.from(found?.value ?? [])).to.deep.equal(bytes);
     expect(found).to.include({ modRevision: 3, revision: 5 });
-    expect(fake.asked[0]).to.include({ method: "GET", path: "/key/a?level=stale" });
-    expect(fake.asked[0]?.headers["balsa-min-revision"]).to.equal("4");
+    expect(fake.requests[0]).to.include({ method: "GET", path: "/key/a?level=stale" });
+    expect(fake.requests[0]?.headers["balsa-min-revision"]).to.equal("4");
   });
 
   it("returns undefined for a key that does not exist", async () => {
@@ -53,8 +53,8 @@ describe("BalsaClient", () => {
     const fake = await node(acceptPut);
     const result = await clientOf([fake.endpoint]).put("a/b", Uint8Array.from([1, 0, 2]));
     expect(result).to.deep.equal({ modRevision: 7, revision: 9 });
-    expect([...(fake.asked[0]?.body ?? [])]).to.deep.equal([1, 0, 2]);
-    expect(fake.asked[0]?.headers["balsa-timeout"]).to.match(/^\d+ms$/);
+    expect([...(fake.requests[0]?.body ?? [])]).to.deep.equal([1, 0, 2]);
+    expect(fake.requests[0]?.headers["balsa-timeout"]).to.match(/^\d+ms$/);
   });
 
   it("deletes and says how many", async () => {
@@ -69,7 +69,7 @@ describe("BalsaClient", () => {
     expect(keyPath(Uint8Array.from([0, 255, 0x25]))).to.equal("/key/%00%FF%25");
     const fake = await node(acceptPut);
     await clientOf([fake.endpoint]).put("..", "x");
-    expect(fake.asked[0]?.path).to.equal("/key/%2E%2E");
+    expect(fake.requests[0]?.path).to.equal("/key/%2E%2E");
   });
 
   it("requests the configured freshness, and never less than it has seen in a session", async () => {
@@ -82,21 +82,21 @@ describe("BalsaClient", () => {
     await client.get("a", { minRevision: 7 });
     await client.get("a", { revision: 2 });
     expect(client.revision).to.equal(5);
-    expect(fake.asked.map(({ headers }) => headers["balsa-min-revision"])).to.deep.equal([
+    expect(fake.requests.map(({ headers }) => headers["balsa-min-revision"])).to.deep.equal([
       undefined,
       "5",
       "7",
       undefined,
     ]);
-    expect(fake.asked[0]?.path).to.equal("/key/a?level=stale&max-age=200ms");
-    expect(fake.asked[3]?.path).to.equal("/key/a?level=linearizable&revision=2");
+    expect(fake.requests[0]?.path).to.equal("/key/a?level=stale&max-age=200ms");
+    expect(fake.requests[3]?.path).to.equal("/key/a?level=linearizable&revision=2");
   });
 
   it("reads a key with its complete record, even when its bytes are not UTF-8", async () => {
     const item = { keyBase64: "/w==", value: "é", createRevision: 2, modRevision: 3, version: 2, lease: "12" };
-    const fake = await node((_, response) => answerJson(response, 200, item));
+    const fake = await node((_, response) => respondJson(response, 200, item));
     const found = await clientOf([fake.endpoint]).getItem(Uint8Array.from([255]));
-    expect(fake.asked[0]?.headers.accept).to.equal("application/json");
+    expect(fake.requests[0]?.headers.accept).to.equal("application/json");
     expect([...(found?.key ?? [])]).to.deep.equal([255]);
     expect(Buffer.from(found?.value ?? "").toString()).to.equal("é");
     expect(found).to.include({ createRevision: 2, modRevision: 3, version: 2, lease: "12" });
@@ -110,25 +110,25 @@ describe("BalsaClient", () => {
     expect(await client.put("a", "1", { condition: "absent", ttlMs: 1500 })).to.include({ lease: "4" });
     await client.put("a", "1", { condition: { modRevision: 7 }, lease: "4" });
     await client.put("a", "1", { condition: "present" });
-    expect(fake.asked.map(({ path }) => path)).to.deep.equal(["/key/a?ttl=1500ms", "/key/a?lease=4", "/key/a"]);
-    expect(fake.asked.map(({ headers }) => headers["if-match"] ?? headers["if-none-match"])).to.deep.equal([
+    expect(fake.requests.map(({ path }) => path)).to.deep.equal(["/key/a?ttl=1500ms", "/key/a?lease=4", "/key/a"]);
+    expect(fake.requests.map(({ headers }) => headers["if-match"] ?? headers["if-none-match"])).to.deep.equal([
       "*",
       '"7"',
       "*",
     ]);
-    expect(fake.asked[0]?.headers["if-none-match"]).to.equal("*");
+    expect(fake.requests[0]?.headers["if-none-match"]).to.equal("*");
   });
 
   it("puts many, deletes ranges and compacts", async () => {
     const fake = await node(({ path }, response) =>
-      answerJson(response, 200, path === "/compact" ? { compactedRevision: 4 } : { deleted: 2, revision: 6 }),
+      respondJson(response, 200, path === "/compact" ? { compactedRevision: 4 } : { deleted: 2, revision: 6 }),
     );
     const client = clientOf([fake.endpoint]);
     expect(await client.putAll({ a: "1", __proto__x: "2" })).to.deep.equal({ revision: 6 });
     expect(await client.deleteRange({ prefix: "a b/" })).to.deep.equal({ deleted: 2, revision: 6 });
     await client.deleteRange({ start: "a", end: Uint8Array.from([255]) });
     expect(await client.compact(4)).to.deep.equal({ compactedRevision: 4 });
-    expect(fake.asked.map(({ method, path, body }) => [method, path, Buffer.from(body).toString()])).to.deep.equal([
+    expect(fake.requests.map(({ method, path, body }) => [method, path, Buffer.from(body).toString()])).to.deep.equal([
       ["POST", "/key", '{"a":"1","__proto__x":"2"}'],
       ["DELETE", "/keys?prefix=a%20b%2F", ""],
       ["DELETE", "/keys?start=a&endBase64=%2Fw%3D%3D", ""],

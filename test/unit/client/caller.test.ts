@@ -40,23 +40,23 @@ const acceptPut: Respond = (_, response) => {
 const acceptGet: Respond = (_, response) => {
   response.writeHead(200, { etag: '"3"', "balsa-revision": "5" }).end("x");
 };
-const breakOff: Respond = (_, response) => response.destroy();
-const refuse =
+const disconnect: Respond = (_, response) => response.destroy();
+const rejectWith =
   (status: number, code: string, outcome: string): Respond =>
   (_, response) =>
     problem(response, status, code, outcome);
 
 /** Handles each request with the next handler in the list, and all later ones with the last. */
-function inTurn(...responds: readonly Respond[]): Respond {
+function inSequence(...responds: readonly Respond[]): Respond {
   let at = 0;
   return (asked, response) => responds[Math.min(at++, responds.length - 1)]?.(asked, response);
 }
 
-function keysOf({ asked }: FakeNode): unknown[] {
-  return asked.map(({ headers }) => headers["idempotency-key"]);
+function keysOf({ requests }: FakeNode): unknown[] {
+  return requests.map(({ headers }) => headers["idempotency-key"]);
 }
 
-const passing = [
+const transientErrors = [
   [503, "NO_LEADER", "not-applied"],
   [503, "OVERLOADED", "not-applied"],
   [503, "SHUTTING_DOWN", "not-applied"],
@@ -74,22 +74,22 @@ describe("a call of the client", () => {
     const client = clientOf([await unusedEndpoint(), fake.endpoint]);
     await client.put("a", "1");
     await client.put("b", "2");
-    expect(fake.asked).to.have.length(2);
+    expect(fake.requests).to.have.length(2);
   });
 
   it("goes through the endpoints again until one has started", async () => {
     const fake = await node(
-      inTurn(refuse(503, "NO_LEADER", "not-applied"), refuse(503, "NO_LEADER", "not-applied"), acceptPut),
+      inSequence(rejectWith(503, "NO_LEADER", "not-applied"), rejectWith(503, "NO_LEADER", "not-applied"), acceptPut),
     );
     await clientOf([fake.endpoint]).put("a", "1");
-    expect(fake.asked).to.have.length(3);
+    expect(fake.requests).to.have.length(3);
   });
 
   it("fails after the maximum number of rounds", async () => {
-    const fake = await node(refuse(503, "NO_LEADER", "not-applied"));
+    const fake = await node(rejectWith(503, "NO_LEADER", "not-applied"));
     const error = await errorFrom(clientOf([fake.endpoint], { roundsMax: 2 }).put("a", "1"));
     expect(error).to.include({ code: "NO_LEADER", outcome: "not-applied" });
-    expect(fake.asked).to.have.length(2);
+    expect(fake.requests).to.have.length(2);
   });
 
   it("reports that no node is reachable, and that nothing was applied", async () => {
@@ -111,10 +111,10 @@ describe("a call of the client", () => {
     const reason = new Error("enough");
     const early = await client.get("a", { signal: AbortSignal.abort(reason) }).catch((cause: unknown) => cause);
     expect(early).to.equal(reason);
-    expect(silent.asked).to.have.length(0);
+    expect(silent.requests).to.have.length(0);
     const ending = new AbortController();
     const late = client.get("a", { signal: ending.signal }).catch((cause: unknown) => cause);
-    await untilTrue("a request", () => silent.asked.length > 0);
+    await untilTrue("a request", () => silent.requests.length > 0);
     ending.abort(reason);
     expect(await late).to.equal(reason);
   });
@@ -134,7 +134,7 @@ describe("a call of the client", () => {
       response.writeHead(307, { location: `${leader.endpoint}${path}` }).end();
     });
     await clientOf([follower.endpoint, leader.endpoint]).put("..", "1");
-    expect(leader.asked[0]?.path).to.equal("/key/%2E%2E");
+    expect(leader.requests[0]?.path).to.equal("/key/%2E%2E");
   });
 
   it("follows no redirect to a host that it was not given", async () => {
@@ -144,21 +144,21 @@ describe("a call of the client", () => {
     });
     const error = await errorFrom(clientOf([follower.endpoint]).put("a", "secret"));
     expect(error.message).to.contain("none of the endpoints");
-    expect(stranger.asked).to.have.length(0);
+    expect(stranger.requests).to.have.length(0);
   });
 });
 
 describe("a read of the client", () => {
-  for (const [status, code, outcome] of [...passing, [503, "TOO_STALE", "not-applied"] as const]) {
+  for (const [status, code, outcome] of [...transientErrors, [503, "TOO_STALE", "not-applied"] as const]) {
     it(`is retried on the next node after ${code}`, async () => {
-      const first = await node(refuse(status, code, outcome));
+      const first = await node(rejectWith(status, code, outcome));
       const fake = await node(acceptGet);
       expect((await clientOf([first.endpoint, fake.endpoint]).get("a"))?.revision).to.equal(5);
     });
   }
 
   it("is retried on the next node when its connection breaks or the node stays silent", async () => {
-    for (const respond of [breakOff, () => undefined]) {
+    for (const respond of [disconnect, () => undefined]) {
       const first = await node(respond);
       const fake = await node(acceptGet);
       expect((await clientOf([first.endpoint, fake.endpoint]).get("a"))?.revision).to.equal(5);
@@ -166,16 +166,16 @@ describe("a read of the client", () => {
   });
 
   it("is not retried after a permanent error", async () => {
-    const fake = await node(refuse(400, "BAD_REQUEST", "not-applied"));
+    const fake = await node(rejectWith(400, "BAD_REQUEST", "not-applied"));
     expect(await errorFrom(clientOf([fake.endpoint]).get("a"))).to.include({ code: "BAD_REQUEST" });
-    expect(fake.asked).to.have.length(1);
+    expect(fake.requests).to.have.length(1);
   });
 });
 
 describe("a write of the client", () => {
-  for (const [status, code, outcome] of passing) {
+  for (const [status, code, outcome] of transientErrors) {
     it(`is sent again after ${code}, and applied once`, async () => {
-      const first = await node(refuse(status, code, outcome));
+      const first = await node(rejectWith(status, code, outcome));
       const fake = await node(acceptPut);
       expect((await clientOf([first.endpoint, fake.endpoint]).put("a", "1")).revision).to.equal(9);
       // A cluster without capacity for idempotency keys still accepts the write.
@@ -197,32 +197,36 @@ describe("a write of the client", () => {
   });
 
   it("is sent again under one key when its connection breaks after it was sent", async () => {
-    const breaking = await node(inTurn(breakOff, acceptPut));
+    const breaking = await node(inSequence(disconnect, acceptPut));
     await clientOf([breaking.endpoint]).put("a", "1");
     const [first, second] = keysOf(breaking);
-    expect(breaking.asked).to.have.length(2);
+    expect(breaking.requests).to.have.length(2);
     expect(second).to.equal(first);
   });
 
   it("keeps a caller's key, even when the cluster has no capacity for keys", async () => {
-    const fake = await node(inTurn(refuse(503, "OVERLOADED", "not-applied"), acceptPut));
+    const fake = await node(inSequence(rejectWith(503, "OVERLOADED", "not-applied"), acceptPut));
     await clientOf([fake.endpoint], { repeatWrites: false }).put("a", "1", { idempotencyKey: "mine" });
     expect(keysOf(fake)).to.deep.equal(["mine", "mine"]);
   });
 
   it("is never sent again without a key once its outcome is unknown", async () => {
-    for (const respond of [refuse(503, "LEADERSHIP_LOST", "unknown"), refuse(503, "NO_LEADER", "unknown"), breakOff]) {
+    for (const respond of [
+      rejectWith(503, "LEADERSHIP_LOST", "unknown"),
+      rejectWith(503, "NO_LEADER", "unknown"),
+      disconnect,
+    ]) {
       const uncertain = await node(respond);
       const fake = await node(acceptPut);
       const client = clientOf([uncertain.endpoint, fake.endpoint], { repeatWrites: false });
       expect(await errorFrom(client.put("a", "1"))).to.include({ outcome: "unknown" });
-      expect(fake.asked).to.have.length(0);
+      expect(fake.requests).to.have.length(0);
       expect(keysOf(uncertain)).to.deep.equal([undefined]);
     }
   });
 
   it("keeps its key when the cluster has no capacity for it after an attempt in doubt", async () => {
-    const fake = await node(inTurn(breakOff, refuse(503, "OVERLOADED", "not-applied"), acceptPut));
+    const fake = await node(inSequence(disconnect, rejectWith(503, "OVERLOADED", "not-applied"), acceptPut));
     await clientOf([fake.endpoint]).put("a", "1");
     const keys = keysOf(fake);
     expect(keys).to.have.length(3);
@@ -230,23 +234,23 @@ describe("a write of the client", () => {
   });
 
   it("without a key is retried when it certainly was not applied", async () => {
-    const refusing = await node(refuse(503, "NO_LEADER", "not-applied"));
+    const rejecting = await node(rejectWith(503, "NO_LEADER", "not-applied"));
     const fake = await node(acceptPut);
-    const client = clientOf([refusing.endpoint, fake.endpoint], { repeatWrites: false });
+    const client = clientOf([rejecting.endpoint, fake.endpoint], { repeatWrites: false });
     expect((await client.put("a", "1")).revision).to.equal(9);
   });
 
   it("is unknown when one attempt is, whatever the other attempts returned", async () => {
-    const fake = await node(inTurn(breakOff, refuse(503, "NO_LEADER", "not-applied")));
+    const fake = await node(inSequence(disconnect, rejectWith(503, "NO_LEADER", "not-applied")));
     const error = await errorFrom(clientOf([fake.endpoint], { timeoutMs: 300 }).put("a", "1"));
     expect(error).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
-    const refusing = await node(inTurn(breakOff, refuse(507, "STORAGE_FULL", "not-applied")));
-    const full = await errorFrom(clientOf([refusing.endpoint]).put("a", "1"));
+    const rejecting = await node(inSequence(disconnect, rejectWith(507, "STORAGE_FULL", "not-applied")));
+    const full = await errorFrom(clientOf([rejecting.endpoint]).put("a", "1"));
     expect(full).to.include({ code: "STORAGE_FULL", outcome: "unknown" });
   });
 
   it("is settled by the outcome that is remembered under its key", async () => {
-    const fake = await node(inTurn(breakOff, refuse(412, "PRECONDITION_FAILED", "not-applied")));
+    const fake = await node(inSequence(disconnect, rejectWith(412, "PRECONDITION_FAILED", "not-applied")));
     const error = await errorFrom(clientOf([fake.endpoint]).put("a", "1", { condition: "absent" }));
     expect(error).to.include({ code: "PRECONDITION_FAILED", outcome: "not-applied" });
   });
@@ -289,7 +293,7 @@ describe("a write of the client", () => {
   });
 
   it("that changes members is sent once, without a key", async () => {
-    const fake = await node(breakOff);
+    const fake = await node(disconnect);
     const error = await errorFrom(clientOf([fake.endpoint]).members.remove("n1"));
     expect(error).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
     expect(keysOf(fake)).to.deep.equal([undefined]);

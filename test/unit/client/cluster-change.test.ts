@@ -9,11 +9,11 @@ import { afterEach, describe, it } from "mocha";
 import { BalsaClient, type ClientOptions } from "../../../src/client/balsa-client.ts";
 import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts";
 import {
-  type Asked,
-  answerJson,
   type FakeNode,
   problem,
+  type RecordedRequest,
   type Respond,
+  respondJson,
   startFakeNode,
 } from "../../support/client/fake-node.ts";
 import { failureOf, untilTrue } from "../../support/until.ts";
@@ -24,8 +24,8 @@ function respondWithValue(response: ServerResponse, revision: number): void {
   response.writeHead(200, { etag: '"1"', "balsa-revision": String(revision) }).end("1");
 }
 
-function idsOf({ asked }: FakeNode): readonly unknown[] {
-  return asked.map(({ headers }) => headers["balsa-cluster-id"]);
+function idsOf({ requests }: FakeNode): readonly unknown[] {
+  return requests.map(({ headers }) => headers["balsa-cluster-id"]);
 }
 
 describe("a client whose cluster changes", () => {
@@ -82,9 +82,9 @@ describe("a client whose cluster changes", () => {
 
   it("is not reverted by a response that was in flight during the change", async () => {
     let late: ServerResponse | undefined;
-    const respond = ({ path }: Asked, response: ServerResponse): void => {
+    const respond = ({ path }: RecordedRequest, response: ServerResponse): void => {
       if (path.startsWith("/key/late")) late = response;
-      else if (path === "/lease") answerJson(response, 201, { id: "1", ttlMs: 60_000 }, 3);
+      else if (path === "/lease") respondJson(response, 201, { id: "1", ttlMs: 60_000 }, 3);
       else respondWithValue(response, 900);
     };
     const [client] = await start(respond);
@@ -99,7 +99,7 @@ describe("a client whose cluster changes", () => {
   });
 
   it("sees no change in nodes that send no id, nor in the status of another cluster", async () => {
-    const [client] = await start((_, response) => answerJson(response, 201, { id: "1", ttlMs: 60_000 }));
+    const [client] = await start((_, response) => respondJson(response, 201, { id: "1", ttlMs: 60_000 }));
     clusterId = undefined;
     const lease = await client.leases.hold("60s");
     for (clusterId of ["old", undefined, "old"]) await client.leases.grant("60s");

@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaClient, type Change, type KeyRange, textOf, type Watch } from "../../../src/client/index.ts";
-import { answerJson, type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
+import { type FakeNode, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { FakeStore } from "../../support/client/fake-store.ts";
 import { warningsDuring } from "../../support/warnings.ts";
 
@@ -17,7 +17,7 @@ describe("harmless arguments", () => {
   async function begin(starting?: Promise<FakeNode>): Promise<void> {
     node = await (starting ??
       startFakeNode(({ method, path }, response) => {
-        if (path.startsWith("/keys")) return answerJson(response, 200, { revision: 4, items: [] });
+        if (path.startsWith("/keys")) return respondJson(response, 200, { revision: 4, items: [] });
         const headers = { etag: '"3"', "balsa-revision": "4", "balsa-deleted": "1" };
         response.writeHead(method === "GET" ? 200 : 204, headers).end();
       }));
@@ -42,7 +42,7 @@ describe("harmless arguments", () => {
     const page = await client.listPage({ prefix: "a" });
     await using watch = client.watch({ prefix: "a" }, { ...page, since: page.revision });
     await watch.started;
-    expect(node.asked[1]?.headers).to.include({ "last-event-id": "4" });
+    expect(node.requests[1]?.headers).to.include({ "last-event-id": "4" });
   });
 
   it("a result may be spread beside a condition, but no second condition", async () => {
@@ -53,7 +53,7 @@ describe("harmless arguments", () => {
     await client.delete("k", options);
     for (const other of [{ ifMatch: 7 }, { condition: undefined }])
       expect(await failureOf(client.put("k", "v", { ...options, ...other }))).to.include({ code: "BAD_REQUEST" });
-    expect(node.asked.map(({ headers }) => headers["if-match"])).to.deep.equal([undefined, '"2"', '"2"']);
+    expect(node.requests.map(({ headers }) => headers["if-match"])).to.deep.equal([undefined, '"2"', '"2"']);
   });
 
   it("a range that is open at both ends reads all keys, and deletes none", async () => {
@@ -61,7 +61,7 @@ describe("harmless arguments", () => {
     const range = { start: undefined, end: undefined } as unknown as KeyRange;
     expect(await client.listPage(range)).to.include({ revision: 4 });
     expect(await failureOf(client.deleteRange(range))).to.include({ code: "BAD_REQUEST" });
-    expect(node.asked.map(({ path }) => path)).to.deep.equal(["/keys?values=true&level=linearizable"]);
+    expect(node.requests.map(({ path }) => path)).to.deep.equal(["/keys?values=true&level=linearizable"]);
   });
 });
 

@@ -6,7 +6,7 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
-import { answerJson, type FakeNode, problem, type Respond, startFakeNode } from "../../support/client/fake-node.ts";
+import { type FakeNode, problem, type Respond, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 
 describe("the leases of the client", () => {
   let node: FakeNode;
@@ -25,13 +25,13 @@ describe("the leases of the client", () => {
   it("are granted, kept alive and revoked; only the keep-alive needs no key", async () => {
     await begin(({ method, path }, response) => {
       if (method === "DELETE") response.writeHead(204).end();
-      else answerJson(response, path === "/lease" ? 201 : 200, { id: "7", ttlMs: 1500 });
+      else respondJson(response, path === "/lease" ? 201 : 200, { id: "7", ttlMs: 1500 });
     });
     expect(await client.leases.grant(1500)).to.deep.equal({ id: "7", ttlMs: 1500 });
     expect(await client.leases.keepAlive("7")).to.deep.equal({ id: "7", ttlMs: 1500 });
     await client.leases.revoke("7");
     expect(
-      node.asked.map(({ method, path, body, headers }) => [
+      node.requests.map(({ method, path, body, headers }) => [
         method,
         path,
         Buffer.from(body).toString(),
@@ -47,9 +47,9 @@ describe("the leases of the client", () => {
   it("are shown with their keys, text and bytes, and listed page by page", async () => {
     const lease = { id: "7", ttlMs: 1500, remainingMs: 900, keys: ["a", { keyBase64: "/w==" }] };
     await begin(({ path }, response) => {
-      if (path.startsWith("/lease/7")) return answerJson(response, 200, lease);
+      if (path.startsWith("/lease/7")) return respondJson(response, 200, lease);
       const last = path.includes("cursor=7");
-      answerJson(response, 200, last ? { leases: [{ ...lease, id: "8" }] } : { leases: [lease], cursor: "7" });
+      respondJson(response, 200, last ? { leases: [{ ...lease, id: "8" }] } : { leases: [lease], cursor: "7" });
     });
     const { keys, ...rest } = await client.leases.get("7", { level: "stale" });
     expect(rest).to.deep.equal({ id: "7", ttlMs: 1500, remainingMs: 900 });

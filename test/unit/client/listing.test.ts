@@ -9,7 +9,7 @@ import { afterEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../../../src/client/api/item.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
-import { answerJson, type FakeNode, problem, type Respond, startFakeNode } from "../../support/client/fake-node.ts";
+import { type FakeNode, problem, type Respond, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 
 const item = (key: string): object => ({
   key,
@@ -56,7 +56,7 @@ describe("a listing of the client", () => {
   it("comes in pages of one revision", async () => {
     await begin(({ path }, response) => {
       const first = !path.includes("cursor");
-      answerJson(
+      respondJson(
         response,
         200,
         first ? { revision: 7, items: [item("a")], cursor: "x/=" } : { revision: 7, items: [item("b")] },
@@ -67,7 +67,7 @@ describe("a listing of the client", () => {
     expect(Buffer.from(first.items[0]?.value ?? "").toString()).to.equal("va");
     const second = await client.keysPage({ prefix: "" }, { limit: 1, cursor: first.cursor });
     expect(second).not.to.have.property("cursor");
-    expect(node.asked.map(({ path }) => path)).to.deep.equal([
+    expect(node.requests.map(({ path }) => path)).to.deep.equal([
       "/keys?prefix=&values=true&order=desc&limit=1&level=stale",
       "/keys?prefix=&values=false&limit=1&cursor=x%2F%3D&level=linearizable",
     ]);
@@ -78,7 +78,7 @@ describe("a listing of the client", () => {
     const items: Item[] = [];
     for await (const one of client.list({ prefix: "" })) items.push(one);
     expect(items.map(nameOf)).to.deep.equal(["a", "b"]);
-    expect(node.asked[0]?.headers.accept).to.equal("application/x-ndjson");
+    expect(node.requests[0]?.headers.accept).to.equal("application/x-ndjson");
   });
 
   it("resumes after the last item, at the same revision, when the stream is interrupted", async () => {
@@ -88,7 +88,7 @@ describe("a listing of the client", () => {
       stream(response, streams === 1 ? ["p/a", "p/b"] : ["p/c"], streams > 1);
     });
     expect(await namesIn(client.keys({ prefix: "p/" }, { limit: 5 }))).to.deep.equal(["p/a", "p/b", "p/c"]);
-    expect(node.asked[1]?.path).to.equal(
+    expect(node.requests[1]?.path).to.equal(
       "/keys?start=p%2Fb%00&end=p0&values=false&limit=3&level=linearizable&revision=42",
     );
   });
@@ -100,19 +100,19 @@ describe("a listing of the client", () => {
       stream(response, streams === 1 ? ["c", "b"] : ["a"], streams > 1);
     });
     expect(await namesIn(client.keys({ start: "a" }, { order: "desc" }))).to.deep.equal(["c", "b", "a"]);
-    expect(node.asked[1]?.path).to.contain("/keys?start=a&end=b&values=false&order=desc&");
+    expect(node.requests[1]?.path).to.contain("/keys?start=a&end=b&values=false&order=desc&");
   });
 
   it("fails after repeated attempts without progress, and at once when it is rejected", async () => {
     await begin((_, response) => stream(response, [], false));
     const broken = await namesIn(client.keys({ prefix: "" })).catch((cause: unknown) => cause);
     expect(broken).to.be.instanceOf(BalsaError).and.include({ code: "CONNECTION_LOST" });
-    expect(node.asked).to.have.length(3);
+    expect(node.requests).to.have.length(3);
     await node.close();
     client.close();
     await begin((_, response) => problem(response, 410, "COMPACTED", "not-applied"));
-    const refused = await namesIn(client.keys({ prefix: "" }, { revision: 2 })).catch((cause: unknown) => cause);
-    expect(refused).to.be.instanceOf(BalsaError).and.include({ code: "COMPACTED" });
+    const rejected = await namesIn(client.keys({ prefix: "" }, { revision: 2 })).catch((cause: unknown) => cause);
+    expect(rejected).to.be.instanceOf(BalsaError).and.include({ code: "COMPACTED" });
   });
 
   it("ends with the reason of its signal in the middle", async () => {

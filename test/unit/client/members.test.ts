@@ -39,7 +39,7 @@ describe("the members, as a client changes them", () => {
     await members.promote("n4");
     await members.update("n4", { raftAddr: "h:3" });
     await members.remove("a b");
-    expect(node.asked.map(({ method, path, body }) => [method, path, Buffer.from(body).toString()])).to.deep.equal([
+    expect(node.requests.map(({ method, path, body }) => [method, path, Buffer.from(body).toString()])).to.deep.equal([
       ["POST", "/cluster/members", '{"id":"n4","httpAddr":"h:1","raftAddr":"h:2","role":"learner"}'],
       ["POST", "/cluster/members/n4/promote", ""],
       ["PATCH", "/cluster/members/n4", '{"raftAddr":"h:3"}'],

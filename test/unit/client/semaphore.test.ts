@@ -7,7 +7,7 @@ import type { ServerResponse } from "node:http";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
-import { answerJson, type FakeNode, startFakeNode } from "../../support/client/fake-node.ts";
+import { type FakeNode, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 import { untilTrue } from "../../support/until.ts";
 
 const callsMax = 128;
@@ -32,7 +32,7 @@ describe("a client with many calls at once", () => {
     heldMost = 0;
     isHolding = true;
     node = await startFakeNode(({ method }, response) => {
-      if (method !== "PUT") return answerJson(response, 200, { id: "1", ttlMs: 10_000 });
+      if (method !== "PUT") return respondJson(response, 200, { id: "1", ttlMs: 10_000 });
       if (!isHolding) return accept(response);
       held.push(response);
       heldMost = Math.max(heldMost, held.length);
@@ -52,7 +52,7 @@ describe("a client with many calls at once", () => {
     for (const response of held) accept(response);
     await Promise.all(puts);
     expect(heldMost).to.equal(callsMax);
-    expect(node.asked.filter(({ method }) => method === "PUT")).to.have.length(500);
+    expect(node.requests.filter(({ method }) => method === "PUT")).to.have.length(500);
   });
 
   it("renews leases meanwhile, and ends waiting calls on timeout, on their signal, and on close", async () => {
@@ -81,6 +81,6 @@ describe("a client with many calls at once", () => {
       .to.have.property("message")
       .that.matches(/^put\("0"\): http:.*: this client is closed$/);
     await Promise.all(first);
-    expect(node.asked.filter(({ method }) => method === "PUT")).to.have.length(callsMax);
+    expect(node.requests.filter(({ method }) => method === "PUT")).to.have.length(callsMax);
   });
 });

@@ -38,7 +38,10 @@ describe("a backup of the client", () => {
     });
     expect((await client.snapshot()).revision).to.equal(7);
     expect(await textOf(await client.snapshot({ level: "stale" }))).to.equal("one,two");
-    expect(node.asked.map(({ path }) => path)).to.deep.equal(["/snapshot?level=linearizable", "/snapshot?level=stale"]);
+    expect(node.requests.map(({ path }) => path)).to.deep.equal([
+      "/snapshot?level=linearizable",
+      "/snapshot?level=stale",
+    ]);
   });
 
   it("fails when it is truncated, aborted or rejected", async () => {

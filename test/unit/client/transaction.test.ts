@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { isReadOnly, type Transaction } from "../../../src/client/api/transaction.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
-import { answerJson, startFakeNode } from "../../support/client/fake-node.ts";
+import { respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 
 const bytes = Uint8Array.from([255]);
 
@@ -49,7 +49,7 @@ describe("a transaction of the client", () => {
   it("is sent in the API's format, and its results come back under the same names", async () => {
     await using node = disposable(
       await startFakeNode((_, response) =>
-        answerJson(response, 200, {
+        respondJson(response, 200, {
           succeeded: true,
           revision: 8,
           results: [
@@ -65,8 +65,8 @@ describe("a transaction of the client", () => {
     );
     await using client = new BalsaClient({ endpoints: [node.endpoint] });
     const { succeeded, revision, results } = await client.txn(writing);
-    expect(JSON.parse(Buffer.from(node.asked[0]?.body ?? "").toString())).to.deep.equal(wire);
-    expect(node.asked[0]?.headers["idempotency-key"]).to.be.a("string");
+    expect(JSON.parse(Buffer.from(node.requests[0]?.body ?? "").toString())).to.deep.equal(wire);
+    expect(node.requests[0]?.headers["idempotency-key"]).to.be.a("string");
     expect({ succeeded, revision }).to.deep.equal({ succeeded: true, revision: 8 });
     const [put, missing, got, range, deleted, nested] = results ?? [];
     expect(put).to.deep.equal({ put: { modRevision: 8, lease: "5" } });
@@ -80,17 +80,19 @@ describe("a transaction of the client", () => {
 
   it("that is read-only has a read level and no idempotency key", async () => {
     await using node = disposable(
-      await startFakeNode((_, response) => answerJson(response, 200, { succeeded: true, revision: 8, results: [] })),
+      await startFakeNode((_, response) => respondJson(response, 200, { succeeded: true, revision: 8, results: [] })),
     );
     await using client = new BalsaClient({ endpoints: [node.endpoint] });
     await client.txn({ then: [{ get: { key: "a" } }] }, { level: "stale", maxAgeMs: 100, minRevision: 4 });
-    expect(node.asked[0]?.path).to.equal("/txn?level=stale&max-age=100ms");
-    expect(node.asked[0]?.headers).to.include({ "balsa-min-revision": "4" }).and.not.have.property("idempotency-key");
+    expect(node.requests[0]?.path).to.equal("/txn?level=stale&max-age=100ms");
+    expect(node.requests[0]?.headers)
+      .to.include({ "balsa-min-revision": "4" })
+      .and.not.have.property("idempotency-key");
   });
 
   it("whose results were too large to be remembered says so", async () => {
     await using node = disposable(
-      await startFakeNode((_, response) => answerJson(response, 200, { succeeded: true, revision: 8, results: null })),
+      await startFakeNode((_, response) => respondJson(response, 200, { succeeded: true, revision: 8, results: null })),
     );
     await using client = new BalsaClient({ endpoints: [node.endpoint] });
     expect(await client.txn(writing)).to.deep.equal({ succeeded: true, revision: 8, results: null });

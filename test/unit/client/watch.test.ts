@@ -61,7 +61,7 @@ describe("the client's watch", () => {
   }
 
   function resumedFrom(nodes: readonly FakeNode[]): unknown[] {
-    return nodes.flatMap(({ asked }) => asked.map(({ headers }) => headers["last-event-id"]));
+    return nodes.flatMap(({ requests }) => requests.map(({ headers }) => headers["last-event-id"]));
   }
 
   async function failureOf(changes: AsyncGenerator<Change, void, void>): Promise<unknown> {
@@ -84,7 +84,7 @@ describe("the client's watch", () => {
     expect(first).not.to.have.property("previous");
     expect(second).to.deep.include({ kind: "delete", revision: 7 });
     expect(Buffer.from(second?.previous?.value ?? "").toString()).to.equal("old");
-    expect(nodes[0]?.asked[0]?.path).to.equal("/watch?prefix=p%2F&prev=true");
+    expect(nodes[0]?.requests[0]?.path).to.equal("/watch?prefix=p%2F&prev=true");
     expect(resumedFrom(nodes)).to.deep.equal(["5"]);
   });
 
@@ -152,7 +152,7 @@ describe("the client's watch", () => {
       streams((response) => response.write(put("6", "p/a"))),
     ]);
     expect(await take(changes, 1)).to.have.length(1);
-    expect(nodes[1]?.asked).to.have.length(1);
+    expect(nodes[1]?.requests).to.have.length(1);
   });
 
   it("fails when what comes next is compacted", async () => {
@@ -162,7 +162,7 @@ describe("the client's watch", () => {
     expect(await failureOf(changes))
       .to.be.instanceOf(BalsaError)
       .and.include({ code: "COMPACTED" });
-    expect(nodes[0]?.asked).to.have.length(1);
+    expect(nodes[0]?.requests).to.have.length(1);
   });
 
   it("fails when no node serves it within its timeout, and when its client is closed", async () => {
@@ -204,7 +204,7 @@ describe("the reader of event streams", () => {
   it("joins data, keeps the last id and ignores comments and fields that it does not know", () => {
     const reader = new EventStreamReader();
     const lines = [": hello", "id:4", "data: a", "data:b", "event: put", "retry: 5", "", "data", "", ""];
-    const events = lines.map((line) => reader.take(line)).filter((event) => event !== undefined);
+    const events = lines.map((line) => reader.readLine(line)).filter((event) => event !== undefined);
     expect(events).to.deep.equal([
       { id: "4", event: "put", data: "a\nb" },
       { id: "4", event: "", data: "" },

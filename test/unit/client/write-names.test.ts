@@ -7,14 +7,14 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient, type ClientOptions } from "../../../src/client/balsa-client.ts";
-import { sessionNumbersMax, WriteNames, WriteSession } from "../../../src/client/call/write-names.ts";
+import { RequestIds, sessionNumbersMax, WriteSession } from "../../../src/client/call/write-names.ts";
 import { sessionNumbersMax as acceptedMax } from "../../../src/kv/limits.ts";
 import {
-  type Asked,
-  answerJson,
   type FakeNode,
   problem,
+  type RecordedRequest,
   type Respond,
+  respondJson,
   startFakeNode,
 } from "../../support/client/fake-node.ts";
 
@@ -31,7 +31,7 @@ async function node(onWrite: Respond, onOpen?: Respond): Promise<FakeNode> {
   const fake = await startFakeNode((asked, response) => {
     if (asked.path !== "/session") return onWrite(asked, response);
     if (onOpen !== undefined) return onOpen(asked, response);
-    answerJson(response, 201, { id: `s${++opened}` });
+    respondJson(response, 201, { id: `s${++opened}` });
   });
   open.push(fake);
   return fake;
@@ -44,23 +44,23 @@ function clientOf(endpoints: readonly string[], options: Partial<ClientOptions> 
 }
 
 /** For each recorded write: its position in a session, or that it had a key. */
-function namesOf({ asked }: FakeNode): string[] {
-  return asked
+function requestIdsOf({ requests }: FakeNode): string[] {
+  return requests
     .filter(({ path }) => path !== "/session")
     .map(({ headers }) =>
       String(headers["balsa-session"] ?? (headers["idempotency-key"] === undefined ? "none" : "key")),
     );
 }
 
-function openings({ asked }: FakeNode): number {
-  return asked.filter(({ path }) => path === "/session").length;
+function openings({ requests }: FakeNode): number {
+  return requests.filter(({ path }) => path === "/session").length;
 }
 
 /** Writes until the client has a new session, and clears the recorded requests. */
 async function withSession(client: BalsaClient, fake: FakeNode): Promise<void> {
-  (fake.asked as Asked[]).length = 0;
-  while (!namesOf(fake).some((name) => name.startsWith("s"))) await client.put("a", "1");
-  (fake.asked as Asked[]).length = 0;
+  (fake.requests as RecordedRequest[]).length = 0;
+  while (!requestIdsOf(fake).some((name) => name.startsWith("s"))) await client.put("a", "1");
+  (fake.requests as RecordedRequest[]).length = 0;
 }
 
 async function errorFrom(call: Promise<unknown>): Promise<BalsaError> {
@@ -73,7 +73,7 @@ async function errorFrom(call: Promise<unknown>): Promise<BalsaError> {
 }
 
 /** Refuses the first of the writes in a session, and accepts all others. */
-function refusingOne(refuse: Respond): { readonly respond: Respond; arm(): void } {
+function rejectingOne(refuse: Respond): { readonly respond: Respond; arm(): void } {
   let isArmed = false;
   const respond: Respond = (asked, response) => {
     if (!isArmed) return accept(asked, response);
@@ -92,11 +92,11 @@ describe("the request ids of a client's writes", () => {
     const fake = await node(accept);
     const client = clientOf([fake.endpoint]);
     for (let write = 0; write < keyedWrites; write++) await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(Array(keyedWrites).fill("key"));
+    expect(requestIdsOf(fake)).to.deep.equal(Array(keyedWrites).fill("key"));
     await withSession(client, fake);
     await client.delete("a");
     await Promise.all([client.put("a", "1"), client.put("b", "1")]);
-    expect(namesOf(fake).sort()).to.deep.equal([
+    expect(requestIdsOf(fake).sort()).to.deep.equal([
       "s1; number=2; awaited=2",
       "s1; number=3; awaited=3",
       "s1; number=4; awaited=3",
@@ -108,7 +108,7 @@ describe("the request ids of a client's writes", () => {
     const fake = await node(accept, (_, response) => problem(response, 404, "ROUTE_NOT_FOUND", "not-applied"));
     const client = clientOf([fake.endpoint]);
     for (let write = 0; write < 3 * keyedWrites; write++) await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(Array(3 * keyedWrites).fill("key"));
+    expect(requestIdsOf(fake)).to.deep.equal(Array(3 * keyedWrites).fill("key"));
     expect(openings(fake)).to.equal(1);
   });
 
@@ -119,7 +119,7 @@ describe("the request ids of a client's writes", () => {
     });
     const client = clientOf([fake.endpoint]);
     for (let write = 0; write < 3 * keyedWrites; write++) await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(Array(3 * keyedWrites).fill("key"));
+    expect(requestIdsOf(fake)).to.deep.equal(Array(3 * keyedWrites).fill("key"));
   });
 
   it("stay keys after one attempt to open a session when a browser rejects the header, which looks like a lost connection", async () => {
@@ -134,27 +134,29 @@ describe("the request ids of a client's writes", () => {
     const client = clientOf([fake.endpoint]);
     await withSession(client, fake);
     await client.put("a", "1", { idempotencyKey: "mine" });
-    expect(fake.asked[0]?.headers).to.include({ "idempotency-key": "mine" }).and.not.to.have.property("balsa-session");
+    expect(fake.requests[0]?.headers)
+      .to.include({ "idempotency-key": "mine" })
+      .and.not.to.have.property("balsa-session");
     const plain = clientOf([fake.endpoint], { repeatWrites: false });
     for (let write = 0; write < 2 * keyedWrites; write++) await plain.put("a", "1");
-    expect(namesOf(fake).slice(1)).to.deep.equal(Array(2 * keyedWrites).fill("none"));
+    expect(requestIdsOf(fake).slice(1)).to.deep.equal(Array(2 * keyedWrites).fill("none"));
     expect(openings(fake)).to.equal(0);
   });
 
   it("are the same when a write is sent again, at whatever node", async () => {
-    const doubtful = refusingOne((_, response) => problem(response, 504, "TIMEOUT", "unknown"));
+    const doubtful = rejectingOne((_, response) => problem(response, 504, "TIMEOUT", "unknown"));
     const [fake, other] = [await node(doubtful.respond), await node(accept)];
     const client = clientOf([fake.endpoint, other.endpoint]);
     await withSession(client, fake);
     doubtful.arm();
     await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2"]);
-    expect(namesOf(other)).to.deep.equal(namesOf(fake));
+    expect(requestIdsOf(fake)).to.deep.equal(["s1; number=2; awaited=2"]);
+    expect(requestIdsOf(other)).to.deep.equal(requestIdsOf(fake));
   });
 });
 
 describe("a session that the cluster has forgotten", () => {
-  const expired = refusingOne((_, response) => problem(response, 410, "SESSION_EXPIRED", "unknown"));
+  const expired = rejectingOne((_, response) => problem(response, 410, "SESSION_EXPIRED", "unknown"));
 
   it("fails no first attempt of a write: it is sent at once with a key", async () => {
     const fake = await node(expired.respond);
@@ -162,28 +164,28 @@ describe("a session that the cluster has forgotten", () => {
     await withSession(client, fake);
     expired.arm();
     await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key"]);
+    expect(requestIdsOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key"]);
     await withSession(client, fake);
     await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(["s2; number=2; awaited=2"]);
+    expect(requestIdsOf(fake)).to.deep.equal(["s2; number=2; awaited=2"]);
   });
 
   it("is abandoned when a node has no sessions, as after a restore, and the write is sent with a key", async () => {
-    const stale = refusingOne((_, response) => problem(response, 503, "TOO_STALE", "not-applied"));
+    const stale = rejectingOne((_, response) => problem(response, 503, "TOO_STALE", "not-applied"));
     const fake = await node(stale.respond);
     const client = clientOf([fake.endpoint], { roundsMax: 1 });
     await withSession(client, fake);
     stale.arm();
     await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key"]);
+    expect(requestIdsOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key"]);
     await withSession(client, fake);
     await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(["s2; number=2; awaited=2"]);
+    expect(requestIdsOf(fake)).to.deep.equal(["s2; number=2; awaited=2"]);
   });
 
   it("leaves the outcome unknown for a write that may have been applied before", async () => {
     const fake = await node(expired.respond);
-    const doubtful = refusingOne((_, response) => {
+    const doubtful = rejectingOne((_, response) => {
       expired.arm();
       response.destroy();
     });
@@ -194,23 +196,23 @@ describe("a session that the cluster has forgotten", () => {
     const error = await errorFrom(client.put("a", "1"));
     // Programs know nothing of sessions, so they get the same error as before sessions existed.
     expect(error).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
-    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2"]);
+    expect(requestIdsOf(fake)).to.deep.equal(["s1; number=2; awaited=2"]);
   });
 });
 
 describe("a write that the cluster has no capacity to record", () => {
   it("is sent with a key, and then without one", async () => {
-    let refusals = 0;
+    let rejections = 0;
     const fake = await node((asked, response) => {
-      if (refusals === 0) return accept(asked, response);
-      refusals -= 1;
+      if (rejections === 0) return accept(asked, response);
+      rejections -= 1;
       problem(response, 503, "OVERLOADED", "not-applied");
     });
     const client = clientOf([fake.endpoint]);
     await withSession(client, fake);
-    refusals = 2;
+    rejections = 2;
     await client.put("a", "1");
-    expect(namesOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key", "none"]);
+    expect(requestIdsOf(fake)).to.deep.equal(["s1; number=2; awaited=2", "key", "none"]);
   });
 });
 
@@ -218,29 +220,29 @@ describe("a session of the client", () => {
   it("has at most as many numbers in flight as the cluster accepts", () => {
     expect(sessionNumbersMax).to.equal(acceptedMax);
     const session = new WriteSession("s");
-    const stuck = session.take();
+    const stuck = session.assign();
     let last = stuck;
     while (session.isOpen) {
-      last = session.take();
+      last = session.assign();
       session.settle(last);
     }
     expect(last - stuck).to.equal(sessionNumbersMax - 1);
     session.settle(stuck);
     expect(session.isOpen).to.equal(true);
-    expect(session.placeOf(session.take())).to.equal("s; number=4097; awaited=4097");
+    expect(session.headerOf(session.assign())).to.equal("s; number=4097; awaited=4097");
   });
 
   it("is replaced when one write is pending for too long", async () => {
     let opened = 0;
-    const names = new WriteNames(() => Promise.resolve(`s${++opened}`));
+    const names = new RequestIds(() => Promise.resolve(`s${++opened}`));
     const settled = async (): Promise<string> => {
-      const repetition = names.take();
+      const repetition = names.assign();
       await Promise.resolve();
       names.settle(repetition);
-      return repetition.kind === "numbered" ? repetition.session.placeOf(repetition.number).slice(0, 2) : "key";
+      return repetition.kind === "numbered" ? repetition.session.headerOf(repetition.number).slice(0, 2) : "key";
     };
     for (let write = 0; write < keyedWrites; write++) await settled();
-    names.take();
+    names.assign();
     const counts = new Map<string, number>();
     for (let write = 0; write < sessionNumbersMax + 10; write++) {
       const name = await settled();

@@ -8,7 +8,7 @@ const loopback = ["127.0.0.1:0", "127.3.2.1:0", "localhost:0", "[::1]:0"];
 const outside = ["10.0.0.1:0", "0.0.0.0:0", "[::]:0", "n1.example:0"];
 
 /** Whether a node may listen at these addresses. Advertised addresses are not checked. */
-function isTaken(options: StartOptions): boolean {
+function isAccepted(options: StartOptions): boolean {
   const told = { advertiseHttp: "n1.example:8091", advertiseRaft: "n1.example:9091" };
   const complete = { http: "127.0.0.1:0", raft: "127.0.0.1:0", insecure: false, ...told, ...options } as NodeOptions;
   try {
@@ -22,12 +22,12 @@ function isTaken(options: StartOptions): boolean {
 
 describe("where a node may listen", () => {
   it("is on loopback, whatever else is set", () => {
-    for (const address of loopback) expect(isTaken({ http: address, raft: address }), address).equal(true);
+    for (const address of loopback) expect(isAccepted({ http: address, raft: address }), address).equal(true);
   });
 
   it("is anywhere when an unprotected port is explicitly allowed", () => {
     for (const address of outside)
-      expect(isTaken({ http: address, raft: address, insecure: true }), address).equal(true);
+      expect(isAccepted({ http: address, raft: address, insecure: true }), address).equal(true);
   });
 
   it("is outside loopback for clients when TLS and tokens are required", () => {
@@ -42,7 +42,8 @@ describe("where a node may listen", () => {
       [{ tls: files, tokens: "required" }, true],
     ];
     for (const http of outside)
-      for (const [options, taken] of cases) expect(isTaken({ ...options, http }), JSON.stringify(options)).equal(taken);
+      for (const [options, taken] of cases)
+        expect(isAccepted({ ...options, http }), JSON.stringify(options)).equal(taken);
   });
 
   it("is outside loopback for other nodes when they need certificates", () => {
@@ -52,6 +53,7 @@ describe("where a node may listen", () => {
       [{ peerTls: files }, true],
     ];
     for (const raft of outside)
-      for (const [options, taken] of cases) expect(isTaken({ ...options, raft }), JSON.stringify(options)).equal(taken);
+      for (const [options, taken] of cases)
+        expect(isAccepted({ ...options, raft }), JSON.stringify(options)).equal(taken);
   });
 });

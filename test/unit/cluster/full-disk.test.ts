@@ -2,25 +2,25 @@ import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { ActorEndedError } from "../../../src/actors/runtime/threads.ts";
-import { isForWantOfSpace, spaceIn } from "../../../src/cluster/heal/full-disk.ts";
+import { isOutOfSpace, waitForSpace } from "../../../src/cluster/heal/full-disk.ts";
 
 const ended = (name: string, message: string): ActorEndedError =>
   new ActorEndedError("log", { name, message, stack: "" });
 
 describe("a node that stopped on a full disk", () => {
   it("is distinguished from one whose disk fails, and from one that has lost data", () => {
-    expect(isForWantOfSpace(ended("StorageError", "cannot write /data/log: ENOSPC"))).to.equal(true);
-    expect(isForWantOfSpace(ended("StorageError", "cannot write /data/log: EIO"))).to.equal(false);
-    expect(isForWantOfSpace(ended("LostDataError", "the log is gone: ENOSPC"))).to.equal(false);
+    expect(isOutOfSpace(ended("StorageError", "cannot write /data/log: ENOSPC"))).to.equal(true);
+    expect(isOutOfSpace(ended("StorageError", "cannot write /data/log: EIO"))).to.equal(false);
+    expect(isOutOfSpace(ended("LostDataError", "the log is gone: ENOSPC"))).to.equal(false);
   });
 
   it("restarts when there is space, and stops waiting when it is aborted", async () => {
     const said: string[] = [];
     const say = (message: string): void => void said.push(message);
-    await spaceIn(tmpdir(), new AbortController().signal, say, 1);
-    await spaceIn(tmpdir(), AbortSignal.abort(), say);
+    await waitForSpace(tmpdir(), new AbortController().signal, say, 1);
+    await waitForSpace(tmpdir(), AbortSignal.abort(), say);
     const wanted = new AbortController();
-    const waiting = spaceIn(tmpdir(), wanted.signal, say, 60_000);
+    const waiting = waitForSpace(tmpdir(), wanted.signal, say, 60_000);
     wanted.abort();
     await waiting;
     expect(said).to.deep.equal([]);

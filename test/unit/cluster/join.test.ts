@@ -40,7 +40,7 @@ describe("joining", () => {
   });
 
   it("retries while another change is pending or no leader is known, and logs each reason once", async () => {
-    const answers = [
+    const responses = [
       [409, { code: "CONFIG_CHANGE_PENDING", detail: "another change" }],
       [409, { code: "CONFIG_CHANGE_PENDING", detail: "another change" }],
       [503, { code: "NO_LEADER", detail: "no leader" }],
@@ -48,7 +48,7 @@ describe("joining", () => {
     ] as const;
     let asked = 0;
     const url = await listen((_, response) => {
-      const [status, body] = answers[asked++] ?? [500, {}];
+      const [status, body] = responses[asked++] ?? [500, {}];
       response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
     });
     const reasons: string[] = [];
@@ -99,14 +99,14 @@ describe("joining", () => {
     early.close();
     await once(early, "close");
     const lines: string[] = [];
-    const answers = [502, 503, 200];
+    const responses = [502, 503, 200];
     let attempts = 0;
     const clusterId = await clusterIdAt(plainCalls, `http://127.0.0.1:${port}`, (line) => {
       lines.push(line);
       if (lines.length > 1) return;
       servers.push(
         createServer((_, response) => {
-          response.writeHead(answers[attempts++] ?? 200).end(JSON.stringify({ clusterId: "c1" }));
+          response.writeHead(responses[attempts++] ?? 200).end(JSON.stringify({ clusterId: "c1" }));
         }).listen(port, "127.0.0.1"),
       );
     });

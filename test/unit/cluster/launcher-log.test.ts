@@ -14,11 +14,11 @@ describe("the launcher's log as JSON", () => {
     const written: string[] = [];
     const log = new JsonLog((text) => written.push(text));
     const own = '{"time":"t","level":"info","node":"n1","actor":"main","message":"a"}';
-    log.pass("n1", own);
-    log.pass("n2", "balsa: --data cannot be written");
-    log.pass("n2", "(node:7) Warning: {");
-    log.pass("n2", "{ not JSON");
-    log.pass("n2", "");
+    log.forward("n1", own);
+    log.forward("n2", "balsa: --data cannot be written");
+    log.forward("n2", "(node:7) Warning: {");
+    log.forward("n2", "{ not JSON");
+    log.forward("n2", "");
     expect(written[0]).to.equal(`${own}\n`);
     const others = written.slice(1).map((text) => JSON.parse(text) as Readonly<Record<string, unknown>>);
     expect(others.map(({ node, level, message }) => [node, level, message])).to.deep.equal([

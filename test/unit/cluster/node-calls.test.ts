@@ -10,17 +10,12 @@ import { NodeCallers } from "../../../src/base/tls/node-callers.ts";
 import { onFirstByte } from "../../../src/base/tls/secure-server.ts";
 import { NodeCalls, pollPauseMs, TlsCallError } from "../../../src/cluster/join/node-calls.ts";
 import { findCluster } from "../../../src/cluster/join/other-cluster.ts";
-import {
-  type MadeCertificate,
-  makeAuthority,
-  makeCertificate,
-  makeNodeCertificate,
-} from "../../support/certificates.ts";
+import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../support/certificates.ts";
 import { plainCalls } from "../../support/cluster/plain-calls.ts";
 import { failureOf } from "../../support/until.ts";
 
-const nodes = makeAuthority("nodes");
-const others = makeAuthority("others");
+const nodes = makeCa("nodes");
+const others = makeCa("others");
 const n1 = makeNodeCertificate(nodes, "n1");
 const n2 = makeNodeCertificate(nodes, "n2");
 const limits = { timeoutMs: 5_000 };
@@ -48,7 +43,7 @@ describe("a node's calls to nodes", () => {
   }
 
   function secure(
-    { cert, key }: MadeCertificate,
+    { cert, key }: TestCertificate,
     answer: RequestListener = (_, response) => response.end("{}"),
   ): Server {
     return createSecureServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false }, answer);
@@ -59,7 +54,7 @@ describe("a node's calls to nodes", () => {
     const address = await listening(
       secure(n2, ({ socket }, response) => response.end(JSON.stringify({ id: callers.idOf(socket) }))),
     );
-    const answer = await callsWith("required").ask("GET", `https://${address}`, "/status", undefined, limits);
+    const answer = await callsWith("required").request("GET", `https://${address}`, "/status", undefined, limits);
     expect(answer).to.deep.equal({ status: 200, body: { id: "n1" }, url: `https://${address}` });
   });
 
@@ -69,7 +64,7 @@ describe("a node's calls to nodes", () => {
       await listening(createServer((_, response) => response.end())),
     ];
     const urlOf = async (mode: TlsMode, address: string): Promise<string> =>
-      (await callsWith(mode).ask("GET", address, "/status", undefined, limits)).url;
+      (await callsWith(mode).request("GET", address, "/status", undefined, limits)).url;
     expect(await urlOf("required", closed)).to.equal(`https://${closed}`);
     expect(await urlOf("both", closed)).to.equal(`https://${closed}`);
     expect(await urlOf("both", open)).to.equal(`http://${open}`);
@@ -84,13 +79,13 @@ describe("a node's calls to nodes", () => {
       createTcpServer((socket) => onFirstByte(socket, (isTls) => (isTls ? closed : plain).emit("connection", socket))),
     );
     const url = `http://${address}`;
-    const answer = await callsWith("required").ask("GET", url, "/status", undefined, limits);
+    const answer = await callsWith("required").request("GET", url, "/status", undefined, limits);
     expect(answer).to.deep.equal({ status: 200, body: { id: "n2" }, url: `https://${address}` });
-    const stranger = await plainCalls.ask("GET", url, "/status", undefined, limits);
+    const stranger = await plainCalls.request("GET", url, "/status", undefined, limits);
     expect(stranger, "without the authority").to.include({ status: 400, url });
   });
 
-  const wrongs: readonly (readonly [name: string, certificate: MadeCertificate, words: string])[] = [
+  const wrongs: readonly (readonly [name: string, certificate: TestCertificate, words: string])[] = [
     ["from another CA", makeNodeCertificate(others, "n2"), "no CA that this node trusts has signed"],
     ["that has expired", makeCertificate({ name: "n2", issuer: nodes, fromDays: -3, toDays: -1 }), "has expired"],
     ["for another host", makeCertificate({ name: "x", issuer: nodes, hosts: ["x.example"] }), "is not for 127.0.0.1"],
@@ -98,7 +93,7 @@ describe("a node's calls to nodes", () => {
   for (const [name, certificate, words] of wrongs) {
     it(`say what is wrong with a certificate ${name}`, async () => {
       const address = await listening(secure(certificate));
-      const failure = await failureOf(callsWith("both").ask("GET", address, "/status", undefined, limits));
+      const failure = await failureOf(callsWith("both").request("GET", address, "/status", undefined, limits));
       expect(failure).to.be.instanceOf(TlsCallError);
       expect(String(failure)).to.include(words);
     });
@@ -107,7 +102,7 @@ describe("a node's calls to nodes", () => {
   it("find a node at an address that its certificate does not name", async () => {
     const uris = ["balsa://node/n2"];
     const address = await listening(secure(makeCertificate({ name: "n2", issuer: nodes, hosts: ["x.example"], uris })));
-    expect((await callsWith("required").ask("GET", address, "/status", undefined, limits)).status).to.equal(200);
+    expect((await callsWith("required").request("GET", address, "/status", undefined, limits)).status).to.equal(200);
   });
 
   it("send the node token to other nodes, and the local token only to this one", async () => {
@@ -115,7 +110,8 @@ describe("a node's calls to nodes", () => {
       createServer(({ headers }, response) => response.end(JSON.stringify({ sent: headers.authorization ?? "" }))),
     );
     const calls = callsWith("off", "off", "balsa_1");
-    const sent = async (): Promise<unknown> => (await calls.ask("GET", address, "/", undefined, limits)).body["sent"];
+    const sent = async (): Promise<unknown> =>
+      (await calls.request("GET", address, "/", undefined, limits)).body["sent"];
     expect(await sent()).to.equal("Bearer balsa_1");
     calls.setOwn(address, "own");
     expect(await sent()).to.equal("Bearer own");
@@ -123,13 +119,13 @@ describe("a node's calls to nodes", () => {
 
   it("assume that a peer that denies access may have a cluster", async () => {
     const found = (url: string): Promise<unknown> => failureOf(findCluster(plainCalls, [url], null));
-    const refusals: readonly (readonly [status: number, body: object])[] = [
+    const rejections: readonly (readonly [status: number, body: object])[] = [
       [401, {}],
       [403, {}],
       [421, {}],
       [400, { code: "BAD_REQUEST" }],
     ];
-    for (const [status, body] of refusals) {
+    for (const [status, body] of rejections) {
       const address = await listening(
         createServer((_, response) => response.writeHead(status).end(JSON.stringify(body))),
       );

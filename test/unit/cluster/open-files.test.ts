@@ -11,8 +11,20 @@ import {
 
 /** The number of descriptors that a node may have open besides its own files. */
 function totalOf(bounds: ConnectionBounds): number {
-  const { connectionsMax, refusedConnectionsMax, peerConnectionsMax, peerStrangersMax, cacheConnectionsMax } = bounds;
-  return connectionsMax + 2 * refusedConnectionsMax + 2 * peerConnectionsMax + peerStrangersMax + cacheConnectionsMax;
+  const {
+    connectionsMax,
+    overflowConnectionsMax,
+    peerConnectionsMax,
+    unidentifiedConnectionsMax,
+    cacheConnectionsMax,
+  } = bounds;
+  return (
+    connectionsMax +
+    2 * overflowConnectionsMax +
+    2 * peerConnectionsMax +
+    unidentifiedConnectionsMax +
+    cacheConnectionsMax
+  );
 }
 
 describe("a node's connection limit", () => {

@@ -5,7 +5,14 @@
 
 import fc from "fast-check";
 import { encode } from "../../../src/base/cbor/codec.ts";
-import type { Command, Condition, Idempotency, Operation, Principal, SessionPlace } from "../../../src/kv/command.ts";
+import type {
+  Command,
+  Condition,
+  Idempotency,
+  Operation,
+  Principal,
+  SessionPosition,
+} from "../../../src/kv/command.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import { tokenToWire } from "../../../src/kv/token.ts";
@@ -16,7 +23,7 @@ import {
   type Transaction,
   type TransactionOperation,
 } from "../../../src/kv/transaction.ts";
-import { words } from "./model.ts";
+import { latin1Of } from "./model.ts";
 import { bytes, origin } from "./support.ts";
 
 const key: fc.Arbitrary<Uint8Array> = fc.constantFrom("a", "ab", "b", "ba", "c", "ÿ").map(bytes);
@@ -85,7 +92,7 @@ export const transaction: fc.Arbitrary<Transaction> = transactionOf(
 );
 
 /** A read-only transaction. */
-export const reading: fc.Arbitrary<Transaction> = transactionOf(
+export const readOnlyTransaction: fc.Arbitrary<Transaction> = transactionOf(
   plainOperation.filter(({ kind }) => kind === "get" || kind === "range"),
 );
 
@@ -150,30 +157,30 @@ const [adminToken, keysToken, uselessToken] = [
   { admin: false, prefixes: [bytes("")] },
   { admin: false, prefixes: [] },
 ].map(({ admin, prefixes }) => {
-  const rights = { read: prefixes, write: prefixes, observe: false, admin };
-  return encode(tokenToWire({ hash: new Uint8Array(32), endsAtMs: 0, rights }));
+  const permissions = { read: prefixes, write: prefixes, observe: false, admin };
+  return encode(tokenToWire({ hash: new Uint8Array(32), endsAtMs: 0, permissions }));
 }) as [Uint8Array, Uint8Array, Uint8Array];
 
-const settingName = fc.constantFrom("one", "two", "three").map(bytes);
-const setting: fc.Arbitrary<Operation> = fc.record({
-  kind: fc.constant("setting" as const),
+const metadataName = fc.constantFrom("one", "two", "three").map(bytes);
+const metadataChange: fc.Arbitrary<Operation> = fc.record({
+  kind: fc.constant("metadata" as const),
   space: fc.constantFrom("tokens" as const, "tokens" as const, "caches" as const),
-  name: settingName,
+  name: metadataName,
   value: fc.constantFrom(adminToken, adminToken, keysToken, keysToken, uselessToken, bytes("other"), null),
   expected: fc.constantFrom("any" as const, "any" as const, "absent" as const, "present" as const, 1, 2, 3),
 });
 /** The first commands of a log create metadata items, so some of these tokens exist. */
-const principal: fc.Arbitrary<Principal> = fc.record({ token: settingName, index: fc.integer({ min: 1, max: 6 }) });
+const principal: fc.Arbitrary<Principal> = fc.record({ token: metadataName, index: fc.integer({ min: 1, max: 6 }) });
 
 const requestHash = fc.constantFrom(1, 1, 1, 2).map((byte) => new Uint8Array(16).fill(byte));
 const sessionId = fc.constantFrom(1, 2, 3, 4, 5, 6).map((byte) => new Uint8Array(16).fill(byte));
 /** Close together, so that writes repeat, arrive late, and arrive in any order. */
-const place = fc
+const position = fc
   .record({ awaited: fc.integer({ min: 1, max: 12 }), ahead: fc.integer({ min: 0, max: 5 }) })
-  .map(({ awaited, ahead }): SessionPlace => ({ number: awaited + ahead, awaited }));
+  .map(({ awaited, ahead }): SessionPosition => ({ number: awaited + ahead, awaited }));
 const idempotency: fc.Arbitrary<Idempotency> = fc.oneof(
   fc.record({ key: fc.constantFrom("one", "two", "three").map(bytes), requestHash }),
-  fc.record({ key: sessionId, requestHash, place }),
+  fc.record({ key: sessionId, requestHash, position }),
 );
 
 const command: fc.Arbitrary<Omit<Command, "origin" | "sequence">> = fc.oneof(
@@ -183,9 +190,9 @@ const command: fc.Arbitrary<Omit<Command, "origin" | "sequence">> = fc.oneof(
     weight: 1,
     arbitrary: fc.record({ operation: fc.record({ kind: fc.constant("sessionOpen" as const), sessionId }) }),
   },
-  { weight: 2, arbitrary: fc.record({ operation: setting }) },
-  { weight: 1, arbitrary: fc.record({ operation: fc.oneof(operation, setting), principal }) },
-  { weight: 1, arbitrary: fc.record({ operation: fc.oneof(operation, setting), principal, idempotency }) },
+  { weight: 2, arbitrary: fc.record({ operation: metadataChange }) },
+  { weight: 1, arbitrary: fc.record({ operation: fc.oneof(operation, metadataChange), principal }) },
+  { weight: 1, arbitrary: fc.record({ operation: fc.oneof(operation, metadataChange), principal, idempotency }) },
 );
 
 interface Step {
@@ -216,14 +223,17 @@ export const entries: fc.Arbitrary<MachineEntry[]> = fc.array(step, { maxLength:
 });
 
 /** Batch sizes, used cyclically. */
-export const cuts: fc.Arbitrary<number[]> = fc.array(fc.integer({ min: 1, max: 9 }), { minLength: 1, maxLength: 8 });
+export const batchSizes: fc.Arbitrary<number[]> = fc.array(fc.integer({ min: 1, max: 9 }), {
+  minLength: 1,
+  maxLength: 8,
+});
 
 /** A naive model of authorization: the reason to reject a command with this token, or null. */
-export function judgeNaively(operation: Operation, token: string): "tokenRevoked" | "forbidden" | null {
-  if (token === words(adminToken)) return null;
-  if (token === words(keysToken))
-    return ["setting", "compact", "leaseExpire", "leasesExpire"].includes(operation.kind) ? "forbidden" : null;
-  if (token !== words(uselessToken)) return "tokenRevoked";
+export function authorizeNaively(operation: Operation, token: string): "tokenRevoked" | "forbidden" | null {
+  if (token === latin1Of(adminToken)) return null;
+  if (token === latin1Of(keysToken))
+    return ["metadata", "compact", "leaseExpire", "leasesExpire"].includes(operation.kind) ? "forbidden" : null;
+  if (token !== latin1Of(uselessToken)) return "tokenRevoked";
   return operation.kind === "txn" && isNothing(operation.transaction) ? null : "forbidden";
 }
 

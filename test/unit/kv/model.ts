@@ -36,26 +36,26 @@ export interface ModelChange {
 /** A result in plain values. */
 type Plain = Readonly<Record<string, unknown>>;
 
-interface ModelSession {
+interface ModelIdempotencyRecord {
   readonly hash: string;
   readonly time: number;
   readonly result: Plain;
   readonly revision: number;
 }
 
-export interface ModelSetting {
+export interface ModelMetadataItem {
   readonly value: string;
   readonly index: number;
 }
 
 /** The working copy of the state for one command, which may be discarded. */
-interface Work {
+interface WorkingState {
   records: Map<string, ModelRecord>;
   leases: Map<number, ModelLease>;
   changes: ModelChange[];
 }
 
-class Refused extends Error {
+class RejectionError extends Error {
   readonly result: Plain;
 
   constructor(result: Plain) {
@@ -74,12 +74,12 @@ export class Model {
   compactedRevision = 0;
   records: Map<string, ModelRecord> = new Map();
   leases: Map<number, ModelLease> = new Map();
-  readonly sessions: Map<string, ModelSession> = new Map();
+  readonly sessions: Map<string, ModelIdempotencyRecord> = new Map();
   /** The reason to reject a command with this encoded token, or null. Set by tests that use tokens. */
-  judge: (operation: Operation, token: string) => "tokenRevoked" | "forbidden" | null = () => "tokenRevoked";
+  authorize: (operation: Operation, token: string) => "tokenRevoked" | "forbidden" | null = () => "tokenRevoked";
   readonly writeSessions: WriteSessionModel;
   /** By kind and name. */
-  readonly settings: Map<string, ModelSetting> = new Map();
+  readonly metadata: Map<string, ModelMetadataItem> = new Map();
   readonly changes: ModelChange[] = [];
   /** The whole state as of each revision: each command works on a copy. */
   readonly states: ReadonlyMap<string, ModelRecord>[] = [new Map()];
@@ -100,25 +100,25 @@ export class Model {
   }
 
   /** The result of a read-only transaction at a past revision. */
-  looked(transaction: Transaction, revision: number): Plain {
+  readOnlyResult(transaction: Transaction, revision: number): Plain {
     const work = { records: new Map(this.states[revision]), leases: new Map<number, ModelLease>(), changes: [] };
     return { kind: "txn", ...this.#transact(work, transaction, { keys: 0 }) };
   }
 
   #command({ principal, idempotency, operation }: Command): { result: Plain; revision: number } {
-    const token = principal && this.settings.get(`tokens ${words(principal.token)}`);
-    const refuse = (): { result: Plain; revision: number } | null => {
+    const token = principal && this.metadata.get(`tokens ${latin1Of(principal.token)}`);
+    const reject = (): { result: Plain; revision: number } | null => {
       const isThere = token?.index === principal?.index;
-      const kind = principal === undefined ? null : this.judge(operation, isThere ? (token?.value ?? "") : "");
+      const kind = principal === undefined ? null : this.authorize(operation, isThere ? (token?.value ?? "") : "");
       return kind === null ? null : { result: { kind }, revision: this.revision };
     };
     const execute = (): { result: Plain; revision: number } => this.#execute(operation);
-    if (idempotency === undefined) return refuse() ?? execute();
-    const name = words(idempotency.key);
-    const hash = words(idempotency.requestHash);
-    const { place } = idempotency;
-    if (place !== undefined) {
-      const outcome = this.writeSessions.write({ name, hash, place }, this.time, { refuse, execute });
+    if (idempotency === undefined) return reject() ?? execute();
+    const name = latin1Of(idempotency.key);
+    const hash = latin1Of(idempotency.requestHash);
+    const { position } = idempotency;
+    if (position !== undefined) {
+      const outcome = this.writeSessions.write({ name, hash, place: position }, this.time, { reject, execute });
       if (typeof outcome !== "string") return outcome;
       const kind = outcome === "mismatch" ? "idempotencyMismatch" : "sessionForgotten";
       return { result: { kind }, revision: this.revision };
@@ -129,7 +129,7 @@ export class Model {
       if (isSame) return { result: known.result, revision: known.revision };
       return { result: { kind: "idempotencyMismatch" }, revision: this.revision };
     }
-    const refusal = refuse();
+    const refusal = reject();
     if (refusal !== null) return refusal;
     let gone = 0;
     for (const [oldest, session] of this.sessions) {
@@ -144,7 +144,7 @@ export class Model {
 
   #execute(operation: Operation): { result: Plain; revision: number } {
     this.#grants = 0;
-    const work: Work = { records: new Map(this.records), leases: new Map(this.leases), changes: [] };
+    const work: WorkingState = { records: new Map(this.records), leases: new Map(this.leases), changes: [] };
     try {
       const result = this.#operate(work, operation);
       for (const [id, lease] of work.leases) {
@@ -160,40 +160,40 @@ export class Model {
       }
       return { result, revision: this.revision };
     } catch (error) {
-      if (error instanceof Refused) return { result: error.result, revision: this.revision };
+      if (error instanceof RejectionError) return { result: error.result, revision: this.revision };
       throw error;
     }
   }
 
-  #operate(work: Work, operation: Operation): Plain {
+  #operate(work: WorkingState, operation: Operation): Plain {
     switch (operation.kind) {
       case "put": {
-        const key = words(operation.key);
+        const key = latin1Of(operation.key);
         this.#expect(operation.condition, work.records.get(key));
         const granted = operation.ttlMs === undefined ? 0 : this.#grant(work, operation.ttlMs, true);
-        this.#put(work, key, words(operation.value), granted === 0 ? operation.leaseId : granted);
+        this.#put(work, key, latin1Of(operation.value), granted === 0 ? operation.leaseId : granted);
         const put = { kind: "put", modRevision: this.revision + 1 };
         return granted === 0 ? put : { ...put, leaseId: granted };
       }
       case "delete": {
-        const key = words(operation.key);
+        const key = latin1Of(operation.key);
         this.#expect(operation.condition, work.records.get(key));
         return { kind: "deleted", deleted: this.#delete(work, key) };
       }
       case "putAll":
-        for (const { key, value } of operation.pairs) this.#put(work, words(key), words(value), 0);
+        for (const { key, value } of operation.pairs) this.#put(work, latin1Of(key), latin1Of(value), 0);
         return { kind: "putAll" };
       case "deleteRange":
         return { kind: "deleted", deleted: this.#deleteRange(work, operation.range, { keys: 0 }) };
       case "txn":
-        if (changesTwice(operation.transaction)) throw new Refused({ kind: "keyChangedTwice" });
+        if (changesTwice(operation.transaction)) throw new RejectionError({ kind: "keyChangedTwice" });
         return { kind: "txn", ...this.#transact(work, operation.transaction, { keys: 0 }) };
       case "leaseGrant": {
         const leaseId = this.#grant(work, operation.ttlMs, false);
         return { kind: "leaseGranted", leaseId, ttlMs: operation.ttlMs };
       }
       case "leaseKeepAlive":
-        return { kind: "leasesKept", leases: operation.leaseIds.map((id) => this.#keepAlive(work, id)) };
+        return { kind: "leasesRenewed", leases: operation.leaseIds.map((id) => this.#keepAlive(work, id)) };
       case "leaseRevoke":
       case "leaseExpire":
         return this.#endLease(work, operation);
@@ -207,23 +207,23 @@ export class Model {
       }
       case "compact":
         return this.#compact(operation.revision);
-      case "setting":
+      case "metadata":
         return this.#changeSetting(operation);
       case "sessionOpen":
-        this.writeSessions.open(words(operation.sessionId), this.time);
-        return { kind: "sessionOpened", sessionId: words(operation.sessionId) };
+        this.writeSessions.open(latin1Of(operation.sessionId), this.time);
+        return { kind: "sessionOpened", sessionId: latin1Of(operation.sessionId) };
     }
   }
 
-  #changeSetting({ space, name, value, expected }: Extract<Operation, { kind: "setting" }>): Plain {
-    const id = `${space} ${words(name)}`;
-    const existed = this.settings.has(id);
-    if (expected === "absent" && existed) return { kind: "settingRefused", reason: "present" };
-    const isOther = typeof expected === "number" && this.settings.get(id)?.index !== expected;
-    if ((expected === "present" && !existed) || isOther) return { kind: "settingRefused", reason: "absent" };
-    if (value === null) this.settings.delete(id);
-    else this.settings.set(id, { value: words(value), index: this.index });
-    return { kind: "settingChanged", existed };
+  #changeSetting({ space, name, value, expected }: Extract<Operation, { kind: "metadata" }>): Plain {
+    const id = `${space} ${latin1Of(name)}`;
+    const existed = this.metadata.has(id);
+    if (expected === "absent" && existed) return { kind: "metadataRejected", reason: "present" };
+    const isOther = typeof expected === "number" && this.metadata.get(id)?.index !== expected;
+    if ((expected === "present" && !existed) || isOther) return { kind: "metadataRejected", reason: "absent" };
+    if (value === null) this.metadata.delete(id);
+    else this.metadata.set(id, { value: latin1Of(value), index: this.index });
+    return { kind: "metadataItemChanged", existed };
   }
 
   #expect(condition: Condition, present: ModelRecord | undefined): void {
@@ -233,26 +233,26 @@ export class Model {
         : condition.kind === "absent"
           ? present === undefined
           : condition.kind === "none" || present?.modRevision === condition.revision;
-    if (!holds) throw new Refused({ kind: "conditionFailed", modRevision: present?.modRevision ?? 0 });
+    if (!holds) throw new RejectionError({ kind: "conditionFailed", modRevision: present?.modRevision ?? 0 });
   }
 
-  #grant(work: Work, ttlMs: number, implicit: boolean): number {
+  #grant(work: WorkingState, ttlMs: number, implicit: boolean): number {
     const id = this.index * 128 + this.#grants++;
     work.leases.set(id, { ttlMs, implicit, renewedTime: this.time, renewal: 0 });
     return id;
   }
 
-  #keepAlive(work: Work, leaseId: number): Plain {
+  #keepAlive(work: WorkingState, leaseId: number): Plain {
     const lease = work.leases.get(leaseId);
     if (lease === undefined) return { leaseId, ttlMs: 0 };
     work.leases.set(leaseId, { ...lease, renewedTime: this.time, renewal: lease.renewal + 1 });
     return { leaseId, ttlMs: lease.ttlMs };
   }
 
-  #endLease(work: Work, operation: Extract<Operation, { kind: "leaseRevoke" | "leaseExpire" }>): Plain {
+  #endLease(work: WorkingState, operation: Extract<Operation, { kind: "leaseRevoke" | "leaseExpire" }>): Plain {
     const { leaseId } = operation;
     const lease = work.leases.get(leaseId);
-    if (lease === undefined) throw new Refused({ kind: "leaseNotFound", leaseId });
+    if (lease === undefined) throw new RejectionError({ kind: "leaseNotFound", leaseId });
     if (operation.kind === "leaseExpire") {
       const dueTime = Math.max(lease.renewedTime, this.termStartTime) + lease.ttlMs;
       if (lease.renewal !== operation.renewal || this.time < dueTime) return { kind: "leaseEnded", deleted: 0 };
@@ -265,32 +265,36 @@ export class Model {
 
   #compact(revision: number): Plain {
     if (revision === 0 || revision > this.revision)
-      throw new Refused({ kind: "wrongRevision", revision: this.revision });
+      throw new RejectionError({ kind: "wrongRevision", revision: this.revision });
     const { compactedRevision } = this;
-    if (revision <= compactedRevision) throw new Refused({ kind: "alreadyCompacted", compactedRevision });
+    if (revision <= compactedRevision) throw new RejectionError({ kind: "alreadyCompacted", compactedRevision });
     this.compactedRevision = revision;
     return { kind: "compacted", compactedRevision: revision };
   }
 
-  #transact(work: Work, transaction: Transaction, deleted: { keys: number }): { succeeded: boolean; results: Plain[] } {
-    const succeeded = transaction.compares.every((compare) => holds(compare, work.records.get(words(compare.key))));
+  #transact(
+    work: WorkingState,
+    transaction: Transaction,
+    deleted: { keys: number },
+  ): { succeeded: boolean; results: Plain[] } {
+    const succeeded = transaction.compares.every((compare) => holds(compare, work.records.get(latin1Of(compare.key))));
     const branch = succeeded ? transaction.success : transaction.failure;
     return { succeeded, results: branch.map((operation) => this.#inTransaction(work, operation, deleted)) };
   }
 
-  #inTransaction(work: Work, operation: TransactionOperation, deleted: { keys: number }): Plain {
+  #inTransaction(work: WorkingState, operation: TransactionOperation, deleted: { keys: number }): Plain {
     switch (operation.kind) {
       case "put": {
         const granted = operation.ttlMs > 0 ? this.#grant(work, operation.ttlMs, true) : 0;
         const leaseId = granted === 0 ? operation.leaseId : granted;
         // A lease counts as it was before the transaction, whatever happens to its keys in it.
         if (granted === 0 && leaseId !== 0 && !this.leases.has(leaseId))
-          throw new Refused({ kind: "leaseNotFound", leaseId });
-        this.#put(work, words(operation.key), words(operation.value), leaseId);
+          throw new RejectionError({ kind: "leaseNotFound", leaseId });
+        this.#put(work, latin1Of(operation.key), latin1Of(operation.value), leaseId);
         return { kind: "put", modRevision: this.revision + 1, leaseId: granted };
       }
       case "get": {
-        const key = words(operation.key);
+        const key = latin1Of(operation.key);
         const record = work.records.get(key);
         return { kind: "get", item: record === undefined ? null : { key, ...record } };
       }
@@ -301,7 +305,7 @@ export class Model {
         return { kind: "range", items: items.map((item) => (operation.values ? item : { ...item, value: null })) };
       }
       case "delete":
-        return { kind: "delete", deleted: this.#delete(work, words(operation.key)) };
+        return { kind: "delete", deleted: this.#delete(work, latin1Of(operation.key)) };
       case "deleteRange":
         return { kind: "delete", deleted: this.#deleteRange(work, operation.range, deleted) };
       case "txn":
@@ -309,16 +313,16 @@ export class Model {
     }
   }
 
-  #deleteRange(work: Work, range: KeyRange, deleted: { keys: number }): number {
+  #deleteRange(work: WorkingState, range: KeyRange, deleted: { keys: number }): number {
     const keys = within(work.records, range).map(([key]) => key);
     deleted.keys += keys.length;
-    if (deleted.keys > this.limits.deletedKeysMax) throw new Refused({ kind: "tooLarge", what: "deletion" });
+    if (deleted.keys > this.limits.deletedKeysMax) throw new RejectionError({ kind: "tooLarge", what: "deletion" });
     for (const key of keys) this.#delete(work, key);
     return keys.length;
   }
 
-  #put(work: Work, key: string, value: string, leaseId: number): void {
-    if (leaseId !== 0 && !work.leases.has(leaseId)) throw new Refused({ kind: "leaseNotFound", leaseId });
+  #put(work: WorkingState, key: string, value: string, leaseId: number): void {
+    if (leaseId !== 0 && !work.leases.has(leaseId)) throw new RejectionError({ kind: "leaseNotFound", leaseId });
     const previous = work.records.get(key) ?? null;
     const modRevision = this.revision + 1;
     const createRevision = previous?.createRevision ?? modRevision;
@@ -327,7 +331,7 @@ export class Model {
     work.changes.push({ revision: modRevision, ordinal: work.changes.length, key, record, previous });
   }
 
-  #delete(work: Work, key: string): number {
+  #delete(work: WorkingState, key: string): number {
     const previous = work.records.get(key);
     if (previous === undefined) return 0;
     work.records.delete(key);
@@ -338,14 +342,14 @@ export class Model {
 }
 
 /** Bytes as a string that sorts in the same order. */
-export function words(bytes: Uint8Array): string {
+export function latin1Of(bytes: Uint8Array): string {
   return Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).toString("latin1");
 }
 
 /** The records in the range, in order of keys. */
 export function within(records: ReadonlyMap<string, ModelRecord>, { from, to }: KeyRange): [string, ModelRecord][] {
   return [...records]
-    .filter(([key]) => key >= words(from) && (to === null || key < words(to)))
+    .filter(([key]) => key >= latin1Of(from) && (to === null || key < latin1Of(to)))
     .sort(([one], [other]) => (one < other ? -1 : 1));
 }
 
@@ -353,7 +357,7 @@ function holds(compare: Compare, record: ModelRecord | undefined): boolean {
   const isValue = compare.target === "value";
   if (isValue && record === undefined) return false;
   const found = isValue ? (record?.value ?? "") : (record?.[compare.target] ?? 0);
-  const operand = isValue ? words(compare.operand) : compare.operand;
+  const operand = isValue ? latin1Of(compare.operand) : compare.operand;
   if (compare.operator === "=") return found === operand;
   if (compare.operator === "!=") return found !== operand;
   return compare.operator === "<" ? found < operand : found > operand;
@@ -362,29 +366,29 @@ function holds(compare: Compare, record: ModelRecord | undefined): boolean {
 /** Tries every path through the transaction. */
 function changesTwice(transaction: Transaction): boolean {
   const top = "\uffff";
-  return waysThrough(transaction).some((way) =>
+  return pathsThrough(transaction).some((way) =>
     way.some((one, at) =>
       way.slice(at + 1).some((other) => {
-        const from = [one, other].map((range) => words(range.from)).sort()[1] ?? "";
-        const to = [one, other].map((range) => (range.to === null ? top : words(range.to))).sort()[0] ?? "";
+        const from = [one, other].map((range) => latin1Of(range.from)).sort()[1] ?? "";
+        const to = [one, other].map((range) => (range.to === null ? top : latin1Of(range.to))).sort()[0] ?? "";
         return from < to;
       }),
     ),
   );
 }
 
-function waysThrough({ success, failure }: Transaction): KeyRange[][] {
+function pathsThrough({ success, failure }: Transaction): KeyRange[][] {
   return [success, failure].flatMap((branch) => {
     let ways: KeyRange[][] = [[]];
     for (const operation of branch) {
-      const further = waysOf(operation);
+      const further = pathsOf(operation);
       ways = ways.flatMap((way) => further.map((more) => [...way, ...more]));
     }
     return ways;
   });
 }
 
-function waysOf(operation: TransactionOperation): KeyRange[][] {
+function pathsOf(operation: TransactionOperation): KeyRange[][] {
   switch (operation.kind) {
     case "put":
     case "delete":
@@ -392,7 +396,7 @@ function waysOf(operation: TransactionOperation): KeyRange[][] {
     case "deleteRange":
       return [[operation.range]];
     case "txn":
-      return waysThrough(operation.transaction);
+      return pathsThrough(operation.transaction);
     case "get":
     case "range":
       return [[]];

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { isAllowed, outside, type Rights } from "../../../src/kv/permission.ts";
+import { isAllowed, type Permissions, rangesOutside } from "../../../src/kv/permission.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 
 /** All strings of up to three letters, in order. The letters include the lowest and the highest byte. */
@@ -15,7 +15,7 @@ function wordsOf(length: number): number[][] {
   return wordsOf(length - 1).flatMap((word) => letters.map((letter) => [...word, letter]));
 }
 
-function rightsTo(read: readonly Uint8Array[]): Rights {
+function permissionsFor(read: readonly Uint8Array[]): Permissions {
   return { read, write: [], observe: false, admin: false };
 }
 
@@ -35,10 +35,10 @@ describe("permission for a range", () => {
         const isEach = inside.every((key) =>
           prefixes.some((prefix) => prefix.every((letter, at) => key[at] === letter)),
         );
-        const allowed = isAllowed({ kind: "read", range: asked }, rightsTo(prefixes));
+        const allowed = isAllowed({ kind: "read", range: asked }, permissionsFor(prefixes));
         // Other keys lie between these, so a range may be denied because of a key that is not listed.
         if (allowed) expect(isEach).to.equal(true);
-        const isOne = prefixes.some((prefix) => isWhole(prefix, asked));
+        const isOne = prefixes.some((prefix) => isWithinPrefix(prefix, asked));
         if (isOne) expect(allowed).to.equal(true);
       }),
       { numRuns: 3000 },
@@ -48,10 +48,10 @@ describe("permission for a range", () => {
   it("joins adjacent prefixes", () => {
     const prefixes = ["a", "b", "c"].map((each) => Buffer.from(each));
     const whole = { from: Buffer.from("a1"), to: Buffer.from("d") };
-    expect(isAllowed({ kind: "read", range: whole }, rightsTo(prefixes))).to.equal(true);
+    expect(isAllowed({ kind: "read", range: whole }, permissionsFor(prefixes))).to.equal(true);
     const gap = prefixes.filter((_, at) => at !== 1);
-    expect(isAllowed({ kind: "read", range: whole }, rightsTo(gap))).to.equal(false);
-    expect(isAllowed({ kind: "read", range: { ...whole, to: null } }, rightsTo(prefixes))).to.equal(false);
+    expect(isAllowed({ kind: "read", range: whole }, permissionsFor(gap))).to.equal(false);
+    expect(isAllowed({ kind: "read", range: { ...whole, to: null } }, permissionsFor(prefixes))).to.equal(false);
   });
 });
 
@@ -59,7 +59,7 @@ describe("the complement of a set of prefixes", () => {
   it("is every key that has none of them, once and in order", () => {
     fc.assert(
       fc.property(fc.array(word, { maxLength: 5 }), (prefixes) => {
-        const gaps = outside(prefixes);
+        const gaps = rangesOutside(prefixes);
         for (const key of keys) {
           const isInside = prefixes.some((prefix) => prefix.every((letter, at) => key[at] === letter));
           expect(gaps.filter((gap) => isWithin(key, gap)).length, String(key)).to.equal(isInside ? 0 : 1);
@@ -71,7 +71,7 @@ describe("the complement of a set of prefixes", () => {
 });
 
 /** Whether both ends of the range have the prefix, and therefore every key in between. */
-function isWhole(prefix: Uint8Array, { from, to }: KeyRange): boolean {
+function isWithinPrefix(prefix: Uint8Array, { from, to }: KeyRange): boolean {
   const has = (bytes: Uint8Array): boolean => prefix.every((letter, at) => bytes[at] === letter);
   return prefix.length === 0 || (has(from) && to !== null && has(to));
 }

@@ -4,11 +4,11 @@
  */
 
 import type { CurrentRecord } from "../../../src/kv/rows/record.ts";
-import { type ModelRecord, words } from "./model.ts";
+import { latin1Of, type ModelRecord } from "./model.ts";
 
 /** Converts deeply. Bytes become strings that sort in the same order. */
 export function plain(value: unknown): unknown {
-  if (value instanceof Uint8Array) return words(value);
+  if (value instanceof Uint8Array) return latin1Of(value);
   if (Array.isArray(value)) return value.map(plain);
   if (typeof value !== "object" || value === null) return value;
   return Object.fromEntries(Object.entries(value).map(([name, each]) => [name, plain(each)]));
@@ -18,5 +18,5 @@ export function plain(value: unknown): unknown {
 export function modelRecord(record: CurrentRecord | null | undefined): ModelRecord | null {
   if (record?.kind !== "value") return null;
   const { value, createRevision, modRevision, version, leaseId } = record;
-  return { value: words(value), createRevision, modRevision, version, leaseId };
+  return { value: latin1Of(value), createRevision, modRevision, version, leaseId };
 }

@@ -13,7 +13,7 @@ import {
   type BatchOptions,
   type MachineEntry,
   type OwnResult,
-  type StateMark,
+  type StateHashCheckpoint,
 } from "../../../src/kv/machine/machine.ts";
 import type { Trim } from "../../../src/kv/machine/trim.ts";
 import { type Chunk, decodeChunk } from "../../../src/kv/rows/history.ts";
@@ -23,7 +23,7 @@ import { ReadAhead } from "../../../src/kv/rows/read-ahead.ts";
 import { type CurrentRecord, decodeRecord } from "../../../src/kv/rows/record.ts";
 import type { Row, RowChange, RowReader, Scan } from "../../../src/kv/rows/row.ts";
 import type { Steps } from "../../../src/kv/rows/steps.ts";
-import { words } from "./model.ts";
+import { latin1Of } from "./model.ts";
 
 export const origin = 7;
 
@@ -41,10 +41,10 @@ export function options(limits: MachineLimits = machineLimits): Omit<BatchOption
 }
 
 /** Small, so that commands must resume after missing rows are read. */
-const rowsAtOnce = 3;
+const rowsPerRead = 3;
 
 /** Runs all steps to completion. `read` returns all rows of a scan, in its order. */
-export function finished<Result>(
+export function runToCompletion<Result>(
   steps: Steps<Result>,
   readAhead: ReadAhead = new ReadAhead(),
   read: (scan: Scan) => readonly Row[] = () => [],
@@ -55,7 +55,7 @@ export function finished<Result>(
     if (step.value === null) continue;
     const { scan, rest } = step.value;
     const rows = read(rest);
-    readAhead.add(scan, rows.slice(0, rowsAtOnce), rows.length <= rowsAtOnce);
+    readAhead.add(scan, rows.slice(0, rowsPerRead), rows.length <= rowsPerRead);
   }
 }
 
@@ -88,9 +88,12 @@ export class Rows implements RowReader {
    * Applies all entries, in as many batches as the machine needs. Returns the results, rows and state hashes of all
    * batches.
    */
-  apply(entries: readonly MachineEntry[], trim: Trim | null = null): Pick<AppliedBatch, "rows" | "results" | "marks"> {
+  apply(
+    entries: readonly MachineEntry[],
+    trim: Trim | null = null,
+  ): Pick<AppliedBatch, "rows" | "results" | "checkpoints"> {
     const rows: RowChange[] = [];
-    const marks: StateMark[] = [];
+    const checkpoints: StateHashCheckpoint[] = [];
     const results: OwnResult[] = [];
     const end = this.meta.appliedIndex + entries.length;
     let left = trim;
@@ -99,9 +102,9 @@ export class Rows implements RowReader {
       left = null;
       rows.push(...batch.rows);
       results.push(...batch.results);
-      marks.push(...batch.marks);
+      checkpoints.push(...batch.checkpoints);
     } while (this.meta.appliedIndex < end);
-    return { rows, results, marks };
+    return { rows, results, checkpoints };
   }
 
   #applyNext(entries: readonly MachineEntry[], trim: Trim | null): AppliedBatch {
@@ -112,7 +115,7 @@ export class Rows implements RowReader {
       readAhead,
       trim,
     });
-    const batch = finished(steps, readAhead, (scan) => this.scan(scan));
+    const batch = runToCompletion(steps, readAhead, (scan) => this.scan(scan));
     this.write(batch.rows);
     this.meta = batch.meta;
     return batch;
@@ -136,10 +139,10 @@ export class Rows implements RowReader {
   }
 
   /** Like `current`, with the keys as Latin-1 strings. */
-  currentByWords(): [string, CurrentRecord][] {
+  currentByLatin1(): [string, CurrentRecord][] {
     return [...this.rows.values()]
       .filter(({ key }) => key[0] === rowPrefixes.current)
-      .map(({ key, value }) => [words(keyOfCurrent(key)), decodeRecord(keyOfCurrent(key), value, crc32)]);
+      .map(({ key, value }) => [latin1Of(keyOfCurrent(key)), decodeRecord(keyOfCurrent(key), value, crc32)]);
   }
 
   historyRows(): { key: Uint8Array; value: Uint8Array }[] {

@@ -3,7 +3,7 @@
  * A naive model of write sessions: every outcome stays in a map until its client no longer awaits it.
  */
 
-import type { SessionPlace } from "../../../src/kv/command.ts";
+import type { SessionPosition } from "../../../src/kv/command.ts";
 
 /** The result of a command, in plain values. */
 export interface ModelOutcome {
@@ -17,7 +17,7 @@ interface ModelWriteSession {
   readonly outcomes: Map<number, ModelOutcome & { readonly hash: string }>;
 }
 
-const lookedAtPerOpening = 4;
+const checkedPerOpening = 4;
 
 export class WriteSessionModel {
   readonly sessions: Map<string, ModelWriteSession> = new Map();
@@ -30,7 +30,7 @@ export class WriteSessionModel {
 
   open(name: string, time: number): void {
     if (this.sessions.has(name)) return;
-    const lookedAt = this.#queue.splice(0, lookedAtPerOpening);
+    const lookedAt = this.#queue.splice(0, checkedPerOpening);
     for (const each of lookedAt) {
       if ((this.sessions.get(each)?.time ?? 0) > time - this.#ageMin) this.#queue.push(each);
       else this.sessions.delete(each);
@@ -44,15 +44,15 @@ export class WriteSessionModel {
    * nothing.
    */
   write(
-    { name, hash, place }: { readonly name: string; readonly hash: string; readonly place: SessionPlace },
+    { name, hash, place }: { readonly name: string; readonly hash: string; readonly place: SessionPosition },
     time: number,
-    { refuse, execute }: { readonly refuse: () => ModelOutcome | null; readonly execute: () => ModelOutcome },
+    { reject, execute }: { readonly reject: () => ModelOutcome | null; readonly execute: () => ModelOutcome },
   ): ModelOutcome | "mismatch" | "forgotten" {
     const session = this.sessions.get(name);
     if (session === undefined || place.number < session.awaited) return "forgotten";
     const known = session.outcomes.get(place.number);
     if (known !== undefined && known.hash !== hash) return "mismatch";
-    const refusal = known === undefined ? refuse() : null;
+    const refusal = known === undefined ? reject() : null;
     if (refusal !== null) return refusal;
     session.time = time;
     session.awaited = Math.max(session.awaited, place.awaited);

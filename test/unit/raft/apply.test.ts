@@ -13,9 +13,9 @@ describe("the entries that go to the state machine", () => {
     cluster.elect("a");
     for (let text = 0; text < 20; text += 1) cluster.propose("a", `${text}`);
     const a = cluster.node("a");
-    cluster.turn(a);
+    cluster.endStep(a);
     while (a.persist());
-    cluster.turn(a);
+    cluster.endStep(a);
     return cluster;
   }
 
@@ -26,10 +26,10 @@ describe("the entries that go to the state machine", () => {
     expect(log.commitIndex).to.equal(21);
     expect(log.tailFirst).to.be.within(10, 20);
     a.apply();
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.reads.map(({ from, to }) => [from, to])).to.deep.equal([[log.emittedIndex + 1, log.tailFirst]]);
     const read = a.reads[0];
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.reads, "asked once").to.deep.equal([read]);
     cluster.settle();
     expect(a.commands).to.deep.equal(Array.from({ length: 20 }, (_, text) => `${text}`));
@@ -47,7 +47,7 @@ describe("the entries that go to the state machine", () => {
       cluster.settle();
       // As if all but the last were committed.
       a.state.log.commitIndex = a.state.log.lastIndex - 1;
-      expect(collect(a.state, { patient: true }).apply).to.have.length(handedOn);
+      expect(collect(a.state, { deferrable: true }).apply).to.have.length(handedOn);
     }
   });
 
@@ -63,12 +63,12 @@ describe("the entries that go to the state machine", () => {
       cluster.settle();
       a.state.log.commitIndex = a.state.log.lastIndex;
       cluster.propose("a", "that is being written");
-      const { append, apply } = collect(a.state, { patient: true });
+      const { append, apply } = collect(a.state, { deferrable: true });
       expect(apply).to.have.length(handedOn);
       if (append === null) throw new Error("it is written");
       a.appends.push(append);
       a.persist();
-      expect(collect(a.state, { patient: true }).apply).to.have.length(handedOnThen);
+      expect(collect(a.state, { deferrable: true }).apply).to.have.length(handedOnThen);
     }
   });
 
@@ -80,14 +80,14 @@ describe("the entries that go to the state machine", () => {
     const [question] = b.collect().messages;
     if (question?.kind !== "readIndexRequest") throw new Error("b asks its leader");
     for (const text of ["x", "y"]) cluster.propose("a", text);
-    for (const message of cluster.turn(cluster.node("a")).messages) cluster.deliver(message);
+    for (const message of cluster.endStep(cluster.node("a")).messages) cluster.deliver(message);
     b.collect();
     b.persist();
     const said = { from: "a", to: "b", term: question.term } as const;
     cluster.deliver({ ...said, kind: "heartbeatRequest", leaderCommit: 2, readRound: 0 });
-    expect(collect(b.state, { patient: true }).apply).to.deep.equal([]);
+    expect(collect(b.state, { deferrable: true }).apply).to.deep.equal([]);
     cluster.deliver({ ...said, kind: "readIndexResponse", readId: question.readId, readIndex: 2 });
-    expect(collect(b.state, { patient: true }).apply.map(({ index }) => index)).to.deep.equal([2]);
+    expect(collect(b.state, { deferrable: true }).apply.map(({ index }) => index)).to.deep.equal([2]);
   });
 
   it("are deferred only while all are in memory, so deferring never causes a read from disk", () => {
@@ -96,7 +96,7 @@ describe("the entries that go to the state machine", () => {
     cluster.isolate("b");
     for (let text = 0; text < 100; text += 1) {
       cluster.propose("a", `${text}`.padEnd(100));
-      const { append, apply, readEntries } = collect(a.state, { patient: true });
+      const { append, apply, readEntries } = collect(a.state, { deferrable: true });
       if (append === null) throw new Error("it is written");
       a.appends.push(append);
       a.persist();
@@ -128,12 +128,12 @@ describe("the entries that go to the state machine", () => {
     const cluster = withTailOnDisk();
     const a = cluster.node("a");
     a.apply();
-    cluster.turn(a);
+    cluster.endStep(a);
     const [ask] = a.reads.splice(0);
     if (ask === undefined) throw new Error("it was asked for");
     // The log reports that it now starts at a later index.
     a.step({ kind: "entriesRead", from: ask.from, entries: [] });
-    cluster.turn(a);
+    cluster.endStep(a);
     expect(a.applying).to.deep.equal([]);
     expect(a.reads, "it is asked again").to.have.length(1);
   });

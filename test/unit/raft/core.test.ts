@@ -4,14 +4,14 @@ import { RaftAssertionError } from "../../../src/raft/assert.ts";
 import { checkInvariants, collect } from "../../../src/raft/collect.ts";
 import { progressOf, statusOf } from "../../../src/raft/status.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
-import { compactsAll, firstLevelOf, memberOf } from "../../support/core-node.ts";
+import { compactsAll, memberOf, version1ConfigurationOf } from "../../support/core-node.ts";
 
 /** The kind of each message in three election timeouts. */
-function saidWhileIdle(cluster: CoreCluster): readonly string[] {
+function sentWhileIdle(cluster: CoreCluster): readonly string[] {
   cluster.elect("a");
   cluster.tick(1);
   const said: string[] = [];
-  cluster.loses = ({ kind }) => {
+  cluster.shouldDrop = ({ kind }) => {
     said.push(kind);
     return false;
   };
@@ -64,9 +64,9 @@ describe("core", () => {
     const a = cluster.elect("a");
     const propose = (proposalId: number): void => cluster.propose("a", "x".repeat(48), proposalId);
     propose(1);
-    cluster.turn(a);
+    cluster.endStep(a);
     while (a.persist());
-    cluster.turn(a);
+    cluster.endStep(a);
     propose(2);
     // The first is applied, the second is not: there is room for one more.
     a.apply();
@@ -78,16 +78,18 @@ describe("core", () => {
   });
 
   it("sends only heartbeats, their responses, and a rare notice of the members' positions in an idle cluster", () => {
-    const said = saidWhileIdle(new CoreCluster(["a", "b", "c"]));
-    expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse", "witnessNotice"]);
+    const said = sentWhileIdle(new CoreCluster(["a", "b", "c"]));
+    expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse", "peerRecordsNotice"]);
     expect(
-      said.filter((kind) => kind === "witnessNotice"),
+      said.filter((kind) => kind === "peerRecordsNotice"),
       "one to each follower",
     ).to.have.length(2);
   });
 
   it("sends only heartbeats and their responses in an idle cluster of version 1", () => {
-    const said = saidWhileIdle(new CoreCluster(["a", "b", "c"], { levelMax: 1 }, firstLevelOf(["a", "b", "c"])));
+    const said = sentWhileIdle(
+      new CoreCluster(["a", "b", "c"], { clusterVersionMax: 1 }, version1ConfigurationOf(["a", "b", "c"])),
+    );
     expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse"]);
   });
 
@@ -95,14 +97,14 @@ describe("core", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     const { state } = cluster.node("b");
-    cluster.loses = ({ kind }) => kind === "appendEntriesMatched";
+    cluster.shouldDrop = ({ kind }) => kind === "appendEntriesMatched";
     for (const text of ["x", "y"]) cluster.propose("a", text);
     cluster.settle();
     // The first is known to be committed, the second is not.
     state.log.commitIndex = state.log.lastIndex - 1;
-    expect(collect(state, { patient: true }).apply).to.deep.equal([]);
+    expect(collect(state, { deferrable: true }).apply).to.deep.equal([]);
     state.leaderId = null;
-    expect(collect(state, { patient: true }).apply.map(({ index }) => index)).to.deep.equal([state.log.commitIndex]);
+    expect(collect(state, { deferrable: true }).apply.map(({ index }) => index)).to.deep.equal([state.log.commitIndex]);
   });
 
   it("numbers writes from 1 without gaps, including writes of hard state alone", () => {

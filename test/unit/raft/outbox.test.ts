@@ -2,19 +2,19 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Message } from "../../../src/raft/message.ts";
 import { sendAfterWrite } from "../../../src/raft/outbox.ts";
-import { levelMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/level.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { type CoreNode, compactsAll, configurationOf } from "../../support/core-node.ts";
 import { clusterOf, noticeTicks, restart, write } from "../../support/witnesses.ts";
-import { setBack } from "./rollback/support.ts";
+import { rollBack } from "./rollback/support.ts";
 
 /** The notes that the node logs in this step. */
 function notesOf(cluster: CoreCluster, id: string): readonly string[] {
-  return cluster.turn(cluster.node(id)).notes;
+  return cluster.endStep(cluster.node(id)).notes;
 }
 
 /** Returns an array that collects the node's notes from now on. */
-function listenTo(node: CoreNode): readonly string[] {
+function collectNotes(node: CoreNode): readonly string[] {
   const said: string[] = [];
   const collect = node.collect.bind(node);
   node.collect = () => {
@@ -38,7 +38,7 @@ describe("the notes of a node", () => {
       kind: "receive",
       message: { kind: "requestVoteRequest", term, leadershipTransfer: true, ...request },
       incarnation: "c",
-      levelMax,
+      clusterVersionMax,
     });
     const { lastIndex } = cluster.node("b").state.log;
     expect(notesOf(cluster, "b")).to.deep.equal([
@@ -58,7 +58,7 @@ describe("the notes of a node", () => {
       const request = { from: "c", to: "b", lastLogIndex: 1, lastLogTerm: 1, committed: { index: 1, term: 1 } };
       for (const term of [currentTerm - 1, currentTerm + 1]) {
         const message = { kind, term, leadershipTransfer: false, ...request };
-        cluster.node("b").step({ kind: "receive", message, incarnation: "c", levelMax });
+        cluster.node("b").step({ kind: "receive", message, incarnation: "c", clusterVersionMax });
       }
       const ends = `that log ends at 1 of term 1, this one at ${log.lastIndex} of term ${currentTerm}`;
       expect(notesOf(cluster, "b")).to.deep.equal([
@@ -84,7 +84,7 @@ describe("the notes of a node", () => {
     const said = messages.flatMap((message) => {
       for (let tick = 0; tick < 40 && c.state.role === "follower"; tick += 1) c.step({ kind: "tick" });
       notesOf(cluster, "c");
-      c.step({ kind: "receive", message, incarnation: message.from, levelMax });
+      c.step({ kind: "receive", message, incarnation: message.from, clusterVersionMax });
       return notesOf(cluster, "c");
     });
     expect(said).to.deep.equal([
@@ -107,9 +107,7 @@ describe("the notes of a node", () => {
       cluster.settle();
     }
     expect(said).to.include("a steps down: no quorum has responded for 10 ticks");
-    expect(
-      said.some((text) => /^[bc] has no leader, and requests pre-votes for term \d+$/.test(text)),
-    ).to.equal(true);
+    expect(said.some((text) => /^[bc] has no leader, and requests pre-votes for term \d+$/.test(text))).to.equal(true);
   });
 });
 
@@ -117,7 +115,7 @@ describe("the notes of a node that does not campaign", () => {
   it("say why, once each time that the leader falls silent", () => {
     const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
     cluster.elect("a");
-    const said = listenTo(cluster.node("b"));
+    const said = collectNotes(cluster.node("b"));
     const line = "has no leader, and does not campaign: it is not a voter";
     for (const expected of [[line], [line, line]]) {
       cluster.isolate("b");
@@ -163,7 +161,7 @@ describe("the notes about a log that lacks entries", () => {
     const a = cluster.elect("a");
     for (const text of ["x", "y"]) write(cluster, text);
     a.snapshot();
-    const said = listenTo(a);
+    const said = collectNotes(a);
     cluster.heal();
     cluster.tick(5);
     expect(said).to.deep.equal([
@@ -174,7 +172,7 @@ describe("the notes about a log that lacks entries", () => {
 
   it("say that a member is probed because it has restarted", () => {
     const cluster = clusterOf();
-    const said = listenTo(cluster.node("a"));
+    const said = collectNotes(cluster.node("a"));
     restart(cluster, "c");
     cluster.tick(5);
     expect(said).to.deep.equal(["probes the log of c: it has restarted, and may no longer hold entry 2"]);
@@ -182,11 +180,11 @@ describe("the notes about a log that lacks entries", () => {
 
   it("say once which node has recorded more data for a disk that was rolled back", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => {
+    const c = rollBack(cluster, "c", () => {
       write(cluster, "new");
       cluster.tick(noticeTicks);
     });
-    const said = listenTo(c);
+    const said = collectNotes(c);
     restart(cluster, "c");
     cluster.tick(5);
     expect(said).to.deep.equal([

@@ -14,7 +14,7 @@ function voteRequest(term: number, leadershipTransfer = false): Message {
 }
 
 /** The node's responses to a message, after its writes are durable. */
-function answers(node: CoreNode, message: Message): string[] {
+function responsesTo(node: CoreNode, message: Message): string[] {
   node.step({ kind: "receive", message });
   const said = [...node.collect().messages];
   while (node.persist());
@@ -29,24 +29,26 @@ describe("a follower with recent leader contact", () => {
       [10, true],
     ] as const) {
       const b = new CoreCluster(["a", "b", "c"]).node("b");
-      answers(b, heartbeat(1));
+      responsesTo(b, heartbeat(1));
       b.state.randomizedTimeoutTicks = 19;
       for (let tick = 0; tick < ticks; tick += 1) b.step({ kind: "tick" });
-      expect(answers(b, voteRequest(2)), `after ${ticks} ticks`).to.deep.equal(heeded ? ["requestVoteResponse 2"] : []);
+      expect(responsesTo(b, voteRequest(2)), `after ${ticks} ticks`).to.deep.equal(
+        heeded ? ["requestVoteResponse 2"] : [],
+      );
       expect(b.state.votedFor).to.equal(heeded ? "c" : null);
     }
     const b = new CoreCluster(["a", "b", "c"]).node("b");
-    answers(b, heartbeat(1));
-    expect(answers(b, voteRequest(2, true))).to.deep.equal(["requestVoteResponse 2"]);
+    responsesTo(b, heartbeat(1));
+    expect(responsesTo(b, voteRequest(2, true))).to.deep.equal(["requestVoteResponse 2"]);
     expect(b.state).to.include({ votedFor: "c", currentTerm: 2 });
   });
 
   it("ignores none without the quorum check, or while it knows no leader", () => {
     const unchecked = new CoreCluster(["a", "b", "c"], { checkQuorum: false }).node("b");
-    answers(unchecked, heartbeat(1));
-    expect(answers(unchecked, voteRequest(2))).to.deep.equal(["requestVoteResponse 2"]);
+    responsesTo(unchecked, heartbeat(1));
+    expect(responsesTo(unchecked, voteRequest(2))).to.deep.equal(["requestVoteResponse 2"]);
     const leaderless = new CoreCluster(["a", "b", "c"]).node("b");
-    expect(answers(leaderless, voteRequest(2))).to.deep.equal(["requestVoteResponse 2"]);
+    expect(responsesTo(leaderless, voteRequest(2))).to.deep.equal(["requestVoteResponse 2"]);
   });
 });
 
@@ -58,18 +60,18 @@ describe("a message from an old term", () => {
       [{ preVote: false, checkQuorum: false }, []],
     ] as const) {
       const b = new CoreCluster(["a", "b", "c"], options).node("b");
-      answers(b, heartbeat(5, "c"));
-      expect(answers(b, heartbeat(4))).to.deep.equal(expected);
+      responsesTo(b, heartbeat(5, "c"));
+      expect(responsesTo(b, heartbeat(4))).to.deep.equal(expected);
       expect(b.state.leaderId).to.equal("c");
     }
   });
 
   it("from a candidate is rejected, and any other gets no response", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
-    answers(b, heartbeat(5));
-    expect(answers(b, voteRequest(4))).to.deep.equal(["requestVoteResponse 5"]);
+    responsesTo(b, heartbeat(5));
+    expect(responsesTo(b, voteRequest(4))).to.deep.equal(["requestVoteResponse 5"]);
     expect(b.state.votedFor).to.equal(null);
-    expect(answers(b, { kind: "timeoutNowRequest", from: "a", to: "b", term: 4 })).to.deep.equal([]);
+    expect(responsesTo(b, { kind: "timeoutNowRequest", from: "a", to: "b", term: 4 })).to.deep.equal([]);
     expect(b.state.role).to.equal("follower");
   });
 });
@@ -113,7 +115,7 @@ describe("a new term", () => {
     const b = new CoreCluster(["b"]).node("b");
     const { state } = b;
     Object.assign(state, { ticksSinceElected: 99, earlyTimeoutsLeft: 1 });
-    state.takenForwards.lastIds.set("a 0", 7);
+    state.receivedForwards.lastIds.set("a 0", 7);
     b.step({ kind: "campaign" });
     b.collect();
     b.persist();
@@ -128,8 +130,8 @@ describe("a new term", () => {
       pendingConfigurationIndex: 0,
       leavingIndex: 0,
     });
-    expect(state.takenForwards).to.deep.include({ term: 1 });
-    expect(state.takenForwards.lastIds.size).to.equal(0);
+    expect(state.receivedForwards).to.deep.include({ term: 1 });
+    expect(state.receivedForwards.lastIds.size).to.equal(0);
     expect(state.progress[0]).to.include({ id: "b", kind: "replicate", matchIndex: 0, recentActive: true });
   });
 });

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../src/base/errors/balsa-error.ts";
-import type { Room } from "../../../src/raft/types.ts";
-import { diskSpaceOf, isDiskFull, reserveOf, roomIn } from "../../../src/storage/disk/disk-space.ts";
+import type { FreeSpace } from "../../../src/raft/types.ts";
+import { classifyFreeSpace, diskSpaceOf, isDiskFull, reserveOf } from "../../../src/storage/disk/disk-space.ts";
 
 describe("disk space", () => {
   it("is what the file system reports, or null if it reports nothing", async () => {
@@ -46,8 +46,8 @@ describe("the reserve of a disk", () => {
 
   it("must be exceeded by some megabytes before the disk stops counting as full", () => {
     const reserve = { reserveBytes: 100, floorBytes: 40 };
-    const room = (availableBytes: number, before: Room): Room =>
-      roomIn({ availableBytes, totalBytes: 1000 }, reserve, before);
+    const room = (availableBytes: number, before: FreeSpace): FreeSpace =>
+      classifyFreeSpace({ availableBytes, totalBytes: 1000 }, reserve, before);
     expect([100, 99, 40, 39].map((bytes) => room(bytes, "ample"))).to.deep.equal(["ample", "scarce", "scarce", "none"]);
     expect([109, 110].map((bytes) => room(bytes, "scarce"))).to.deep.equal(["scarce", "ample"]);
     expect([49, 50, 109, 110].map((bytes) => room(bytes, "none"))).to.deep.equal(["none", "scarce", "scarce", "ample"]);

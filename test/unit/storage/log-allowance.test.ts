@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { deferredBytesOf, logAllowanceOf, type Stored } from "../../../src/storage/disk/log-allowance.ts";
+import { deferredBytesOf, logAllowanceOf, type StoredSizes } from "../../../src/storage/disk/log-allowance.ts";
 
 const mebibyte = 1024 * 1024;
 
-function stored(state: number, history: number, log = 0): Stored {
+function stored(state: number, history: number, log = 0): StoredSizes {
   return { stateBytes: state * mebibyte, historyBytes: history * mebibyte, logBytes: log * mebibyte, logRecords: 1 };
 }
 

@@ -7,8 +7,9 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { requireReadable } from "../../../src/storage/directory/readable.ts";
 
 /** Root can read everything unless it drops these capabilities. */
-const asOthers = process.getuid?.() === 0 ? ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"] : ["env"];
-const [command = "", ...args] = asOthers;
+const unprivileged =
+  process.getuid?.() === 0 ? ["setpriv", "--bounding-set", "-dac_override,-dac_read_search"] : ["env"];
+const [command = "", ...args] = unprivileged;
 const source = new URL("../../../src/storage/directory/readable.js", import.meta.url).href;
 
 describe("a data directory", () => {
@@ -27,7 +28,7 @@ describe("a data directory", () => {
   });
 
   /** The error that an unprivileged process reports for the directory; empty if there is none. */
-  function complaint(): string {
+  function errorMessage(): string {
     const program = `import { requireReadable } from ${JSON.stringify(source)};
       try { requireReadable(${JSON.stringify(directory)}); } catch (error) { console.log(error.name, error.message); }`;
     return execFileSync(command, [...args, process.execPath, "--input-type=module", "-e", program], {
@@ -42,10 +43,10 @@ describe("a data directory", () => {
   for (const name of ["log", "log/1.segment"]) {
     it(`is rejected with advice if this user may not read ${name}`, function () {
       if (process.platform === "win32" || spawnSync(command, [...args, "true"]).status !== 0) this.skip();
-      expect(complaint()).to.equal("");
+      expect(errorMessage()).to.equal("");
       const path = join(directory, name);
       chmodSync(path, 0);
-      expect(complaint()).to.match(new RegExp(`^StartError ${path} belongs to another user.*chown -R`));
+      expect(errorMessage()).to.match(new RegExp(`^StartError ${path} belongs to another user.*chown -R`));
     });
   }
 });

@@ -5,26 +5,26 @@
  * joined.
  */
 
-import type { Parts } from "../parts.ts";
-import { type IngressRequest, refusal, type Ticket } from "../request.ts";
+import type { IngressContext } from "../parts.ts";
+import { type IngressRequest, rejection, type Ticket } from "../request.ts";
 import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 
-const alone = refusal(
+const awaitingPeers = rejection(
   "NO_LEADER",
   "this node has bootstrapped a cluster, and accepts requests once a majority of it and its peers are members; to use it " +
     "without them, start it without --peer",
 );
 
-export class Founding {
-  readonly #parts: Parts;
+export class BootstrapGate {
+  readonly #context: IngressContext;
   readonly #held: HeldRequests;
   /** Never true again once it was false. */
   #isAlone: boolean;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.#held = new HeldRequests(parts, () => alone);
-    this.#isAlone = parts.limits.peersAwaited > 0;
+  constructor(context: IngressContext) {
+    this.#context = context;
+    this.#held = new HeldRequests(context, () => awaitingPeers);
+    this.#isAlone = context.limits.peersAwaited > 0;
   }
 
   get isAlone(): boolean {
@@ -32,7 +32,7 @@ export class Founding {
   }
 
   /** Returns false if the request need not wait, such as a membership request or a stale read. */
-  take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
+  tryHold(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (!this.#isAlone || !isForData(request)) return false;
     this.#held.add(ticket, request, deadlineMs);
     return true;
@@ -40,7 +40,7 @@ export class Founding {
 
   /** Called once per step. Returns the requests that no longer need to wait. */
   release(): readonly HeldRequest[] {
-    if (!this.#isAlone || isAlone(this.#parts)) return [];
+    if (!this.#isAlone || isAlone(this.#context)) return [];
     this.#isAlone = false;
     return this.#held.release();
   }
@@ -50,7 +50,7 @@ export class Founding {
  * A cluster that has stored data is not new. And once it has a majority of all listed nodes, no older cluster of the
  * others can have a majority.
  */
-function isAlone({ limits, node }: Parts): boolean {
+function isAlone({ limits, node }: IngressContext): boolean {
   const { configuration, removed } = node.leadership;
   const members = Object.keys(configuration.members).length;
   return !removed && node.revision === 0 && members * 2 <= limits.peersAwaited + 1;

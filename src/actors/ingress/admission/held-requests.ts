@@ -3,38 +3,38 @@
  * Requests that wait until this node can start on them. They are stored only in the `Waits` table.
  */
 
-import type { Parts } from "../parts.ts";
-import { type IngressRequest, type Refusal, shuttingDown, type Ticket } from "../request.ts";
+import type { IngressContext } from "../parts.ts";
+import { type IngressRequest, type Rejection, shuttingDown, type Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 
 export interface HeldRequest<Request extends IngressRequest = IngressRequest> extends Wait {
   readonly request: Request;
   /** The request's own deadline. It may be held for a shorter time. */
-  readonly askedDeadlineMs: number;
+  readonly requestDeadlineMs: number;
 }
 
 export class HeldRequests<Request extends IngressRequest = IngressRequest> implements Holder {
-  readonly #parts: Parts;
-  readonly #refusalOf: (request: Request) => Refusal;
+  readonly #context: IngressContext;
+  readonly #rejectionOf: (request: Request) => Rejection;
 
   /** `rejectionOf` returns the error for a request whose hold has timed out. */
-  constructor(parts: Parts, refusalOf: (request: Request) => Refusal) {
-    this.#parts = parts;
-    this.#refusalOf = refusalOf;
+  constructor(context: IngressContext, rejectionOf: (request: Request) => Rejection) {
+    this.#context = context;
+    this.#rejectionOf = rejectionOf;
   }
 
-  add(ticket: Ticket, request: Request, askedDeadlineMs: number, heldMsMax: number = Number.POSITIVE_INFINITY): void {
-    const { node, waits } = this.#parts;
-    const deadlineMs = Math.min(askedDeadlineMs, node.nowMs + heldMsMax);
-    const held: HeldRequest<Request> = { ticket, request, askedDeadlineMs, deadlineMs, holder: this };
+  add(ticket: Ticket, request: Request, requestDeadlineMs: number, heldMsMax: number = Number.POSITIVE_INFINITY): void {
+    const { node, waits } = this.#context;
+    const deadlineMs = Math.min(requestDeadlineMs, node.nowMs + heldMsMax);
+    const held: HeldRequest<Request> = { ticket, request, requestDeadlineMs, deadlineMs, holder: this };
     waits.add(held);
   }
 
   /** Releases the requests that satisfy `mayProceed`, and returns them in arrival order. Scans the whole table. */
-  release(mayGo: (request: Request) => boolean = () => true): readonly HeldRequest<Request>[] {
-    const { waits } = this.#parts;
+  release(mayProceed: (request: Request) => boolean = () => true): readonly HeldRequest<Request>[] {
+    const { waits } = this.#context;
     const held = waits.heldBy(this) as readonly HeldRequest<Request>[];
-    const released = held.filter(({ request }) => mayGo(request));
+    const released = held.filter(({ request }) => mayProceed(request));
     for (const { ticket } of released) waits.end(ticket);
     return released;
   }
@@ -43,6 +43,6 @@ export class HeldRequests<Request extends IngressRequest = IngressRequest> imple
   onCancelled(): void {}
 
   onDeadline({ ticket, request }: HeldRequest<Request>, stopping: boolean): void {
-    this.#parts.out.answer(ticket, stopping ? shuttingDown : this.#refusalOf(request));
+    this.#context.out.respond(ticket, stopping ? shuttingDown : this.#rejectionOf(request));
   }
 }

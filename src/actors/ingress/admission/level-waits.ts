@@ -6,49 +6,50 @@
  */
 
 import { assert } from "../../../base/errors/assert.ts";
-import { operationLevels } from "../../../storage/format/level.ts";
-import type { Parts } from "../parts.ts";
-import type { IngressRequest, Refusal, Ticket } from "../request.ts";
-import { levelRefusal } from "../writes/level.ts";
+import { operationClusterVersions } from "../../../storage/format/level.ts";
+import type { IngressContext } from "../parts.ts";
+import type { IngressRequest, Rejection, Ticket } from "../request.ts";
+import { clusterVersionRejection } from "../writes/level.ts";
 import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 
-const patienceMs = 2_000;
+const holdMsMax = 2_000;
 
 /**
  * Operations that need this cluster version or a later one wait. Those that need an earlier one are rejected at once.
  */
-const patientLevel = operationLevels.setting;
+const firstHeldVersion = operationClusterVersions.metadata;
 
 type Write = Extract<IngressRequest, { readonly kind: "write" }>;
 
-export class LevelWaits {
-  readonly #parts: Parts;
+export class ClusterVersionWaits {
+  readonly #context: IngressContext;
   readonly #held: HeldRequests<Write>;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.#held = new HeldRequests<Write>(parts, (write) => {
-      const refusal = this.#refusalOf(write);
-      assert(refusal !== null, "a write is held only while it would be rejected");
-      return refusal;
+  constructor(context: IngressContext) {
+    this.#context = context;
+    this.#held = new HeldRequests<Write>(context, (write) => {
+      const error = this.#rejectionOf(write);
+      assert(error !== null, "a write is held only while it would be rejected");
+      return error;
     });
   }
 
   /** False when the request need not wait. */
-  take(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
+  tryHold(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (request.kind !== "write") return false;
-    if (operationLevels[request.operation.kind] < patientLevel && request.principal === undefined) return false;
-    if (this.#refusalOf(request) === null) return false;
-    this.#held.add(ticket, request, deadlineMs, patienceMs);
+    if (operationClusterVersions[request.operation.kind] < firstHeldVersion && request.principal === undefined)
+      return false;
+    if (this.#rejectionOf(request) === null) return false;
+    this.#held.add(ticket, request, deadlineMs, holdMsMax);
     return true;
   }
 
   /** Returns the requests that no longer need to wait. */
   onLeadershipChanged(): readonly HeldRequest[] {
-    return this.#held.release((write) => this.#refusalOf(write) === null);
+    return this.#held.release((write) => this.#rejectionOf(write) === null);
   }
 
-  #refusalOf(write: Write): Refusal | null {
-    return levelRefusal(write, this.#parts.node.leadership.configuration);
+  #rejectionOf(write: Write): Rejection | null {
+    return clusterVersionRejection(write, this.#context.node.leadership.configuration);
   }
 }

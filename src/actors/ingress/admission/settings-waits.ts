@@ -3,38 +3,38 @@
  * Holds requests until this node has applied a change of the cluster metadata that another node has applied already.
  */
 
-import type { Parts } from "../parts.ts";
-import { type IngressRequest, refusal, type Ticket } from "../request.ts";
-import type { SettingsView } from "../settings.ts";
+import type { IngressContext } from "../parts.ts";
+import { type IngressRequest, rejection, type Ticket } from "../request.ts";
+import type { MetadataView } from "../settings.ts";
 import { HeldRequests } from "./held-requests.ts";
 
-type SettingsRequest = Extract<IngressRequest, { readonly kind: "settings" }>;
+type MetadataRequest = Extract<IngressRequest, { readonly kind: "settings" }>;
 
-const unknownSettings = refusal("TOO_STALE", "this node does not know these settings of the group yet");
+const staleMetadata = rejection("TOO_STALE", "this node does not know these settings of the group yet");
 
-export class SettingsWaits {
-  readonly #parts: Parts;
-  readonly #settings: SettingsView;
-  readonly #held: HeldRequests<SettingsRequest>;
+export class MetadataWaits {
+  readonly #context: IngressContext;
+  readonly #metadata: MetadataView;
+  readonly #held: HeldRequests<MetadataRequest>;
 
-  constructor(parts: Parts, settings: SettingsView) {
-    this.#parts = parts;
-    this.#settings = settings;
-    this.#held = new HeldRequests<SettingsRequest>(parts, () => unknownSettings);
+  constructor(context: IngressContext, metadata: MetadataView) {
+    this.#context = context;
+    this.#metadata = metadata;
+    this.#held = new HeldRequests<MetadataRequest>(context, () => staleMetadata);
   }
 
-  onRequest(ticket: Ticket, request: SettingsRequest, deadlineMs: number): void {
-    if (this.#knows(request)) this.#parts.out.readable(ticket, null);
+  onRequest(ticket: Ticket, request: MetadataRequest, deadlineMs: number): void {
+    if (this.#hasApplied(request)) this.#context.out.readable(ticket, null);
     else this.#held.add(ticket, request, deadlineMs);
   }
 
-  onSettingsChanged(): void {
-    for (const { ticket } of this.#held.release((request) => this.#knows(request))) {
-      this.#parts.out.readable(ticket, null);
+  onMetadataChanged(): void {
+    for (const { ticket } of this.#held.release((request) => this.#hasApplied(request))) {
+      this.#context.out.readable(ticket, null);
     }
   }
 
-  #knows({ index }: SettingsRequest): boolean {
-    return this.#settings.appliedIndex >= index;
+  #hasApplied({ index }: MetadataRequest): boolean {
+    return this.#metadata.appliedIndex >= index;
   }
 }

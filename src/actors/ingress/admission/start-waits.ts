@@ -4,20 +4,20 @@
  * both would be 0, as if the node had lost its data.
  */
 
-import type { Parts } from "../parts.ts";
-import { refusal, type Ticket } from "../request.ts";
+import type { IngressContext } from "../parts.ts";
+import { rejection, type Ticket } from "../request.ts";
 import { HeldRequests } from "./held-requests.ts";
 
-const starting = refusal("NO_LEADER", "this node is starting, and has not read its term and revision yet");
+const starting = rejection("NO_LEADER", "this node is starting, and has not read its term and revision yet");
 
 export class StartWaits {
-  readonly #parts: Parts;
+  readonly #context: IngressContext;
   readonly #held: HeldRequests;
   #isStarted = false;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.#held = new HeldRequests(parts, () => starting);
+  constructor(context: IngressContext) {
+    this.#context = context;
+    this.#held = new HeldRequests(context, () => starting);
   }
 
   get isStarted(): boolean {
@@ -25,7 +25,7 @@ export class StartWaits {
   }
 
   onRequest(ticket: Ticket, deadlineMs: number): void {
-    if (this.#isStarted) this.#parts.out.answer(ticket, { kind: "readable" });
+    if (this.#isStarted) this.#context.out.respond(ticket, { kind: "readable" });
     else this.#held.add(ticket, { kind: "started" }, deadlineMs);
   }
 
@@ -36,6 +36,6 @@ export class StartWaits {
   onLeadershipChanged(): void {
     if (this.#isStarted) return;
     this.#isStarted = true;
-    for (const { ticket } of this.#held.release()) this.#parts.out.answer(ticket, { kind: "readable" });
+    for (const { ticket } of this.#held.release()) this.#context.out.respond(ticket, { kind: "readable" });
   }
 }

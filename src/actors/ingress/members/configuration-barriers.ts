@@ -8,8 +8,8 @@
  */
 
 import type { LogIndex } from "../../../raft/types.ts";
-import type { ConfigurationShown } from "../../protocol/ingress-raft.ts";
-import type { Parts } from "../parts.ts";
+import type { ConfigurationPublished } from "../../protocol/ingress-raft.ts";
+import type { IngressContext } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../read-index.ts";
 
 /** The longest that a read-only request waits. Then it is served from this node's current configuration. */
@@ -21,12 +21,12 @@ interface AwaitedConfiguration {
 }
 
 export class ConfigurationBarriers {
-  readonly #parts: Parts;
+  readonly #context: IngressContext;
   readonly #reads: ConfirmedReads;
   readonly #awaited = new Set<AwaitedConfiguration>();
 
-  constructor(parts: Parts, reads: ConfirmedReads) {
-    this.#parts = parts;
+  constructor(context: IngressContext, reads: ConfirmedReads) {
+    this.#context = context;
     this.#reads = reads;
   }
 
@@ -36,10 +36,10 @@ export class ConfigurationBarriers {
   barrier(onReached: () => void): Barrier {
     let awaited: AwaitedConfiguration | null = null;
     const read = this.#reads.barrier(() => {
-      const { appliedIndex } = this.#parts.node;
+      const { appliedIndex } = this.#context.node;
       awaited = { appliedIndex, onReached };
       this.#awaited.add(awaited);
-      this.#parts.out.toRaft.push({ kind: "showConfiguration", appliedIndex });
+      this.#context.out.toRaft.push({ kind: "publishConfiguration", appliedIndex });
     });
     return {
       cancel: () => {
@@ -49,7 +49,7 @@ export class ConfigurationBarriers {
     };
   }
 
-  onShown({ appliedIndex }: ConfigurationShown): void {
+  onPublished({ appliedIndex }: ConfigurationPublished): void {
     for (const awaited of this.#awaited) {
       if (awaited.appliedIndex > appliedIndex) continue;
       this.#awaited.delete(awaited);

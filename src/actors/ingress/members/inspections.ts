@@ -5,7 +5,7 @@
  */
 
 import type { Inspected, MemberProgress } from "../../protocol/ingress-raft.ts";
-import type { Parts } from "../parts.ts";
+import type { IngressContext } from "../parts.ts";
 import type { Barrier } from "../read-index.ts";
 import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
@@ -20,26 +20,26 @@ interface PendingList extends Wait {
 type OnProgress = (progress: readonly MemberProgress[]) => void;
 
 export class Inspections implements Holder {
-  readonly #parts: Parts;
+  readonly #context: IngressContext;
   readonly #configurations: ConfigurationBarriers;
   readonly #pending = new Set<PendingList>();
   /** The callbacks of the query in flight, and of the next query. */
-  #asked: readonly OnProgress[] = [];
+  #current: readonly OnProgress[] = [];
   #waiting: OnProgress[] = [];
   #inspectId = 0;
-  #underWay = false;
+  #isInFlight = false;
 
-  constructor(parts: Parts, configurations: ConfigurationBarriers) {
-    this.#parts = parts;
+  constructor(context: IngressContext, configurations: ConfigurationBarriers) {
+    this.#context = context;
     this.#configurations = configurations;
   }
 
   onRequest(ticket: Ticket, deadlineMs: number): void {
-    const { nowMs, leadership } = this.#parts.node;
+    const { nowMs, leadership } = this.#context.node;
     const catchUpByMs = nowMs + catchUpMsMax;
     const list: PendingList = { ticket, deadlineMs, holder: this, catchUpByMs, barrier: null };
     this.#pending.add(list);
-    this.#parts.waits.add(list);
+    this.#context.waits.add(list);
     if (leadership.leaderId === null || leadership.removed) this.#list(list);
     else list.barrier = this.#configurations.barrier(() => this.#list(list));
   }
@@ -50,47 +50,47 @@ export class Inspections implements Holder {
   }
 
   /** Calls back with the result of a query sent after this call; with an empty list if no leader responds. */
-  look(onProgress: OnProgress): void {
+  inspect(onProgress: OnProgress): void {
     this.#waiting.push(onProgress);
-    if (!this.#underWay) this.#ask();
+    if (!this.#isInFlight) this.#sendQuery();
   }
 
   #list(list: PendingList): void {
     list.barrier?.cancel();
     list.barrier = null;
-    this.look((progress) => {
-      const { out, node } = this.#parts;
+    this.inspect((progress) => {
+      const { out, node } = this.#context;
       if (!this.#pending.delete(list)) return;
       if (node.leadership.removed) {
         // This node no longer learns of changes.
-        return out.refuse(list.ticket, "NO_LEADER", "this node was removed from the cluster: ask a member");
+        return out.reject(list.ticket, "NO_LEADER", "this node was removed from the cluster: ask a member");
       }
       const body = { members: describeMembers(node.leadership, progress) };
-      out.answer(list.ticket, { kind: "done", body, created: false });
+      out.respond(list.ticket, { kind: "done", body, created: false });
     });
   }
 
-  #ask(): void {
-    this.#asked = this.#waiting;
+  #sendQuery(): void {
+    this.#current = this.#waiting;
     this.#waiting = [];
-    this.#underWay = this.#asked.length > 0;
-    if (this.#underWay) this.#parts.out.toRaft.push({ kind: "inspect", inspectId: ++this.#inspectId });
+    this.#isInFlight = this.#current.length > 0;
+    if (this.#isInFlight) this.#context.out.toRaft.push({ kind: "inspect", inspectId: ++this.#inspectId });
   }
 
   onInspected(message: Inspected): void {
-    if (!this.#underWay || message.inspectId !== this.#inspectId) return;
-    const asked = this.#asked;
-    this.#ask();
-    for (const onProgress of asked) onProgress(message.progress);
+    if (!this.#isInFlight || message.inspectId !== this.#inspectId) return;
+    const callbacks = this.#current;
+    this.#sendQuery();
+    for (const onProgress of callbacks) onProgress(message.progress);
   }
 
   onDeadline(list: PendingList): void {
     this.onCancelled(list);
-    this.#parts.out.refuse(list.ticket, "TIMEOUT", "the members' progress was not learned in time");
+    this.#context.out.reject(list.ticket, "TIMEOUT", "the members' progress was not learned in time");
   }
 
   onTick(): void {
-    const { nowMs } = this.#parts.node;
+    const { nowMs } = this.#context.node;
     for (const list of this.#pending) if (list.barrier !== null && nowMs >= list.catchUpByMs) this.#list(list);
   }
 }

@@ -5,7 +5,7 @@
 
 import type { LeadershipChanged, MemberProgress } from "../../protocol/ingress-raft.ts";
 
-export interface ShownMember {
+export interface MemberDescription {
   readonly id: string;
   readonly httpAddr: string;
   readonly raftAddr: string;
@@ -15,20 +15,20 @@ export interface ShownMember {
   readonly joining?: true;
 }
 
-export interface InspectedMember extends ShownMember {
+export interface InspectedMember extends MemberDescription {
   /** Null if no leader responded. */
   readonly matchIndex: number | null;
   readonly healthy: boolean;
 }
 
-export function listMembers(leadership: LeadershipChanged): readonly ShownMember[] {
+export function listMembers(leadership: LeadershipChanged): readonly MemberDescription[] {
   return Object.keys(leadership.configuration.members)
     .sort()
-    .map((id) => showMember(leadership, id));
+    .map((id) => describeMember(leadership, id));
 }
 
 /** `id` must be a member. */
-export function showMember({ configuration, leaderId }: LeadershipChanged, id: string): ShownMember {
+export function describeMember({ configuration, leaderId }: LeadershipChanged, id: string): MemberDescription {
   const member = configuration.members[id];
   const votes = configuration.voters.includes(id);
   return {
@@ -47,7 +47,7 @@ export function describeMembers(
 ): readonly InspectedMember[] {
   const progressOf = new Map(progress.map((one) => [one.id, one]));
   return listMembers(leadership).map((member) => {
-    const known = progressOf.get(member.id);
-    return { ...member, matchIndex: known?.matchIndex ?? null, healthy: known?.healthy ?? false };
+    const reported = progressOf.get(member.id);
+    return { ...member, matchIndex: reported?.matchIndex ?? null, healthy: reported?.healthy ?? false };
   });
 }

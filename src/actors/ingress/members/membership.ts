@@ -14,14 +14,14 @@
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
 import type { ConfigurationStep } from "../../../raft/types.ts";
-import type { ProposalAccepted, ProposalRefused } from "../../protocol/ingress-raft.ts";
-import type { Parts } from "../parts.ts";
+import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-raft.ts";
+import type { IngressContext } from "../parts.ts";
 import type { Barrier } from "../read-index.ts";
 import type { MemberChange, Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { ConfigurationBarriers } from "./configuration-barriers.ts";
 import type { LeaderView } from "./leader-view.ts";
-import { judge, judgeAbsence, type Verdict } from "./verdict.ts";
+import { type Decision, decide, decideAbsent } from "./verdict.ts";
 
 /** Maximum changes that wait at one node. The cluster applies them one at a time. */
 const pendingChangesMax = 64;
@@ -32,12 +32,12 @@ const transferRepeatMs = 1_500;
  * Ticks between applying a change here and responding. Every member must know of the change once it is acknowledged.
  * The others apply it as soon as they learn that it is committed, but do not report that.
  */
-const spreadTicks = 2;
+const propagationTicks = 2;
 
 interface PendingChange extends Wait {
   readonly change: MemberChange;
   readonly admittedMs: number;
-  readonly reachMsMax: number;
+  readonly unreachableMsMax: number;
   /** The wait for this node to catch up for this change. */
   barrier: Barrier | null;
   /** Whether the barrier was reached. */
@@ -55,39 +55,39 @@ interface PendingChange extends Wait {
   nextTransferMs: number;
   transfers: number;
   /** What blocks the change, and since when; null if nothing does. */
-  held: Extract<Verdict, { kind: "hold" }> | null;
+  held: Extract<Decision, { kind: "hold" }> | null;
   heldSinceMs: number;
-  lastRefusal: ProposalRefused["reason"] | null;
+  lastRejection: ProposalRejected["reason"] | null;
 }
 
-export interface ChangeAsk {
+export interface ChangeOptions {
   readonly change: MemberChange;
   readonly deadlineMs: number;
-  readonly reachMsMax: number;
+  readonly unreachableMsMax: number;
 }
 
 export class Membership implements Holder {
-  readonly #parts: Parts;
+  readonly #context: IngressContext;
   readonly #configurations: ConfigurationBarriers;
   readonly #view: LeaderView;
   readonly #pending = new Set<PendingChange>();
 
-  constructor(parts: Parts, configurations: ConfigurationBarriers, view: LeaderView) {
-    this.#parts = parts;
+  constructor(context: IngressContext, configurations: ConfigurationBarriers, view: LeaderView) {
+    this.#context = context;
     this.#configurations = configurations;
     this.#view = view;
   }
 
-  onRequest(ticket: Ticket, ask: ChangeAsk): void {
+  onRequest(ticket: Ticket, options: ChangeOptions): void {
     if (this.#pending.size >= pendingChangesMax) {
-      this.#parts.out.refuse(ticket, "OVERLOADED", "too many changes of members wait at this node");
+      this.#context.out.reject(ticket, "OVERLOADED", "too many changes of members wait at this node");
       return;
     }
     const pending: PendingChange = {
       ticket,
       holder: this,
-      ...ask,
-      admittedMs: this.#parts.node.nowMs,
+      ...options,
+      admittedMs: this.#context.node.nowMs,
       barrier: null,
       isCaughtUp: false,
       ticksDone: null,
@@ -99,10 +99,10 @@ export class Membership implements Holder {
       transfers: 0,
       held: null,
       heldSinceMs: 0,
-      lastRefusal: null,
+      lastRejection: null,
     };
     this.#pending.add(pending);
-    this.#parts.waits.add(pending);
+    this.#context.waits.add(pending);
     this.#catchUp(pending);
   }
 
@@ -123,7 +123,7 @@ export class Membership implements Holder {
 
   /** Returns whether the proposal was a membership change. */
   onAccepted(message: ProposalAccepted): boolean {
-    const pending = this.#ofProposal(message.proposalId);
+    const pending = this.#findByProposal(message.proposalId);
     if (pending === undefined) return false;
     pending.acceptedTerm = message.term;
     pending.accepted++;
@@ -131,29 +131,29 @@ export class Membership implements Holder {
   }
 
   /** Returns whether the proposal was a membership change. */
-  onRefused(message: ProposalRefused): boolean {
-    const pending = this.#ofProposal(message.proposalId);
+  onRejected(message: ProposalRejected): boolean {
+    const pending = this.#findByProposal(message.proposalId);
     if (pending === undefined) return false;
     pending.proposalId = 0;
     if (pending.acceptedTerm !== 0) pending.accepted--;
     pending.acceptedTerm = 0;
-    pending.lastRefusal = message.reason;
-    pending.nextAttemptMs = this.#parts.node.nowMs + retryMs;
+    pending.lastRejection = message.reason;
+    pending.nextAttemptMs = this.#context.node.nowMs + retryMs;
     if (message.reason === "lastVoter" && pending.accepted === 0) {
-      this.#refuse(pending, "LAST_VOTER", "it would leave no voter");
+      this.#reject(pending, "LAST_VOTER", "it would leave no voter");
     } else if (pending.isCaughtUp) {
       this.#catchUp(pending);
     }
     return true;
   }
 
-  #ofProposal(proposalId: number): PendingChange | undefined {
+  #findByProposal(proposalId: number): PendingChange | undefined {
     for (const pending of this.#pending) if (pending.proposalId === proposalId) return pending;
     return undefined;
   }
 
   /** Leadership, the members or the leader's view of them have changed. */
-  onNews(): void {
+  onClusterChanged(): void {
     for (const pending of this.#pending) this.#advance(pending);
   }
 
@@ -165,49 +165,49 @@ export class Membership implements Holder {
   }
 
   #advance(pending: PendingChange): void {
-    const { limits, node } = this.#parts;
+    const { limits, node } = this.#context;
     const { leadership } = node;
-    const { change, admittedMs, reachMsMax } = pending;
+    const { change, admittedMs, unreachableMsMax } = pending;
     if (change.kind === "remove" && change.nodeId === limits.nodeId && leadership.removed) {
       // The remaining members have applied the removal. This node never will, since it receives no more entries.
-      pending.ticksDone = spreadTicks;
-      this.#follow(pending, judgeAbsence(change.nodeId, pending.accepted > 0));
+      pending.ticksDone = propagationTicks;
+      this.#carryOut(pending, decideAbsent(change.nodeId, pending.accepted > 0));
       return;
     }
     if (!pending.isCaughtUp || leadership.leaderId === null) return;
     const progress = this.#view.since(admittedMs);
-    this.#follow(pending, judge(change, { leadership, progress, accepted: pending.accepted > 0, reachMsMax }));
+    this.#carryOut(pending, decide(change, { leadership, progress, accepted: pending.accepted > 0, unreachableMsMax }));
   }
 
-  #follow(pending: PendingChange, verdict: Verdict): void {
-    if (verdict.kind !== "hold") pending.held = null;
-    switch (verdict.kind) {
+  #carryOut(pending: PendingChange, decision: Decision): void {
+    if (decision.kind !== "hold") pending.held = null;
+    switch (decision.kind) {
       case "done":
         pending.ticksDone ??= 0;
         // Wait even if another request proposed the change: it may have been applied just now.
-        if (pending.ticksDone < spreadTicks && this.#parts.node.nowMs < pending.deadlineMs) return;
+        if (pending.ticksDone < propagationTicks && this.#context.node.nowMs < pending.deadlineMs) return;
         this.onCancelled(pending);
-        this.#parts.out.answer(pending.ticket, {
+        this.#context.out.respond(pending.ticket, {
           kind: "done",
-          body: verdict.body,
+          body: decision.body,
           created: pending.change.kind === "join" && pending.accepted > 0,
         });
         return;
       case "refused":
-        return this.#refuse(pending, verdict.code, verdict.detail);
+        return this.#reject(pending, decision.code, decision.detail);
       case "transferFirst":
-        return this.#transfer(pending, verdict.transferees);
+        return this.#transfer(pending, decision.transferees);
       case "propose":
-        return this.#propose(pending, verdict.step);
+        return this.#propose(pending, decision.step);
       case "hold":
-        return this.#hold(pending, verdict);
+        return this.#hold(pending, decision);
       case "wait":
         return;
     }
   }
 
   #propose(pending: PendingChange, step: ConfigurationStep): void {
-    const { out, node } = this.#parts;
+    const { out, node } = this.#context;
     if (pending.acceptedTerm !== 0 && pending.acceptedTerm < node.appliedTerm) {
       // Accepted in an earlier term: it is either lost, or applied and not yet visible in the configuration.
       pending.proposalId = 0;
@@ -229,7 +229,7 @@ export class Membership implements Holder {
 
   /** Tries to transfer leadership to each voter in turn, best candidate first. */
   #transfer(pending: PendingChange, transferees: readonly string[]): void {
-    const { out, node } = this.#parts;
+    const { out, node } = this.#context;
     const transferee = transferees[pending.transfers % transferees.length];
     if (transferee === undefined || node.nowMs < pending.nextTransferMs) return;
     pending.transfers++;
@@ -237,34 +237,34 @@ export class Membership implements Holder {
     out.toRaft.push({ kind: "transferLeadership", transferee });
   }
 
-  #hold(pending: PendingChange, verdict: Extract<Verdict, { kind: "hold" }>): void {
-    const { nowMs } = this.#parts.node;
+  #hold(pending: PendingChange, decision: Extract<Decision, { kind: "hold" }>): void {
+    const { nowMs } = this.#context.node;
     const timed = pending.held !== null && pending.held.withinMs !== null;
     if (!timed) pending.heldSinceMs = nowMs;
-    pending.held = verdict;
-    if (verdict.withinMs === null || nowMs - pending.heldSinceMs < verdict.withinMs) return;
-    this.#refuse(pending, verdict.code, verdict.detail);
+    pending.held = decision;
+    if (decision.withinMs === null || nowMs - pending.heldSinceMs < decision.withinMs) return;
+    this.#reject(pending, decision.code, decision.detail);
   }
 
   onDeadline(pending: PendingChange): void {
-    const { held, lastRefusal } = pending;
+    const { held, lastRejection } = pending;
     if (held !== null) {
-      this.#refuse(pending, held.code, held.detail);
+      this.#reject(pending, held.code, held.detail);
     } else if (pending.accepted > 0 || pending.proposalId !== 0) {
-      this.#refuse(pending, "TIMEOUT", "the change was proposed, and was not complete in time");
-    } else if (lastRefusal === "configurationPending" || lastRefusal === "invalidConfiguration") {
-      this.#refuse(pending, "CONFIG_CHANGE_PENDING", "another change of members was not complete in time");
-    } else if (lastRefusal === "overloaded") {
-      this.#refuse(pending, "OVERLOADED", "the leader is overloaded");
-    } else if (this.#parts.node.leadership.leaderId === null || !pending.isCaughtUp) {
-      this.#refuse(pending, "NO_LEADER", "no leader confirmed the members in time");
+      this.#reject(pending, "TIMEOUT", "the change was proposed, and was not complete in time");
+    } else if (lastRejection === "configurationPending" || lastRejection === "invalidConfiguration") {
+      this.#reject(pending, "CONFIG_CHANGE_PENDING", "another change of members was not complete in time");
+    } else if (lastRejection === "overloaded") {
+      this.#reject(pending, "OVERLOADED", "the leader is overloaded");
+    } else if (this.#context.node.leadership.leaderId === null || !pending.isCaughtUp) {
+      this.#reject(pending, "NO_LEADER", "no leader confirmed the members in time");
     } else {
-      this.#refuse(pending, "TIMEOUT", "the change was not complete in time");
+      this.#reject(pending, "TIMEOUT", "the change was not complete in time");
     }
   }
 
-  #refuse(pending: PendingChange, code: ErrorCode, detail: string): void {
+  #reject(pending: PendingChange, code: ErrorCode, detail: string): void {
     this.onCancelled(pending);
-    this.#parts.out.refuse(pending.ticket, code, detail);
+    this.#context.out.reject(pending.ticket, code, detail);
   }
 }

@@ -8,7 +8,7 @@
  */
 
 import type { MemberProgress } from "../../protocol/ingress-raft.ts";
-import type { Parts } from "../parts.ts";
+import type { IngressContext } from "../parts.ts";
 import type { Barrier, ConfirmedReads } from "../read-index.ts";
 import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
@@ -22,7 +22,7 @@ import type { LeaderView } from "./leader-view.ts";
  */
 const repeatMs = 2_000;
 /** The interval between polls of the new leader for the voters that have acknowledged it. */
-const askAgainMs = 10;
+const pollIntervalMs = 10;
 /** The longest wait for a voter to acknowledge the new leader. */
 const acknowledgeMsMax = 1_000;
 
@@ -34,13 +34,13 @@ interface Takeover {
   /** Whether the new leader has confirmed a read. */
   confirmed: boolean;
   /** When the next poll may be sent; infinite while one is in flight. */
-  nextAskMs: number;
+  nextPollMs: number;
 }
 
 interface PendingTransfer extends Wait {
   readonly transferee: string;
   readonly admittedMs: number;
-  askedAtMs: number;
+  requestedAtMs: number;
   /** Whether the leader reported the transferee as healthy. */
   healthy: boolean;
   /** The members that the old leader reported as healthy. */
@@ -51,7 +51,7 @@ interface PendingTransfer extends Wait {
   isCaughtUp: boolean;
 }
 
-interface TransferParts {
+interface TransferDependencies {
   readonly reads: ConfirmedReads;
   readonly configurations: ConfigurationBarriers;
   readonly inspections: Inspections;
@@ -59,15 +59,15 @@ interface TransferParts {
 }
 
 export class Transfers implements Holder {
-  readonly #parts: Parts;
+  readonly #context: IngressContext;
   readonly #reads: ConfirmedReads;
   readonly #configurations: ConfigurationBarriers;
   readonly #inspections: Inspections;
   readonly #view: LeaderView;
   readonly #pending = new Set<PendingTransfer>();
 
-  constructor(parts: Parts, { reads, configurations, inspections, view }: TransferParts) {
-    this.#parts = parts;
+  constructor(context: IngressContext, { reads, configurations, inspections, view }: TransferDependencies) {
+    this.#context = context;
     this.#reads = reads;
     this.#configurations = configurations;
     this.#inspections = inspections;
@@ -75,14 +75,14 @@ export class Transfers implements Holder {
   }
 
   onRequest(ticket: Ticket, transferee: string, deadlineMs: number): void {
-    const admittedMs = this.#parts.node.nowMs;
+    const admittedMs = this.#context.node.nowMs;
     const transfer: PendingTransfer = {
       ticket,
       deadlineMs,
       holder: this,
       transferee,
       admittedMs,
-      askedAtMs: Number.NEGATIVE_INFINITY,
+      requestedAtMs: Number.NEGATIVE_INFINITY,
       healthy: true,
       alive: new Set(),
       takeover: null,
@@ -90,7 +90,7 @@ export class Transfers implements Holder {
       isCaughtUp: false,
     };
     this.#pending.add(transfer);
-    this.#parts.waits.add(transfer);
+    this.#context.waits.add(transfer);
     this.#advance(transfer);
   }
 
@@ -101,22 +101,22 @@ export class Transfers implements Holder {
   }
 
   /** Leadership, the members or the leader's view of them have changed. */
-  onNews(): void {
+  onClusterChanged(): void {
     for (const transfer of this.#pending) this.#advance(transfer);
   }
 
   #advance(transfer: PendingTransfer): void {
-    const { node } = this.#parts;
+    const { node } = this.#context;
     const { leaderId, configuration } = node.leadership;
     const { transferee } = transfer;
     if (leaderId === null) return;
     if (!configuration.voters.includes(transferee)) {
-      if (this.#mayKnowMore(transfer)) this.#catchUp(transfer);
-      else this.#refuseNonVoter(transfer);
+      if (this.#mayBeOutdated(transfer)) this.#catchUp(transfer);
+      else this.#rejectNonVoter(transfer);
     } else if (leaderId === transferee) {
       this.#confirm(transfer);
-    } else if (node.nowMs - transfer.askedAtMs >= repeatMs) {
-      this.#ask(transfer);
+    } else if (node.nowMs - transfer.requestedAtMs >= repeatMs) {
+      this.#requestTransfer(transfer);
     }
   }
 
@@ -124,8 +124,8 @@ export class Transfers implements Holder {
    * The transferee may have become a voter through a change that another node has acknowledged, and this node has not
    * applied.
    */
-  #mayKnowMore({ isCaughtUp, admittedMs, deadlineMs }: PendingTransfer): boolean {
-    const { nowMs, leadership } = this.#parts.node;
+  #mayBeOutdated({ isCaughtUp, admittedMs, deadlineMs }: PendingTransfer): boolean {
+    const { nowMs, leadership } = this.#context.node;
     return !isCaughtUp && !leadership.removed && nowMs < Math.min(admittedMs + catchUpMsMax, deadlineMs);
   }
 
@@ -136,65 +136,66 @@ export class Transfers implements Holder {
     });
   }
 
-  #refuseNonVoter(transfer: PendingTransfer): void {
-    const { out, node } = this.#parts;
+  #rejectNonVoter(transfer: PendingTransfer): void {
+    const { out, node } = this.#context;
     const { ticket, transferee } = transfer;
     this.onCancelled(transfer);
     if (Object.hasOwn(node.leadership.configuration.members, transferee)) {
-      out.refuse(ticket, "BAD_REQUEST", `${transferee} is a learner and cannot lead`);
+      out.reject(ticket, "BAD_REQUEST", `${transferee} is a learner and cannot lead`);
     } else {
-      out.refuse(ticket, "MEMBER_NOT_FOUND", `no member is called ${transferee}`);
+      out.reject(ticket, "MEMBER_NOT_FOUND", `no member is called ${transferee}`);
     }
   }
 
   /** Transfers only to a healthy node: waiting for a dead one would block all writes for an election timeout. */
-  #ask(transfer: PendingTransfer): void {
-    const { out, node } = this.#parts;
+  #requestTransfer(transfer: PendingTransfer): void {
+    const { out, node } = this.#context;
     const progress = this.#view.since(transfer.admittedMs);
     if (progress === null) return;
     transfer.alive = new Set([...progress.values()].filter(({ healthy }) => healthy).map(({ id }) => id));
     transfer.healthy = progress.get(transfer.transferee)?.healthy === true;
     if (!transfer.healthy) return;
-    transfer.askedAtMs = node.nowMs;
+    transfer.requestedAtMs = node.nowMs;
     out.toRaft.push({ kind: "transferLeadership", transferee: transfer.transferee });
   }
 
   /** This node sees the transferee as leader. Responds once the other nodes do too. */
   #confirm(transfer: PendingTransfer): void {
-    const { nowMs, leadership } = this.#parts.node;
+    const { nowMs, leadership } = this.#context.node;
     const { takeover } = transfer;
-    if (takeover?.term === leadership.term) return this.#askWhoKnows(transfer, takeover);
+    if (takeover?.term === leadership.term) return this.#pollAcknowledgements(transfer, takeover);
     takeover?.barrier.cancel();
     const barrier = this.#reads.barrier(() => {
-      begun.confirmed = true;
-      this.#askWhoKnows(transfer, begun);
+      started.confirmed = true;
+      this.#pollAcknowledgements(transfer, started);
     });
-    const begun: Takeover = { term: leadership.term, sinceMs: nowMs, barrier, confirmed: false, nextAskMs: nowMs };
-    transfer.takeover = begun;
+    const started: Takeover = { term: leadership.term, sinceMs: nowMs, barrier, confirmed: false, nextPollMs: nowMs };
+    transfer.takeover = started;
   }
 
-  #askWhoKnows(transfer: PendingTransfer, takeover: Takeover): void {
-    if (!takeover.confirmed || this.#parts.node.nowMs < takeover.nextAskMs) return;
-    takeover.nextAskMs = Number.POSITIVE_INFINITY;
-    this.#inspections.look((progress) => {
-      const { nowMs, leadership } = this.#parts.node;
-      takeover.nextAskMs = nowMs + askAgainMs;
+  #pollAcknowledgements(transfer: PendingTransfer, takeover: Takeover): void {
+    if (!takeover.confirmed || this.#context.node.nowMs < takeover.nextPollMs) return;
+    takeover.nextPollMs = Number.POSITIVE_INFINITY;
+    this.#inspections.inspect((progress) => {
+      const { nowMs, leadership } = this.#context.node;
+      takeover.nextPollMs = nowMs + pollIntervalMs;
       if (leadership.term !== takeover.term || !this.#pending.has(transfer)) return;
-      if (this.#isKnown(transfer, progress) || nowMs - takeover.sinceMs >= acknowledgeMsMax) this.#answer(transfer);
+      if (this.#isAcknowledged(transfer, progress) || nowMs - takeover.sinceMs >= acknowledgeMsMax)
+        this.#respond(transfer);
     });
   }
 
   /** Whether all live voters have acknowledged the leader, whose `matchIndex` values start at 0 (§5.3). */
-  #isKnown({ alive }: PendingTransfer, progress: readonly MemberProgress[]): boolean {
-    const { voters } = this.#parts.node.leadership.configuration;
+  #isAcknowledged({ alive }: PendingTransfer, progress: readonly MemberProgress[]): boolean {
+    const { voters } = this.#context.node.leadership.configuration;
     const awaited = progress.filter(({ id, healthy }) => voters.includes(id) && (healthy || alive.has(id)));
     return awaited.length > 0 && awaited.every(({ matchIndex }) => matchIndex > 0);
   }
 
-  #answer(transfer: PendingTransfer): void {
+  #respond(transfer: PendingTransfer): void {
     const { ticket, transferee } = transfer;
     this.onCancelled(transfer);
-    this.#parts.out.answer(ticket, { kind: "done", body: { leader: transferee }, created: false });
+    this.#context.out.respond(ticket, { kind: "done", body: { leader: transferee }, created: false });
   }
 
   onTick(): void {
@@ -202,13 +203,13 @@ export class Transfers implements Holder {
   }
 
   onDeadline(transfer: PendingTransfer): void {
-    const { out, node } = this.#parts;
+    const { out, node } = this.#context;
     const { ticket, transferee, healthy, takeover } = transfer;
-    if (takeover?.confirmed === true && takeover.term === node.leadership.term) return this.#answer(transfer);
+    if (takeover?.confirmed === true && takeover.term === node.leadership.term) return this.#respond(transfer);
     this.onCancelled(transfer);
     const why = healthy
       ? ""
       : `; ${node.leadership.leaderId ?? "the leader"} does not hear it, or it is stalled or lagging`;
-    out.refuse(ticket, "TIMEOUT", `${transferee} did not take over in time${why}`);
+    out.reject(ticket, "TIMEOUT", `${transferee} did not take over in time${why}`);
   }
 }

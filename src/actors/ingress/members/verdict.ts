@@ -4,13 +4,13 @@
  */
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
-import { isRevoked, isVoter, levelOf, revocationLevel } from "../../../raft/members/configuration.ts";
+import { clusterVersionOf, isRevoked, isVoter, revocationClusterVersion } from "../../../raft/members/configuration.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../raft/types.ts";
 import type { LeadershipChanged, MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { JoiningMember, MemberChange } from "../request.ts";
-import { showMember } from "./list.ts";
+import { describeMember } from "./list.ts";
 
-export type Verdict =
+export type Decision =
   | { readonly kind: "done"; readonly body: object }
   | { readonly kind: "refused"; readonly code: ErrorCode; readonly detail: string }
   | { readonly kind: "propose"; readonly step: ConfigurationStep }
@@ -21,14 +21,14 @@ export type Verdict =
   /** In progress: the leader does the rest by itself. */
   | { readonly kind: "wait" };
 
-export interface Circumstances {
+export interface DecisionInputs {
   readonly leadership: LeadershipChanged;
   /** Each member's progress by id, as the leader reported it after the request arrived; null until it has. */
   readonly progress: ReadonlyMap<string, MemberProgress> | null;
   /** Whether a proposal of this very change was accepted before. */
   readonly accepted: boolean;
   /** How long to wait for a learner that the leader cannot reach. */
-  readonly reachMsMax: number;
+  readonly unreachableMsMax: number;
 }
 
 /** Far below the limit of the wire format, since several nodes may validate joins concurrently. */
@@ -37,100 +37,100 @@ const membersMax = 100;
  * How long a risk to the quorum may last before the change is rejected: a new leader has not heard from every member
  * yet, and a member may only be pausing.
  */
-const riskPatienceMs = 2_000;
+const riskGraceMs = 2_000;
 
-const wait: Verdict = { kind: "wait" };
+const wait: Decision = { kind: "wait" };
 
-export function judge(change: MemberChange, circumstances: Circumstances): Verdict {
+export function decide(change: MemberChange, inputs: DecisionInputs): Decision {
   const { caller } = change;
-  if (caller !== undefined && isRevoked(circumstances.leadership.configuration, caller)) {
+  if (caller !== undefined && isRevoked(inputs.leadership.configuration, caller)) {
     // After a proposal, 401 would wrongly say that nothing was applied.
-    const code = circumstances.accepted ? "TIMEOUT" : "UNAUTHENTICATED";
+    const code = inputs.accepted ? "TIMEOUT" : "UNAUTHENTICATED";
     return { kind: "refused", code, detail: `${caller} was removed while its request waited` };
   }
   switch (change.kind) {
     case "join":
-      return judgeJoin(change.member, circumstances);
+      return decideJoin(change.member, inputs);
     case "remove":
-      return judgeRemove(change, circumstances);
+      return decideRemove(change, inputs);
     case "promote":
-      return judgePromote(change.nodeId, circumstances);
+      return decidePromote(change.nodeId, inputs);
     case "update":
-      return judgeUpdate(change, circumstances);
+      return decideUpdate(change, inputs);
   }
 }
 
-function judgeJoin(joining: JoiningMember, circumstances: Circumstances): Verdict {
-  const { configuration } = circumstances.leadership;
+function decideJoin(joining: JoiningMember, inputs: DecisionInputs): Decision {
+  const { configuration } = inputs.leadership;
   const { nodeId } = joining;
-  const present = memberOf(configuration, nodeId);
+  const existing = memberOf(configuration, nodeId);
   const taken = takenAddress(configuration, nodeId, joining);
   if (taken !== null) return exists(taken);
   // The node was promoted, and that configuration has not fully arrived here yet.
-  if (present === null && isVoter(configuration, nodeId)) return wait;
+  if (existing === null && isVoter(configuration, nodeId)) return wait;
   const wanted = {
     httpAddr: joining.httpAddr,
     raftAddr: joining.raftAddr,
-    incarnation: joining.incarnation === "" ? (present?.incarnation ?? "") : joining.incarnation,
+    incarnation: joining.incarnation === "" ? (existing?.incarnation ?? "") : joining.incarnation,
     standing: joining.joinsAs,
   };
-  if (present === null) {
+  if (existing === null) {
     return Object.keys(configuration.members).length < membersMax
       ? { kind: "propose", step: { kind: "addLearner", nodeId, member: wanted } }
       : { kind: "refused", code: "BAD_REQUEST", detail: `a cluster has at most ${membersMax} members` };
   }
-  if (isOtherDirectory(present, joining.incarnation)) return exists(replaceWords(joining, present));
-  if (present.httpAddr !== joining.httpAddr || present.raftAddr !== joining.raftAddr) {
+  if (isOtherDirectory(existing, joining.incarnation)) return exists(replaceAdvice(joining, existing));
+  if (existing.httpAddr !== joining.httpAddr || existing.raftAddr !== joining.raftAddr) {
     return exists(
-      `${nodeId} is a member already, at ${present.httpAddr} and ${present.raftAddr}: ` +
+      `${nodeId} is a member already, at ${existing.httpAddr} and ${existing.raftAddr}: ` +
         `balsa member update ${nodeId} (PATCH /cluster/members/${nodeId}) changes its addresses`,
     );
   }
   const votes = configuration.voters.includes(nodeId);
   if (votes && joining.joinsAs === "learner") return exists(`${nodeId} is a voter already`);
-  if (present.standing !== wanted.standing || present.incarnation !== wanted.incarnation) {
+  if (existing.standing !== wanted.standing || existing.incarnation !== wanted.incarnation) {
     return { kind: "propose", step: { kind: "update", nodeId, member: wanted } };
   }
-  return votes || joining.joinsAs === "learner" ? done(circumstances, nodeId) : awaitPromotion(nodeId, circumstances);
+  return votes || joining.joinsAs === "learner" ? done(inputs, nodeId) : awaitPromotion(nodeId, inputs);
 }
 
-function judgePromote(nodeId: string, circumstances: Circumstances): Verdict {
-  const { configuration } = circumstances.leadership;
-  const present = memberOf(configuration, nodeId);
-  if (present === null) return unknown(nodeId);
-  if (configuration.voters.includes(nodeId)) return done(circumstances, nodeId);
-  if (present.standing === "voter") return awaitPromotion(nodeId, circumstances);
-  return { kind: "propose", step: { kind: "update", nodeId, member: { ...present, standing: "voter" } } };
+function decidePromote(nodeId: string, inputs: DecisionInputs): Decision {
+  const { configuration } = inputs.leadership;
+  const existing = memberOf(configuration, nodeId);
+  if (existing === null) return unknown(nodeId);
+  if (configuration.voters.includes(nodeId)) return done(inputs, nodeId);
+  if (existing.standing === "voter") return awaitPromotion(nodeId, inputs);
+  return { kind: "propose", step: { kind: "update", nodeId, member: { ...existing, standing: "voter" } } };
 }
 
 /** The leader promotes the learner once it has caught up. An unreachable learner never becomes a voter. */
-function awaitPromotion(nodeId: string, { leadership, progress, reachMsMax }: Circumstances): Verdict {
-  const known = progress?.get(nodeId);
-  if (known === undefined) return wait;
+function awaitPromotion(nodeId: string, { leadership, progress, unreachableMsMax }: DecisionInputs): Decision {
+  const reported = progress?.get(nodeId);
+  if (reported === undefined) return wait;
   const raftAddr = memberOf(leadership.configuration, nodeId)?.raftAddr ?? "";
-  if (known.healthy || known.matchIndex > 0) {
+  if (reported.healthy || reported.matchIndex > 0) {
     const detail = `${nodeId} is a learner that has not caught up yet; it becomes a voter by itself when it has`;
     return { kind: "hold", code: "TIMEOUT", detail, withinMs: null };
   }
   const detail =
     `${nodeId} is a learner, and the leader has not reached it at ${raftAddr}; it becomes a voter by itself once it is ` +
     `reached and has caught up. If the address is wrong: balsa member update ${nodeId}, or balsa member remove ${nodeId}`;
-  return { kind: "hold", code: "TIMEOUT", detail, withinMs: reachMsMax };
+  return { kind: "hold", code: "TIMEOUT", detail, withinMs: unreachableMsMax };
 }
 
 type Removal = Extract<MemberChange, { kind: "remove" }>;
 
 /** A node that removes itself is being repaired, and needs its certificate to join again. */
 function removalStep({ nodeId, caller }: Removal, configuration: Configuration): ConfigurationStep {
-  const revokes = caller !== nodeId && levelOf(configuration) >= revocationLevel;
+  const revokes = caller !== nodeId && clusterVersionOf(configuration) >= revocationClusterVersion;
   return { kind: "remove", nodeId, ...(revokes ? { revokes } : null) };
 }
 
-function judgeRemove(removal: Removal, { leadership, progress, accepted }: Circumstances): Verdict {
+function decideRemove(removal: Removal, { leadership, progress, accepted }: DecisionInputs): Decision {
   const { nodeId } = removal;
   const { configuration, leaderId } = leadership;
   const step = removalStep(removal, configuration);
-  if (memberOf(configuration, nodeId) === null) return judgeAbsence(nodeId, accepted);
+  if (memberOf(configuration, nodeId) === null) return decideAbsent(nodeId, accepted);
   const others = configuration.voters.filter((id) => id !== nodeId);
   if (!configuration.voters.includes(nodeId)) return { kind: "propose", step };
   if (others.length === 0) return { kind: "refused", code: "LAST_VOTER", detail: `${nodeId} is the last voter` };
@@ -139,7 +139,7 @@ function judgeRemove(removal: Removal, { leadership, progress, accepted }: Circu
   if (!accepted && alive.length * 2 <= others.length) {
     const dead = others.filter((id) => !alive.includes(id)).join(", ");
     const detail = `without ${nodeId}, ${alive.length} of ${others.length} voters would be healthy, and no quorum (not: ${dead})`;
-    return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: riskPatienceMs };
+    return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: riskGraceMs };
   }
   if (leaderId !== nodeId) return { kind: "propose", step };
   const matchOf = (id: string): number => progress.get(id)?.matchIndex ?? 0;
@@ -149,37 +149,37 @@ function judgeRemove(removal: Removal, { leadership, progress, accepted }: Circu
 /**
  * For the removal of a node that is not a member: success if this request proposed it, and otherwise MEMBER_NOT_FOUND.
  */
-export function judgeAbsence(nodeId: string, accepted: boolean): Verdict {
+export function decideAbsent(nodeId: string, accepted: boolean): Decision {
   return accepted ? { kind: "done", body: { id: nodeId } } : unknown(nodeId);
 }
 
 type Update = Extract<MemberChange, { kind: "update" }>;
 
-function judgeUpdate(change: Update, circumstances: Circumstances): Verdict {
-  const { configuration } = circumstances.leadership;
+function decideUpdate(change: Update, inputs: DecisionInputs): Decision {
+  const { configuration } = inputs.leadership;
   const { nodeId } = change;
-  const present = memberOf(configuration, nodeId);
-  if (present === null) return unknown(nodeId);
+  const existing = memberOf(configuration, nodeId);
+  if (existing === null) return unknown(nodeId);
   const member: Member = {
-    httpAddr: change.httpAddr ?? present.httpAddr,
-    raftAddr: change.raftAddr ?? present.raftAddr,
-    incarnation: present.incarnation === "" ? change.incarnation : present.incarnation,
-    standing: present.standing,
+    httpAddr: change.httpAddr ?? existing.httpAddr,
+    raftAddr: change.raftAddr ?? existing.raftAddr,
+    incarnation: existing.incarnation === "" ? change.incarnation : existing.incarnation,
+    standing: existing.standing,
   };
   if (member.httpAddr === member.raftAddr) {
     const detail = `${member.httpAddr} cannot be both the HTTP and the peer address of ${nodeId}`;
     return { kind: "refused", code: "BAD_REQUEST", detail };
   }
-  if (isOtherDirectory(present, change.incarnation)) {
-    return exists(replaceWords({ ...member, nodeId, incarnation: change.incarnation }, present));
+  if (isOtherDirectory(existing, change.incarnation)) {
+    return exists(replaceAdvice({ ...member, nodeId, incarnation: change.incarnation }, existing));
   }
   const taken = takenAddress(configuration, nodeId, member);
   if (taken !== null) return exists(taken);
-  const same = present.httpAddr === member.httpAddr && present.raftAddr === member.raftAddr;
-  if (same && present.incarnation === member.incarnation) return done(circumstances, nodeId);
-  const isMoved = present.raftAddr !== member.raftAddr;
+  const same = existing.httpAddr === member.httpAddr && existing.raftAddr === member.raftAddr;
+  if (same && existing.incarnation === member.incarnation) return done(inputs, nodeId);
+  const isMoved = existing.raftAddr !== member.raftAddr;
   return (
-    (isMoved ? riskOfMove(change, circumstances) : null) ?? {
+    (isMoved ? riskOfMove(change, inputs) : null) ?? {
       kind: "propose",
       step: { kind: "update", nodeId, member },
     }
@@ -193,8 +193,8 @@ function judgeUpdate(change: Update, circumstances: Circumstances): Verdict {
  */
 function riskOfMove(
   { nodeId, incarnation }: Update,
-  { leadership, progress, accepted }: Circumstances,
-): Verdict | null {
+  { leadership, progress, accepted }: DecisionInputs,
+): Decision | null {
   const { voters } = leadership.configuration;
   if (incarnation !== "" || accepted || voters.length === 1 || !voters.includes(nodeId)) return null;
   if (progress === null) return wait;
@@ -204,7 +204,7 @@ function riskOfMove(
   const detail =
     `if nothing listens at that address, ${alive.length} of ${voters.length} voters would be left, and no quorum. Start ${nodeId} ` +
     "there instead: it tells the cluster by itself";
-  return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: riskPatienceMs };
+  return { kind: "hold", code: "QUORUM_AT_RISK", detail, withinMs: riskGraceMs };
 }
 
 function memberOf({ members }: Configuration, nodeId: string): Member | null {
@@ -227,17 +227,17 @@ function takenAddress(
   return null;
 }
 
-function isOtherDirectory(present: Member, incarnation: string): boolean {
-  return incarnation !== "" && present.incarnation !== "" && incarnation !== present.incarnation;
+function isOtherDirectory(existing: Member, incarnation: string): boolean {
+  return incarnation !== "" && existing.incarnation !== "" && incarnation !== existing.incarnation;
 }
 
 /** An error detail with the command that replaces the old directory by the new one. */
-function replaceWords(
+function replaceAdvice(
   claimed: Pick<JoiningMember, "nodeId" | "httpAddr" | "raftAddr" | "incarnation">,
-  present: Member,
+  existing: Member,
 ): string {
   const { nodeId, httpAddr, raftAddr, incarnation } = claimed;
-  const moved = present.httpAddr !== httpAddr || present.raftAddr !== raftAddr;
+  const moved = existing.httpAddr !== httpAddr || existing.raftAddr !== raftAddr;
   const addresses = moved ? ` --http ${httpAddr} --raft ${raftAddr}` : "";
   return (
     `${nodeId} is a member, but its data directory is another one (incarnation). Give the node its old directory; or, ` +
@@ -245,14 +245,14 @@ function replaceWords(
   );
 }
 
-function done({ leadership }: Circumstances, nodeId: string): Verdict {
-  return { kind: "done", body: showMember(leadership, nodeId) };
+function done({ leadership }: DecisionInputs, nodeId: string): Decision {
+  return { kind: "done", body: describeMember(leadership, nodeId) };
 }
 
-function unknown(nodeId: string): Verdict {
+function unknown(nodeId: string): Decision {
   return { kind: "refused", code: "MEMBER_NOT_FOUND", detail: `no member is called ${nodeId}` };
 }
 
-function exists(detail: string): Verdict {
+function exists(detail: string): Decision {
   return { kind: "refused", code: "MEMBER_EXISTS", detail };
 }

@@ -16,7 +16,7 @@ export interface PendingWrite extends Wait {
   /** Whether a client still waits for the outcome. */
   awaited: boolean;
   /** Whether it has a request id, so that it may be proposed again even if it was executed. */
-  readonly keyed: boolean;
+  readonly isIdempotent: boolean;
   readonly command: Uint8Array;
   readonly arrivedAtMs: number;
   /** The batch in which it was proposed; null while it is queued here. */
@@ -24,7 +24,7 @@ export interface PendingWrite extends Wait {
   /** Whether it has its response, or was dropped. */
   settled: boolean;
   /** Whether its last proposal was rejected for lack of a leader. */
-  refused: boolean;
+  rejected: boolean;
   /** Whether an earlier proposal of it may have been executed. If so, no error may report it as not applied. */
   inDoubt: boolean;
 }
@@ -36,13 +36,13 @@ export interface Batch extends Milestones {
   open: number;
   openBytes: number;
   /** How much it uses of `proposalsInFlightMax` and of `proposedBytesMax`. */
-  places: number;
+  slots: number;
   bytes: number;
   /** Whether raft has accepted it: raft has reported that, or one of its writes has a result. */
-  taken: boolean;
+  accepted: boolean;
   /** The term in which raft accepted it; 0 until raft has reported that. */
   term: number;
-  takenAtMs: number;
+  acceptedAtMs: number;
   decidedAtMs: number;
 }
 
@@ -53,12 +53,12 @@ export function batchOf(proposalId: number, writes: readonly PendingWrite[], byt
     writes,
     open: writes.length,
     openBytes: bytes,
-    places: 0,
+    slots: 0,
     bytes: 0,
-    taken: false,
+    accepted: false,
     term: 0,
-    askedAtMs: nowMs,
-    takenAtMs: 0,
+    requestedAtMs: nowMs,
+    acceptedAtMs: 0,
     decidedAtMs: 0,
   };
   for (const write of writes) write.batch = batch;
@@ -77,7 +77,7 @@ export function slabOf(writes: readonly PendingWrite[], bytes: number): Uint8Arr
 }
 
 /** Stamps the batch with this step's time, and returns it as the milestones of a response. */
-export function decided(batch: Batch | null, nowMs: number): Milestones | null {
+export function markDecided(batch: Batch | null, nowMs: number): Milestones | null {
   if (batch !== null) batch.decidedAtMs = nowMs;
   return batch;
 }

@@ -11,7 +11,7 @@
  * do commands that already make a large proposal.
  */
 
-export interface GatheringLimits {
+export interface GroupCommitLimits {
   /** Fewer writers than this do not wait for each other. */
   readonly writersMin: number;
   /** The wait ends once this share of the active writers is queued; between 0 and 1. */
@@ -26,21 +26,21 @@ export interface GatheringLimits {
   readonly returnMsMax: number;
 }
 
-export class Gathering {
-  readonly #limits: GatheringLimits;
+export class GroupCommit {
+  readonly #limits: GroupCommitLimits;
   /** The number of commands in the newest proposal. */
   #proposed = 0;
   /** The number of responses since the newest proposal. */
-  #answered = 0;
-  #answeredAtMs = 0;
+  #responded = 0;
+  #respondedAtMs = 0;
   /** The writers that are queued or just got a response; recounted after every response. */
   #expected = 0;
-  #hasNewAnswers = false;
+  #hasNewResponses = false;
   /** The bytes queued since the newest proposal, and when the first of them were queued. */
   #bytes = 0;
   #sinceMs = 0;
 
-  constructor(limits: GatheringLimits) {
+  constructor(limits: GroupCommitLimits) {
     this.#limits = limits;
   }
 
@@ -49,30 +49,30 @@ export class Gathering {
     this.#bytes += bytes;
   }
 
-  onAnswered(nowMs: number): void {
-    this.#answered++;
-    this.#answeredAtMs = nowMs;
-    this.#hasNewAnswers = true;
+  onResponded(nowMs: number): void {
+    this.#responded++;
+    this.#respondedAtMs = nowMs;
+    this.#hasNewResponses = true;
   }
 
   onProposed(commands: number): void {
     this.#proposed = commands;
-    this.#answered = 0;
+    this.#responded = 0;
     this.#expected = 0;
     this.#bytes = 0;
   }
 
   /** Until when the `queued` commands wait; 0 to propose now. `isInFlight`: the newest proposal is undecided. */
-  waitUntilMs(queued: number, isUnderWay: boolean, nowMs: number): number {
+  waitUntilMs(queued: number, isInFlight: boolean, nowMs: number): number {
     const { writersMin, share, commandsMax, bytesMax, behindMsMax, returnMsMax } = this.#limits;
-    if (this.#hasNewAnswers) {
-      this.#hasNewAnswers = false;
-      this.#expected = this.#answered + queued;
+    if (this.#hasNewResponses) {
+      this.#hasNewResponses = false;
+      this.#expected = this.#responded + queued;
     }
     if (queued >= commandsMax || this.#bytes >= bytesMax) return 0;
-    const writers = isUnderWay ? this.#proposed + queued : this.#expected;
+    const writers = isInFlight ? this.#proposed + queued : this.#expected;
     if (writers < writersMin || queued >= writers * share) return 0;
-    const untilMs = isUnderWay ? this.#sinceMs + behindMsMax : this.#answeredAtMs + returnMsMax;
+    const untilMs = isInFlight ? this.#sinceMs + behindMsMax : this.#respondedAtMs + returnMsMax;
     return nowMs < untilMs ? untilMs : 0;
   }
 }

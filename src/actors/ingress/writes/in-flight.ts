@@ -4,28 +4,28 @@
  */
 
 import { assert } from "../../../base/errors/assert.ts";
-import { ById } from "../by-id.ts";
+import { IdMap } from "../by-id.ts";
 import type { Batch, PendingWrite } from "./batch.ts";
 
-export interface UnderWayLimits {
+export interface InFlightLimits {
   readonly proposalsInFlightMax: number;
   readonly proposedBytesMax: number;
 }
 
-export class UnderWay {
-  readonly #limits: UnderWayLimits;
-  readonly #batches = new ById<Batch>();
-  #places = 0;
+export class InFlightBatches {
+  readonly #limits: InFlightLimits;
+  readonly #batches = new IdMap<Batch>();
+  #slots = 0;
   #bytes = 0;
   #newestId = 0;
 
-  constructor(limits: UnderWayLimits) {
+  constructor(limits: InFlightLimits) {
     this.#limits = limits;
   }
 
   /** The number of proposed commands that are not known to be applied or lost. */
-  get places(): number {
-    return this.#places;
+  get slots(): number {
+    return this.#slots;
   }
 
   /** Whether the newest batch is not decided yet. */
@@ -33,8 +33,8 @@ export class UnderWay {
     return this.#batches.get(this.#newestId) !== undefined;
   }
 
-  hasRoom(): boolean {
-    return this.#places < this.#limits.proposalsInFlightMax && this.#bytes < this.#limits.proposedBytesMax;
+  hasCapacity(): boolean {
+    return this.#slots < this.#limits.proposalsInFlightMax && this.#bytes < this.#limits.proposedBytesMax;
   }
 
   get(proposalId: number): Batch | undefined {
@@ -49,39 +49,39 @@ export class UnderWay {
   add(batch: Batch): void {
     this.#newestId = batch.proposalId;
     this.#batches.add(batch.proposalId, batch);
-    this.#hold(batch, batch.open, batch.openBytes);
+    this.#setUsage(batch, batch.open, batch.openBytes);
   }
 
   /** Raft has accepted the batch. From now on, each decided write frees its slot at once. */
-  onTaken(batch: Batch, nowMs: number): void {
-    if (batch.taken) return;
-    batch.taken = true;
-    batch.takenAtMs = nowMs;
-    this.#hold(batch, batch.open, batch.openBytes);
+  onAccepted(batch: Batch, nowMs: number): void {
+    if (batch.accepted) return;
+    batch.accepted = true;
+    batch.acceptedAtMs = nowMs;
+    this.#setUsage(batch, batch.open, batch.openBytes);
   }
 
   /**
    * Removes a decided write. Its slot is freed once raft has accepted the batch: until then raft may still have to read
    * it.
    */
-  leave(batch: Batch, { command }: PendingWrite): void {
+  removeWrite(batch: Batch, { command }: PendingWrite): void {
     batch.open--;
     batch.openBytes -= command.length;
-    if (batch.taken) this.#hold(batch, batch.open, batch.openBytes);
+    if (batch.accepted) this.#setUsage(batch, batch.open, batch.openBytes);
   }
 
   /** Removes a batch that raft no longer has. */
   drop(batch: Batch): void {
     this.#batches.delete(batch.proposalId);
-    this.#hold(batch, 0, 0);
+    this.#setUsage(batch, 0, 0);
   }
 
-  #hold(batch: Batch, places: number, bytes: number): void {
-    this.#places += places - batch.places;
+  #setUsage(batch: Batch, slots: number, bytes: number): void {
+    this.#slots += slots - batch.slots;
     this.#bytes += bytes - batch.bytes;
-    batch.places = places;
+    batch.slots = slots;
     batch.bytes = bytes;
-    if (batch.open === 0 && batch.taken) this.#batches.delete(batch.proposalId);
-    assert(this.#places >= 0 && this.#bytes >= 0, "a slot is freed once");
+    if (batch.open === 0 && batch.accepted) this.#batches.delete(batch.proposalId);
+    assert(this.#slots >= 0 && this.#bytes >= 0, "a slot is freed once");
   }
 }

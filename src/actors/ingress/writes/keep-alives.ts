@@ -4,11 +4,11 @@
  */
 
 import { keepAliveLeasesMax } from "../../../kv/limits.ts";
-import type { Parts } from "../parts.ts";
+import type { IngressContext } from "../parts.ts";
 import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { PendingWrite } from "./batch.ts";
-import { lateness } from "./outcome.ts";
+import { deadlineRejection } from "./outcome.ts";
 import type { Proposals } from "./proposals.ts";
 
 interface PendingKeepAlive extends Wait {
@@ -17,23 +17,23 @@ interface PendingKeepAlive extends Wait {
   write: PendingWrite | null;
 }
 
-const unmade = { batch: null, inDoubt: false, refused: false };
+const notProposed = { batch: null, inDoubt: false, rejected: false };
 
 export class KeepAlives implements Holder {
-  readonly #parts: Parts;
+  readonly #context: IngressContext;
   readonly #writes: Proposals;
   /** The keep-alives of this step. */
-  #gathered: PendingKeepAlive[] = [];
+  #batched: PendingKeepAlive[] = [];
 
-  constructor(parts: Parts, writes: Proposals) {
-    this.#parts = parts;
+  constructor(context: IngressContext, writes: Proposals) {
+    this.#context = context;
     this.#writes = writes;
   }
 
   onRequest(ticket: Ticket, leaseId: number, deadlineMs: number): void {
     const keepAlive = { ticket, deadlineMs, holder: this, leaseId, write: null };
-    this.#parts.waits.add(keepAlive);
-    this.#gathered.push(keepAlive);
+    this.#context.waits.add(keepAlive);
+    this.#batched.push(keepAlive);
   }
 
   /** Does nothing: other keep-alives share this command. */
@@ -41,11 +41,11 @@ export class KeepAlives implements Holder {
 
   /** Turns the batched keep-alives into commands. Must be called before the writes are flushed. */
   flush(): void {
-    if (this.#gathered.length === 0) return;
-    const gathered = this.#gathered.filter(({ ticket }) => this.#parts.waits.has(ticket));
-    this.#gathered = [];
+    if (this.#batched.length === 0) return;
+    const batched = this.#batched.filter(({ ticket }) => this.#context.waits.has(ticket));
+    this.#batched = [];
     let leases = new Map<number, PendingKeepAlive[]>();
-    for (const keepAlive of gathered) {
+    for (const keepAlive of batched) {
       const sharing = leases.get(keepAlive.leaseId);
       if (sharing !== undefined) sharing.push(keepAlive);
       else leases.set(keepAlive.leaseId, [keepAlive]);
@@ -58,33 +58,34 @@ export class KeepAlives implements Holder {
 
   /** The command gets the latest of their deadlines; each keep-alive still times out at its own. */
   #submit(leases: ReadonlyMap<number, readonly PendingKeepAlive[]>): void {
-    const { out, waits } = this.#parts;
+    const { out, waits } = this.#context;
     const sharing = [...leases.values()].flat();
     const deadlineMs = Math.max(...sharing.map((keepAlive) => keepAlive.deadlineMs));
     const operation = { kind: "leaseKeepAlive", leaseIds: [...leases.keys()] } as const;
     const write = this.#writes.onShared({ operation }, deadlineMs, (outcome, milestones) => {
-      const kept = outcome.kind === "applied" && outcome.result.kind === "leasesKept" ? outcome.result.leases : [];
-      const ttls = new Map(kept.map(({ leaseId, ttlMs }) => [leaseId, ttlMs]));
+      const renewed =
+        outcome.kind === "applied" && outcome.result.kind === "leasesRenewed" ? outcome.result.leases : [];
+      const ttls = new Map(renewed.map(({ leaseId, ttlMs }) => [leaseId, ttlMs]));
       for (const { ticket, leaseId } of sharing) {
         if (!waits.has(ticket)) continue;
         if (outcome.kind !== "applied") {
-          out.answer(ticket, outcome, milestones);
+          out.respond(ticket, outcome, milestones);
           continue;
         }
         const own = { leaseId, ttlMs: ttls.get(leaseId) ?? 0 };
-        const result = { kind: "leasesKept", leases: [own] } as const;
-        out.answer(ticket, { kind: "applied", revision: outcome.revision, result }, milestones);
+        const result = { kind: "leasesRenewed", leases: [own] } as const;
+        out.respond(ticket, { kind: "applied", revision: outcome.revision, result }, milestones);
       }
     });
     for (const keepAlive of sharing) {
-      if ("code" in write) out.answer(keepAlive.ticket, write);
+      if ("code" in write) out.respond(keepAlive.ticket, write);
       else keepAlive.write = write;
     }
   }
 
   /** The shared command may continue. It does not exist yet if the deadline had passed before this step. */
   onDeadline({ ticket, write }: PendingKeepAlive, stopping: boolean): void {
-    const { out, node } = this.#parts;
-    out.answer(ticket, lateness(write ?? unmade, node, stopping));
+    const { out, node } = this.#context;
+    out.respond(ticket, deadlineRejection(write ?? notProposed, node, stopping));
   }
 }

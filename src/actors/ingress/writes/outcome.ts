@@ -5,24 +5,27 @@
  */
 
 import { errorKinds } from "../../../base/errors/codes.ts";
-import type { Result, Refusal as ResultRefusal } from "../../../kv/result.ts";
+import type { Result, Rejection as ResultRefusal } from "../../../kv/result.ts";
 import type { NodeView } from "../parts.ts";
-import { type Outcome, type Refusal, refusal, shuttingDown } from "../request.ts";
+import { type Outcome, type Rejection, rejection, shuttingDown } from "../request.ts";
 import type { PendingWrite } from "./batch.ts";
 
-export const queueFull: Refusal = refusal("OVERLOADED", "too many bytes wait to be written at this node");
-export const queuedTooLong: Refusal = refusal("OVERLOADED", "too many bytes were ahead of the write at this node");
-export const leaderFull: Refusal = refusal("OVERLOADED", "the leader has reached its limit of uncommitted bytes");
-export const overtaken: Refusal = refusal("LEADERSHIP_LOST", "a snapshot overtook the write");
-export const removedBefore: Refusal = refusal("NO_LEADER", "this node was removed from the cluster: ask a member");
-export const removedMeanwhile: Refusal = refusal("LEADERSHIP_LOST", "this node was removed from the cluster meanwhile");
+export const queueFull: Rejection = rejection("OVERLOADED", "too many bytes wait to be written at this node");
+export const queuedTooLong: Rejection = rejection("OVERLOADED", "too many bytes were ahead of the write at this node");
+export const leaderFull: Rejection = rejection("OVERLOADED", "the leader has reached its limit of uncommitted bytes");
+export const overtaken: Rejection = rejection("LEADERSHIP_LOST", "a snapshot overtook the write");
+export const removedBefore: Rejection = rejection("NO_LEADER", "this node was removed from the cluster: ask a member");
+export const removedMeanwhile: Rejection = rejection(
+  "LEADERSHIP_LOST",
+  "this node was removed from the cluster meanwhile",
+);
 
-const late = refusal("TIMEOUT", "the write was proposed, and its time ran out before it was applied here");
-const leaderless = refusal("NO_LEADER", "no leader accepted the write in time");
-const behindOthers = refusal("OVERLOADED", "the write waited behind others until its time ran out");
+const timedOut = rejection("TIMEOUT", "the write was proposed, and its time ran out before it was applied here");
+const leaderless = rejection("NO_LEADER", "no leader accepted the write in time");
+const behindOthers = rejection("OVERLOADED", "the write waited behind others until its time ran out");
 
 /** Whether a rejection applies only to one copy of a write in the log. Another copy may have been executed before. */
-const isOfOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partial<Record<Result["kind"], boolean>>> = {
+const appliesToOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partial<Record<Result["kind"], boolean>>> = {
   sessionForgotten: true,
   sessionsFull: true,
   idempotencyMismatch: true,
@@ -40,22 +43,22 @@ const isOfOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partial<Rec
 
 /** The outcome of a write whose result has arrived. */
 export function outcomeOf({ inDoubt }: PendingWrite, revision: number, result: Result): Outcome {
-  return inDoubt && isOfOneCopy[result.kind] === true ? overtaken : { kind: "applied", revision, result };
+  return inDoubt && appliesToOneCopy[result.kind] === true ? overtaken : { kind: "applied", revision, result };
 }
 
 /** Replaces a "not applied" error with LEADERSHIP_LOST if the write may have been executed. */
-export function refusalFor({ inDoubt }: PendingWrite, refused: Refusal): Refusal {
-  const isUncertain = inDoubt && errorKinds[refused.code].outcome === "not-applied";
-  return isUncertain ? refusal("LEADERSHIP_LOST", refused.detail) : refused;
+export function rejectionFor({ inDoubt }: PendingWrite, error: Rejection): Rejection {
+  const isUncertain = inDoubt && errorKinds[error.code].outcome === "not-applied";
+  return isUncertain ? rejection("LEADERSHIP_LOST", error.detail) : error;
 }
 
 /** The error for a write whose deadline has passed. `stopping`: it is the node's shutdown deadline. */
-export function lateness(
+export function deadlineRejection(
   write: Pick<PendingWrite, "batch" | "inDoubt" | "rejected">,
   { leadership }: NodeView,
   stopping: boolean,
-): Refusal {
-  if (write.batch !== null || write.inDoubt) return late;
+): Rejection {
+  if (write.batch !== null || write.inDoubt) return timedOut;
   if (stopping) return shuttingDown;
-  return write.refused || leadership.leaderId === null ? leaderless : behindOthers;
+  return write.rejected || leadership.leaderId === null ? leaderless : behindOthers;
 }

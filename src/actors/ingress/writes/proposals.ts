@@ -13,24 +13,24 @@ import {
   decodeCommand,
   encodeCommand,
 } from "../../../storage/format/command.ts";
-import type { ProposalAccepted, ProposalRefused } from "../../protocol/ingress-raft.ts";
+import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-raft.ts";
 import type { WireResult } from "../../protocol/store-ingress.ts";
-import { ById } from "../by-id.ts";
-import type { Parts } from "../parts.ts";
-import { type Outcome, type Refusal, refusal, Ticket } from "../request.ts";
+import { IdMap } from "../by-id.ts";
+import type { IngressContext } from "../parts.ts";
+import { type Outcome, type Rejection, rejection, Ticket } from "../request.ts";
 import type { Holder } from "../waits.ts";
-import { type Batch, batchOf, decided, type OnOutcome, type PendingWrite, slabOf } from "./batch.ts";
-import { Gathering } from "./group-commit.ts";
-import { UnderWay } from "./in-flight.ts";
-import { levelRefusal } from "./level.ts";
+import { type Batch, batchOf, markDecided, type OnOutcome, type PendingWrite, slabOf } from "./batch.ts";
+import { GroupCommit } from "./group-commit.ts";
+import { InFlightBatches } from "./in-flight.ts";
+import { clusterVersionRejection } from "./level.ts";
 import {
-  lateness,
+  deadlineRejection,
   leaderFull,
   outcomeOf,
   overtaken,
   queuedTooLong,
   queueFull,
-  refusalFor,
+  rejectionFor,
   removedBefore,
   removedMeanwhile,
 } from "./outcome.ts";
@@ -42,10 +42,10 @@ type WriteRequest = Pick<Command, "operation" | "principal" | "idempotency">;
 const lastResultsTicks = 3;
 
 export class Proposals implements Holder {
-  readonly #parts: Parts;
-  readonly #gathering: Gathering;
-  readonly #bySequence = new ById<PendingWrite>();
-  readonly #underWay: UnderWay;
+  readonly #context: IngressContext;
+  readonly #groupCommit: GroupCommit;
+  readonly #bySequence = new IdMap<PendingWrite>();
+  readonly #inFlight: InFlightBatches;
   /** In arrival order, with requeued writes first. May contain settled writes. */
   #queue: PendingWrite[] = [];
   #lastSequence = 0;
@@ -56,19 +56,19 @@ export class Proposals implements Holder {
    */
   #blocked = false;
   /** When the queue was last blocked for lack of a leader. */
-  #heldUpAtMs = 0;
+  #blockedAtMs = 0;
   #wakeAtMs = 0;
   /** Ticks since this node learned that it was removed. */
   #ticksRemoved = 0;
 
-  constructor(parts: Parts) {
-    this.#parts = parts;
-    this.#gathering = new Gathering(parts.limits.gathering);
-    this.#underWay = new UnderWay(parts.limits);
+  constructor(context: IngressContext) {
+    this.#context = context;
+    this.#groupCommit = new GroupCommit(context.limits.groupCommit);
+    this.#inFlight = new InFlightBatches(context.limits);
   }
 
   get inFlight(): number {
-    return this.#underWay.places;
+    return this.#inFlight.slots;
   }
 
   /** When `flush` must be called again without any input; 0 for never. */
@@ -77,18 +77,18 @@ export class Proposals implements Holder {
   }
 
   onRequest(ticket: Ticket, request: WriteRequest, deadlineMs: number): void {
-    const { space, leadership } = this.#parts.node;
-    const tooNew = levelRefusal(request, leadership.configuration);
-    if (tooNew !== null) return this.#parts.out.answer(ticket, tooNew);
+    const { space, leadership } = this.#context.node;
+    const tooNew = clusterVersionRejection(request, leadership.configuration);
+    if (tooNew !== null) return this.#context.out.respond(ticket, tooNew);
     if (space.refusing && addsData(request.operation)) {
-      return this.#parts.out.refuse(ticket, "STORAGE_FULL", storageFullDetail(space));
+      return this.#context.out.reject(ticket, "STORAGE_FULL", storageFullDetail(space));
     }
     const queued = this.#enqueue(ticket, request, deadlineMs, null);
-    if ("code" in queued) this.#parts.out.answer(ticket, queued);
+    if ("code" in queued) this.#context.out.respond(ticket, queued);
   }
 
   /** A write that several requests share; `onOutcome` is called once. It is not called for a rejected one. */
-  onShared(request: WriteRequest, deadlineMs: number, onOutcome: OnOutcome): PendingWrite | Refusal {
+  onShared(request: WriteRequest, deadlineMs: number, onOutcome: OnOutcome): PendingWrite | Rejection {
     return this.#enqueue(new Ticket(), request, deadlineMs, onOutcome);
   }
 
@@ -97,13 +97,13 @@ export class Proposals implements Holder {
     { operation, principal, idempotency }: WriteRequest,
     deadlineMs: number,
     onOutcome: OnOutcome | null,
-  ): PendingWrite | Refusal {
-    const { origin, pendingBytesMax } = this.#parts.limits;
+  ): PendingWrite | Rejection {
+    const { origin, pendingBytesMax } = this.#context.limits;
     const sequence = ++this.#lastSequence;
-    const keyed = idempotency !== undefined;
-    const named = keyed ? { origin, sequence, idempotency, operation } : { origin, sequence, operation };
+    const isIdempotent = idempotency !== undefined;
+    const named = isIdempotent ? { origin, sequence, idempotency, operation } : { origin, sequence, operation };
     const command = encodeCommand(principal === undefined ? named : { ...named, principal });
-    const undecodable = decodingRefusal(command);
+    const undecodable = decodingRejection(command);
     if (undecodable !== null) return undecodable;
     if (this.#bytes + command.length > pendingBytesMax) return queueFull;
     const write: PendingWrite = {
@@ -113,19 +113,19 @@ export class Proposals implements Holder {
       sequence,
       onOutcome,
       awaited: true,
-      keyed,
+      isIdempotent,
       command,
-      arrivedAtMs: this.#parts.node.nowMs,
+      arrivedAtMs: this.#context.node.nowMs,
       batch: null,
       settled: false,
-      refused: false,
+      rejected: false,
       inDoubt: false,
     };
     this.#bytes += command.length;
     this.#bySequence.add(sequence, write);
-    this.#parts.waits.add(write);
+    this.#context.waits.add(write);
     this.#queue.push(write);
-    this.#gathering.onQueued(command.length, this.#parts.node.nowMs);
+    this.#groupCommit.onQueued(command.length, this.#context.node.nowMs);
     return write;
   }
 
@@ -133,7 +133,7 @@ export class Proposals implements Holder {
   onCancelled(write: PendingWrite): void {
     write.awaited = false;
     if (write.batch === null) this.#settle(write);
-    else this.#parts.waits.add(write);
+    else this.#context.waits.add(write);
   }
 
   /**
@@ -141,26 +141,26 @@ export class Proposals implements Holder {
    * they fit. Rejects writes that have waited too long.
    */
   flush(): void {
-    const { limits, node } = this.#parts;
+    const { limits, node } = this.#context;
     this.#wakeAtMs = 0;
-    if (node.leadership.removed) return this.#refuseQueue();
+    if (node.leadership.removed) return this.#rejectQueue();
     if (this.#blocked || node.leadership.leaderId === null) {
-      this.#heldUpAtMs = node.nowMs;
+      this.#blockedAtMs = node.nowMs;
       return;
     }
     if (this.#queue.length === 0) return;
-    const { isNewestOpen } = this.#underWay;
-    this.#wakeAtMs = this.#gathering.waitUntilMs(this.#queue.length, isNewestOpen, node.nowMs);
+    const { isNewestOpen } = this.#inFlight;
+    this.#wakeAtMs = this.#groupCommit.waitUntilMs(this.#queue.length, isNewestOpen, node.nowMs);
     if (this.#wakeAtMs > 0) return;
     let next = 0;
-    while (next < this.#queue.length && this.#underWay.hasRoom()) next = this.#propose(next);
+    while (next < this.#queue.length && this.#inFlight.hasCapacity()) next = this.#propose(next);
     if (next > 0) this.#queue = next === this.#queue.length ? [] : this.#queue.slice(next);
-    this.#refuseLate(node.nowMs - limits.queuedMsMax);
+    this.#rejectLate(node.nowMs - limits.queuedMsMax);
   }
 
   /** Proposes one batch from the queue, starting at `from`. Returns where the next batch starts. */
   #propose(from: number): number {
-    const { limits, out, node } = this.#parts;
+    const { limits, out, node } = this.#context;
     const writes: PendingWrite[] = [];
     const ends: number[] = [];
     let bytes = 0;
@@ -168,7 +168,7 @@ export class Proposals implements Holder {
     for (; at < this.#queue.length; at++) {
       const write = this.#queue[at];
       if (write === undefined || write.settled) continue;
-      if (this.#underWay.places + writes.length >= limits.proposalsInFlightMax) break;
+      if (this.#inFlight.slots + writes.length >= limits.proposalsInFlightMax) break;
       if (writes.length > 0 && bytes + write.command.length > limits.slabBytesMax) break;
       bytes += write.command.length;
       writes.push(write);
@@ -176,63 +176,63 @@ export class Proposals implements Holder {
     }
     if (writes.length === 0) return at;
     const batch = batchOf(out.nextProposalId(), writes, bytes, node.nowMs);
-    this.#gathering.onProposed(writes.length);
-    this.#underWay.add(batch);
+    this.#groupCommit.onProposed(writes.length);
+    this.#inFlight.add(batch);
     out.toRaft.push({ kind: "propose", proposalId: batch.proposalId, slab: slabOf(writes, bytes), ends });
     return at;
   }
 
   onAccepted(message: ProposalAccepted): void {
-    const batch = this.#underWay.get(message.proposalId);
+    const batch = this.#inFlight.get(message.proposalId);
     if (batch === undefined) return;
     assert(batch.term === 0, "a proposal is accepted once");
     batch.term = message.term;
-    this.#underWay.onTaken(batch, this.#parts.node.nowMs);
+    this.#inFlight.onAccepted(batch, this.#context.node.nowMs);
     // Results use another channel, so a later term may have been applied before this message arrived.
-    if (message.term < this.#parts.node.appliedTerm) this.#onLost(batch);
+    if (message.term < this.#context.node.appliedTerm) this.#onLost(batch);
   }
 
   /** May follow `onAccepted`: raft forwarded the proposal, and the leader rejected it. */
-  onRefused(message: ProposalRefused): void {
-    const batch = this.#underWay.get(message.proposalId);
+  onRejected(message: ProposalRejected): void {
+    const batch = this.#inFlight.get(message.proposalId);
     if (batch === undefined) return;
-    this.#underWay.drop(batch);
+    this.#inFlight.drop(batch);
     if (message.reason === "overloaded") {
       for (const write of batch.writes) {
         if (write.settled || write.batch !== batch) continue;
         write.batch = null;
-        this.#refuse(write, leaderFull);
+        this.#reject(write, leaderFull);
       }
       return;
     }
     this.#blocked = true;
-    this.#takeBack(batch, true);
+    this.#requeue(batch, true);
   }
 
   /** An entry of a later term was applied, so batches of earlier terms that have no result are certainly lost. */
   onTermApplied(): void {
-    const { appliedTerm } = this.#parts.node;
-    for (const batch of [...this.#underWay.values()].reverse()) {
+    const { appliedTerm } = this.#context.node;
+    for (const batch of [...this.#inFlight.values()].reverse()) {
       if (batch.term !== 0 && batch.term < appliedTerm) this.#onLost(batch);
     }
   }
 
   #onLost(batch: Batch): void {
-    this.#underWay.drop(batch);
-    this.#takeBack(batch, false);
+    this.#inFlight.drop(batch);
+    this.#requeue(batch, false);
   }
 
   /** Moves writes that are in no log, and never will be, back to the front of the queue. */
-  #takeBack(batch: Batch, refused: boolean): void {
-    const back: PendingWrite[] = [];
+  #requeue(batch: Batch, rejected: boolean): void {
+    const requeued: PendingWrite[] = [];
     for (const write of batch.writes) {
       if (write.settled || write.batch !== batch) continue;
       write.batch = null;
-      write.refused = refused;
-      if (write.awaited) back.push(write);
+      write.rejected = rejected;
+      if (write.awaited) requeued.push(write);
       else this.#settle(write);
     }
-    this.#queue = back.concat(this.#queue);
+    this.#queue = requeued.concat(this.#queue);
   }
 
   /**
@@ -242,15 +242,15 @@ export class Proposals implements Holder {
   onOvertaken(term: number): void {
     if (term === 0) return;
     const again: PendingWrite[] = [];
-    for (const batch of this.#underWay.values()) {
+    for (const batch of this.#inFlight.values()) {
       if (batch.term > term) continue;
       for (const write of batch.writes) {
         if (write.settled || write.batch !== batch) continue;
-        if (!write.keyed || !write.awaited) {
-          this.#refuse(write, overtaken);
+        if (!write.isIdempotent || !write.awaited) {
+          this.#reject(write, overtaken);
           continue;
         }
-        this.#underWay.leave(batch, write);
+        this.#inFlight.removeWrite(batch, write);
         write.batch = null;
         write.inDoubt = true;
         again.push(write);
@@ -263,17 +263,17 @@ export class Proposals implements Holder {
     const write = this.#bySequence.get(sequence);
     if (write === undefined) return;
     // Raft reports the acceptance too, but its message may be deferred.
-    if (write.batch !== null) this.#underWay.onTaken(write.batch, this.#parts.node.nowMs);
+    if (write.batch !== null) this.#inFlight.onAccepted(write.batch, this.#context.node.nowMs);
     this.#settle(write);
-    this.#gathering.onAnswered(this.#parts.node.nowMs);
+    this.#groupCommit.onResponded(this.#context.node.nowMs);
     if (!write.awaited) return;
-    this.#tell(write, outcomeOf(write, revision, resultFromWire(wire)));
+    this.#deliver(write, outcomeOf(write, revision, resultFromWire(wire)));
   }
 
-  #tell({ ticket, onOutcome, batch }: PendingWrite, outcome: Outcome): void {
-    const { out, node } = this.#parts;
-    const milestones = decided(batch, node.nowMs);
-    if (onOutcome === null) out.answer(ticket, outcome, milestones);
+  #deliver({ ticket, onOutcome, batch }: PendingWrite, outcome: Outcome): void {
+    const { out, node } = this.#context;
+    const milestones = markDecided(batch, node.nowMs);
+    if (onOutcome === null) out.respond(ticket, outcome, milestones);
     else onOutcome(outcome, milestones);
   }
 
@@ -284,40 +284,40 @@ export class Proposals implements Holder {
 
   onTick(): void {
     this.#blocked = false;
-    const { leadership } = this.#parts.node;
+    const { leadership } = this.#context.node;
     this.#ticksRemoved = leadership.removed ? this.#ticksRemoved + 1 : 0;
-    if (this.#ticksRemoved > lastResultsTicks) this.#giveUpProposed();
+    if (this.#ticksRemoved > lastResultsTicks) this.#failProposed();
     if (this.#queue.length > 2 * this.#bySequence.size) this.#queue = this.#queue.filter((write) => !write.settled);
   }
 
   /** This node was removed: the writes that it has not proposed are certainly not applied. */
-  #refuseQueue(): void {
-    for (const write of this.#queue) if (!write.settled) this.#refuse(write, removedBefore);
+  #rejectQueue(): void {
+    for (const write of this.#queue) if (!write.settled) this.#reject(write, removedBefore);
     this.#queue = [];
   }
 
   /** This node was removed, and will not learn the outcome of its proposals. */
-  #giveUpProposed(): void {
-    for (const write of this.#bySequence.values()) if (write.batch !== null) this.#refuse(write, removedMeanwhile);
+  #failProposed(): void {
+    for (const write of this.#bySequence.values()) if (write.batch !== null) this.#reject(write, removedMeanwhile);
   }
 
   /** Rejects writes that have been queued since `sinceMs` or longer, although raft accepted writes all that time. */
-  #refuseLate(sinceMs: number): void {
-    if (this.#heldUpAtMs > sinceMs) return;
+  #rejectLate(sinceMs: number): void {
+    if (this.#blockedAtMs > sinceMs) return;
     for (const write of this.#queue) {
       if (write.settled || write.inDoubt) continue;
       if (write.arrivedAtMs > sinceMs) return;
-      this.#refuse(write, queuedTooLong);
+      this.#reject(write, queuedTooLong);
     }
   }
 
   onDeadline(write: PendingWrite, stopping: boolean): void {
-    this.#refuse(write, lateness(write, this.#parts.node, stopping));
+    this.#reject(write, deadlineRejection(write, this.#context.node, stopping));
   }
 
-  #refuse(write: PendingWrite, refused: Refusal): void {
+  #reject(write: PendingWrite, error: Rejection): void {
     this.#settle(write);
-    if (write.awaited) this.#tell(write, refusalFor(write, refused));
+    if (write.awaited) this.#deliver(write, rejectionFor(write, error));
   }
 
   /** Removes the write from all tables. */
@@ -325,20 +325,20 @@ export class Proposals implements Holder {
     write.settled = true;
     this.#bytes -= write.command.length;
     this.#bySequence.delete(write.sequence);
-    this.#parts.waits.end(write.ticket);
-    if (write.batch !== null) this.#underWay.leave(write.batch, write);
+    this.#context.waits.end(write.ticket);
+    if (write.batch !== null) this.#inFlight.removeWrite(write.batch, write);
   }
 }
 
 /** Runs the decoder that every store will run, so that no command enters the log which a store cannot read. */
-function decodingRefusal(command: Uint8Array): Refusal | null {
+function decodingRejection(command: Uint8Array): Rejection | null {
   try {
     decodeCommand(command);
     return null;
   } catch (error) {
     if (error instanceof CommandLimitError)
-      return refusal("BAD_REQUEST", `the request exceeds a limit (${error.message})`);
-    if (error instanceof CommandFormatError) return refusal("BAD_REQUEST", `the request is ${error.message}`);
+      return rejection("BAD_REQUEST", `the request exceeds a limit (${error.message})`);
+    if (error instanceof CommandFormatError) return rejection("BAD_REQUEST", `the request is ${error.message}`);
     throw error;
   }
 }

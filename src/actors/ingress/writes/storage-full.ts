@@ -16,7 +16,7 @@ export function addsData(operation: Operation | TransactionOperation): boolean {
     case "leaseGrant":
     case "sessionOpen":
       return true;
-    case "setting":
+    case "metadata":
       // An operator who has lost all tokens needs a new one to delete anything. `settingsBytesMax` bounds their size.
       return operation.value !== null && operation.space !== "tokens";
     case "txn":
@@ -45,7 +45,7 @@ export function storageFullDetail({ short }: SpaceChanged): string {
 export function spaceAlarms(space: SpaceChanged): readonly object[] {
   const { short, refusing } = space;
   if (short.length === 0) return [];
-  const stopped = short.filter(({ room }) => room === "none").map(({ id }) => id);
+  const stopped = short.filter(({ freeSpace }) => freeSpace === "none").map(({ id }) => id);
   const parts = [
     storageFullDetail(space),
     refusing ? "new data is rejected" : "the others are a quorum and accept new data",

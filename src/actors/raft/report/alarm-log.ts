@@ -7,18 +7,18 @@ import type { MemberHealth, SpaceChanged, StateMismatch } from "../../protocol/i
 import { voterAlarms } from "../../protocol/status.ts";
 import type { Supervisor } from "../../runtime/context.ts";
 
-export class AlarmNews {
-  readonly #say: Supervisor["log"];
+export class AlarmLog {
+  readonly #log: Supervisor["log"];
   #seen: readonly StateMismatch[] = [];
 
-  constructor(say: Supervisor["log"]) {
-    this.#say = say;
+  constructor(log: Supervisor["log"]) {
+    this.#log = log;
   }
 
   /**
    * Called once per step, with the same array while nothing has changed. It is empty unless this node is the leader.
    */
-  onAlarms(alarms: readonly StateMismatch[], leads: boolean): void {
+  onAlarms(alarms: readonly StateMismatch[], isLeader: boolean): void {
     const before = this.#seen;
     if (alarms === before) return;
     this.#seen = alarms;
@@ -27,12 +27,12 @@ export class AlarmNews {
       const message =
         `after index ${index} the state of ${member} is not that of ${leader}, which leads: one of them is wrong. ` +
         "Nothing is stopped; docs/operation.md says how to find out which and to replace it";
-      this.#say("error", message, { leader, member, index });
+      this.#log("error", message, { leader, member, index });
     }
-    if (!leads) return;
+    if (!isLeader) return;
     for (const { nodes } of before.filter((alarm) => !alarms.includes(alarm))) {
       const [leader, member] = nodes;
-      this.#say("info", `the state of ${member} is that of ${leader} again, or it is no member any more`, {
+      this.#log("info", `the state of ${member} is that of ${leader} again, or it is no member any more`, {
         leader,
         member,
       });
@@ -72,24 +72,24 @@ export class VoterAlarmLog {
 }
 
 /** Logs one line at the leader when the cluster starts or stops rejecting new data. */
-export class SpaceNews {
-  readonly #say: Supervisor["log"];
-  #isRefusing = false;
+export class SpaceLog {
+  readonly #log: Supervisor["log"];
+  #isRejecting = false;
 
-  constructor(say: Supervisor["log"]) {
-    this.#say = say;
+  constructor(log: Supervisor["log"]) {
+    this.#log = log;
   }
 
   /** Called once per step. */
-  onSpace({ refusing, short }: SpaceChanged, leads: boolean): void {
-    if (refusing === this.#isRefusing) return;
-    this.#isRefusing = refusing;
-    if (!leads) return;
-    if (!refusing) return this.#say("info", "new data is accepted again: the disks have free space");
+  onSpace({ refusing, short }: SpaceChanged, isLeader: boolean): void {
+    if (refusing === this.#isRejecting) return;
+    this.#isRejecting = refusing;
+    if (!isLeader) return;
+    if (!refusing) return this.#log("info", "new data is accepted again: the disks have free space");
     const members = short.map(({ id }) => id).join(", ");
     const message =
       `new data is rejected with 507, because disks are nearly full: ${members}. ` +
       "Free space there, or delete keys and compact";
-    this.#say("warn", message, { members });
+    this.#log("warn", message, { members });
   }
 }

@@ -4,9 +4,9 @@
  */
 
 import type { LogIndex } from "../../../raft/types.ts";
-import type { Board } from "../../runtime/shared-counters.ts";
+import type { SharedCounters } from "../../runtime/shared-counters.ts";
 
-interface HandedOn {
+interface SentBatch {
   readonly lastIndex: LogIndex;
   readonly atMs: number;
 }
@@ -15,32 +15,32 @@ interface HandedOn {
 const batchesMax = 1024;
 
 export class ApplyLag {
-  readonly #board: Board;
+  readonly #counters: SharedCounters;
   /** Ascending in both fields. */
-  #underWay: HandedOn[] = [];
+  #inFlight: SentBatch[] = [];
 
-  constructor(board: Board) {
-    this.#board = board;
+  constructor(counters: SharedCounters) {
+    this.#counters = counters;
   }
 
   /** All entries up to `lastIndex` were sent to the store. */
-  onHandedOn(lastIndex: LogIndex, nowMs: number): void {
-    if (this.#underWay.length < batchesMax) this.#underWay.push({ lastIndex, atMs: nowMs });
+  onSent(lastIndex: LogIndex, nowMs: number): void {
+    if (this.#inFlight.length < batchesMax) this.#inFlight.push({ lastIndex, atMs: nowMs });
   }
 
   /** All entries up to `index` are applied, the last of them at `appliedAtMs`. */
   onApplied(index: LogIndex, appliedAtMs: number): void {
     let applied = 0;
-    for (const { lastIndex, atMs } of this.#underWay) {
+    for (const { lastIndex, atMs } of this.#inFlight) {
       if (lastIndex > index) break;
-      this.#board.record("applyLag", (appliedAtMs - atMs) * 1000);
+      this.#counters.record("applyLag", (appliedAtMs - atMs) * 1000);
       applied += 1;
     }
-    if (applied > 0) this.#underWay.splice(0, applied);
+    if (applied > 0) this.#inFlight.splice(0, applied);
   }
 
   /** An installed snapshot has replaced the batches in flight, which will never be applied. */
   onReplaced(): void {
-    this.#underWay = [];
+    this.#inFlight = [];
   }
 }

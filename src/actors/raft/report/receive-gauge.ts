@@ -3,20 +3,20 @@
  * Publishes in the shared counters whether this node is receiving a snapshot.
  */
 
-import type { Board } from "../../runtime/shared-counters.ts";
+import type { SharedCounters } from "../../runtime/shared-counters.ts";
 
 /** A sender that gives up sends no notice, so a transfer counts as ended after this long without a chunk. */
 const idleMsMax = 3_000;
 
 export class ReceiveGauge {
-  readonly #board: Board;
+  readonly #counters: SharedCounters;
   readonly #now: () => number;
   /** Chunks that the store has not acknowledged. The last one takes until the whole snapshot is verified. */
   #storing = 0;
   #idleAtMs = 0;
 
-  constructor(board: Board, now: () => number) {
-    this.#board = board;
+  constructor(counters: SharedCounters, now: () => number) {
+    this.#counters = counters;
     this.#now = now;
   }
 
@@ -38,6 +38,6 @@ export class ReceiveGauge {
   /** Called once per step. */
   publish(): void {
     if (this.#idleAtMs !== 0 && this.#now() >= this.#idleAtMs) this.#idleAtMs = 0;
-    this.#board.set("receivingSnapshot", this.#storing > 0 || this.#idleAtMs !== 0 ? 1 : 0);
+    this.#counters.set("receivingSnapshot", this.#storing > 0 || this.#idleAtMs !== 0 ? 1 : 0);
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { DivergedError, LostDataError } from "../../../base/errors/balsa-error.ts";
-import { isBeyondForgiving } from "../../../raft/rollback/awaited.ts";
+import { needsResync } from "../../../raft/rollback/awaited.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import type { Supervisor } from "../../runtime/context.ts";
 
@@ -16,36 +16,36 @@ function divergence({ id }: RaftState, leaderId: string): string {
   );
 }
 
-export class InquiryNews {
-  readonly #say: Supervisor["log"];
-  #isTold = false;
+export class RollbackLog {
+  readonly #log: Supervisor["log"];
+  #isLogged = false;
 
-  constructor(say: Supervisor["log"]) {
-    this.#say = say;
+  constructor(log: Supervisor["log"]) {
+    this.#log = log;
   }
 
   /**
    * Called once per step. Throws a LostDataError if this node must resync from its cluster, and a DivergedError if it
    * must not.
    */
-  onTurn(core: RaftState): void {
-    const { inquiry, currentTerm: term, log } = core;
-    const leaderId = inquiry?.contradictedBy ?? null;
+  onStep(core: RaftState): void {
+    const { rollbackCheck, currentTerm: term, log } = core;
+    const leaderId = rollbackCheck?.contradictedBy ?? null;
     if (leaderId !== null) throw new DivergedError(divergence(core, leaderId));
-    const found = inquiry?.setBack ?? null;
-    if (found === null) {
-      if (this.#isTold) this.#say("info", "every voter has responded: this node votes again", { term });
-      this.#isTold = false;
+    const rollback = rollbackCheck?.rollback ?? null;
+    if (rollback === null) {
+      if (this.#isLogged) this.#log("info", "every voter has responded: this node votes again", { term });
+      this.#isLogged = false;
       return;
     }
     const loss =
-      found.by === core.id
+      rollback.by === core.id
         ? `this data directory has lost what it once held: its log ends at entry ${log.lastIndex}`
         : `this data directory was rolled back to an earlier time: it ends at entry ${log.lastIndex} of term ${term}, and ` +
-          `${found.by} knows that it held entry ${found.reach.index} of term ${found.reach.term}`;
-    if (isBeyondForgiving(core)) throw new LostDataError(loss);
-    if (this.#isTold) return;
-    this.#isTold = true;
-    this.#say("error", `${loss}. It neither votes nor acknowledges until every voter has responded`, { term });
+          `${rollback.by} knows that it held entry ${rollback.durablePosition.index} of term ${rollback.durablePosition.term}`;
+    if (needsResync(core)) throw new LostDataError(loss);
+    if (this.#isLogged) return;
+    this.#isLogged = true;
+    this.#log("error", `${loss}. It neither votes nor acknowledges until every voter has responded`, { term });
   }
 }

@@ -8,23 +8,23 @@ import type { RaftConfig } from "../../protocol/config.ts";
 import type { LeadershipChanged } from "../../protocol/ingress-raft.ts";
 import type { AdvertisedAddresses, Supervisor } from "../../runtime/context.ts";
 
-export class StatusNews {
+export class StatusLog {
   readonly #config: Pick<RaftConfig, "identity">;
-  readonly #say: Supervisor["log"];
+  readonly #log: Supervisor["log"];
   #advertised: AdvertisedAddresses;
   #seen: LeadershipChanged | null = null;
-  #told: { readonly term: Term; readonly leaderId: NodeId | null } | null = null;
-  #isMisplacementTold = false;
+  #loggedLeader: { readonly term: Term; readonly leaderId: NodeId | null } | null = null;
+  #isAddressMismatchLogged = false;
   /** Whether the configuration has ever listed this node's current addresses. */
-  #wasPlaced = false;
-  #toldMembers = "";
-  #toldRole = "";
-  #isRemovalTold = false;
+  #hadMatchingAddresses = false;
+  #loggedMembers = "";
+  #loggedRole = "";
+  #isRemovalLogged = false;
 
-  constructor(config: Pick<RaftConfig, "identity" | "addresses">, say: Supervisor["log"]) {
+  constructor(config: Pick<RaftConfig, "identity" | "addresses">, log: Supervisor["log"]) {
     this.#config = config;
     this.#advertised = config.addresses;
-    this.#say = say;
+    this.#log = log;
   }
 
   /** Called before the core starts, so that no line shows an address that is not known yet. */
@@ -35,85 +35,85 @@ export class StatusNews {
   /** Called once per step, with the same object while nothing has changed. */
   onStatus(status: LeadershipChanged, commitIndex: LogIndex): void {
     if (status === this.#seen) return;
-    if (this.#seen === null) this.#tellOutside(status, commitIndex);
+    if (this.#seen === null) this.#logIfNotMember(status, commitIndex);
     this.#seen = status;
-    this.#tellRole(status, commitIndex);
-    this.#tellLeader(status, commitIndex);
-    this.#tellMembers(status, commitIndex);
-    this.#tellMisplacement(status);
-    this.#tellRemoval(status, commitIndex);
+    this.#logRole(status, commitIndex);
+    this.#logLeader(status, commitIndex);
+    this.#logMembers(status, commitIndex);
+    this.#logAddressMismatch(status);
+    this.#logRemoval(status, commitIndex);
   }
 
-  #tellLeader({ term, leaderId }: LeadershipChanged, commitIndex: LogIndex): void {
-    if (this.#told?.term === term && this.#told.leaderId === leaderId) return;
-    this.#told = { term, leaderId };
+  #logLeader({ term, leaderId }: LeadershipChanged, commitIndex: LogIndex): void {
+    if (this.#loggedLeader?.term === term && this.#loggedLeader.leaderId === leaderId) return;
+    this.#loggedLeader = { term, leaderId };
     const role = leaderId === this.#config.identity.nodeId ? "leader" : "follower";
     const message = leaderId === null ? `no leader is known in term ${term}` : `${leaderId} leads in term ${term}`;
-    this.#say("info", message, { term, index: commitIndex, leader: leaderId, role });
+    this.#log("info", message, { term, index: commitIndex, leader: leaderId, role });
   }
 
   /** At debug level: failed candidacies matter only for troubleshooting. */
-  #tellRole({ term, role }: LeadershipChanged, commitIndex: LogIndex): void {
-    if (role === this.#toldRole) return;
-    this.#toldRole = role;
-    this.#say("debug", `this node is ${role} in term ${term}`, { term, index: commitIndex });
+  #logRole({ term, role }: LeadershipChanged, commitIndex: LogIndex): void {
+    if (role === this.#loggedRole) return;
+    this.#loggedRole = role;
+    this.#log("debug", `this node is ${role} in term ${term}`, { term, index: commitIndex });
   }
 
-  #tellMembers({ term, configuration }: LeadershipChanged, commitIndex: LogIndex): void {
+  #logMembers({ term, configuration }: LeadershipChanged, commitIndex: LogIndex): void {
     const { voters, votersOutgoing, learners } = configuration;
     const members = [listed("voters", voters), listed("voters until now", votersOutgoing), listed("learners", learners)]
       .filter((part) => part !== "")
       .join("; ");
-    if (members === this.#toldMembers || members === "") return;
-    this.#toldMembers = members;
-    this.#say("info", members, { term, index: commitIndex });
+    if (members === this.#loggedMembers || members === "") return;
+    this.#loggedMembers = members;
+    this.#log("info", members, { term, index: commitIndex });
   }
 
   /**
    * A restarted node that its configuration does not list cannot know whether it was removed or has only missed
    * entries.
    */
-  #tellOutside({ term, configuration }: LeadershipChanged, commitIndex: LogIndex): void {
+  #logIfNotMember({ term, configuration }: LeadershipChanged, commitIndex: LogIndex): void {
     const { voters, members } = configuration;
     const { nodeId } = this.#config.identity;
     if (voters.length === 0 || Object.hasOwn(members, nodeId)) return;
     const message =
       `this node is not among the members that its log names (voters ${voters.join(", ")}): it was removed, and is to be ` +
       "stopped, unless a leader sends to it what it missed";
-    this.#say("warn", message, { term, index: commitIndex });
+    this.#log("warn", message, { term, index: commitIndex });
   }
 
-  #tellRemoval({ term, removed }: LeadershipChanged, commitIndex: LogIndex): void {
-    if (removed === this.#isRemovalTold) return;
-    this.#isRemovalTold = removed;
+  #logRemoval({ term, removed }: LeadershipChanged, commitIndex: LogIndex): void {
+    if (removed === this.#isRemovalLogged) return;
+    this.#isRemovalLogged = removed;
     const fields = { term, index: commitIndex };
-    if (!removed) return this.#say("info", "this node is a member again", fields);
+    if (!removed) return this.#log("info", "this node is a member again", fields);
     const message =
       "this node was removed from the cluster: it takes no part in elections any more, and its data gets out of date; stop it";
-    this.#say("warn", message, fields);
+    this.#log("warn", message, fields);
   }
 
   /**
    * A node whose addresses differ from those in the configuration is unreachable, and nothing else would report that.
    */
-  #tellMisplacement({ term, configuration }: LeadershipChanged): void {
+  #logAddressMismatch({ term, configuration }: LeadershipChanged): void {
     const { identity } = this.#config;
-    const known = configuration.members[identity.nodeId];
+    const member = configuration.members[identity.nodeId];
     // On its first start after a restore, it has not announced its addresses yet.
-    if (known === undefined || known.raftAddr === "" || this.#isMisplacementTold) return;
-    const knownAs = `${known.httpAddr} / ${known.raftAddr}`;
+    if (member === undefined || member.raftAddr === "" || this.#isAddressMismatchLogged) return;
+    const knownAs = `${member.httpAddr} / ${member.raftAddr}`;
     const says = `${this.#advertised.httpAdvertise} / ${this.#advertised.raftAdvertise}`;
     if (knownAs === says) {
-      this.#wasPlaced = true;
+      this.#hadMatchingAddresses = true;
       return;
     }
-    this.#isMisplacementTold = true;
+    this.#isAddressMismatchLogged = true;
     // A node announces its addresses at startup. If they change while it runs, the operator may be about to move it.
-    const remedy = this.#wasPlaced
+    const remedy = this.#hadMatchingAddresses
       ? "start it there, or change them back with balsa member update"
       : "it will tell them";
     const message = `this node is known to others as ${knownAs}, and is started at ${says}: ${remedy}`;
-    this.#say("warn", message, { node: identity.nodeId, term, knownAs, says });
+    this.#log("warn", message, { node: identity.nodeId, term, knownAs, says });
   }
 }
 

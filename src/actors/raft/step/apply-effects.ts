@@ -6,12 +6,12 @@
 import { assert } from "../../../base/errors/assert.ts";
 import { hasMoreToApply } from "../../../raft/apply.ts";
 import type { Effects } from "../../../raft/effect.ts";
-import { changed } from "../../../raft/members/configuration.ts";
+import { applyChange } from "../../../raft/members/configuration.ts";
 import type { Configuration, Entry, SnapshotMetadata } from "../../../raft/types.ts";
-import { onAppliedTo, onReadGivenUp, onReadGranted } from "../freshness.ts";
+import { onAppliedTo, onReadGranted, onReadRejected } from "../freshness.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { ownProposalId, ownReadIdsFrom, type RaftActorState, startedCore } from "../state.ts";
-import { checkOwnLevel } from "./start-core.ts";
+import { checkClusterVersion } from "./start-core.ts";
 
 export function applyEffects(state: RaftActorState, core: Effects, effects: RaftActorEffects): void {
   toLog(state, core, effects);
@@ -22,18 +22,18 @@ export function applyEffects(state: RaftActorState, core: Effects, effects: Raft
 }
 
 function toLog(state: RaftActorState, core: Effects, effects: RaftActorEffects): void {
-  const { append, readEntries, installSnapshot, compactTo, remember } = core;
+  const { append, readEntries, installSnapshot, compactTo, savePeerRecords } = core;
   if (append !== null) {
     const { writeId, term, lastIndex, hardState, entries } = append;
     const firstIndex = entries[0]?.index ?? lastIndex + 1;
     const packed = state.packed.pack(entries);
     effects.toLog.push({ kind: "append", writeId, term, lastIndex, hardState, firstIndex, entries: packed });
   }
-  for (const ask of readEntries) effects.toLog.push({ kind: "read", ...ask });
+  for (const request of readEntries) effects.toLog.push({ kind: "read", ...request });
   // After the append, which still refers to the log as it was before the snapshot.
   if (installSnapshot !== null) effects.toLog.push({ kind: "reset", snapshot: installSnapshot });
   if (compactTo !== null) effects.toLog.push({ kind: "compact", index: compactTo, snapshot: newestSnapshot(state) });
-  if (remember !== null) effects.toLog.push({ kind: "remember", ...remember });
+  if (savePeerRecords !== null) effects.toLog.push({ kind: "savePeerRecords", ...savePeerRecords });
 }
 
 function toPeers(state: RaftActorState, core: Effects, effects: RaftActorEffects): void {
@@ -68,9 +68,9 @@ function configurationsAfter(state: RaftActorState, entries: readonly Entry[]): 
   const configurations: Configuration[] = [];
   for (const entry of entries) {
     if (entry.kind !== "configuration") continue;
-    state.handedOnConfiguration = changed(state.handedOnConfiguration, entry.change);
-    checkOwnLevel(state.handedOnConfiguration, state.config.options.levelMax);
-    configurations.push(state.handedOnConfiguration);
+    state.emittedConfiguration = applyChange(state.emittedConfiguration, entry.change);
+    checkClusterVersion(state.emittedConfiguration, state.config.options.clusterVersionMax);
+    configurations.push(state.emittedConfiguration);
   }
   return configurations;
 }
@@ -82,14 +82,14 @@ function toIngress(state: RaftActorState, core: Effects, effects: RaftActorEffec
     if (readId < ownReadIdsFrom) effects.toIngress.push({ kind: "readGranted", readId, readIndex });
   }
   if (core.readsGranted.length > 0) onAppliedTo(state.freshness, state.appliedIndex);
-  for (const readId of core.readsRefused) {
-    onReadGivenUp(state.freshness, readId);
-    if (readId < ownReadIdsFrom) effects.toIngress.push({ kind: "readRefused", readId });
+  for (const readId of core.readsRejected) {
+    onReadRejected(state.freshness, readId);
+    if (readId < ownReadIdsFrom) effects.toIngress.push({ kind: "readRejected", readId });
   }
   for (const { proposalId, term } of core.proposalsAccepted)
     if (proposalId !== ownProposalId) state.accepted.push({ kind: "proposalAccepted", proposalId, term });
-  for (const refused of core.proposalsRefused)
-    if (refused.proposalId !== ownProposalId) effects.toIngress.push({ kind: "proposalRefused", ...refused });
+  for (const rejected of core.proposalsRejected)
+    if (rejected.proposalId !== ownProposalId) effects.toIngress.push({ kind: "proposalRejected", ...rejected });
 }
 
 function newestSnapshot(state: RaftActorState): SnapshotMetadata {

@@ -8,7 +8,7 @@
  * executes differently would stop them all.
  */
 
-import type { StateMark } from "../../../kv/machine/machine.ts";
+import type { StateHashCheckpoint } from "../../../kv/machine/machine.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { statusOf } from "../../../raft/status.ts";
 import type { NodeId } from "../../../raft/types.ts";
@@ -17,52 +17,57 @@ import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
 /** A member may lag this many state hashes behind its leader and still be compared. */
-export const ownMarksMax = 16;
+export const ownHashesMax = 16;
 
-export function onOwnMark(state: RaftActorState, core: RaftState, mark: StateMark, effects: RaftActorEffects): void {
+export function onOwnStateHash(
+  state: RaftActorState,
+  core: RaftState,
+  hash: StateHashCheckpoint,
+  effects: RaftActorEffects,
+): void {
   const { comparison } = state;
-  comparison.own = [...comparison.own, mark].slice(-ownMarksMax);
+  comparison.own = [...comparison.own, hash].slice(-ownHashesMax);
   const { role, leaderId } = statusOf(core);
-  if (role === "leader") for (const nodeId of comparison.heard.keys()) compare(state, nodeId, effects);
-  else if (leaderId !== null) effects.serviceToPeers.push({ to: leaderId, message: { kind: "stateMark", ...mark } });
+  if (role === "leader") for (const nodeId of comparison.received.keys()) compare(state, nodeId, effects);
+  else if (leaderId !== null) effects.serviceToPeers.push({ to: leaderId, message: { kind: "stateMark", ...hash } });
 }
 
-export function onPeerMark(
+export function onPeerStateHash(
   state: RaftActorState,
   core: RaftState,
   from: NodeId,
-  { index, revision, stateHash }: StateMark,
+  { index, revision, stateHash }: StateHashCheckpoint,
   effects: RaftActorEffects,
 ): void {
   const { role, configuration } = statusOf(core);
   if (role !== "leader" || !Object.hasOwn(configuration.members, from)) return;
-  state.comparison.heard.set(from, { index, revision, stateHash });
+  state.comparison.received.set(from, { index, revision, stateHash });
   compare(state, from, effects);
 }
 
 /** Drops the hashes and alarms of former members, and all of them if this node is not the leader. */
 export function onLeadershipChanged(state: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
-  const { heard, alarms } = state.comparison;
+  const { received, alarms } = state.comparison;
   const { role, configuration } = statusOf(core);
   const stays = (id: NodeId): boolean => role === "leader" && Object.hasOwn(configuration.members, id);
-  for (const id of heard.keys()) if (!stays(id)) heard.delete(id);
-  const left = alarms.filter(({ nodes: [, member] }) => stays(member));
-  if (left.length < alarms.length) setAlarms(state, left, effects);
+  for (const id of received.keys()) if (!stays(id)) received.delete(id);
+  const remaining = alarms.filter(({ nodes: [, member] }) => stays(member));
+  if (remaining.length < alarms.length) setAlarms(state, remaining, effects);
 }
 
 /** Raises or clears an alarm, once both nodes have a state hash for the same index. */
 function compare(state: RaftActorState, nodeId: NodeId, effects: RaftActorEffects): void {
-  const { own, heard, alarms } = state.comparison;
-  const other = heard.get(nodeId);
-  const mark = own.find(({ index }) => index === other?.index);
-  if (mark === undefined || other === undefined) return;
-  const isSame = mark.revision === other.revision && mark.stateHash === other.stateHash;
+  const { own, received, alarms } = state.comparison;
+  const other = received.get(nodeId);
+  const hash = own.find(({ index }) => index === other?.index);
+  if (hash === undefined || other === undefined) return;
+  const isSame = hash.revision === other.revision && hash.stateHash === other.stateHash;
   const isRaised = alarms.some(({ nodes: [, member] }) => member === nodeId);
   if (isSame !== isRaised) return;
   const raised: StateMismatch = {
     kind: "state-mismatch",
     nodes: [state.config.identity.nodeId, nodeId],
-    index: mark.index,
+    index: hash.index,
   };
   const others = alarms.filter(({ nodes: [, member] }) => member !== nodeId);
   setAlarms(state, isSame ? others : [...others, raised], effects);

@@ -4,10 +4,10 @@
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
-import type { ProposalRefusal } from "../../../raft/message.ts";
+import type { ProposalRejection } from "../../../raft/message.ts";
 import { step } from "../../../raft/step.ts";
 import type { IngressToRaft, Propose } from "../../protocol/ingress-raft.ts";
-import { onReadAsked } from "../freshness.ts";
+import { onReadRequested } from "../freshness.ts";
 import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 import { inspect } from "./inspection.ts";
@@ -18,7 +18,7 @@ export function onIngress(
   effects: RaftActorEffects,
   nowMs: number,
 ): void {
-  if (state.core === null) return refuse(message, effects);
+  if (state.core === null) return reject(message, effects);
   switch (message.kind) {
     case "propose": {
       const proposal = { kind: "commands", commands: commandsOf(message) } as const;
@@ -30,13 +30,13 @@ export function onIngress(
     }
     case "readIndex":
     case "leaseRead":
-      onReadAsked(state.freshness, message.readId, nowMs);
+      onReadRequested(state.freshness, message.readId, nowMs);
       return step(state.core, message);
     case "transferLeadership":
       return step(state.core, message);
     case "inspect":
       return inspect(state, state.core, message.inspectId, effects, nowMs);
-    case "showConfiguration":
+    case "publishConfiguration":
       // The indexes that ingress sends never decrease.
       state.configurationAwaitedAt = message.appliedIndex;
       return;
@@ -46,23 +46,23 @@ export function onIngress(
 }
 
 /** Rejects a request that arrives before the log and the store have opened, when no leader is known. */
-function refuse(message: IngressToRaft, effects: RaftActorEffects): void {
-  const reason: ProposalRefusal = "noLeader";
+function reject(message: IngressToRaft, effects: RaftActorEffects): void {
+  const reason: ProposalRejection = "noLeader";
   switch (message.kind) {
     case "propose":
     case "proposeConfiguration":
-      effects.toIngress.push({ kind: "proposalRefused", proposalId: message.proposalId, reason });
+      effects.toIngress.push({ kind: "proposalRejected", proposalId: message.proposalId, reason });
       return;
     case "readIndex":
     case "leaseRead":
-      effects.toIngress.push({ kind: "readRefused", readId: message.readId });
+      effects.toIngress.push({ kind: "readRejected", readId: message.readId });
       return;
     case "inspect":
       effects.toIngress.push({ kind: "inspected", inspectId: message.inspectId, progress: [] });
       return;
     case "transferLeadership":
       return;
-    case "showConfiguration":
+    case "publishConfiguration":
       // Only sent after a read was granted.
       return;
     default:

@@ -13,7 +13,7 @@ import { type RaftActorState, startedCore } from "../state.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
 /** Whether the message may wait for the next step, because it has no immediate consequence. */
-export function mayWait({ core }: RaftActorState, message: LogToRaft): boolean {
+export function mayDefer({ core }: RaftActorState, message: LogToRaft): boolean {
   return message.kind === "persisted" && core !== null && isRoutineWrite(core, message.lastIndex);
 }
 
@@ -23,7 +23,7 @@ export function onLog(state: RaftActorState, message: LogToRaft, effects: RaftAc
       state.logOpened = message;
       return bootWhenOpened(state, effects);
     case "persisted":
-    case "remembered":
+    case "peerRecordsSaved":
       return step(startedCore(state), message);
     case "entriesRead": {
       const entries = decodeEntries(message.entries, message.from);
@@ -43,7 +43,7 @@ export function onLog(state: RaftActorState, message: LogToRaft, effects: RaftAc
 }
 
 /** The allowance can fall while the log does not grow: when history is dropped or the disk fills. */
-export function onAllowanceSeen(state: RaftActorState, bytes: number, effects: RaftActorEffects): void {
+export function onLogAllowance(state: RaftActorState, bytes: number, effects: RaftActorEffects): void {
   const hasFallen = bytes < state.logAllowanceBytes;
   state.logAllowanceBytes = bytes;
   if (hasFallen) takeSnapshotWhenDue(state, effects);
@@ -57,15 +57,15 @@ const scarceLogBytes = 1024 * 1024;
  * half the last snapshot's size. Entries retained for followers may exceed `bound` alone.
  */
 export function takeSnapshotWhenDue(state: RaftActorState, effects: RaftActorEffects): void {
-  if (state.snapshotUnderWay || state.core === null) return;
+  if (state.snapshotInFlight || state.core === null) return;
   const { logBytes, logBytesLeast, snapshotBytes } = state;
-  const { own: room } = state.space;
-  if (room === "none") return;
+  const { own: freeSpace } = state.space;
+  if (freeSpace === "none") return;
   const { snapshotLogBytes, usesLogAllowance } = state.config;
-  const leastBytes = room === "ample" ? snapshotLogBytes : Math.min(snapshotLogBytes, scarceLogBytes);
+  const leastBytes = freeSpace === "ample" ? snapshotLogBytes : Math.min(snapshotLogBytes, scarceLogBytes);
   const bound = Math.max(leastBytes, snapshotBytes / 2);
   if (logBytes <= bound || logBytes - logBytesLeast <= bound / 2) return;
   if (usesLogAllowance && logBytes <= state.logAllowanceBytes) return;
-  state.snapshotUnderWay = true;
+  state.snapshotInFlight = true;
   effects.toStore.push({ kind: "takeSnapshot" });
 }

@@ -9,9 +9,9 @@ import type { ServiceMessage } from "../../transport/wire/service-message.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { onMembersRequest, onMembersResponse } from "../revoked-peers.ts";
 import type { RaftActorState } from "../state.ts";
-import { onPeerMark } from "./comparison.ts";
+import { onPeerStateHash } from "./comparison.ts";
 import { onApplyReport } from "./health.ts";
-import { onInspected, ownView } from "./inspection.ts";
+import { memberProgressOf, onInspected } from "./inspection.ts";
 import { onSpaceNotice } from "./space.ts";
 
 export function onService(
@@ -24,7 +24,7 @@ export function onService(
   if (state.core === null) return;
   switch (message.kind) {
     case "inspectRequest": {
-      const progress = ownView(state, state.core, nowMs);
+      const progress = memberProgressOf(state, state.core, nowMs);
       const { inspectId } = message;
       effects.serviceToPeers.push({ to: from, message: { kind: "inspectResponse", inspectId, progress } });
       return;
@@ -32,7 +32,7 @@ export function onService(
     case "inspectResponse":
       return onInspected(state, message, effects);
     case "stateMark":
-      return onPeerMark(state, state.core, from, message, effects);
+      return onPeerStateHash(state, state.core, from, message, effects);
     case "spaceNotice":
       return onSpaceNotice(state, from, message, effects);
     case "applyReport":

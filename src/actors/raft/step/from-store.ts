@@ -12,9 +12,9 @@ import type { StoreToRaft } from "../../protocol/raft-store.ts";
 import { onAppliedTo } from "../freshness.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { ownProposalId, type RaftActorState, startedCore } from "../state.ts";
-import { onOwnMark } from "./comparison.ts";
+import { onOwnStateHash } from "./comparison.ts";
 import { takeSnapshotWhenDue } from "./from-log.ts";
-import { onOwnRoom } from "./space.ts";
+import { onOwnFreeSpace } from "./space.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
 export function onStore(state: RaftActorState, message: StoreToRaft, effects: RaftActorEffects): void {
@@ -24,7 +24,7 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       return bootWhenOpened(state, effects);
     case "applied":
       // The shared counters already have this index; the message serves to wake the actor.
-      return onAppliedSeen(state, message.index);
+      return onAppliedIndex(state, message.index);
     case "snapshotTaken":
       return onSnapshotTaken(state, message, effects);
     case "snapshotUnusable":
@@ -39,14 +39,14 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       const proposal = { kind: "commands", commands: message.commands } as const;
       step(core, { kind: "propose", proposalId: ownProposalId, proposal });
       if (!message.awaited) return;
-      const taken = core.log.lastIndex > lastIndex ? core.log.lastIndex : null;
-      effects.toStore.push({ kind: "storeProposalTaken", term: core.currentTerm, lastIndex: taken });
+      const acceptedIndex = core.log.lastIndex > lastIndex ? core.log.lastIndex : null;
+      effects.toStore.push({ kind: "storeProposalResponse", term: core.currentTerm, lastIndex: acceptedIndex });
       return;
     }
-    case "stateMarked":
-      return onOwnMark(state, startedCore(state), message.mark, effects);
-    case "roomChanged":
-      onOwnRoom(state, message.room, effects);
+    case "stateHashed":
+      return onOwnStateHash(state, startedCore(state), message.checkpoint, effects);
+    case "freeSpaceChanged":
+      onOwnFreeSpace(state, message.freeSpace, effects);
       return takeSnapshotWhenDue(state, effects);
     case "snapshotChunk":
     case "snapshotChunkStored":
@@ -63,7 +63,7 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
  * when it is recorded. Entries that must not wait for the next step are marked as awaited (`Apply`). During a snapshot
  * installation the store may publish an index that the core does not know yet; then only `snapshotInstalled` counts.
  */
-export function onAppliedSeen(state: RaftActorState, index: LogIndex): void {
+export function onAppliedIndex(state: RaftActorState, index: LogIndex): void {
   const { core } = state;
   if (core === null || core.installing !== null || index <= state.appliedIndex) return;
   state.appliedIndex = index;
@@ -76,7 +76,7 @@ function onSnapshotTaken(
   message: Extract<StoreToRaft, { kind: "snapshotTaken" }>,
   effects: RaftActorEffects,
 ): void {
-  state.snapshotUnderWay = false;
+  state.snapshotInFlight = false;
   if (message.snapshot === null) return;
   // A snapshot that was installed meanwhile covers more, and this one's file may already be deleted.
   if (message.snapshot.lastIncludedIndex <= (state.newestSnapshot?.lastIncludedIndex ?? 0)) return;
@@ -90,8 +90,8 @@ function onSnapshotTaken(
 /** Replaces the newest snapshot. If that is not possible now, the follower's next transfer fails and reports it again. */
 function onSnapshotUnusable(state: RaftActorState, index: LogIndex, effects: RaftActorEffects): void {
   const isNewest = index === startedCore(state).snapshot.lastIncludedIndex;
-  if (!isNewest || state.snapshotUnderWay || state.space.own === "none") return;
-  state.snapshotUnderWay = true;
+  if (!isNewest || state.snapshotInFlight || state.space.own === "none") return;
+  state.snapshotInFlight = true;
   effects.toStore.push({ kind: "takeSnapshot", replace: true });
 }
 
@@ -104,7 +104,7 @@ function onSnapshotInstalled(
   state.appliedIndex = snapshot.lastIncludedIndex;
   state.newestSnapshot = snapshot;
   state.logBytesLeast = 0;
-  state.handedOnConfiguration = snapshot.configuration;
+  state.emittedConfiguration = snapshot.configuration;
   if (state.core !== null) {
     step(state.core, { kind: "snapshotInstalled", snapshot });
     onAppliedTo(state.freshness, snapshot.lastIncludedIndex);

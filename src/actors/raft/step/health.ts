@@ -7,12 +7,12 @@
  */
 
 import { bytesBetween } from "../../../raft/log/log-weight.ts";
-import { levelOf } from "../../../raft/members/configuration.ts";
+import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { type ProgressView, progressOf } from "../../../raft/status.ts";
 import type { LogIndex, NodeId } from "../../../raft/types.ts";
 import type { MemberHealth } from "../../protocol/ingress-raft.ts";
-import { type ApplyReport, applyReportLevel } from "../../transport/wire/service-message.ts";
+import { type ApplyReport, applyReportClusterVersion } from "../../transport/wire/service-message.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { advanceLag, createLag, type Gap } from "../report/member-lag.ts";
 import type { MemberRecord, RaftActorState } from "../state.ts";
@@ -28,7 +28,8 @@ function windowMsOf({ options }: RaftState): number {
 /** Called when a heartbeat has arrived: the report leaves in one frame with the response. */
 export function reportToLeader({ health }: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
   const { leaderId, configuration, log } = core;
-  if (core.role !== "follower" || leaderId === null || levelOf(configuration) < applyReportLevel) return;
+  if (core.role !== "follower" || leaderId === null || clusterVersionOf(configuration) < applyReportClusterVersion)
+    return;
   // A stall is reported with every heartbeat, so that a new leader learns of it at once.
   if (health.sinceSentMs < intervalMs && !health.isStalled) return;
   health.sinceSentMs = 0;
@@ -49,8 +50,10 @@ export function onApplyReport({ health }: RaftActorState, from: NodeId, report: 
  */
 function isResponsive(state: RaftActorState, { id, recentActive }: ProgressView, nowMs: number): boolean {
   const { identity, options } = state.config;
-  const heardAtMs = state.heardAtMs.get(id) ?? Number.NEGATIVE_INFINITY;
-  return id === identity.nodeId || (recentActive && nowMs - heardAtMs <= options.electionTimeoutTicks * options.tickMs);
+  const lastContactMs = state.lastContactMs.get(id) ?? Number.NEGATIVE_INFINITY;
+  return (
+    id === identity.nodeId || (recentActive && nowMs - lastContactMs <= options.electionTimeoutTicks * options.tickMs)
+  );
 }
 
 /** Whether a quorum can rely on the member. */

@@ -22,7 +22,7 @@ export function inspect(
 ): void {
   const { role, leaderId } = statusOf(core);
   if (role === "leader") {
-    effects.toIngress.push({ kind: "inspected", inspectId, progress: ownView(state, core, nowMs) });
+    effects.toIngress.push({ kind: "inspected", inspectId, progress: memberProgressOf(state, core, nowMs) });
   } else if (leaderId === null) {
     effects.toIngress.push({ kind: "inspected", inspectId, progress: [] });
   } else {
@@ -32,7 +32,7 @@ export function inspect(
 }
 
 /** The leader's view of all members; empty on any other node. Its own `matchIndex` is what is durable here. */
-export function ownView(state: RaftActorState, core: RaftState, nowMs: number): MemberProgress[] {
+export function memberProgressOf(state: RaftActorState, core: RaftState, nowMs: number): MemberProgress[] {
   if (statusOf(core).role !== "leader") return [];
   return progressOf(core).map((member) => ({
     id: member.id,
@@ -43,11 +43,11 @@ export function ownView(state: RaftActorState, core: RaftState, nowMs: number): 
 
 export function onInspected(
   state: RaftActorState,
-  answer: { readonly inspectId: number; readonly progress: readonly MemberProgress[] },
+  response: { readonly inspectId: number; readonly progress: readonly MemberProgress[] },
   effects: RaftActorEffects,
 ): void {
-  if (!state.inspections.delete(answer.inspectId)) return;
-  effects.toIngress.push({ kind: "inspected", inspectId: answer.inspectId, progress: answer.progress });
+  if (!state.inspections.delete(response.inspectId)) return;
+  effects.toIngress.push({ kind: "inspected", inspectId: response.inspectId, progress: response.progress });
 }
 
 export function expireInspections(state: RaftActorState, effects: RaftActorEffects): void {

@@ -4,7 +4,7 @@
  */
 
 import { incarnationOf } from "../../../raft/members/configuration.ts";
-import { isOfLeader } from "../../../raft/message-traits.ts";
+import { isFromLeader } from "../../../raft/message-traits.ts";
 import type { NodeId } from "../../../raft/types.ts";
 import type { FromPeer } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
@@ -26,14 +26,14 @@ export function expectedIncarnation(state: RaftActorState, nodeId: NodeId): stri
  * incarnations are admitted. `leaderId` alone is not enough: a node that cannot campaign, such as a learner, keeps it
  * indefinitely.
  */
-export function hearsLeader({ core }: RaftActorState): boolean {
+export function hasLeaderContact({ core }: RaftActorState): boolean {
   if (core === null || core.leaderId === null) return false;
   return core.role === "leader" || core.electionElapsedTicks < core.randomizedTimeoutTicks;
 }
 
 /** Records the current leader's incarnation. Called after the core has processed the message. */
-export function noteLeader(state: RaftActorState, { message, incarnation }: FromPeer): void {
+export function recordLeaderIncarnation(state: RaftActorState, { message, incarnation }: FromPeer): void {
   const { core } = state;
   if (core === null || core.leaderId !== message.from || core.currentTerm !== message.term) return;
-  if (isOfLeader(message)) state.leaderIncarnation = incarnation;
+  if (isFromLeader(message)) state.leaderIncarnation = incarnation;
 }

@@ -10,29 +10,29 @@ import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 import { onLeadershipChanged } from "./comparison.ts";
 
-export function showStatus(state: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
+export function publishStatus(state: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
   const { role, term, leaderId, configuration, removed } = statusOf(core);
-  const shown = state.shown;
+  const published = state.published;
   const awaited = awaitedVoters(core);
-  if (shown === null || shown.configuration !== configuration) effects.peers = configuration;
+  if (published === null || published.configuration !== configuration) effects.peers = configuration;
   if (
-    shown !== null &&
-    shown.role === role &&
-    shown.term === term &&
-    shown.leaderId === leaderId &&
-    shown.configuration === configuration &&
-    shown.removed === removed &&
-    (shown.awaited ?? "") === awaited
+    published !== null &&
+    published.role === role &&
+    published.term === term &&
+    published.leaderId === leaderId &&
+    published.configuration === configuration &&
+    published.removed === removed &&
+    (published.awaited ?? "") === awaited
   ) {
     return;
   }
   const leadership = { kind: "leadershipChanged", role, term, leaderId, configuration, removed } as const;
-  state.shown = awaited === "" ? leadership : { ...leadership, awaited };
-  effects.toIngress.push(state.shown);
+  state.published = awaited === "" ? leadership : { ...leadership, awaited };
+  effects.toIngress.push(state.published);
   onLeadershipChanged(state, core, effects);
   const leadingTerm = role === "leader" ? term : null;
-  if (leadingTerm === state.leadingTermShown) return;
-  state.leadingTermShown = leadingTerm;
+  if (leadingTerm === state.publishedLeaderTerm) return;
+  state.publishedLeaderTerm = leadingTerm;
   effects.toStore.push({ kind: "leading", leading: leadingTerm !== null, term });
 }
 
@@ -42,5 +42,5 @@ export function showStatus(state: RaftActorState, core: RaftState, effects: Raft
 export function confirmConfiguration(state: RaftActorState, { log }: RaftState, effects: RaftActorEffects): void {
   if (state.configurationAwaitedAt === null || log.appliedIndex < state.configurationAwaitedAt) return;
   state.configurationAwaitedAt = null;
-  effects.toIngress.push({ kind: "configurationShown", appliedIndex: log.appliedIndex });
+  effects.toIngress.push({ kind: "configurationPublished", appliedIndex: log.appliedIndex });
 }

@@ -11,17 +11,17 @@ import { quorumReached } from "../../../raft/members/quorum.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { statusOf } from "../../../raft/status.ts";
 import { step } from "../../../raft/step.ts";
-import type { NodeId, Room, ShortOfSpace } from "../../../raft/types.ts";
+import type { FreeSpace, NodeId, ShortOfSpace } from "../../../raft/types.ts";
 import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
 import type { SpaceNotice } from "../../transport/wire/space-notice.ts";
 import type { RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
 const repeatTicks = 10;
-const forgetTicks = 3 * repeatTicks;
+const expiryTicks = 3 * repeatTicks;
 
-export function onOwnRoom(state: RaftActorState, room: Room, effects: RaftActorEffects): void {
-  state.space.own = room;
+export function onOwnFreeSpace(state: RaftActorState, freeSpace: FreeSpace, effects: RaftActorEffects): void {
+  state.space.own = freeSpace;
   refreshSpace(state, effects);
 }
 
@@ -31,22 +31,22 @@ export function onSpaceNotice(
   notice: SpaceNotice,
   effects: RaftActorEffects,
 ): void {
-  const { heard } = state.space;
-  if (notice.short.length === 0) heard.delete(from);
+  const { received } = state.space;
+  if (notice.short.length === 0) received.delete(from);
   else if (Object.hasOwn(state.core?.configuration.members ?? {}, from)) {
-    heard.set(from, { notice, ticksLeft: forgetTicks });
+    received.set(from, { notice, ticksLeft: expiryTicks });
   }
   refreshSpace(state, effects);
 }
 
 export function tickSpace(state: RaftActorState, effects: RaftActorEffects): void {
   const { space } = state;
-  const isAnyShort = space.own !== "ample" || space.heard.size > 0 || space.said !== null;
+  const isAnyShort = space.own !== "ample" || space.received.size > 0 || space.lastSent !== null;
   if (!isAnyShort) return;
-  space.ticksSinceSaid += 1;
-  for (const [id, word] of space.heard) {
-    word.ticksLeft -= 1;
-    if (word.ticksLeft === 0) space.heard.delete(id);
+  space.ticksSinceSent += 1;
+  for (const [id, entry] of space.received) {
+    entry.ticksLeft -= 1;
+    if (entry.ticksLeft === 0) space.received.delete(id);
   }
   refreshSpace(state, effects);
 }
@@ -55,44 +55,46 @@ export function tickSpace(state: RaftActorState, effects: RaftActorEffects): voi
 function refreshSpace(state: RaftActorState, effects: RaftActorEffects): void {
   const { core, space } = state;
   if (core === null) return;
-  if (core.room !== space.own) step(core, { kind: "room", room: space.own });
-  const { refusing, short } = judge(state, core);
-  if (refusing !== space.shown.refusing || !isSame(short, space.shown.short)) {
-    space.shown = { kind: "spaceChanged", refusing, short };
-    effects.toIngress.push(space.shown);
+  if (core.freeSpace !== space.own) step(core, { kind: "freeSpace", freeSpace: space.own });
+  const { refusing, short } = spaceStatusOf(state, core);
+  if (refusing !== space.published.refusing || !isSame(short, space.published.short)) {
+    space.published = { kind: "spaceChanged", refusing, short };
+    effects.toIngress.push(space.published);
   }
-  tellPeers(state, core, effects);
+  notifyPeers(state, core, effects);
 }
 
-function judge({ space, config }: RaftActorState, core: RaftState): Pick<SpaceChanged, "refusing" | "short"> {
+function spaceStatusOf({ space, config }: RaftActorState, core: RaftState): Pick<SpaceChanged, "refusing" | "short"> {
   const { role, leaderId, configuration } = statusOf(core);
   const id = config.identity.nodeId;
-  const ownShort: ShortOfSpace[] = space.own === "ample" ? [] : [{ id, room: space.own }];
+  const ownShort: ShortOfSpace[] = space.own === "ample" ? [] : [{ id, freeSpace: space.own }];
   if (role !== "leader") {
-    const told = leaderId === null ? undefined : space.heard.get(leaderId)?.notice;
-    const others = (told?.short ?? []).filter((member) => member.id !== id);
-    return { refusing: told?.refusing ?? false, short: inOrder([...ownShort, ...others]) };
+    const leaderNotice = leaderId === null ? undefined : space.received.get(leaderId)?.notice;
+    const others = (leaderNotice?.short ?? []).filter((member) => member.id !== id);
+    return { refusing: leaderNotice?.rejecting ?? false, short: inOrder([...ownShort, ...others]) };
   }
-  const others = [...space.heard].flatMap(([from, { notice }]) => notice.short.filter((member) => member.id === from));
+  const others = [...space.received].flatMap(([from, { notice }]) =>
+    notice.short.filter((member) => member.id === from),
+  );
   const short = inOrder([...ownShort, ...others].filter((member) => Object.hasOwn(configuration.members, member.id)));
-  const hasRoom = (voter: NodeId): number => (short.some((member) => member.id === voter) ? 0 : 1);
-  return { refusing: space.own !== "ample" || quorumReached(configuration, hasRoom) === 0, short };
+  const hasSpace = (voter: NodeId): number => (short.some((member) => member.id === voter) ? 0 : 1);
+  return { refusing: space.own !== "ample" || quorumReached(configuration, hasSpace) === 0, short };
 }
 
 /** A leader sends the cluster's status to every member. Any other node sends its own to the leader. */
-function tellPeers({ space, config }: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
+function notifyPeers({ space, config }: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
   const { role, leaderId, term, configuration } = statusOf(core);
   const id = config.identity.nodeId;
-  const leads = role === "leader";
-  const short = leads ? space.shown.short : space.shown.short.filter((member) => member.id === id);
+  const isLeader = role === "leader";
+  const short = isLeader ? space.published.short : space.published.short.filter((member) => member.id === id);
   // Silence means enough space, so only a shortage and its end are reported.
-  if (leaderId === null || (short.length === 0 && space.said === null)) return;
-  const to = leads ? Object.keys(configuration.members).filter((member) => member !== id) : [leaderId];
-  const notice: SpaceNotice = { kind: "spaceNotice", refusing: leads && space.shown.refusing, short };
-  const saying = JSON.stringify([term, to, notice]);
-  if (saying === space.said && space.ticksSinceSaid < repeatTicks) return;
-  space.said = short.length === 0 ? null : saying;
-  space.ticksSinceSaid = 0;
+  if (leaderId === null || (short.length === 0 && space.lastSent === null)) return;
+  const to = isLeader ? Object.keys(configuration.members).filter((member) => member !== id) : [leaderId];
+  const notice: SpaceNotice = { kind: "spaceNotice", rejecting: isLeader && space.published.refusing, short };
+  const serialized = JSON.stringify([term, to, notice]);
+  if (serialized === space.lastSent && space.ticksSinceSent < repeatTicks) return;
+  space.lastSent = short.length === 0 ? null : serialized;
+  space.ticksSinceSent = 0;
   for (const peer of to) effects.serviceToPeers.push({ to: peer, message: notice });
 }
 
@@ -102,6 +104,7 @@ function inOrder(short: readonly ShortOfSpace[]): readonly ShortOfSpace[] {
 
 function isSame(one: readonly ShortOfSpace[], other: readonly ShortOfSpace[]): boolean {
   return (
-    one.length === other.length && one.every(({ id, room }, at) => other[at]?.id === id && other[at]?.room === room)
+    one.length === other.length &&
+    one.every(({ id, freeSpace }, at) => other[at]?.id === id && other[at]?.freeSpace === freeSpace)
   );
 }

@@ -4,7 +4,7 @@
  */
 
 import { StartError } from "../../../base/errors/balsa-error.ts";
-import { levelOf } from "../../../raft/members/configuration.ts";
+import { clusterVersionOf } from "../../../raft/members/configuration.ts";
 import { bootstrap, createRaft } from "../../../raft/start.ts";
 import type { Configuration } from "../../../raft/types.ts";
 import { bootFrom, isPristine } from "../boot.ts";
@@ -23,10 +23,10 @@ export function bootWhenOpened(state: RaftActorState, effects: RaftActorEffects)
     effects.toStore.push({ kind: "installSnapshot", snapshot: next.snapshot });
     return;
   }
-  checkOwnLevel(next.boot.configuration, config.options.levelMax);
+  checkClusterVersion(next.boot.configuration, config.options.clusterVersionMax);
   state.core = createRaft({ ...config.options, incarnation: config.identity.incarnation }, next.boot);
   state.appliedIndex = next.boot.appliedIndex;
-  state.handedOnConfiguration = next.boot.configuration;
+  state.emittedConfiguration = next.boot.configuration;
   state.newestSnapshot = logOpened.snapshot;
   effects.toStore.push({ kind: "keepSnapshot", snapshot: logOpened.snapshot });
   if (!config.bootstrap || !isPristine(logOpened)) return;
@@ -39,11 +39,11 @@ export function bootWhenOpened(state: RaftActorState, effects: RaftActorEffects)
 }
 
 /** Throws a `StartError` if a configuration in this node's log or state has a cluster version above this release's. */
-export function checkOwnLevel(configuration: Configuration, levelMax: number): void {
-  const level = levelOf(configuration);
-  if (level <= levelMax) return;
+export function checkClusterVersion(configuration: Configuration, clusterVersionMax: number): void {
+  const clusterVersion = clusterVersionOf(configuration);
+  if (clusterVersion <= clusterVersionMax) return;
   throw new StartError(
-    `this node's data has cluster version ${level}, and this release reads up to cluster version ${levelMax}: ` +
+    `this node's data has cluster version ${clusterVersion}, and this release reads up to cluster version ${clusterVersionMax}: ` +
       "start the node with the later release that it had",
   );
 }

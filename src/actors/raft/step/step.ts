@@ -6,23 +6,23 @@
 
 import { unreachable } from "../../../base/errors/assert.ts";
 import { collect } from "../../../raft/collect.ts";
-import { speaksFor } from "../../../raft/members/incarnation.ts";
+import { isMemberIncarnation } from "../../../raft/members/incarnation.ts";
 import { bestSuccessor } from "../../../raft/replication/commit.ts";
 import { hasDeferred } from "../../../raft/replication/thrift.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { step } from "../../../raft/step.ts";
-import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, type Seen } from "../input.ts";
+import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, type StepSample } from "../input.ts";
 import { isBarred, onBarredMessage } from "../revoked-peers.ts";
 import type { RaftActorState } from "../state.ts";
 import { applyEffects } from "./apply-effects.ts";
 import { onIngress } from "./from-ingress.ts";
-import { onAllowanceSeen, onLog } from "./from-log.ts";
+import { onLog, onLogAllowance } from "./from-log.ts";
 import { onService } from "./from-peer.ts";
-import { onAppliedSeen, onStore } from "./from-store.ts";
+import { onAppliedIndex, onStore } from "./from-store.ts";
 import { reportToLeader } from "./health.ts";
-import { noteLeader } from "./known-incarnation.ts";
+import { recordLeaderIncarnation } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
-import { confirmConfiguration, showStatus } from "./show-status.ts";
+import { confirmConfiguration, publishStatus } from "./show-status.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
 /**
@@ -32,16 +32,16 @@ import { bootWhenOpened } from "./start-core.ts";
  * timeouts. `nowMs` is sampled after all inputs have arrived, so the leader's lease is never checked against a time
  * before a read arrived.
  */
-export function turn(
+export function stepRaftActor(
   state: RaftActorState,
   inputs: readonly RaftActorInput[],
-  { nowMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes }: Seen,
+  { nowMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes }: StepSample,
 ): RaftActorEffects {
   const effects = noEffects();
-  onAppliedSeen(state, appliedIndex);
+  onAppliedIndex(state, appliedIndex);
   if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
   state.applySteps = applySteps;
-  onAllowanceSeen(state, logAllowanceBytes, effects);
+  onLogAllowance(state, logAllowanceBytes, effects);
   let ticked = false;
   let isDeferralOver = false;
   if (state.core !== null && state.config.options.voteHoldMs > 0) step(state.core, { kind: "clock", nowMs });
@@ -51,20 +51,20 @@ export function turn(
     else if (input.kind !== "fromIngress") onInput(state, input, effects, nowMs);
   }
   for (const input of inputs) if (input.kind === "fromIngress") onIngress(state, input.message, effects, nowMs);
-  const isHeard = inputs.some(isHeartbeat);
-  if (ticked) onTick(state, effects, { nowMs, leases, isHeard });
-  else if (isHeard) confirmFreshness(state, nowMs, isHeard);
+  const hasHeartbeat = inputs.some(isHeartbeat);
+  if (ticked) onTick(state, effects, { nowMs, leases, hasHeartbeat });
+  else if (hasHeartbeat) confirmFreshness(state, nowMs, hasHeartbeat);
   if (state.core !== null) {
-    if (isHeard) reportToLeader(state, state.core, effects);
+    if (hasHeartbeat) reportToLeader(state, state.core, effects);
     // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
-    const options = { patient: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
+    const options = { deferrable: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
     applyEffects(state, collect(state.core, options), effects);
-    effects.beginsDeferral = !state.isDeferring && hasDeferred(state.core);
-    state.isDeferring = effects.beginsDeferral || (state.isDeferring && !isDeferralOver);
-    showStatus(state, state.core, effects);
+    effects.startsDeferral = !state.isDeferring && hasDeferred(state.core);
+    state.isDeferring = effects.startsDeferral || (state.isDeferring && !isDeferralOver);
+    publishStatus(state, state.core, effects);
     confirmConfiguration(state, state.core, effects);
   }
-  if (ticked || effects.toIngress.length > 0) tellAccepted(state, effects);
+  if (ticked || effects.toIngress.length > 0) sendAccepted(state, effects);
   return effects;
 }
 
@@ -72,7 +72,7 @@ export function turn(
  * An accepted proposal is usually applied right away, and its results imply the acceptance. A separate message would
  * wake ingress once more per batch. So acceptances are sent ahead of the next message, or on a tick.
  */
-function tellAccepted(state: RaftActorState, effects: RaftActorEffects): void {
+function sendAccepted(state: RaftActorState, effects: RaftActorEffects): void {
   if (state.accepted.length === 0) return;
   effects.toIngress.unshift(...state.accepted);
   state.accepted = [];
@@ -112,7 +112,7 @@ function onInput(
       state.health.isStalled = input.isStalled;
       return;
     case "handOver":
-      if (state.core !== null) handOver(state.core);
+      if (state.core !== null) transferToBestSuccessor(state.core);
       return;
     default:
       unreachable(input);
@@ -126,19 +126,20 @@ function acceptsService(
   if (state.core === null || isBarred(state, from)) return false;
   // These two serve a node whose configuration, including its incarnations, is out of date.
   if (message.kind === "membersRequest" || message.kind === "membersResponse") return true;
-  return speaksFor(state.core, from, incarnation);
+  return isMemberIncarnation(state.core, from, incarnation);
 }
 
 function onPeer(state: RaftActorState, input: FromPeer, nowMs: number): void {
-  const { core, heardAtMs, packed } = state;
+  const { core, lastContactMs, packed } = state;
   if (core === null) return;
-  const { message, entries, incarnation, levelMax } = input;
+  const { message, entries, incarnation, clusterVersionMax } = input;
   const { from } = message;
   // Members only, so that the map stays small.
-  if (Object.hasOwn(core.configuration.members, from) && speaksFor(core, from, incarnation)) heardAtMs.set(from, nowMs);
+  if (Object.hasOwn(core.configuration.members, from) && isMemberIncarnation(core, from, incarnation))
+    lastContactMs.set(from, nowMs);
   if (message.kind === "appendEntriesRequest" && entries !== undefined) packed.adopt(message.entries, entries);
-  step(core, { kind: "receive", message, incarnation, levelMax });
-  noteLeader(state, input);
+  step(core, { kind: "receive", message, incarnation, clusterVersionMax });
+  recordLeaderIncarnation(state, input);
 }
 
 /** Only the newest transfer to a peer counts: a superseded one also reports its end, possibly later. */
@@ -152,7 +153,7 @@ function onSnapshotSent(
 }
 
 /** A leader that is about to stop transfers leadership to the best successor (dissertation §3.10). */
-export function handOver(core: RaftState): void {
+export function transferToBestSuccessor(core: RaftState): void {
   const successor = core.role === "leader" ? bestSuccessor(core) : null;
   if (successor !== null) step(core, { kind: "transferLeadership", transferee: successor.id });
 }

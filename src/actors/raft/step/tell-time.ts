@@ -7,7 +7,7 @@ import { clusterTime } from "../../../raft/replication/append-own.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { statusOf } from "../../../raft/status.ts";
 import type { ClusterTime } from "../../../raft/types.ts";
-import type { RaftActorEffects, Seen } from "../input.ts";
+import type { RaftActorEffects, StepSample } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
 /** Without leases, only history compaction depends on the time, and that is not urgent. */
@@ -18,20 +18,20 @@ const idleTicks = 10;
  * however late that is. A lease that was renewed then must still get its full TTL. So the time sent to the store is
  * extrapolated from the most delayed tick, not from the newest.
  */
-export function tellTime(
+export function sendTime(
   state: RaftActorState,
   core: RaftState,
   effects: RaftActorEffects,
-  { nowMs, leases }: Pick<Seen, "nowMs" | "leases">,
+  { nowMs, leases }: Pick<StepSample, "nowMs" | "leases">,
 ): void {
   const { role, term } = statusOf(core);
   if (role !== "leader") return;
   const ended: ClusterTime = Math.max(0, clusterTime(core) - state.config.options.tickMs);
-  const before = state.stampEnds?.term === term ? state.stampEnds : null;
+  const before = state.leaderClock?.term === term ? state.leaderClock : null;
   const leastOffsetMs = Math.min(before?.leastOffsetMs ?? Number.POSITIVE_INFINITY, ended - nowMs);
-  const untoldTicks = (before?.untoldTicks ?? idleTicks) + 1;
-  const isDue = leases > 0 || untoldTicks >= idleTicks;
-  state.stampEnds = { term, leastOffsetMs, untoldTicks: isDue ? 0 : untoldTicks };
+  const ticksSinceSent = (before?.ticksSinceSent ?? idleTicks) + 1;
+  const isDue = leases > 0 || ticksSinceSent >= idleTicks;
+  state.leaderClock = { term, leastOffsetMs, ticksSinceSent: isDue ? 0 : ticksSinceSent };
   if (!isDue) return;
   effects.toStore.push({ kind: "time", term, time: Math.max(0, Math.floor(nowMs + leastOffsetMs)) });
 }

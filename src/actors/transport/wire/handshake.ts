@@ -7,7 +7,7 @@
 import { decodeUntrusted } from "../../../base/cbor/codec.ts";
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import type { NodeId } from "../../../raft/types.ts";
-import { addressOf, incarnationOf, listOf, nodeIdOf, tupleOf, wholeOf, wordOf } from "../../../storage/format/field.ts";
+import { addressOf, enumOf, incarnationOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
 import { encodeFrame } from "./frame.ts";
 
 /** The first item of every handshake and response, in all versions. The version comes second. */
@@ -18,16 +18,16 @@ const magic = "balsa-peer";
  * only cluster version 1. Both are supported: a response uses its handshake's version, and a handshake that is rejected
  * for its version is sent again as version 2.
  */
-export type HelloVersion = 2 | 3;
-export const protocolVersion: HelloVersion = 3;
-export const oldestVersion: HelloVersion = 2;
+export type HandshakeVersion = 2 | 3;
+export const protocolVersion: HandshakeVersion = 3;
+export const oldestVersion: HandshakeVersion = 2;
 /** The cluster version of a node whose handshake has none. */
-export const unsaidLevel = 1;
+export const defaultClusterVersion = 1;
 
 /** A connection carries messages, or one snapshot. */
 export type Purpose = "messages" | "snapshot";
 
-export interface Hello {
+export interface Handshake {
   readonly clusterId: string;
   readonly from: NodeId;
   readonly to: NodeId;
@@ -39,17 +39,17 @@ export interface Hello {
   /** With lease reads: how long the dialer withholds its vote after contact with a leader. Otherwise 0. */
   readonly voteHoldMs: number;
   /** The highest cluster version that the dialer reads. */
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
   /** The version of the dialer's cluster. It writes formats up to this version. */
-  readonly level: number;
+  readonly clusterVersion: number;
 }
 
 /** A handshake as received. */
-export interface VersionedHello extends Hello {
-  readonly version: HelloVersion;
+export interface VersionedHandshake extends Handshake {
+  readonly version: HandshakeVersion;
 }
 
-export type HelloRefusal =
+export type RejectionCode =
   /** Not a handshake, or one of another protocol version. */
   | "wrongProtocol"
   | "wrongCluster"
@@ -71,7 +71,7 @@ export type HelloRefusal =
   /** This node has reached its connection limit. */
   | "tooManyConnections";
 
-const refusals = [
+const rejectionCodes = [
   "wrongProtocol",
   "wrongCluster",
   "wrongNode",
@@ -81,27 +81,32 @@ const refusals = [
   "notMember",
   "wrongCertificate",
   "tooManyConnections",
-] as const satisfies readonly HelloRefusal[];
+] as const satisfies readonly RejectionCode[];
 
-export interface Refusal {
-  readonly code: HelloRefusal;
+export interface HandshakeRejection {
+  readonly code: RejectionCode;
   /** A sentence for the logs of both nodes. */
   readonly detail: string;
 }
 
-export type HelloAnswer =
-  | { readonly accepted: true; readonly nodeId: NodeId; readonly incarnation: string; readonly levelMax: number }
+export type HandshakeResponse =
+  | {
+      readonly accepted: true;
+      readonly nodeId: NodeId;
+      readonly incarnation: string;
+      readonly clusterVersionMax: number;
+    }
   /** `version` is the protocol version in which the rejection was sent. */
-  | ({ readonly accepted: false; readonly version: unknown } & Refusal);
+  | ({ readonly accepted: false; readonly version: unknown } & HandshakeRejection);
 
 /** What a node must know about itself and its cluster to validate a handshake. */
-export interface Doorkeeper {
+export interface LocalNode {
   readonly nodeId: NodeId;
   readonly clusterId: string;
   readonly voteHoldMs: number;
-  readonly levelMax: number;
+  readonly clusterVersionMax: number;
   /** The cluster version that a member must be able to read now. */
-  clusterLevel(): number;
+  clusterVersion(): number;
   /** The incarnation of that node's data directory. Empty or undefined allows any. */
   expectedIncarnation(nodeId: NodeId): string | undefined;
   /**
@@ -110,144 +115,164 @@ export interface Doorkeeper {
    */
   mayBeReplaced(nodeId: NodeId): boolean;
   /** The address of another live process with the same data directory; undefined if there is none. */
-  runsElsewhere(hello: Hello): string | undefined;
+  runsElsewhere(handshake: Handshake): string | undefined;
 }
 
 const namePattern = /^[\x21-\x7e]{1,128}$/;
 const detailPattern = /^[\x20-\x7e]{0,512}$/;
 const purposes = ["messages", "snapshot"] as const;
 
-export function encodeHello(hello: Hello, version: HelloVersion = protocolVersion): Uint8Array {
-  const { clusterId, from, to, incarnation, purpose, raftAddr, voteHoldMs, levelMax, level } = hello;
-  const levels = version === 2 ? [] : [levelMax, level];
-  return encodeFrame([magic, version, clusterId, from, to, incarnation, purpose, raftAddr, voteHoldMs, ...levels]);
+export function encodeHandshake(handshake: Handshake, version: HandshakeVersion = protocolVersion): Uint8Array {
+  const { clusterId, from, to, incarnation, purpose, raftAddr, voteHoldMs, clusterVersionMax, clusterVersion } =
+    handshake;
+  const clusterVersions = version === 2 ? [] : [clusterVersionMax, clusterVersion];
+  return encodeFrame([
+    magic,
+    version,
+    clusterId,
+    from,
+    to,
+    incarnation,
+    purpose,
+    raftAddr,
+    voteHoldMs,
+    ...clusterVersions,
+  ]);
 }
 
 /** Pass the handshake's version, so that its sender can read the response. */
-export function encodeHelloAnswer(
-  answer: Extract<HelloAnswer, { accepted: true }> | ({ readonly accepted: false } & Refusal),
-  version: HelloVersion = protocolVersion,
+export function encodeHandshakeResponse(
+  response: Extract<HandshakeResponse, { accepted: true }> | ({ readonly accepted: false } & HandshakeRejection),
+  version: HandshakeVersion = protocolVersion,
 ): Uint8Array {
-  if (!answer.accepted) return encodeFrame([magic, version, false, answer.code, printable(answer.detail)]);
-  const level = version === 2 ? [] : [answer.levelMax];
-  return encodeFrame([magic, version, true, answer.nodeId, answer.incarnation, ...level]);
+  if (!response.accepted) return encodeFrame([magic, version, false, response.code, printable(response.detail)]);
+  const clusterVersion = version === 2 ? [] : [response.clusterVersionMax];
+  return encodeFrame([magic, version, true, response.nodeId, response.incarnation, ...clusterVersion]);
 }
 
-const helloCodecLimits = { depthMax: 2, itemsMax: 32, textBytesMax: 1024 };
+const handshakeCodecLimits = { depthMax: 2, itemsMax: 32, textBytesMax: 1024 };
 
 /** Parses a handshake, or returns why it is invalid. Magic and version are checked before any other field. */
-export function parseHello(frame: Uint8Array): VersionedHello | Refusal {
+export function parseHandshake(frame: Uint8Array): VersionedHandshake | HandshakeRejection {
   return orWrongProtocol(() => {
-    const fields = listOf(decodeUntrusted(frame, helloCodecLimits), "hello");
+    const fields = listOf(decodeUntrusted(frame, handshakeCodecLimits), "hello");
     const version = versionOf(fields);
     if (version === undefined) return otherProtocol(fields);
-    const [, , clusterId, from, to, incarnation, purpose, raftAddr, voteHoldMs, ...levels] = tupleOf(
+    const [, , clusterId, from, to, incarnation, purpose, raftAddr, voteHoldMs, ...clusterVersions] = tupleOf(
       fields,
       version === 2 ? 9 : 11,
       "hello",
     );
-    const [levelMax = unsaidLevel, level = unsaidLevel] = levels;
+    const [clusterVersionMax = defaultClusterVersion, clusterVersion = defaultClusterVersion] = clusterVersions;
     return {
       version,
       clusterId: textOf(clusterId, namePattern, "clusterId"),
       from: nodeIdOf(from, "from"),
       to: nodeIdOf(to, "to"),
       incarnation: incarnationOf(incarnation, "incarnation"),
-      purpose: wordOf(purpose, purposes, "purpose"),
+      purpose: enumOf(purpose, purposes, "purpose"),
       raftAddr: addressOf(raftAddr, "raftAddr"),
-      voteHoldMs: wholeOf(voteHoldMs, "voteHoldMs"),
-      levelMax: wholeOf(levelMax, "levelMax"),
-      level: wholeOf(level, "level"),
+      voteHoldMs: uintOf(voteHoldMs, "voteHoldMs"),
+      clusterVersionMax: uintOf(clusterVersionMax, "levelMax"),
+      clusterVersion: uintOf(clusterVersion, "level"),
     };
   });
 }
 
 /** Parses the response to a handshake. An invalid response counts as a rejection. */
-export function parseHelloAnswer(frame: Uint8Array): HelloAnswer {
-  const answer = orWrongProtocol((): HelloAnswer | Refusal => {
-    const fields = listOf(decodeUntrusted(frame, helloCodecLimits), "answer");
+export function parseHandshakeResponse(frame: Uint8Array): HandshakeResponse {
+  const response = orWrongProtocol((): HandshakeResponse | HandshakeRejection => {
+    const fields = listOf(decodeUntrusted(frame, handshakeCodecLimits), "answer");
     const version = versionOf(fields);
     // A rejection has the same form in every version.
     if (version === undefined && (fields[0] !== magic || fields[2] !== false)) return otherProtocol(fields);
     if (fields[2] === true) {
-      const [, , , nodeId, incarnation, levelMax = unsaidLevel] = tupleOf(fields, version === 2 ? 5 : 6, "answer");
+      const [, , , nodeId, incarnation, clusterVersionMax = defaultClusterVersion] = tupleOf(
+        fields,
+        version === 2 ? 5 : 6,
+        "answer",
+      );
       return {
         accepted: true,
         nodeId: nodeIdOf(nodeId, "nodeId"),
         incarnation: incarnationOf(incarnation, "incarnation"),
-        levelMax: wholeOf(levelMax, "levelMax"),
+        clusterVersionMax: uintOf(clusterVersionMax, "levelMax"),
       };
     }
     const [, , , code, detail] = tupleOf(fields, 5, "answer");
     return {
       accepted: false,
       version: fields[1],
-      code: wordOf(code, refusals, "code"),
+      code: enumOf(code, rejectionCodes, "code"),
       detail: textOf(detail, detailPattern, "detail"),
     };
   });
-  return "accepted" in answer ? answer : { accepted: false, version: undefined, ...answer };
+  return "accepted" in response ? response : { accepted: false, version: undefined, ...response };
 }
 
 /** Why the handshake is rejected; undefined if it is accepted. */
-export function refusalOf(hello: Hello, keeper: Doorkeeper): Refusal | undefined {
-  const { from, to, clusterId, incarnation } = hello;
-  if (clusterId !== keeper.clusterId) {
+export function validateHandshake(handshake: Handshake, localNode: LocalNode): HandshakeRejection | undefined {
+  const { from, to, clusterId, incarnation } = handshake;
+  if (clusterId !== localNode.clusterId) {
     return {
       code: "wrongCluster",
       detail:
-        `${from} belongs to cluster ${clusterId}, ${keeper.nodeId} to ${keeper.clusterId}; ` +
+        `${from} belongs to cluster ${clusterId}, ${localNode.nodeId} to ${localNode.clusterId}; ` +
         "a node joins another cluster on an empty directory, with --join",
     };
   }
-  if (from === keeper.nodeId) {
+  if (from === localNode.nodeId) {
     return {
       code: "ownId",
       detail: `${from} is this node's own id: two nodes are started under it, or it dials itself`,
     };
   }
-  if (to !== keeper.nodeId) {
-    return { code: "wrongNode", detail: `${from} wants ${to}, but this address is that of ${keeper.nodeId}` };
+  if (to !== localNode.nodeId) {
+    return { code: "wrongNode", detail: `${from} wants ${to}, but this address is that of ${localNode.nodeId}` };
   }
-  const expected = keeper.mayBeReplaced(from) ? "" : keeper.expectedIncarnation(from);
+  const expected = localNode.mayBeReplaced(from) ? "" : localNode.expectedIncarnation(from);
   return (
-    levelRefusal(from, hello.levelMax, keeper.clusterLevel()) ??
-    levelRefusal(keeper.nodeId, keeper.levelMax, hello.level) ??
-    incarnationRefusal(from, incarnation, expected) ??
-    copyRefusal(hello, keeper) ??
-    leaseRefusal(hello, keeper)
+    validateClusterVersion(from, handshake.clusterVersionMax, localNode.clusterVersion()) ??
+    validateClusterVersion(localNode.nodeId, localNode.clusterVersionMax, handshake.clusterVersion) ??
+    validateIncarnation(from, incarnation, expected) ??
+    validateSingleProcess(handshake, localNode) ??
+    validateVoteHold(handshake, localNode)
   );
 }
 
 /** Rejects a node that cannot read the formats that the cluster writes. */
-export function levelRefusal(nodeId: NodeId, levelMax: number, level: number): Refusal | undefined {
-  if (levelMax >= level) return undefined;
+export function validateClusterVersion(
+  nodeId: NodeId,
+  clusterVersionMax: number,
+  clusterVersion: number,
+): HandshakeRejection | undefined {
+  if (clusterVersionMax >= clusterVersion) return undefined;
   const detail =
-    `${nodeId} reads formats up to cluster version ${levelMax}, and the cluster writes those of version ${level}: ` +
+    `${nodeId} reads formats up to cluster version ${clusterVersionMax}, and the cluster writes those of version ${clusterVersion}: ` +
     `start ${nodeId} with a release that reads them`;
   return { code: "wrongProtocol", detail };
 }
 
 /** Two processes on copies of one directory would be counted as one member, and acknowledge for each other. */
-function copyRefusal(hello: Hello, keeper: Doorkeeper): Refusal | undefined {
-  const address = keeper.runsElsewhere(hello);
+function validateSingleProcess(handshake: Handshake, localNode: LocalNode): HandshakeRejection | undefined {
+  const address = localNode.runsElsewhere(handshake);
   if (address === undefined) return undefined;
   const detail =
-    `${hello.from} runs at ${address}, on the same data directory or the one that this is a copy of: ` +
+    `${handshake.from} runs at ${address}, on the same data directory or the one that this is a copy of: ` +
     `end one of the two. To add a node, start it on an empty directory, with an id of its own and --join`;
   return { code: "wrongIncarnation", detail };
 }
 
 /** A leader's lease is only as long as the shortest vote hold that it relies on, so all nodes must use the same one. */
-function leaseRefusal({ from, voteHoldMs }: Hello, keeper: Doorkeeper): Refusal | undefined {
-  if (voteHoldMs === keeper.voteHoldMs) return undefined;
+function validateVoteHold({ from, voteHoldMs }: Handshake, localNode: LocalNode): HandshakeRejection | undefined {
+  if (voteHoldMs === localNode.voteHoldMs) return undefined;
   const detail =
-    `${leaseOf(from, voteHoldMs)}, ${leaseOf(keeper.nodeId, keeper.voteHoldMs)}: ` +
+    `${describeLeaseReads(from, voteHoldMs)}, ${describeLeaseReads(localNode.nodeId, localNode.voteHoldMs)}: ` +
     "start all nodes with the same --lease-reads, --tick-ms and --election-timeout-ticks";
   return { code: "otherLease", detail };
 }
 
-function leaseOf(nodeId: NodeId, voteHoldMs: number): string {
+function describeLeaseReads(nodeId: NodeId, voteHoldMs: number): string {
   return voteHoldMs === 0 ? `${nodeId} has no lease reads` : `${nodeId} has lease reads of ${voteHoldMs} ms`;
 }
 
@@ -255,11 +280,11 @@ function leaseOf(nodeId: NodeId, voteHoldMs: number): string {
  * Rejects a node whose data directory is not the expected one. Both ends check this at the handshake, and again while
  * connected.
  */
-export function incarnationRefusal(
+export function validateIncarnation(
   nodeId: NodeId,
   incarnation: string,
   expected: string | undefined = "",
-): Refusal | undefined {
+): HandshakeRejection | undefined {
   if (expected === "" || expected === incarnation) return undefined;
   const detail =
     `the data directory of ${nodeId} is ${incarnation === "" ? "unnamed" : incarnation}, the cluster knows ${expected}: ` +
@@ -269,11 +294,11 @@ export function incarnationRefusal(
 }
 
 /** Undefined if this node does not support the version. */
-function versionOf([word, version]: readonly unknown[]): HelloVersion | undefined {
+function versionOf([word, version]: readonly unknown[]): HandshakeVersion | undefined {
   return word === magic && (version === 2 || version === 3) ? version : undefined;
 }
 
-function otherProtocol(fields: readonly unknown[]): Refusal {
+function otherProtocol(fields: readonly unknown[]): HandshakeRejection {
   if (fields[0] !== magic) return { code: "wrongProtocol", detail: "it does not speak Balsa's peer protocol" };
   const version = Number.isSafeInteger(fields[1]) ? String(fields[1]) : "unknown";
   return {
@@ -282,11 +307,12 @@ function otherProtocol(fields: readonly unknown[]): Refusal {
   };
 }
 
-function orWrongProtocol<T>(parse: () => T): T | Refusal {
+function orWrongProtocol<T>(parse: () => T): T | HandshakeRejection {
   try {
     return parse();
   } catch (error) {
-    if (error instanceof CodecError) return { code: "wrongProtocol", detail: `its first frame is invalid: ${error.message}` };
+    if (error instanceof CodecError)
+      return { code: "wrongProtocol", detail: `its first frame is invalid: ${error.message}` };
     throw error;
   }
 }

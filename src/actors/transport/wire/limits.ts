@@ -10,7 +10,7 @@ export interface LinkLimits {
   /** The size of a frame, without its length field. Must exceed one append or one batch of commands. */
   readonly frameBytesMax: number;
   /** The size of the first frame in each direction. */
-  readonly helloBytesMax: number;
+  readonly handshakeBytesMax: number;
   /**
    * The send queue for one peer; must hold at least one frame. Frames beyond it are dropped, and Raft resends their
    * contents.
@@ -19,8 +19,8 @@ export interface LinkLimits {
   /** Accepted connections that have completed the handshake. */
   readonly connectionsMax: number;
   /** Further connections that have not sent a handshake yet. A new one evicts the oldest. */
-  readonly strangersMax: number;
-  readonly helloTimeoutMs: number;
+  readonly unidentifiedConnectionsMax: number;
+  readonly handshakeTimeoutMs: number;
   /** The timeout for name resolution and connecting together. */
   readonly connectTimeoutMs: number;
   /** The first delay before a peer is dialled again. It doubles each time, with jitter, up to `backoffMaxMs`. */
@@ -44,11 +44,11 @@ export interface LinkLimits {
 
 export const defaultLinkLimits: LinkLimits = {
   frameBytesMax: 16 * 1024 * 1024,
-  helloBytesMax: 4096,
+  handshakeBytesMax: 4096,
   queueBytesMax: 64 * 1024 * 1024,
   connectionsMax: 64,
-  strangersMax: 32,
-  helloTimeoutMs: 5000,
+  unidentifiedConnectionsMax: 32,
+  handshakeTimeoutMs: 5000,
   connectTimeoutMs: 2000,
   backoffMinMs: 20,
   backoffMaxMs: 2000,

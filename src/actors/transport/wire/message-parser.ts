@@ -12,18 +12,18 @@ import { entriesFromPeer } from "../../../storage/format/entries.ts";
 import {
   booleanOf,
   bytesOf,
+  enumOf,
   integerOf,
   listOf,
   nodeIdOf,
   tupleOf,
-  wholeOf,
-  wordOf,
+  uintOf,
 } from "../../../storage/format/field.ts";
 import type { LinkLimits } from "./limits.ts";
-import { messageKinds, messageToWire, proposalKinds, proposalRefusals } from "./message-writer.ts";
+import { messageKinds, messageToWire, proposalKinds, proposalRejections } from "./message-writer.ts";
 import { PeerProtocolError } from "./protocol-error.ts";
 import { type ServiceMessage, serviceFromWire, serviceToWire } from "./service-message.ts";
-import { witnessNoticeFrom, witnessRequestFrom, witnessResponseFrom } from "./witness-message.ts";
+import { peerRecordsNoticeFrom, rollbackCheckRequestFrom, rollbackCheckResponseFrom } from "./witness-message.ts";
 
 /** An item of a frame: a message between two Raft cores, or between the actors around them. */
 export type PeerMessage =
@@ -94,28 +94,28 @@ type Parser<Parsed = Message> = (wire: readonly unknown[], limits: Pick<LinkLimi
 const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { readonly kind: Kind }>> } = {
   appendEntriesRequest: appendEntriesFrom,
   appendEntriesMatched(wire) {
-    const matchIndex = wholeOf(tupleOf(wire, 5, "appendEntriesMatched")[4], "matchIndex");
+    const matchIndex = uintOf(tupleOf(wire, 5, "appendEntriesMatched")[4], "matchIndex");
     const { from, to, term } = envelopeOf(wire);
     return { kind: "appendEntriesMatched", from, to, term, matchIndex };
   },
   appendEntriesRejected(wire) {
     const [, , , , prevLogIndex, term, index] = tupleOf(wire, 7, "appendEntriesRejected");
-    const hint = { term: wholeOf(term, "hint.term"), index: wholeOf(index, "hint.index") };
+    const hint = { term: uintOf(term, "hint.term"), index: uintOf(index, "hint.index") };
     return {
       kind: "appendEntriesRejected",
       ...envelopeOf(wire),
-      prevLogIndex: wholeOf(prevLogIndex, "prevLogIndex"),
+      prevLogIndex: uintOf(prevLogIndex, "prevLogIndex"),
       hint,
     };
   },
   heartbeatRequest(wire) {
     tupleOf(wire, 6, "heartbeatRequest");
     const { from, to, term } = envelopeOf(wire);
-    const leaderCommit = wholeOf(wire[4], "leaderCommit");
-    return { kind: "heartbeatRequest", from, to, term, leaderCommit, readRound: wholeOf(wire[5], "readRound") };
+    const leaderCommit = uintOf(wire[4], "leaderCommit");
+    return { kind: "heartbeatRequest", from, to, term, leaderCommit, readRound: uintOf(wire[5], "readRound") };
   },
   heartbeatResponse(wire) {
-    const readRound = wholeOf(tupleOf(wire, 5, "heartbeatResponse")[4], "readRound");
+    const readRound = uintOf(tupleOf(wire, 5, "heartbeatResponse")[4], "readRound");
     const { from, to, term } = envelopeOf(wire);
     return { kind: "heartbeatResponse", from, to, term, readRound };
   },
@@ -163,12 +163,12 @@ const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { r
     };
   },
   forwardedProposalRejected(wire) {
-    const [, , , , proposalId, reason] = tupleOf(wire, 6, "forwardedProposalRefused");
+    const [, , , , proposalId, reason] = tupleOf(wire, 6, "forwardedProposalRejected");
     return {
-      kind: "forwardedProposalRefused",
+      kind: "forwardedProposalRejected",
       ...envelopeOf(wire),
       proposalId: integerOf(proposalId, "proposalId"),
-      reason: wordOf(reason, proposalRefusals, "reason"),
+      reason: enumOf(reason, proposalRejections, "reason"),
     };
   },
   readIndexRequest(wire) {
@@ -184,20 +184,20 @@ const parsers: { readonly [Kind in Message["kind"]]: Parser<Extract<Message, { r
     tupleOf(wire, 6, "readIndexResponse");
     const { from, to, term } = envelopeOf(wire);
     const readId = integerOf(wire[4], "readId");
-    return { kind: "readIndexResponse", from, to, term, readId, readIndex: wholeOf(wire[5], "readIndex") };
+    return { kind: "readIndexResponse", from, to, term, readId, readIndex: uintOf(wire[5], "readIndex") };
   },
   removalNotice(wire) {
     const [, , , , appliedIndex] = tupleOf(wire, 5, "removalNotice");
-    return { kind: "removalNotice", ...envelopeOf(wire), appliedIndex: wholeOf(appliedIndex, "appliedIndex") };
+    return { kind: "removalNotice", ...envelopeOf(wire), appliedIndex: uintOf(appliedIndex, "appliedIndex") };
   },
   rollbackCheckRequest(wire) {
-    return { ...envelopeOf(wire), ...witnessRequestFrom(wire) };
+    return { ...envelopeOf(wire), ...rollbackCheckRequestFrom(wire) };
   },
   rollbackCheckResponse(wire) {
-    return { ...envelopeOf(wire), ...witnessResponseFrom(wire) };
+    return { ...envelopeOf(wire), ...rollbackCheckResponseFrom(wire) };
   },
   peerRecordsNotice(wire) {
-    return { ...envelopeOf(wire), ...witnessNoticeFrom(wire) };
+    return { ...envelopeOf(wire), ...peerRecordsNoticeFrom(wire) };
   },
 };
 
@@ -208,9 +208,9 @@ const parsersByCode = new Map<unknown, Parser>(
 function appendEntriesFrom(value: readonly unknown[], limits: Pick<LinkLimits, "entries">): AppendEntriesRequest {
   const wire = tupleOf(value, 8, "appendEntriesRequest");
   const { from, to, term } = envelopeOf(wire);
-  const prevLogIndex = wholeOf(wire[4], "prevLogIndex");
-  const prevLogTerm = wholeOf(wire[5], "prevLogTerm");
-  const leaderCommit = wholeOf(wire[6], "leaderCommit");
+  const prevLogIndex = uintOf(wire[4], "prevLogIndex");
+  const prevLogTerm = uintOf(wire[5], "prevLogTerm");
+  const leaderCommit = uintOf(wire[6], "leaderCommit");
   const entries = entriesFromPeer(bytesOf(wire[7], "entries"), prevLogIndex + 1, limits.entries);
   // Terms in a leader's log never decrease, and never exceed the leader's own (§5.3).
   const first = entries[0];
@@ -233,7 +233,7 @@ function proposalFrom(wire: readonly unknown[]): Proposal {
 function commandsOf(slab: Uint8Array, ends: readonly unknown[]): readonly Uint8Array[] {
   let start = 0;
   const commands = ends.map((value) => {
-    const end = wholeOf(value, "end");
+    const end = uintOf(value, "end");
     if (end < start || end > slab.length) throw new CodecError("a command outside its slab", 0);
     const command = slab.subarray(start, end);
     start = end;
@@ -244,13 +244,13 @@ function commandsOf(slab: Uint8Array, ends: readonly unknown[]): readonly Uint8A
 }
 
 function envelopeOf(wire: readonly unknown[]): Envelope {
-  return { from: nodeIdOf(wire[1], "from"), to: nodeIdOf(wire[2], "to"), term: wholeOf(wire[3], "term") };
+  return { from: nodeIdOf(wire[1], "from"), to: nodeIdOf(wire[2], "to"), term: uintOf(wire[3], "term") };
 }
 
 function lastLogOf(wire: readonly unknown[]): { readonly lastLogIndex: number; readonly lastLogTerm: number } {
-  return { lastLogIndex: wholeOf(wire[6], "lastLogIndex"), lastLogTerm: wholeOf(wire[7], "lastLogTerm") };
+  return { lastLogIndex: uintOf(wire[6], "lastLogIndex"), lastLogTerm: uintOf(wire[7], "lastLogTerm") };
 }
 
 function committedOf(wire: readonly unknown[]): Pick<CampaignMessage, "committed"> {
-  return { committed: { index: wholeOf(wire[4], "committed.index"), term: wholeOf(wire[5], "committed.term") } };
+  return { committed: { index: uintOf(wire[4], "committed.index"), term: uintOf(wire[5], "committed.term") } };
 }

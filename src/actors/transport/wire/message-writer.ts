@@ -4,10 +4,10 @@
  * the time that maps take.
  */
 
-import type { CampaignMessage, ForwardedProposal, Message, ProposalRefusal } from "../../../raft/message.ts";
+import type { CampaignMessage, ForwardedProposal, Message, ProposalRejection } from "../../../raft/message.ts";
 import { snapshotToWire } from "../../../storage/format/configuration.ts";
 import { encodeEntries } from "../../../storage/format/entries.ts";
-import { witnessToWire } from "./witness-message.ts";
+import { rollbackMessageToWire } from "./witness-message.ts";
 
 /** The first item of each wire form. Never reuse a number. */
 export const messageKinds = {
@@ -37,7 +37,7 @@ export const messageKinds = {
 /** The wire codes for the contents of a forwarded proposal. */
 export const proposalKinds = { commands: 0, configuration: 1 } as const;
 
-const refusalWords: Readonly<Record<ProposalRefusal, true>> = {
+const rejectionReasons: Readonly<Record<ProposalRejection, true>> = {
   noLeader: true,
   transferring: true,
   overloaded: true,
@@ -47,7 +47,7 @@ const refusalWords: Readonly<Record<ProposalRefusal, true>> = {
 };
 
 /** The reasons for which a forwarded proposal may be rejected. They are sent to peers as these strings. */
-export const proposalRefusals: readonly ProposalRefusal[] = Object.keys(refusalWords) as ProposalRefusal[];
+export const proposalRejections: readonly ProposalRejection[] = Object.keys(rejectionReasons) as ProposalRejection[];
 
 /**
  * The wire form of a message. `entries` are an AppendEntries' entries, packed by `encodeEntries` once for the log and
@@ -93,7 +93,7 @@ export function messageToWire(message: Message, entries: Uint8Array | undefined)
       return [kind, from, to, term, snapshotToWire(message.snapshot)];
     case "forwardedProposal":
       return [kind, from, to, term, message.proposalId, ...proposalToWire(message.proposal)];
-    case "forwardedProposalRefused":
+    case "forwardedProposalRejected":
       return [kind, from, to, term, message.proposalId, message.reason];
     case "readIndexRequest":
     case "leaseReadRequest":
@@ -102,10 +102,10 @@ export function messageToWire(message: Message, entries: Uint8Array | undefined)
       return [kind, from, to, term, message.readId, message.readIndex];
     case "removalNotice":
       return [kind, from, to, term, message.appliedIndex];
-    case "witnessRequest":
-    case "witnessResponse":
-    case "witnessNotice":
-      return [kind, from, to, term, ...witnessToWire(message)];
+    case "rollbackCheckRequest":
+    case "rollbackCheckResponse":
+    case "peerRecordsNotice":
+      return [kind, from, to, term, ...rollbackMessageToWire(message)];
   }
 }
 

@@ -7,8 +7,8 @@
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import type { LogIndex, NodeId } from "../../../raft/types.ts";
 import { idsOf, membersMax } from "../../../storage/format/configuration.ts";
-import { booleanOf, integerOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../../../storage/format/field.ts";
-import { noticeOfRows, rowsOfNotice, type SpaceNotice, unaskedId } from "./space-notice.ts";
+import { booleanOf, integerOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
+import { noticeOfRows, rowsOfNotice, type SpaceNotice, unsolicitedId } from "./space-notice.ts";
 
 /** Requests the followers' progress from the leader. */
 export interface InspectRequest {
@@ -30,7 +30,7 @@ export interface InspectResponse {
 }
 
 /** The sender's state hash after an entry. The leader compares it with its own. */
-export interface StateMarkNotice {
+export interface StateHashNotice {
   readonly kind: "stateMark";
   readonly index: LogIndex;
   readonly revision: number;
@@ -46,7 +46,7 @@ export interface ApplyReport {
 }
 
 /** The cluster version from which an `ApplyReport` may be sent. */
-export const applyReportLevel = 5;
+export const applyReportClusterVersion = 5;
 
 /**
  * Requests the member list from any member. Only a node that knows a revoked id sends it, so it needs cluster version
@@ -66,7 +66,7 @@ export interface MembersResponse {
 export type ServiceMessage =
   | InspectRequest
   | InspectResponse
-  | StateMarkNotice
+  | StateHashNotice
   | SpaceNotice
   | ApplyReport
   | MembersRequest
@@ -89,7 +89,7 @@ export function serviceToWire(message: ServiceMessage): unknown {
     case "inspectResponse":
       return inspectResponseToWire(message.inspectId, message.progress);
     case "spaceNotice":
-      return inspectResponseToWire(unaskedId, rowsOfNotice(message));
+      return inspectResponseToWire(unsolicitedId, rowsOfNotice(message));
     case "membersRequest":
       return [serviceKinds.membersRequest];
     case "membersResponse":
@@ -117,22 +117,22 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
     case serviceKinds.inspectResponse: {
       const [, id, rows] = tupleOf(wire, 3, "inspectResponse");
       const [inspectId, progress] = [integerOf(id, "inspectId"), progressOf(rows)];
-      return inspectId === unaskedId ? noticeOfRows(progress) : { kind: "inspectResponse", inspectId, progress };
+      return inspectId === unsolicitedId ? noticeOfRows(progress) : { kind: "inspectResponse", inspectId, progress };
     }
     case serviceKinds.stateMark: {
       const [, index, revision, stateHash] = tupleOf(wire, 4, "stateMark");
       return {
         kind: "stateMark",
-        index: wholeOf(index, "index"),
-        revision: wholeOf(revision, "revision"),
-        stateHash: wholeOf(stateHash, "stateHash"),
+        index: uintOf(index, "index"),
+        revision: uintOf(revision, "revision"),
+        stateHash: uintOf(stateHash, "stateHash"),
       };
     }
     case serviceKinds.applyReport: {
       const [, appliedIndex, stalled] = tupleOf(wire, 3, "applyReport");
       return {
         kind: "applyReport",
-        appliedIndex: wholeOf(appliedIndex, "appliedIndex"),
+        appliedIndex: uintOf(appliedIndex, "appliedIndex"),
         stalled: booleanOf(stalled, "stalled"),
       };
     }
@@ -141,7 +141,7 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
       return { kind: "membersRequest" };
     case serviceKinds.membersResponse: {
       const [, appliedIndex, ids] = tupleOf(wire, 3, "membersResponse");
-      return { kind: "membersResponse", appliedIndex: wholeOf(appliedIndex, "appliedIndex"), ids: idsOf(ids, "ids") };
+      return { kind: "membersResponse", appliedIndex: uintOf(appliedIndex, "appliedIndex"), ids: idsOf(ids, "ids") };
     }
     default:
       code satisfies never;
@@ -156,7 +156,7 @@ function progressOf(value: unknown): readonly PeerProgress[] {
     const [id, matchIndex, healthy] = tupleOf(row, 3, "progress");
     return {
       id: nodeIdOf(id, "progress id"),
-      matchIndex: wholeOf(matchIndex, "matchIndex"),
+      matchIndex: uintOf(matchIndex, "matchIndex"),
       healthy: booleanOf(healthy, "healthy"),
     };
   });

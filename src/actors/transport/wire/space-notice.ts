@@ -12,7 +12,7 @@ import type { NodeId, ShortOfSpace } from "../../../raft/types.ts";
 export interface SpaceNotice {
   readonly kind: "spaceNotice";
   /** Set by a leader whose cluster rejects new data. */
-  readonly refusing: boolean;
+  readonly rejecting: boolean;
   readonly short: readonly ShortOfSpace[];
 }
 
@@ -23,19 +23,19 @@ export interface InspectedRow {
   readonly healthy: boolean;
 }
 
-export const unaskedId = 0;
+export const unsolicitedId = 0;
 
-const roomNumbers = { scarce: 1, none: 2 } as const;
+const freeSpaceCodes = { scarce: 1, none: 2 } as const;
 
-export function rowsOfNotice({ refusing, short }: SpaceNotice): readonly InspectedRow[] {
-  return short.map(({ id, room }) => ({ id, matchIndex: roomNumbers[room], healthy: !refusing }));
+export function rowsOfNotice({ rejecting, short }: SpaceNotice): readonly InspectedRow[] {
+  return short.map(({ id, freeSpace }) => ({ id, matchIndex: freeSpaceCodes[freeSpace], healthy: !rejecting }));
 }
 
 export function noticeOfRows(rows: readonly InspectedRow[]): SpaceNotice {
   const short = rows.map(({ id, matchIndex }): ShortOfSpace => {
-    if (matchIndex === roomNumbers.scarce) return { id, room: "scarce" };
-    if (matchIndex === roomNumbers.none) return { id, room: "none" };
+    if (matchIndex === freeSpaceCodes.scarce) return { id, freeSpace: "scarce" };
+    if (matchIndex === freeSpaceCodes.none) return { id, freeSpace: "none" };
     throw new CodecError("an unknown free-space code", 0);
   });
-  return { kind: "spaceNotice", refusing: rows.some(({ healthy }) => !healthy), short };
+  return { kind: "spaceNotice", rejecting: rows.some(({ healthy }) => !healthy), short };
 }

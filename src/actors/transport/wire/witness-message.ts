@@ -5,29 +5,39 @@
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
-import type { WitnessMessage, WitnessNotice, WitnessRequest, WitnessResponse } from "../../../raft/message.ts";
-import type { History, Start } from "../../../raft/rollback/record.ts";
+import type {
+  PeerRecordsNotice,
+  RollbackCheckRequest,
+  RollbackCheckResponse,
+  RollbackMessage,
+} from "../../../raft/message.ts";
+import type { History, ProcessStart } from "../../../raft/rollback/record.ts";
 import { membersMax } from "../../../storage/format/configuration.ts";
-import { booleanOf, incarnationOf, listOf, nodeIdOf, tupleOf, wholeOf } from "../../../storage/format/field.ts";
+import { booleanOf, incarnationOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
 
 /** More terms than any node stores in its history. */
 const historyTermsMax = 256;
 
 type WithoutEnvelope<Message> = Omit<Message, "from" | "to" | "term">;
 
-export function witnessToWire(message: WitnessMessage): readonly unknown[] {
+export function rollbackMessageToWire(message: RollbackMessage): readonly unknown[] {
   switch (message.kind) {
-    case "witnessRequest":
-      return [message.lastIndex, startToWire(message.start), message.startsBefore.map(startToWire), message.isSetBack];
-    case "witnessResponse": {
-      const { token, holdsLess, reach, startKnown, last, committed } = message;
+    case "rollbackCheckRequest":
+      return [
+        message.lastIndex,
+        startToWire(message.start),
+        message.startsBefore.map(startToWire),
+        message.isRolledBack,
+      ];
+    case "rollbackCheckResponse": {
+      const { token, hasLostData, durablePosition, recordedStart, last, committed } = message;
       const voters = message.voters.map(({ nodeId, incarnation }) => [nodeId, incarnation]);
       return [
         token,
-        holdsLess,
-        reach.term,
-        reach.index,
-        startToWire(startKnown),
+        hasLostData,
+        durablePosition.term,
+        durablePosition.index,
+        startToWire(recordedStart),
         last.term,
         last.index,
         committed.term,
@@ -36,9 +46,9 @@ export function witnessToWire(message: WitnessMessage): readonly unknown[] {
         ...historyToWire(message.history),
       ];
     }
-    case "witnessNotice":
+    case "peerRecordsNotice":
       return [
-        message.reaches.map(({ nodeId, incarnation, index }) => [nodeId, incarnation, index]),
+        message.durablePositions.map(({ nodeId, incarnation, index }) => [nodeId, incarnation, index]),
         ...historyToWire(message.history),
       ];
   }
@@ -47,34 +57,34 @@ export function witnessToWire(message: WitnessMessage): readonly unknown[] {
 /**
  * Throws `CodecError` for anything that `rollbackMessageToWire` does not write, as do the response and notice parsers.
  */
-export function witnessRequestFrom(wire: readonly unknown[]): WithoutEnvelope<WitnessRequest> {
-  const [, , , , lastIndex, start, startsBefore, isSetBack] = tupleOf(wire, 8, "witnessRequest");
+export function rollbackCheckRequestFrom(wire: readonly unknown[]): WithoutEnvelope<RollbackCheckRequest> {
+  const [, , , , lastIndex, start, startsBefore, isRolledBack] = tupleOf(wire, 8, "rollbackCheckRequest");
   return {
-    kind: "witnessRequest",
-    lastIndex: wholeOf(lastIndex, "lastIndex"),
+    kind: "rollbackCheckRequest",
+    lastIndex: uintOf(lastIndex, "lastIndex"),
     start: startFrom(start) ?? { number: 0, token: 0 },
     startsBefore: membersOf(startsBefore, "startsBefore").flatMap((value) => startFrom(value) ?? []),
-    isSetBack: booleanOf(isSetBack, "isSetBack"),
+    isRolledBack: booleanOf(isRolledBack, "isSetBack"),
   };
 }
 
-export function witnessResponseFrom(wire: readonly unknown[]): WithoutEnvelope<WitnessResponse> {
-  const [, , , , token, holdsLess, reachTerm, reachIndex, startKnown, lastTerm, lastIndex, ...more] = tupleOf(
+export function rollbackCheckResponseFrom(wire: readonly unknown[]): WithoutEnvelope<RollbackCheckResponse> {
+  const [, , , , token, hasLostData, durableTerm, durableIndex, recordedStart, lastTerm, lastIndex, ...more] = tupleOf(
     wire,
     wire.length > 14 ? 15 : 14,
-    "witnessResponse",
+    "rollbackCheckResponse",
   );
   const [committedTerm, committedIndex, voters, history] = more;
   return {
-    kind: "witnessResponse",
-    token: wholeOf(token, "token"),
-    holdsLess: booleanOf(holdsLess, "holdsLess"),
-    reach: { term: wholeOf(reachTerm, "reach.term"), index: wholeOf(reachIndex, "reach.index") },
-    startKnown: startFrom(startKnown),
-    last: { term: wholeOf(lastTerm, "last.term"), index: wholeOf(lastIndex, "last.index") },
+    kind: "rollbackCheckResponse",
+    token: uintOf(token, "token"),
+    hasLostData: booleanOf(hasLostData, "holdsLess"),
+    durablePosition: { term: uintOf(durableTerm, "reach.term"), index: uintOf(durableIndex, "reach.index") },
+    recordedStart: startFrom(recordedStart),
+    last: { term: uintOf(lastTerm, "last.term"), index: uintOf(lastIndex, "last.index") },
     committed: {
-      term: wholeOf(committedTerm, "committed.term"),
-      index: wholeOf(committedIndex, "committed.index"),
+      term: uintOf(committedTerm, "committed.term"),
+      index: uintOf(committedIndex, "committed.index"),
     },
     voters: membersOf(voters, "voters").map((value) => {
       const [nodeId, incarnation] = tupleOf(value, 2, "voter");
@@ -84,17 +94,17 @@ export function witnessResponseFrom(wire: readonly unknown[]): WithoutEnvelope<W
   };
 }
 
-export function witnessNoticeFrom(wire: readonly unknown[]): WithoutEnvelope<WitnessNotice> {
-  const [, , , , value, history] = tupleOf(wire, wire.length > 5 ? 6 : 5, "witnessNotice");
-  const reaches = membersOf(value, "reaches").map((row) => {
+export function peerRecordsNoticeFrom(wire: readonly unknown[]): WithoutEnvelope<PeerRecordsNotice> {
+  const [, , , , value, history] = tupleOf(wire, wire.length > 5 ? 6 : 5, "peerRecordsNotice");
+  const durablePositions = membersOf(value, "reaches").map((row) => {
     const [nodeId, incarnation, index] = tupleOf(row, 3, "reach");
     return {
       nodeId: nodeIdOf(nodeId, "reach id"),
       incarnation: incarnationOf(incarnation, "reach incarnation"),
-      index: wholeOf(index, "reach index"),
+      index: uintOf(index, "reach index"),
     };
   });
-  return { kind: "witnessNotice", reaches, ...(wire.length > 5 ? { history: historyFrom(history) } : {}) };
+  return { kind: "peerRecordsNotice", durablePositions, ...(wire.length > 5 ? { history: historyFrom(history) } : {}) };
 }
 
 /** The optional last field: a list of one item, or an empty list. */
@@ -114,16 +124,16 @@ function historyFrom(value: unknown): History {
   const rows = listOf(list, "history terms");
   if (rows.length > historyTermsMax) throw new CodecError(`a history of more than ${historyTermsMax} terms`, 0);
   return {
-    token: wholeOf(ownToken, "history token"),
-    committed: { term: wholeOf(committedTerm, "history term"), index: wholeOf(committedIndex, "history index") },
+    token: uintOf(ownToken, "history token"),
+    committed: { term: uintOf(committedTerm, "history term"), index: uintOf(committedIndex, "history index") },
     isAlone: booleanOf(isAlone, "history isAlone"),
     terms: rows.map((row) => {
       const [term, token, firstIndex, previousTerm] = tupleOf(row, 4, "committed term");
       return {
-        term: wholeOf(term, "committed term"),
-        token: wholeOf(token, "committed term token"),
-        firstIndex: wholeOf(firstIndex, "firstIndex"),
-        previousTerm: wholeOf(previousTerm, "previousTerm"),
+        term: uintOf(term, "committed term"),
+        token: uintOf(token, "committed term token"),
+        firstIndex: uintOf(firstIndex, "firstIndex"),
+        previousTerm: uintOf(previousTerm, "previousTerm"),
       };
     }),
   };
@@ -136,12 +146,12 @@ function membersOf(value: unknown, name: string): readonly unknown[] {
 }
 
 /** Start numbers begin at 1, so 0 encodes null. */
-function startToWire(start: Start | null): readonly [number: number, token: number] {
+function startToWire(start: ProcessStart | null): readonly [number: number, token: number] {
   return start === null ? [0, 0] : [start.number, start.token];
 }
 
-function startFrom(value: unknown): Start | null {
+function startFrom(value: unknown): ProcessStart | null {
   const [number, token] = tupleOf(value, 2, "start");
-  const start = { number: wholeOf(number, "start number"), token: wholeOf(token, "start token") };
+  const start = { number: uintOf(number, "start number"), token: uintOf(token, "start token") };
   return start.number === 0 ? null : start;
 }

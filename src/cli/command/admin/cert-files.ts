@@ -21,23 +21,23 @@ export function filesOf(dir: string, kind: "ca" | `node-${string}` | `client-${s
   return { cert: join(dir, `${kind}.crt`), key: join(dir, `${kind}.key`) };
 }
 
-export async function readAuthority(dir: string): Promise<KeyPair> {
+export async function readCertificateAuthority(dir: string): Promise<KeyPair> {
   const files = filesOf(dir, "ca");
-  const [certificate, key] = [await textIn(files.cert), await textIn(files.key)];
+  const [certificate, key] = [await readTextIfExists(files.cert), await readTextIfExists(files.key)];
   if (certificate !== undefined && key !== undefined) return { certificate, key };
   const missing = certificate === undefined ? files.cert : files.key;
   throw new StartError(`${missing} does not exist: balsa cert init creates a CA, and --dir names where one is`);
 }
 
 /** Returns the key's path if it exists, else the certificate's path if that exists. */
-export async function existing({ cert, key }: PairFiles): Promise<string | undefined> {
-  for (const path of [key, cert]) if ((await textIn(path)) !== undefined) return path;
+export async function firstExisting({ cert, key }: PairFiles): Promise<string | undefined> {
+  for (const path of [key, cert]) if ((await readTextIfExists(path)) !== undefined) return path;
   return undefined;
 }
 
 /** Returns the DNS names and IP addresses in a node certificate. Empty if the file is missing. */
 export async function hostsIn(cert: string): Promise<readonly string[]> {
-  const text = await textIn(cert);
+  const text = await readTextIfExists(cert);
   if (text === undefined) return [];
   const names = new X509Certificate(text).subjectAltName?.split(", ") ?? [];
   return names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
@@ -67,7 +67,7 @@ export async function writePair(files: PairFiles, { certificate, key }: KeyPair)
 }
 
 /** Undefined when there is no such file. */
-async function textIn(path: string): Promise<string | undefined> {
+async function readTextIfExists(path: string): Promise<string | undefined> {
   try {
     return await readFile(path, "utf8");
   } catch (cause) {

@@ -10,8 +10,8 @@ import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { withoutCall } from "../../../client/support/refusal.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { mayGoOn, promptOf } from "../io/confirm.ts";
-import { advise, complain, openClient, outputOf, textFlag } from "../io/open-client.ts";
+import { confirmAtPrompt, promptOf } from "../io/confirm.ts";
+import { openClient, outputOf, printAdvice, printError, textFlag } from "../io/open-client.ts";
 import { printDone, printMember, printMembers } from "../io/print.ts";
 
 export type MemberCommandName = "list" | "add" | "remove" | "promote" | "update" | "replace";
@@ -45,7 +45,7 @@ async function changeMembers(name: MemberCommandName, id: string, flags: Flags):
         printMember(output, await client.members.add(newMemberOf(id, flags)));
         return 0;
       case "remove":
-        if (!(await mayRemove(client, id, flags))) return 1;
+        if (!(await confirmRemove(client, id, flags))) return 1;
         await client.members.remove(id);
         printDone(output, { id });
         return 0;
@@ -60,8 +60,8 @@ async function changeMembers(name: MemberCommandName, id: string, flags: Flags):
     }
   } catch (cause) {
     if (!(cause instanceof BalsaError)) throw cause;
-    complain(cause, name !== "list");
-    advise(cause, client, flags);
+    printError(cause, name !== "list");
+    printAdvice(cause, client, flags);
     return 1;
   } finally {
     client.close();
@@ -69,11 +69,11 @@ async function changeMembers(name: MemberCommandName, id: string, flags: Flags):
 }
 
 /** Asks before a healthy voter is removed. False if that was declined. */
-async function mayRemove(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
+async function confirmRemove(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
   if (promptOf(flags) === undefined) return true;
   const member = (await client.members.list()).find((listed) => listed.id === id);
   if (member?.role !== "voter" || !member.healthy) return true;
-  return await mayGoOn(`${id} is a healthy voter. Remove it from the cluster?`, flags);
+  return await confirmAtPrompt(`${id} is a healthy voter. Remove it from the cluster?`, flags);
 }
 
 /**
@@ -86,7 +86,7 @@ async function replace(client: BalsaClient, id: string, flags: Flags): Promise<n
   const before = (await client.members.list()).find((member) => member.id === id);
   if (before === undefined) throw new BalsaError("MEMBER_NOT_FOUND", `no member is called ${id}`);
   const question = `${id} is alive: its data directory would be replaced by a new, empty one. Go on?`;
-  if (before.healthy && !(await mayGoOn(question, flags))) return 1;
+  if (before.healthy && !(await confirmAtPrompt(question, flags))) return 1;
   if (before.healthy && incarnation === undefined) {
     process.stderr.write(
       `balsa: the old ${id} is still running, and can take the new one's place: end it first, or name the new data ` +
@@ -112,15 +112,15 @@ async function replace(client: BalsaClient, id: string, flags: Flags): Promise<n
 }
 
 /** The replacement succeeded if the member is listed. Only its process is still missing. */
-async function reportWaiting(client: BalsaClient, member: NewMember, why: BalsaError, flags: Flags): Promise<void> {
+async function reportWaiting(client: BalsaClient, member: NewMember, error: BalsaError, flags: Flags): Promise<void> {
   const listed: ListedMember | undefined = (await client.members.list()).find(({ id }) => id === member.id);
-  if (listed === undefined) throw afterRemoval(why, member);
+  if (listed === undefined) throw afterRemoval(error, member);
   printMember(outputOf(flags), listed);
-  const door = (await client.members.list()).find(({ id, healthy }) => id !== member.id && healthy);
+  const joinTarget = (await client.members.list()).find(({ id, healthy }) => id !== member.id && healthy);
   process.stderr.write(
     `balsa: ${member.id} is replaced, and a learner until its node has caught up. If that is not running: balsa serve ` +
       `--id ${member.id} --http ${member.httpAddr} --raft ${member.raftAddr} --data DIRECTORY --join ` +
-      `${client.endpoints[0]?.protocol ?? "http:"}//${door?.httpAddr ?? "HOST:PORT-OF-A-MEMBER"}\n`,
+      `${client.endpoints[0]?.protocol ?? "http:"}//${joinTarget?.httpAddr ?? "HOST:PORT-OF-A-MEMBER"}\n`,
   );
 }
 

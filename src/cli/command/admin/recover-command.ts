@@ -9,9 +9,9 @@ import { recover, type Survivor } from "../../../cluster/offline/recover.ts";
 import { readSettings } from "../args/config-file.ts";
 import type { Flags } from "../args/resolve.ts";
 import { recoverSettings } from "../args/settings.ts";
-import { printFields, showShare } from "../backup/backup-print.ts";
-import { accepted, confirm, terminalOf } from "../io/confirm.ts";
-import { outputOf, tell } from "../io/open-client.ts";
+import { printFields, updateReadProgress } from "../backup/backup-print.ts";
+import { confirm, reportIfDeclined, terminalOf } from "../io/confirm.ts";
+import { outputOf, printNotice } from "../io/open-client.ts";
 
 /**
  * Returns the exit code: 0, or 1 if it was declined or the disk failed. Throws a StartError if the directory must not
@@ -28,37 +28,37 @@ export async function runRecover(flags: Flags): Promise<number> {
         recover({
           data,
           nodeId: settings.text("id"),
-          mayGoOn: (survivor) => isMeant(survivor, flags),
-          onRead: (file) => showShare(progress, data, file),
+          shouldProceed: (survivor) => confirmRecovery(survivor, flags),
+          onRead: (file) => updateReadProgress(progress, data, file),
         }),
     );
     if (recovered === null) return 1;
     const { nodeId, newClusterId, newRevision, keys, leases } = recovered;
     printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });
-    tell(
+    printNotice(
       `${data} is the first node of a new cluster. Start it as before (balsa serve --id ${nodeId} --data ${data}), and the ` +
         "others on empty directories with --join. What it replaces is kept there as *.replaced; remove it when all is well",
     );
     return 0;
   } catch (cause) {
     if (!(cause instanceof StorageError)) throw cause;
-    tell(cause.message);
+    printNotice(cause.message);
     return 1;
   }
 }
 
 /** Scripts must pass --yes, because the data loss is irreversible. */
-async function isMeant(survivor: Survivor, flags: Flags): Promise<boolean> {
+async function confirmRecovery(survivor: Survivor, flags: Flags): Promise<boolean> {
   const { nodeId, others, revision, keys, logLoss } = survivor;
-  if (logLoss !== null) tell(`The log is lost, so only what was applied is saved: ${logLoss}`);
-  tell(`${nodeId} has ${keys} keys as of revision ${revision}. It begins a new cluster with them, alone.`);
-  tell(
+  if (logLoss !== null) printNotice(`The log is lost, so only what was applied is saved: ${logLoss}`);
+  printNotice(`${nodeId} has ${keys} keys as of revision ${revision}. It begins a new cluster with them, alone.`);
+  printNotice(
     `Writes that only ${others.join(", ")} had are lost, also acknowledged ones. Never start ${others.join(", ")} on the ` +
       "old directories again: together they would go on as the old cluster.",
   );
   if (flags["yes"] === true) return true;
   const terminal = terminalOf(flags);
-  if (terminal !== undefined) return accepted(await confirm(terminal, "Go on?"));
-  tell("nothing was changed: use --yes to confirm");
+  if (terminal !== undefined) return reportIfDeclined(await confirm(terminal, "Go on?"));
+  printNotice("nothing was changed: use --yes to confirm");
   return false;
 }

@@ -5,16 +5,16 @@
 
 import { quoted } from "../../../base/errors/secret.ts";
 import type { TokenInfo, TokenRights } from "../../../client/api/tokens.ts";
-import { readLocalDoor } from "../../../cluster/host/local-access.ts";
+import { readLocalEndpoint } from "../../../cluster/host/local-access.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { outputOf, tell, withClient } from "../io/open-client.ts";
+import { outputOf, printNotice, withClient } from "../io/open-client.ts";
 import { printDone, printRows } from "../io/print.ts";
 
 export type TokenCommandName = "create" | "list" | "revoke";
 
 /** Returns the exit code. Throws a UsageError for invalid usage. */
 export async function runTokenCommand(name: TokenCommandName, token: string, flags: Flags): Promise<number> {
-  const rights = name === "create" ? rightsOf(flags) : {};
+  const permissions = name === "create" ? permissionsOf(flags) : {};
   return await withClient(
     flags,
     name !== "list",
@@ -22,8 +22,8 @@ export async function runTokenCommand(name: TokenCommandName, token: string, fla
       const output = outputOf(flags);
       switch (name) {
         case "create": {
-          const made = await tokens.create(token, rights);
-          process.stdout.write(output === "json" ? `${JSON.stringify(made)}\n` : `${made.token}\n`);
+          const created = await tokens.create(token, permissions);
+          process.stdout.write(output === "json" ? `${JSON.stringify(created)}\n` : `${created.token}\n`);
           return 0;
         }
         case "list":
@@ -35,22 +35,22 @@ export async function runTokenCommand(name: TokenCommandName, token: string, fla
           return 0;
       }
     },
-    doorOf(flags),
+    localEndpointOf(flags),
   );
 }
 
-function doorOf(flags: Flags): ReturnType<typeof readLocalDoor> | undefined {
+function localEndpointOf(flags: Flags): ReturnType<typeof readLocalEndpoint> | undefined {
   const directory = flags["data"];
-  return typeof directory === "string" ? readLocalDoor(directory) : undefined;
+  return typeof directory === "string" ? readLocalEndpoint(directory) : undefined;
 }
 
-function rightsOf(flags: Flags): TokenRights {
+function permissionsOf(flags: Flags): TokenRights {
   const [read, write] = [listIn(flags, "read"), listIn(flags, "write")];
   const [observe, admin, ttl] = [flags["observe"] === true, flags["admin"] === true, flags["ttl"]];
   if (read.length + write.length === 0 && !observe && !admin)
     throw new UsageError("say what the token may do: --read, --write, --observe or --admin");
-  for (const prefix of read) tell(prefixWarning("--read", prefix));
-  for (const prefix of write) tell(prefixWarning("--write", prefix));
+  for (const prefix of read) printNotice(prefixWarning("--read", prefix));
+  for (const prefix of write) printNotice(prefixWarning("--write", prefix));
   return { read, write, observe, admin, ...(typeof ttl === "string" ? { ttl } : {}) };
 }
 
@@ -60,11 +60,12 @@ function listIn(flags: Flags, name: string): readonly string[] {
 }
 
 function cellsOf({ name, read, write, observe, admin, expiresAt }: TokenInfo): Readonly<Record<string, string>> {
-  const shown = (prefixes: TokenInfo["read"]): string => prefixes.map((each) => JSON.stringify(each)).join(",") || "-";
+  const formatPrefixes = (prefixes: TokenInfo["read"]): string =>
+    prefixes.map((each) => JSON.stringify(each)).join(",") || "-";
   return {
     name,
-    read: shown(read),
-    write: shown(write),
+    read: formatPrefixes(read),
+    write: formatPrefixes(write),
     observe: String(observe),
     admin: String(admin),
     expiresAt: expiresAt ?? "-",

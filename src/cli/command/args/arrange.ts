@@ -16,18 +16,21 @@ export interface Arranged {
 }
 
 /** Throws a UsageError for a command or an option that does not exist. */
-export function arrange(program: Command, typed: readonly string[]): Arranged {
-  const [first = "", ...others] = typed;
+export function arrange(program: Command, argv: readonly string[]): Arranged {
+  const [first = "", ...others] = argv;
   if (first === "-v" || first === "version") return { args: ["--version", ...others], command: [] };
   // `help lease grant` and `--help lease grant` are `lease grant --help`.
   if ((first === "help" || isHelp(first)) && others.length > 0) return arrange(program, [...others, "--help"]);
-  const { leaf, names, early, rest } = findCommand(program, typed);
+  const { leaf, names, early, rest } = findCommand(program, argv);
   if (leaf.commands.length > 0) return { args: [...names, ...early, ...rest], command: [] };
-  const given = [...early, ...rest];
-  const { operands, dashesAt } = readOptions(leaf, given);
-  const args = [...names, ...given];
+  const commandArgs = [...early, ...rest];
+  const { operands, dashesAt } = readOptions(leaf, commandArgs);
+  const args = [...names, ...commandArgs];
   if (!runsCommand.has(names.join(" "))) {
-    requireFew(leaf, dashesAt === undefined ? operands : [...operands, ...given.slice(dashesAt + 1)]);
+    requireNoExtraArguments(
+      leaf,
+      dashesAt === undefined ? operands : [...operands, ...commandArgs.slice(dashesAt + 1)],
+    );
     return { args, command: [] };
   }
   if (operands.length > 1) {
@@ -36,26 +39,26 @@ export function arrange(program: Command, typed: readonly string[]): Arranged {
   }
   if (dashesAt === undefined) return { args, command: [] };
   // A range needs no key, and a key may itself begin with a dash: `balsa watch -- -key -- command`.
-  const named = operands.length > 0 || given.slice(0, dashesAt).some((word) => /^--(start|end)(=|$)/.test(word));
-  const from = named ? dashesAt : given.indexOf("--", dashesAt + 1);
+  const named = operands.length > 0 || commandArgs.slice(0, dashesAt).some((word) => /^--(start|end)(=|$)/.test(word));
+  const from = named ? dashesAt : commandArgs.indexOf("--", dashesAt + 1);
   if (from === -1) return { args, command: [] };
-  return { args: [...names, ...given.slice(0, from)], command: given.slice(from + 1) };
+  return { args: [...names, ...commandArgs.slice(0, from)], command: commandArgs.slice(from + 1) };
 }
 
 /** The commands that run another one, which follows `--`. */
 const runsCommand: ReadonlySet<string> = new Set(["lock", "watch"]);
 
-function requireFew(leaf: Command, values: readonly string[]): void {
-  const most = leaf.registeredArguments.length;
-  const [extra] = values.slice(most);
+function requireNoExtraArguments(leaf: Command, values: readonly string[]): void {
+  const max = leaf.registeredArguments.length;
+  const [extra] = values.slice(max);
   if (extra === undefined) return;
   const path = pathOf(leaf);
   const usage = `usage: ${path} ${leaf.usage()}`;
-  const advice = most === 0 ? "it takes options alone" : "a value with spaces goes into quotes";
+  const advice = max === 0 ? "it takes options alone" : "a value with spaces goes into quotes";
   throw new UsageError(`too many arguments for ${path}: ${JSON.stringify(extra)} is one more; ${advice} (${usage})`);
 }
 
-interface Found {
+interface FoundCommand {
   readonly leaf: Command;
   readonly names: readonly string[];
   /** Options that precede the command's name, or come between its words. */
@@ -63,20 +66,20 @@ interface Found {
   readonly rest: readonly string[];
 }
 
-function findCommand(program: Command, typed: readonly string[]): Found {
+function findCommand(program: Command, argv: readonly string[]): FoundCommand {
   const names: string[] = [];
   const early: string[] = [];
   let leaf = program;
   let at = 0;
-  while (at < typed.length && leaf.commands.length > 0) {
-    const word = typed[at] ?? "";
+  while (at < argv.length && leaf.commands.length > 0) {
+    const word = argv[at] ?? "";
     if (word === "--" || word === "help" || isHelp(word) || optionOf(program, word) !== undefined) break;
     at += 1;
     if (word.startsWith("-")) {
       const options = leavesOf(program).flatMap((command) => optionOf(command, word) ?? []);
       if (options.length === 0) throw unknownOption(program, word);
       early.push(word);
-      if (!word.includes("=") && takesNext(options[0], word) && at < typed.length) early.push(typed[at++] ?? "");
+      if (!word.includes("=") && consumesNextWord(options[0], word) && at < argv.length) early.push(argv[at++] ?? "");
       continue;
     }
     const next = leaf.commands.find((command) => command.name() === word);
@@ -84,20 +87,20 @@ function findCommand(program: Command, typed: readonly string[]): Found {
     names.push(word);
     leaf = next;
   }
-  return { leaf, names, early, rest: typed.slice(at) };
+  return { leaf, names, early, rest: argv.slice(at) };
 }
 
-interface Read {
+interface ParsedOperands {
   /** The values before `--`. */
   readonly operands: readonly string[];
   /** The index of `--`. */
   readonly dashesAt: number | undefined;
 }
 
-function readOptions(command: Command, given: readonly string[]): Read {
+function readOptions(command: Command, commandArgs: readonly string[]): ParsedOperands {
   const operands: string[] = [];
-  for (let at = 0; at < given.length; at++) {
-    const word = given[at] ?? "";
+  for (let at = 0; at < commandArgs.length; at++) {
+    const word = commandArgs[at] ?? "";
     if (word === "--") return { operands, dashesAt: at };
     if (!/^-./.test(word) || isNumber(word)) {
       operands.push(word);
@@ -107,7 +110,7 @@ function readOptions(command: Command, given: readonly string[]): Read {
     if (isHelp(word) || (command.parent !== null && optionOf(rootOf(command), word) !== undefined)) continue;
     const option = optionOf(command, word);
     if (option === undefined) throw unknownOption(command, word);
-    if (takesNext(option, word)) at += 1;
+    if (consumesNextWord(option, word)) at += 1;
   }
   return { operands, dashesAt: undefined };
 }
@@ -121,7 +124,7 @@ function optionOf(command: Command, word: string): Option | undefined {
   return command.options.find(({ short }) => short !== undefined && short !== null && word.startsWith(short));
 }
 
-function takesNext(option: Option | undefined, word: string): boolean {
+function consumesNextWord(option: Option | undefined, word: string): boolean {
   return option?.required === true && (word === option.long || word === option.short);
 }
 
@@ -145,13 +148,13 @@ function rootOf(command: Command): Command {
 function unknownCommand(parent: Command, word: string): UsageError {
   const path = pathOf(parent);
   const known = parent.commands.map((command) => command.name());
-  const meant = nearest(word, known);
+  const suggestion = nearest(word, known);
   // `otherCommands` is keyed without the leading `balsa `.
   const full = `${path} ${word.toLowerCase()}`.slice(rootOf(parent).name().length + 1);
   const other = Object.hasOwn(otherCommands, full) ? otherCommands[full] : undefined;
   let advice = `${path} --help lists the commands`;
   if (other !== undefined) advice = `here that is balsa ${other}`;
-  else if (meant !== undefined) advice = `did you mean ${path} ${meant}?`;
+  else if (suggestion !== undefined) advice = `did you mean ${path} ${suggestion}?`;
   return new UsageError(`unknown command '${word}'; ${advice}`);
 }
 
@@ -161,11 +164,11 @@ function unknownOption(command: Command, word: string): UsageError {
   const path = pathOf(command);
   const takesValues = command.registeredArguments.length > 0;
   const known = command.options.flatMap(({ long }) => (typeof long === "string" ? [long] : []));
-  const meant = name.startsWith("--") ? nearest(name, known) : undefined;
+  const suggestion = name.startsWith("--") ? nearest(name, known) : undefined;
   const other = otherOptionOf(command, letters);
   let advice = `${path} --help lists the options`;
   if (other !== undefined) advice = `here that is ${other}`;
-  else if (meant !== undefined) advice = `did you mean ${meant}?`;
+  else if (suggestion !== undefined) advice = `did you mean ${suggestion}?`;
   else if (takesValues) advice += `; a value that begins with a dash goes after --, as in ${path} … -- ${word}`;
   return new UsageError(`unknown option '${name}'; ${advice}`);
 }

@@ -36,25 +36,25 @@ export function configPathOf(flags: Flags): string | undefined {
 
 function readConfigFile(path: string | undefined): ConfigFile | undefined {
   if (path === undefined) return undefined;
-  const refusal = (why: string): UsageError => new UsageError(`config file ${path}: ${why}`);
-  const decoded = decodeJsonText(bytesOf(path, refusal));
-  if (decoded.kind === "fault") throw refusal(decoded.why);
+  const configError = (reason: string): UsageError => new UsageError(`config file ${path}: ${reason}`);
+  const decoded = decodeJsonText(bytesOf(path, configError));
+  if (decoded.kind === "fault") throw configError(decoded.why);
   const { text } = decoded;
   const parsed = parseJsonText(text);
-  if (parsed.kind === "fault") throw refusal(`not JSON: ${parsed.why}`);
+  if (parsed.kind === "fault") throw configError(`not JSON: ${parsed.why}`);
   const { value } = parsed;
   if (typeof value !== "object" || value === null || Array.isArray(value))
-    throw refusal('not a JSON object, as {"http": "127.0.0.1:8091"}');
+    throw configError('not a JSON object, as {"http": "127.0.0.1:8091"}');
   const names = inspectNames(text);
   if (names.kind === "repeated")
-    throw refusal(`${JSON.stringify(names.name)} is set twice, again on line ${positionOf(text, names.at).line}`);
+    throw configError(`${JSON.stringify(names.name)} is set twice, again on line ${positionOf(text, names.at).line}`);
   return { path, entries: { ...value } };
 }
 
-function bytesOf(path: string, refusal: (why: string) => UsageError): Uint8Array {
+function bytesOf(path: string, configError: (reason: string) => UsageError): Uint8Array {
   try {
     return readSmallFile(path, "--config");
   } catch (cause) {
-    throw refusal(messageOf(cause));
+    throw configError(messageOf(cause));
   }
 }

@@ -78,7 +78,7 @@ export class Settings {
   }
 
   /** The name and value of each setting that is given or has a default. */
-  chosen(): readonly (readonly [name: string, value: SettingValue])[] {
+  entries(): readonly (readonly [name: string, value: SettingValue])[] {
     return [...this.#values].flatMap(([name, value]) => (value === undefined ? [] : [[name, value] as const]));
   }
 
@@ -101,8 +101,9 @@ function requireKnown({ path, entries }: ConfigFile): void {
   const known = everySetting.map(({ name }) => name);
   for (const name of Object.keys(entries)) {
     if (known.includes(name)) continue;
-    const meant = nearest(name, known);
-    const advice = meant === undefined ? "balsa serve --help lists those of a node" : `did you mean "${meant}"?`;
+    const suggestion = nearest(name, known);
+    const advice =
+      suggestion === undefined ? "balsa serve --help lists those of a node" : `did you mean "${suggestion}"?`;
     throw new UsageError(`config file ${path}: unknown setting ${JSON.stringify(name)}; ${advice}`);
   }
 }
@@ -128,9 +129,9 @@ export function variableValue(text: string | undefined, type: Setting["type"]): 
 }
 
 /** The path that the user meant. Throws a UsageError that begins with `where` if that is unclear. */
-export function pathFrom(given: string, where: string): string {
+export function pathFrom(input: string, where: string): string {
   try {
-    return intendedPath(given, where);
+    return intendedPath(input, where);
   } catch (cause) {
     throw new UsageError(messageOf(cause));
   }
@@ -141,61 +142,61 @@ export function flagAttribute({ name }: Pick<Setting, "name">): string {
   return name.replace(/-([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }
 
-type Parser = (given: unknown) => SettingValue | undefined;
+type Parser = (input: unknown) => SettingValue | undefined;
 
-const parsers: Readonly<Record<Setting["type"], { readonly wanted: string; readonly parse: Parser }>> = {
-  string: { wanted: "a text that is not empty", parse: (given) => (isText(given) ? given : undefined) },
-  path: { wanted: "a text that is not empty", parse: (given) => (isText(given) ? given : undefined) },
-  boolean: { wanted: "true or false", parse: parseBoolean },
-  count: { wanted: "a whole number", parse: parseCount },
-  bytes: { wanted: "a number of bytes, as 65536, 64KiB, 1MiB or 2GiB", parse: parseBytes },
-  duration: { wanted: "a time with its unit, as 500ms, 1s, 2m, 6h or 1d, or 0", parse: parseDuration },
-  list: { wanted: "texts separated by commas", parse: parseList },
+const parsers: Readonly<Record<Setting["type"], { readonly expected: string; readonly parse: Parser }>> = {
+  string: { expected: "a text that is not empty", parse: (input) => (isText(input) ? input : undefined) },
+  path: { expected: "a text that is not empty", parse: (input) => (isText(input) ? input : undefined) },
+  boolean: { expected: "true or false", parse: parseBoolean },
+  count: { expected: "a whole number", parse: parseCount },
+  bytes: { expected: "a number of bytes, as 65536, 64KiB, 1MiB or 2GiB", parse: parseBytes },
+  duration: { expected: "a time with its unit, as 500ms, 1s, 2m, 6h or 1d, or 0", parse: parseDuration },
+  list: { expected: "texts separated by commas", parse: parseList },
 };
 
-function parse(setting: Setting, given: unknown, where: string): SettingValue {
-  const { wanted, parse } = parsers[setting.type];
-  const value = parse(given);
-  if (value === undefined) throw new UsageError(`${where}: ${JSON.stringify(given)} is not ${wanted}`);
+function parse(setting: Setting, input: unknown, where: string): SettingValue {
+  const { expected, parse } = parsers[setting.type];
+  const value = parse(input);
+  if (value === undefined) throw new UsageError(`${where}: ${JSON.stringify(input)} is not ${expected}`);
   if (setting.choices !== undefined && !(typeof value === "string" && setting.choices.includes(value))) {
-    throw new UsageError(`${where}: ${JSON.stringify(given)} is none of ${setting.choices.join(", ")}`);
+    throw new UsageError(`${where}: ${JSON.stringify(input)} is none of ${setting.choices.join(", ")}`);
   }
   return setting.type === "path" ? pathFrom(String(value), where) : value;
 }
 
-function isText(given: unknown): given is string {
-  return typeof given === "string" && given !== "";
+function isText(input: unknown): input is string {
+  return typeof input === "string" && input !== "";
 }
 
-function parseBoolean(given: unknown): boolean | undefined {
-  if (given === true || given === "true" || given === "1") return true;
-  return given === false || given === "false" || given === "0" ? false : undefined;
+function parseBoolean(input: unknown): boolean | undefined {
+  if (input === true || input === "true" || input === "1") return true;
+  return input === false || input === "false" || input === "0" ? false : undefined;
 }
 
-function parseCount(given: unknown): number | undefined {
-  const count = typeof given === "string" && /^\d{1,15}$/.test(given) ? Number(given) : given;
+function parseCount(input: unknown): number | undefined {
+  const count = typeof input === "string" && /^\d{1,15}$/.test(input) ? Number(input) : input;
   return typeof count === "number" && Number.isSafeInteger(count) && count >= 0 ? count : undefined;
 }
 
 /** Undefined if the input is not a number of bytes. */
-export function parseBytes(given: unknown): number | undefined {
-  return typeof given === "string" ? parseInUnits(given, byteUnits) : parseCount(given);
+export function parseBytes(input: unknown): number | undefined {
+  return typeof input === "string" ? parseInUnits(input, byteUnits) : parseCount(input);
 }
 
 /** Requires a unit, because a bare number is ambiguous. Only 0 needs none. */
-function parseDuration(given: unknown): number | undefined {
-  if (given === 0 || given === "0") return 0;
-  return typeof given === "string" ? parseInUnits(given, durationUnits) : undefined;
+function parseDuration(input: unknown): number | undefined {
+  if (input === 0 || input === "0") return 0;
+  return typeof input === "string" ? parseInUnits(input, durationUnits) : undefined;
 }
 
-function parseInUnits(given: string, units: readonly Unit[]): number | undefined {
-  const [, digits, name] = /^(\d{1,12})([A-Za-z]*)$/.exec(given) ?? [];
+function parseInUnits(input: string, units: readonly Unit[]): number | undefined {
+  const [, digits, name] = /^(\d{1,12})([A-Za-z]*)$/.exec(input) ?? [];
   const unit = units.find((candidate) => candidate.name === name);
   return digits === undefined || unit === undefined ? undefined : parseCount(Number(digits) * unit.size);
 }
 
-function parseList(given: unknown): readonly string[] | undefined {
-  const parts: unknown[] = Array.isArray(given) ? given : [given];
+function parseList(input: unknown): readonly string[] | undefined {
+  const parts: unknown[] = Array.isArray(input) ? input : [input];
   const texts: string[] = [];
   for (const part of parts) {
     if (typeof part !== "string") return undefined;

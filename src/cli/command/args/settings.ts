@@ -39,7 +39,7 @@ export const tlsSettings: readonly Setting[] = [
   ...settingsOf("peer-tls", "other nodes", "CAs of the nodes' certificates"),
 ];
 
-function settingsOf(port: string, whom: string, authorities: string): readonly Setting[] {
+function settingsOf(port: string, audience: string, caHelp: string): readonly Setting[] {
   return [
     {
       name: port,
@@ -47,16 +47,16 @@ function settingsOf(port: string, whom: string, authorities: string): readonly S
       placeholder: "mode",
       choices: tlsModes,
       defaultText: `required with --${port}-cert, else off`,
-      help: `TLS for ${whom}, or both TLS and plain connections on one port`,
+      help: `TLS for ${audience}, or both TLS and plain connections on one port`,
     },
     {
       name: `${port}-cert`,
       type: "path",
       placeholder: "file",
-      help: `this node's certificate for ${whom}, as PEM; read again when it is replaced`,
+      help: `this node's certificate for ${audience}, as PEM; read again when it is replaced`,
     },
     { name: `${port}-key`, type: "path", placeholder: "file", help: `the private key of --${port}-cert` },
-    { name: `${port}-ca`, type: "path", placeholder: "file", help: authorities },
+    { name: `${port}-ca`, type: "path", placeholder: "file", help: caHelp },
   ];
 }
 
@@ -330,10 +330,10 @@ export const knownVariables: readonly string[] = ["BALSA_CONFIG", tokenVariable,
 export function misspeltVariables(names: readonly string[]): readonly string[] {
   return names.flatMap((name) => {
     if (!name.startsWith("BALSA_") || knownVariables.includes(name)) return [];
-    const meant = nearest(
+    const suggestion = nearest(
       name.slice("BALSA_".length),
       knownVariables.map((each) => each.slice("BALSA_".length)),
     );
-    return meant === undefined ? [] : [`the variable ${name} means nothing; did you mean BALSA_${meant}?`];
+    return suggestion === undefined ? [] : [`the variable ${name} means nothing; did you mean BALSA_${suggestion}?`];
   });
 }

@@ -27,7 +27,9 @@ export function tlsOptionsOf(
   if (peerTls === undefined) return forClients;
   const { ca, ...own } = peerTls;
   if (ca !== undefined) return { ...forClients, peerTls: { ...own, ca } };
-  throw new UsageError("--peer-tls-cert needs --peer-tls-ca: nodes authenticate each other with certificates of one CA");
+  throw new UsageError(
+    "--peer-tls-cert needs --peer-tls-ca: nodes authenticate each other with certificates of one CA",
+  );
 }
 
 function optionsOf(settings: Settings, port: Port): TlsOptions | undefined {

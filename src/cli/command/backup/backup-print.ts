@@ -3,13 +3,13 @@
  * The output and the progress text of the backup, export and import commands.
  */
 
-import type { WholeBackup } from "../../../storage/backup/backup-file.ts";
+import type { VerifiedBackup } from "../../../storage/backup/backup-file.ts";
 import { type BackupInput, nameOfBackup } from "../../../storage/backup/source.ts";
 import type { Progress } from "../io/open-client.ts";
 import { type OutputFormat, print, printJson, printTable } from "../io/print.ts";
 
 /** Sets the progress text to how much of the file has been read. */
-export function showShare(
+export function updateReadProgress(
   progress: Progress,
   input: BackupInput,
   { offset, bytes }: { readonly offset: number; readonly bytes: number | undefined },
@@ -21,7 +21,7 @@ export function showShare(
 type Fields = Readonly<Record<string, string | number>>;
 
 /** The summary of a backup. */
-export function fieldsOf({ clusterId, revision, time, keys, leases, bytes }: WholeBackup): Fields {
+export function fieldsOf({ clusterId, revision, time, keys, leases, bytes }: VerifiedBackup): Fields {
   return { clusterId, revision, time, keys, leases, bytes };
 }
 

@@ -17,7 +17,7 @@ import type { BackupInput } from "../../../storage/backup/source.ts";
 import { openModeWarning } from "../../../storage/disk/files.ts";
 import { claimStdin, descriptorOf, followLinks, isStdin, isStream } from "../args/file-name.ts";
 import { UsageError } from "../args/resolve.ts";
-import { tell } from "../io/open-client.ts";
+import { printNotice } from "../io/open-client.ts";
 import { writeStdoutOrFail } from "../io/stdout.ts";
 
 const chunkBytes = 64 * 1024;
@@ -39,7 +39,7 @@ export function makePrivate(fd: number, name: string): void {
       // The file belongs to another user, or its file system has no modes: the warning below reports that.
     }
   }
-  tell(openModeWarning(name, fstatSync(fd)) ?? undefined);
+  printNotice(openModeWarning(name, fstatSync(fd)) ?? undefined);
 }
 
 /** Calls `save` with the path after resolving links, or with a stream for stdout, a pipe or a device. */

@@ -8,8 +8,8 @@ import { BackupFormatError, readBackup } from "../../../storage/backup/backup-fi
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import type { Flags } from "../args/resolve.ts";
 import { KeyLoader } from "../import/key-loader.ts";
-import { outputOf, tell, withClient } from "../io/open-client.ts";
-import { printFields, showShare } from "./backup-print.ts";
+import { outputOf, printNotice, withClient } from "../io/open-client.ts";
+import { printFields, updateReadProgress } from "./backup-print.ts";
 
 /**
  * Verifies the entire file first. The prefix must hold no keys, so nothing is overwritten, and a partial restore can be
@@ -20,7 +20,7 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
     const waiting = progress.text;
     const ttls = new Map<number, number>();
     const { revision, keys } = await readBackup(input, (block, file) => {
-      showShare(progress, input, file);
+      updateReadProgress(progress, input, file);
       if (block.kind === "leases") for (const { leaseId, ttlMs } of block.leases) ttls.set(leaseId, ttlMs);
     });
     progress.text = waiting;
@@ -29,7 +29,7 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
     if (found !== undefined) {
       const where = prefix === "" ? "the cluster is not empty" : `there are keys under ${JSON.stringify(prefix)}`;
       const advice = "name a --prefix under which there are none";
-      tell(`nothing was written: ${where}, as ${JSON.stringify(shownKey(found.key))}; ${advice}`);
+      printNotice(`nothing was written: ${where}, as ${JSON.stringify(displayKey(found.key))}; ${advice}`);
       return 1;
     }
     const loader = new KeyLoader(client, { onlyAbsent: true });
@@ -38,7 +38,7 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
         progress.text = `putting keys: ${loader.loaded} of ${keys}`;
       });
     } catch (cause) {
-      tell(`ended after ${loader.loaded} of ${keys} keys; balsa del --prefix removes them`);
+      printNotice(`ended after ${loader.loaded} of ${keys} keys; balsa del --prefix removes them`);
       throw cause;
     }
     printFields(outputOf(flags), { keys: loader.loaded, prefix, revision });
@@ -46,7 +46,7 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
   });
 }
 
-interface Placing {
+interface LoadOptions {
   /** The prefix for every key. */
   readonly start: Uint8Array;
   /** TTLs by lease id in the backup. */
@@ -56,7 +56,7 @@ interface Placing {
 async function load(
   input: BackupInput,
   loader: KeyLoader,
-  { start, ttls }: Placing,
+  { start, ttls }: LoadOptions,
   onBlock: () => void,
 ): Promise<void> {
   await readBackup(input, async (block) => {
@@ -71,7 +71,7 @@ async function load(
   await loader.flush();
 }
 
-function shownKey(key: Uint8Array): string {
+function displayKey(key: Uint8Array): string {
   try {
     return textOf(key);
   } catch {

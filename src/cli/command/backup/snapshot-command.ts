@@ -9,15 +9,23 @@ import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import type { BackupTarget } from "../../../cluster/backup/save-backup.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
-import { BackupFormatError, readBackup, type WholeBackup } from "../../../storage/backup/backup-file.ts";
+import { BackupFormatError, readBackup, type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
 import { openModeWarning } from "../../../storage/disk/files.ts";
 import { readSettings } from "../args/config-file.ts";
 import { isStream } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { restoreSettings } from "../args/settings.ts";
-import { levelOf, outputOf, type Progress, tell, textFlag, untilInterrupted, withClient } from "../io/open-client.ts";
+import {
+  levelOf,
+  outputOf,
+  type Progress,
+  printNotice,
+  textFlag,
+  untilInterrupted,
+  withClient,
+} from "../io/open-client.ts";
 import { StdoutFailure } from "../io/stdout.ts";
-import { fieldsOf, lineOf, printFields, showShare, sizeOf } from "./backup-print.ts";
+import { fieldsOf, lineOf, printFields, sizeOf, updateReadProgress } from "./backup-print.ts";
 import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
 import { restoreInto } from "./restore-into.ts";
 
@@ -39,9 +47,9 @@ export async function runSnapshotCommand(name: SnapshotCommandName, file: string
     }
   } catch (cause) {
     if (cause instanceof StdoutFailure) return 1;
-    const why = whyOf(cause);
-    if (why === undefined) throw cause;
-    tell(why);
+    const reason = fileErrorMessage(cause);
+    if (reason === undefined) throw cause;
+    printNotice(reason);
     return 1;
   }
 }
@@ -66,7 +74,7 @@ async function save(path: string, target: BackupTarget, flags: Flags): Promise<n
   const signal = untilInterrupted();
   const write: WriteBackup = async (onBytes) => {
     const saved = await saveOfflineBackup({ data, path: target, withTokens, onBytes, signal });
-    if (saved.loss !== null) tell(`the backup may lack writes that this node acknowledged: ${saved.loss}`);
+    if (saved.loss !== null) printNotice(`the backup may lack writes that this node acknowledged: ${saved.loss}`);
     return saved;
   };
   return await withProgress(
@@ -75,9 +83,9 @@ async function save(path: string, target: BackupTarget, flags: Flags): Promise<n
   );
 }
 
-type WriteBackup = (onBytes: (bytes: number) => void) => Promise<WholeBackup>;
+type WriteBackup = (onBytes: (bytes: number) => void) => Promise<VerifiedBackup>;
 
-interface Saving {
+interface SaveRequest {
   /** The path as the user typed it. */
   readonly path: string;
   readonly target: BackupTarget;
@@ -86,7 +94,7 @@ interface Saving {
 
 /** Ctrl-C leaves no part of a file behind. */
 async function saveAndPrint(
-  { path, target, signal }: Saving,
+  { path, target, signal }: SaveRequest,
   flags: Flags,
   progress: Progress,
   write: WriteBackup,
@@ -97,11 +105,11 @@ async function saveAndPrint(
     });
     if (!isStdout(path)) printFields(outputOf(flags), fieldsOf(saved));
     else if (outputOf(flags) === "json") process.stderr.write(`${JSON.stringify(fieldsOf(saved))}\n`);
-    else tell(lineOf(fieldsOf(saved)));
+    else printNotice(lineOf(fieldsOf(saved)));
     return 0;
   } catch (cause) {
     if (signal?.aborted !== true) throw cause;
-    tell(`interrupted: ${typeof target === "string" ? "nothing was saved" : "the backup is incomplete"}`);
+    printNotice(`interrupted: ${typeof target === "string" ? "nothing was saved" : "the backup is incomplete"}`);
     return 1;
   }
 }
@@ -109,7 +117,7 @@ async function saveAndPrint(
 async function inspect(path: string, flags: Flags): Promise<number> {
   const progress = { text: `reading ${path}` };
   const input = backupInputOf(path);
-  const read = (): Promise<WholeBackup> => readBackup(input, (_, file) => showShare(progress, input, file));
+  const read = (): Promise<VerifiedBackup> => readBackup(input, (_, file) => updateReadProgress(progress, input, file));
   printFields(outputOf(flags), fieldsOf(await withProgress(() => progress.text, read)));
   return 0;
 }
@@ -139,7 +147,7 @@ async function restore(path: string, flags: Flags): Promise<number> {
       withRereadableBackup(path, (backup) =>
         restoreCluster({
           ...{ backup, data, nodeId, withTokens: flags["withTokens"] === true },
-          onRead: (file) => showShare(progress, backup, file),
+          onRead: (file) => updateReadProgress(progress, backup, file),
           onVerified: () => {
             progress.text = `${path} is verified; writing ${data}`;
           },
@@ -148,14 +156,14 @@ async function restore(path: string, flags: Flags): Promise<number> {
   );
   const { newClusterId, newRevision, keys, leases } = restored;
   printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });
-  tell(clockWarning(restored));
-  tell(tokenWarning(restored.tokens, flags["withTokens"] === true, data));
-  tell(`${data} is the first node of a new cluster. Start it: balsa serve --id ${nodeId} --data ${data}`);
+  printNotice(clockWarning(restored));
+  printNotice(tokenWarning(restored.tokens, flags["withTokens"] === true, data));
+  printNotice(`${data} is the first node of a new cluster. Start it: balsa serve --id ${nodeId} --data ${data}`);
   return 0;
 }
 
 /** Not an error: the clock of the node that made the backup may be the wrong one. */
-function clockWarning({ time }: WholeBackup): string | undefined {
+function clockWarning({ time }: VerifiedBackup): string | undefined {
   if (!(Date.parse(time) > Date.now() + clockSkewMsMax)) return undefined;
   return (
     `the backup was made at ${time}, but this machine's clock shows ${new Date().toISOString()}. If this clock is behind, ` +
@@ -174,12 +182,12 @@ function tokenWarning(tokens: number, withTokens: boolean, data: string): string
 
 /** Returns `code`. A command that failed prints only its error. */
 function warnIfOpen(path: string, code: number): number {
-  if (code === 0 && !isStream(path)) tell(openModeWarning(`the backup ${path}`, statSync(path)) ?? undefined);
+  if (code === 0 && !isStream(path)) printNotice(openModeWarning(`the backup ${path}`, statSync(path)) ?? undefined);
   return code;
 }
 
 /** The message for a known file error; undefined for other errors. */
-function whyOf(cause: unknown): string | undefined {
+function fileErrorMessage(cause: unknown): string | undefined {
   if (cause instanceof BackupFormatError || cause instanceof StorageError) return cause.message;
   return isError(cause) && "syscall" in cause ? cause.message : undefined;
 }

@@ -24,7 +24,10 @@ export function completionScript(program: Command, shell: Shell): string {
 }
 
 function completedCommands(command: Command, path: string): readonly CompletedCommand[] {
-  const named = command.commands.map((below) => ({ name: below.name(), description: below.description() }));
+  const named = command.commands.map((subcommand) => ({
+    name: subcommand.name(),
+    description: subcommand.description(),
+  }));
   const choices = command.registeredArguments.flatMap(({ argChoices }) => argChoices ?? []);
   const values = choices.map((name) => ({ name, description: "" }));
   const own: CompletedCommand = {
@@ -34,7 +37,10 @@ function completedCommands(command: Command, path: string): readonly CompletedCo
     commands: path === "" ? [...named, { name: "help", description: "explain a command" }] : [...named, ...values],
     runs: command.usage().includes("[-- command…]"),
   };
-  return [own, ...command.commands.flatMap((below) => completedCommands(below, `${path} ${below.name()}`.trim()))];
+  return [
+    own,
+    ...command.commands.flatMap((subcommand) => completedCommands(subcommand, `${path} ${subcommand.name()}`.trim())),
+  ];
 }
 
 const help: CompletedOption = {

@@ -9,7 +9,7 @@ import { clientSettings } from "../args/settings.ts";
 import type { CacheCommandName } from "./cache-command.ts";
 import type { Run } from "./run-program.ts";
 
-interface Shape {
+interface CommandSpec {
   readonly usage: string;
   readonly description: string;
   readonly options?: readonly Option[];
@@ -27,7 +27,7 @@ const groupOptions: readonly Option[] = [
   new Option("--pass-content-type", "with --origin: serve values with the origin's Content-Type"),
 ];
 
-const shapes: Readonly<Record<CacheCommandName, Shape>> = {
+const commandSpecs: Readonly<Record<CacheCommandName, CommandSpec>> = {
   list: {
     usage: "list",
     description: "print the groups and the counters of one node",
@@ -61,7 +61,7 @@ const shapes: Readonly<Record<CacheCommandName, Shape>> = {
 /** `run.code` receives the command's exit code. */
 export function addCacheCommands(program: Command, run: Run): void {
   const cache = program.command("cache").description("cache groups, which keep values in memory").exitOverride();
-  for (const [name, { usage, description, options = [], example }] of Object.entries(shapes)) {
+  for (const [name, { usage, description, options = [], example }] of Object.entries(commandSpecs)) {
     const command = cache.command(usage).description(description);
     for (const option of [...options, outputOption()]) command.addOption(option);
     addSettings(command, clientSettings)

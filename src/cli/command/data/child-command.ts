@@ -12,7 +12,7 @@ import { sleep } from "../../../base/async/timer.ts";
 const notExecutableCode = 126;
 const notFoundCode = 127;
 
-const goneEveryMs = 20;
+const exitPollMs = 20;
 
 export interface ChildOptions {
   /** Added to this process's environment. */
@@ -27,7 +27,7 @@ export interface ChildOptions {
  */
 export class ChildCommand {
   /** Resolves with its exit code; 128 + n after signal n, 126 when it cannot be executed, 127 when it is not found. */
-  readonly ended: Promise<number>;
+  readonly exited: Promise<number>;
   readonly #child: ChildProcess;
   readonly #onTerminal: boolean = [process.stdin, process.stdout, process.stderr].some(({ isTTY }) => isTTY);
   /** Windows has no process groups. */
@@ -40,16 +40,16 @@ export class ChildCommand {
       detached: this.#hasGroup,
       env: { ...process.env, ...env },
     });
-    this.ended = new Promise((resolve) => {
+    this.exited = new Promise((resolve) => {
       const finish = (code: number): void => {
         this.#running = false;
         resolve(code);
       };
-      this.#child.once("exit", (code, signal) => finish(signal === null ? (code ?? 0) : codeOf(signal)));
+      this.#child.once("exit", (code, signal) => finish(signal === null ? (code ?? 0) : exitCodeOf(signal)));
       this.#child.once("error", (cause: NodeJS.ErrnoException) => {
         if (this.#child.pid !== undefined) return;
-        const why = cause.code === "ENOENT" ? "there is no such command" : cause.message;
-        process.stderr.write(`balsa: ${JSON.stringify(program)} cannot be run: ${why}\n`);
+        const reason = cause.code === "ENOENT" ? "there is no such command" : cause.message;
+        process.stderr.write(`balsa: ${JSON.stringify(program)} cannot be run: ${reason}\n`);
         finish(cause.code === "ENOENT" ? notFoundCode : notExecutableCode);
       });
     });
@@ -59,20 +59,20 @@ export class ChildCommand {
   }
 
   /** Forwards a signal that this process received. Ctrl-C on a terminal has already reached the child. */
-  pass(signal: NodeJS.Signals): void {
+  forward(signal: NodeJS.Signals): void {
     if (this.#running && !(this.#onTerminal && signal === "SIGINT")) this.#send(signal);
   }
 
   /** Sends SIGTERM, then SIGKILL to processes that remain after `graceMs`. Resolves once the child has exited. */
-  async end(graceMs: number): Promise<void> {
-    const untilMs = performance.now() + graceMs;
+  async terminate(graceMs: number): Promise<void> {
+    const deadlineMs = performance.now() + graceMs;
     let gone = !this.#send("SIGTERM");
-    while (!gone && performance.now() < untilMs) {
-      await sleep(goneEveryMs);
+    while (!gone && performance.now() < deadlineMs) {
+      await sleep(exitPollMs);
       gone = this.#hasGroup ? !this.#send(0) : !this.#running;
     }
     if (!gone) this.#send("SIGKILL");
-    await this.ended;
+    await this.exited;
   }
 
   /** Returns false if no process is left to signal. A group exists until its last process has exited. */
@@ -88,6 +88,6 @@ export class ChildCommand {
   }
 }
 
-export function codeOf(signal: NodeJS.Signals): number {
+export function exitCodeOf(signal: NodeJS.Signals): number {
   return 128 + constants.signals[signal];
 }

@@ -12,18 +12,18 @@ import type { KeyRange, ReadOptions } from "../../../client/call/range.ts";
 import { claimStdin, isStdin } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnPattern, adviceOnValue } from "../io/advice.ts";
-import { deletesEverything, mayDelete, mayGoOn } from "../io/confirm.ts";
+import { confirmAtPrompt, confirmDelete, deletesEverything } from "../io/confirm.ts";
 import {
-  advise,
-  complain,
   keyOf,
   levelOf,
   numberFlag,
   outputOf,
   type Progress,
+  printAdvice,
+  printError,
+  printNotice,
   rangeOf,
   readStdin,
-  tell,
   textFlag,
   withClient,
 } from "../io/open-client.ts";
@@ -32,11 +32,11 @@ import { ItemPrinter, printTransaction } from "../io/print-items.ts";
 
 export type DataCommandName = "get" | "put" | "del" | "keys" | "txn" | "compact" | "status";
 
-const writing: ReadonlySet<DataCommandName> = new Set(["put", "del", "txn", "compact"]);
+const writeCommands: ReadonlySet<DataCommandName> = new Set(["put", "del", "txn", "compact"]);
 
 /** Returns the exit code: 0, or 1 on failure or a missing key. Throws a UsageError for invalid usage. */
 export async function runDataCommand(name: DataCommandName, args: readonly string[], flags: Flags): Promise<number> {
-  return await withClient(flags, writing.has(name), async (client, progress) => {
+  return await withClient(flags, writeCommands.has(name), async (client, progress) => {
     switch (name) {
       case "get":
         return flags["prefix"] === true
@@ -66,8 +66,8 @@ export async function runDataCommand(name: DataCommandName, args: readonly strin
 async function get(client: BalsaClient, key: string, flags: Flags): Promise<number> {
   const found = await client.get(key, readOptionsOf(flags));
   if (found === undefined) {
-    tell(`the key ${JSON.stringify(key)} does not exist`);
-    tell(adviceOnPattern(key));
+    printNotice(`the key ${JSON.stringify(key)} does not exist`);
+    printNotice(adviceOnPattern(key));
     return 1;
   }
   printValue(outputOf(flags), key, found);
@@ -77,16 +77,16 @@ async function get(client: BalsaClient, key: string, flags: Flags): Promise<numb
 async function put(
   client: BalsaClient,
   key: string,
-  given: string | undefined,
+  argument: string | undefined,
   flags: Flags,
   progress: Progress,
 ): Promise<number> {
-  if (given === undefined) claimStdin("the value");
-  const value = given ?? (await readStdin("the value", progress));
-  if (given === undefined && value.length === 0) {
-    tell(`no value was given, and stdin is empty: ${JSON.stringify(key)} gets an empty value`);
+  if (argument === undefined) claimStdin("the value");
+  const value = argument ?? (await readStdin("the value", progress));
+  if (argument === undefined && value.length === 0) {
+    printNotice(`no value was given, and stdin is empty: ${JSON.stringify(key)} gets an empty value`);
   }
-  if (given !== undefined) tell(adviceOnValue(given));
+  if (argument !== undefined) printNotice(adviceOnValue(argument));
   const [ttlMs, lease, condition] = [numberFlag(flags, "ttl"), textFlag(flags, "lease"), conditionOf(flags)];
   printPut(outputOf(flags), key, await client.put(key, value, { ttlMs, lease, condition }));
   return 0;
@@ -96,7 +96,7 @@ async function del(client: BalsaClient, args: readonly string[], flags: Flags): 
   const output = outputOf(flags);
   if (flags["prefix"] === true) {
     const prefix = args[0] ?? "";
-    if (!(await mayDelete(client, prefix, flags))) return 1;
+    if (!(await confirmDelete(client, prefix, flags))) return 1;
     printDeleted(output, prefix, await client.deleteRange({ prefix }));
     return 0;
   }
@@ -105,7 +105,7 @@ async function del(client: BalsaClient, args: readonly string[], flags: Flags): 
   const options = condition === undefined || condition === "absent" ? {} : { condition };
   const result = await client.delete(key, options);
   printDeleted(output, key, result);
-  if (result.deleted === 0) tell(adviceOnPattern(key));
+  if (result.deleted === 0) printNotice(adviceOnPattern(key));
   return 0;
 }
 
@@ -123,23 +123,28 @@ async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress
   }
   await printer.end();
   const { prefix } = range;
-  if (count === 0 && typeof prefix === "string") tell(adviceOnPattern(prefix));
+  if (count === 0 && typeof prefix === "string") printNotice(adviceOnPattern(prefix));
   return 0;
 }
 
-async function txn(client: BalsaClient, given: string | undefined, flags: Flags, progress: Progress): Promise<number> {
-  const fromStdin = given === undefined || isStdin(given);
+async function txn(
+  client: BalsaClient,
+  argument: string | undefined,
+  flags: Flags,
+  progress: Progress,
+): Promise<number> {
+  const fromStdin = argument === undefined || isStdin(argument);
   if (fromStdin) claimStdin("the transaction");
-  const json = transactionText(fromStdin ? await readStdin("the transaction", progress) : given);
+  const json = transactionText(fromStdin ? await readStdin("the transaction", progress) : argument);
   const question = "This transaction may delete the whole store. Go on?";
-  if (deletesEverything(JSON.parse(json)) && !(await mayGoOn(question, flags))) return 1;
+  if (deletesEverything(JSON.parse(json)) && !(await confirmAtPrompt(question, flags))) return 1;
   printTransaction(outputOf(flags), await client.txnJson(json));
   return 0;
 }
 
-async function compact(client: BalsaClient, given: string, flags: Flags): Promise<number> {
-  const revision = /^[1-9]\d{0,14}$/.test(given) ? Number(given) : 0;
-  if (revision === 0) throw new UsageError(`${JSON.stringify(given)} is not a revision, a whole number above 0`);
+async function compact(client: BalsaClient, argument: string, flags: Flags): Promise<number> {
+  const revision = /^[1-9]\d{0,14}$/.test(argument) ? Number(argument) : 0;
+  if (revision === 0) throw new UsageError(`${JSON.stringify(argument)} is not a revision, a whole number above 0`);
   const { compactedRevision } = await client.compact(revision);
   printDone(outputOf(flags), { compactedRevision: String(compactedRevision) });
   return 0;
@@ -147,19 +152,19 @@ async function compact(client: BalsaClient, given: string, flags: Flags): Promis
 
 /** Queries every endpoint, and fails if none responds. */
 async function status(client: BalsaClient, flags: Flags): Promise<number> {
-  const asked = client.endpoints.map(async (endpoint) => ({ endpoint, status: await client.status(endpoint) }));
-  const answers = [];
-  let silence: BalsaError | undefined;
-  for (const settled of await Promise.allSettled(asked)) {
-    if (settled.status === "fulfilled") answers.push(settled.value);
+  const requests = client.endpoints.map(async (endpoint) => ({ endpoint, status: await client.status(endpoint) }));
+  const responses = [];
+  let lastError: BalsaError | undefined;
+  for (const settled of await Promise.allSettled(requests)) {
+    if (settled.status === "fulfilled") responses.push(settled.value);
     else if (settled.reason instanceof BalsaError) {
-      silence = settled.reason;
-      complain(silence, false);
+      lastError = settled.reason;
+      printError(lastError, false);
     } else throw settled.reason;
   }
-  if (answers.length === 0 && silence !== undefined) advise(silence, client, flags);
-  printStatus(outputOf(flags), answers);
-  return answers.length > 0 ? 0 : 1;
+  if (responses.length === 0 && lastError !== undefined) printAdvice(lastError, client, flags);
+  printStatus(outputOf(flags), responses);
+  return responses.length > 0 ? 0 : 1;
 }
 
 function readOptionsOf(flags: Flags): ReadOptions {
@@ -181,8 +186,8 @@ function conditionOf(flags: Flags): Condition | undefined {
  * Throws a UsageError for bytes that are not text. For invalid JSON it throws BAD_REQUEST, as a node would, without
  * sending a request.
  */
-export function transactionText(given: string | Uint8Array): string {
-  const text = typeof given === "string" ? given : textOf(given);
+export function transactionText(input: string | Uint8Array): string {
+  const text = typeof input === "string" ? input : textOf(input);
   const parsed = parseJsonText(text);
   if (parsed.kind === "fault") throw new BalsaError("BAD_REQUEST", `the transaction is not JSON: ${parsed.why}`);
   return text;

@@ -9,7 +9,7 @@ import { clientSettings } from "../args/settings.ts";
 import type { DataCommandName } from "./data-command.ts";
 import type { LeaseCommandName } from "./lease-command.ts";
 
-interface Shape {
+interface CommandSpec {
   readonly usage: string;
   readonly description: string;
   readonly options?: readonly Option[];
@@ -26,7 +26,7 @@ const ifRevision = new Option("--if-revision <revision>", "only if the key was l
 ifRevision.argParser(revisionOf);
 const ifPresent = new Option("--if-present", "only if the key exists");
 
-const shapes: Readonly<Record<DataCommandName, Shape>> = {
+const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
   get: {
     usage: "get <key>",
     description: "print the value of a key (exit 1 if it does not exist)",
@@ -82,7 +82,7 @@ const shapes: Readonly<Record<DataCommandName, Shape>> = {
   },
 };
 
-const leaseShapes: Readonly<Record<LeaseCommandName, Shape>> = {
+const leaseCommandSpecs: Readonly<Record<LeaseCommandName, CommandSpec>> = {
   grant: {
     usage: "grant <ttl>",
     description: "grant a lease, and print its id",
@@ -110,9 +110,9 @@ const leaseShapes: Readonly<Record<LeaseCommandName, Shape>> = {
 
 /** `exit.code` receives the command's exit code. */
 export function addDataCommands(program: Command, exit: { code: number }): void {
-  for (const [name, shape] of Object.entries(shapes)) {
-    addCommand(program, shape).action(async (...given: unknown[]) => {
-      const command = given.at(-1) as Command;
+  for (const [name, spec] of Object.entries(commandSpecs)) {
+    addCommand(program, spec).action(async (...actionArgs: unknown[]) => {
+      const command = actionArgs.at(-1) as Command;
       const { runDataCommand } = await import("./data-command.ts");
       exit.code = await runDataCommand(name as DataCommandName, command.args, command.opts());
     });
@@ -121,16 +121,16 @@ export function addDataCommands(program: Command, exit: { code: number }): void 
     .command("lease")
     .description("leases, which delete their keys unless they are renewed")
     .exitOverride();
-  for (const [name, shape] of Object.entries(leaseShapes)) {
-    addCommand(lease, shape).action(async (...given: unknown[]) => {
-      const command = given.at(-1) as Command;
+  for (const [name, spec] of Object.entries(leaseCommandSpecs)) {
+    addCommand(lease, spec).action(async (...actionArgs: unknown[]) => {
+      const command = actionArgs.at(-1) as Command;
       const { runLeaseCommand } = await import("./lease-command.ts");
       exit.code = await runLeaseCommand(name as LeaseCommandName, command.args[0] ?? "", command.opts());
     });
   }
 }
 
-function addCommand(parent: Command, { usage, description, options = [], example }: Shape): Command {
+function addCommand(parent: Command, { usage, description, options = [], example }: CommandSpec): Command {
   const command = parent.command(usage).description(description);
   for (const option of [...options, outputOption()]) command.addOption(option);
   const indented = example.replaceAll("\n", "\n  ");

@@ -5,7 +5,7 @@
  */
 
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
-import { ChildCommand, type ChildOptions, codeOf } from "./child-command.ts";
+import { ChildCommand, type ChildOptions, exitCodeOf } from "./child-command.ts";
 
 export class Foreground {
   /** Aborts at the first signal, with its name as the reason. The running child is not forced to exit. */
@@ -13,28 +13,28 @@ export class Foreground {
   #child: ChildCommand | undefined;
 
   constructor() {
-    const interrupting = new AbortController();
-    this.interrupted = interrupting.signal;
+    const controller = new AbortController();
+    this.interrupted = controller.signal;
     const stop = (signal: NodeJS.Signals): void => {
-      interrupting.abort(signal);
-      this.#child?.pass(signal);
+      controller.abort(signal);
+      this.#child?.forward(signal);
     };
     const stopAtOnce = (signal: NodeJS.Signals): void => {
-      if (this.#child === undefined) process.exit(codeOf(signal));
-      this.#child.pass(signal);
+      if (this.#child === undefined) process.exit(exitCodeOf(signal));
+      this.#child.forward(signal);
     };
     onStopSignal({ stop, stopAtOnce });
   }
 
   /** 128 + n after signal n, or 0 without a signal. */
   get interruptedCode(): number {
-    return this.interrupted.aborted ? codeOf(this.interrupted.reason as NodeJS.Signals) : 0;
+    return this.interrupted.aborted ? exitCodeOf(this.interrupted.reason as NodeJS.Signals) : 0;
   }
 
   start(command: readonly string[], options: ChildOptions): ChildCommand {
     const child = new ChildCommand(command, options);
     this.#child = child;
-    void child.ended.then(() => {
+    void child.exited.then(() => {
       if (this.#child === child) this.#child = undefined;
     });
     return child;

@@ -8,14 +8,14 @@ import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Lease } from "../../../client/api/leases.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
-import { isPassing } from "../../../client/call/call.ts";
+import { isTransient } from "../../../client/call/call.ts";
 import { withoutCall } from "../../../client/support/refusal.ts";
 import { durationOf } from "../args/option.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { isMany, mayGoOn, promptOf } from "../io/confirm.ts";
-import { complain, outputOf, type Progress, untilInterrupted, withClient } from "../io/open-client.ts";
+import { confirmAtPrompt, needsConfirmation, promptOf } from "../io/confirm.ts";
+import { outputOf, type Progress, printError, untilInterrupted, withClient } from "../io/open-client.ts";
 import { printDone } from "../io/print.ts";
-import { printGranted, printKept, printLeases } from "../io/print-items.ts";
+import { printGranted, printLeases, printRenewed } from "../io/print-items.ts";
 
 export type LeaseCommandName = "grant" | "keepalive" | "list" | "get" | "revoke";
 
@@ -24,15 +24,15 @@ const retryPauseMs = 1_000;
 const ttlMsMin = 1_000;
 
 /** Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage. */
-export async function runLeaseCommand(name: LeaseCommandName, given: string, flags: Flags): Promise<number> {
+export async function runLeaseCommand(name: LeaseCommandName, argument: string, flags: Flags): Promise<number> {
   const output = outputOf(flags);
   return await withClient(flags, name === "grant" || name === "revoke", async (client, progress) => {
     switch (name) {
       case "grant":
-        printGranted(output, await client.leases.grant(ttlOf(given)));
+        printGranted(output, await client.leases.grant(ttlOf(argument)));
         return 0;
       case "keepalive":
-        return await keepAlive(client, given, flags, progress);
+        return await keepAlive(client, argument, flags, progress);
       case "list": {
         const leases: Lease[] = [];
         for await (const lease of client.leases.list()) leases.push(lease);
@@ -40,22 +40,25 @@ export async function runLeaseCommand(name: LeaseCommandName, given: string, fla
         return 0;
       }
       case "get":
-        printLeases(output, [await client.leases.get(given)]);
+        printLeases(output, [await client.leases.get(argument)]);
         return 0;
       case "revoke":
-        if (!(await mayRevoke(client, given, flags))) return 1;
-        await client.leases.revoke(given);
-        printDone(output, { id: given });
+        if (!(await confirmRevoke(client, argument, flags))) return 1;
+        await client.leases.revoke(argument);
+        printDone(output, { id: argument });
         return 0;
     }
   });
 }
 
 /** Revoking deletes the lease's keys, so this asks for confirmation if there are many. */
-async function mayRevoke(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
+async function confirmRevoke(client: BalsaClient, id: string, flags: Flags): Promise<boolean> {
   if (promptOf(flags) === undefined) return true;
   const { keys } = await client.leases.get(id);
-  return !isMany(keys) || (await mayGoOn(`This deletes the ${keys.length} keys of lease ${id}. Go on?`, flags));
+  return (
+    !needsConfirmation(keys) ||
+    (await confirmAtPrompt(`This deletes the ${keys.length} keys of lease ${id}. Go on?`, flags))
+  );
 }
 
 /**
@@ -70,16 +73,16 @@ async function keepAlive(client: BalsaClient, id: string, flags: Flags, progress
   let failing = false;
   while (!signal.aborted) {
     try {
-      const kept = await client.leases.keepAlive(id, { signal });
-      printKept(output, kept);
+      const renewed = await client.leases.keepAlive(id, { signal });
+      printRenewed(output, renewed);
       if (flags["once"] === true) return 0;
-      pauseMs = kept.ttlMs / keepAlivesPerTtl;
+      pauseMs = renewed.ttlMs / keepAlivesPerTtl;
       failing = false;
       progress.text = "";
     } catch (cause) {
       if (signal.aborted) return 0;
-      if (!(cause instanceof BalsaError) || !isPassing(cause) || flags["once"] === true) throw cause;
-      if (!failing) complain(new BalsaError(cause.code, `${withoutCall(cause)}; trying again until Ctrl-C`), false);
+      if (!(cause instanceof BalsaError) || !isTransient(cause) || flags["once"] === true) throw cause;
+      if (!failing) printError(new BalsaError(cause.code, `${withoutCall(cause)}; trying again until Ctrl-C`), false);
       pauseMs = Math.min(pauseMs, retryPauseMs);
       failing = true;
       progress.text = text;

@@ -7,17 +7,17 @@ import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
-import { isPassing } from "../../../client/call/call.ts";
+import { isTransient } from "../../../client/call/call.ts";
 import type { Lock } from "../../../client/recipes/lock.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { clientVariables, numberFlag, outputOf, withLastingClient } from "../io/open-client.ts";
+import { clientVariables, numberFlag, outputOf, withLongRunningClient } from "../io/open-client.ts";
 import { printJson, printTable } from "../io/print.ts";
-import { reportSilence } from "../io/silence.ts";
+import { reportOutages } from "../io/silence.ts";
 import { Foreground } from "./foreground.ts";
 
 /** The code that `timeout` uses for its own failures. Commands rarely exit with it. */
-export const lostCode = 125;
+export const lockLostExitCode = 125;
 
 const ttlMsMin = 1_000;
 const pauseMs = 500;
@@ -28,7 +28,7 @@ export async function runLockCommand(name: string, command: readonly string[], f
   const ttlMs = numberFlag(flags, "ttl");
   if (ttlMs !== undefined && ttlMs < ttlMsMin) throw new UsageError(`--ttl: ${ttlMs} ms is too short; 1s is the least`);
   const foreground = new Foreground();
-  return await withLastingClient(flags, async (client) => {
+  return await withLongRunningClient(flags, async (client) => {
     const lock = await withProgress(
       () => `waiting for the lock ${JSON.stringify(name)}`,
       () => acquire(client, name, flags, foreground.interrupted),
@@ -38,7 +38,7 @@ export async function runLockCommand(name: string, command: readonly string[], f
       if (foreground.interrupted.aborted) return foreground.interruptedCode;
       return command.length === 0
         ? await hold(lock, flags, foreground.interrupted)
-        : await runHolding(lock, command, flags, foreground);
+        : await runWithLock(lock, command, flags, foreground);
     } finally {
       await lock.release();
     }
@@ -56,19 +56,19 @@ async function acquire(
   signal: AbortSignal,
 ): Promise<Lock | undefined> {
   const waitMs = numberFlag(flags, "wait");
-  const untilMs = performance.now() + (waitMs ?? Number.POSITIVE_INFINITY);
+  const deadlineMs = performance.now() + (waitMs ?? Number.POSITIVE_INFINITY);
   const acquired = new AbortController();
-  void reportSilence(client, AbortSignal.any([signal, acquired.signal]));
+  void reportOutages(client, AbortSignal.any([signal, acquired.signal]));
   try {
     for (;;) {
-      const leftMs = waitMs === undefined ? undefined : Math.max(0, Math.round(untilMs - performance.now()));
+      const remainingMs = waitMs === undefined ? undefined : Math.max(0, Math.round(deadlineMs - performance.now()));
       try {
-        return await client.lock(name, { ttlMs: numberFlag(flags, "ttl"), waitMs: leftMs, signal });
+        return await client.lock(name, { ttlMs: numberFlag(flags, "ttl"), waitMs: remainingMs, signal });
       } catch (cause) {
         if (signal.aborted) return undefined;
         if (!(cause instanceof BalsaError)) throw cause;
-        if (performance.now() >= untilMs) throw whyNot(cause, name, waitMs ?? 0);
-        if (!isPassing(cause) && cause.code !== "LEASE_NOT_FOUND") throw cause;
+        if (performance.now() >= deadlineMs) throw acquireError(cause, name, waitMs ?? 0);
+        if (!isTransient(cause) && cause.code !== "LEASE_NOT_FOUND") throw cause;
       }
       await sleep(pauseMs, signal);
     }
@@ -77,13 +77,13 @@ async function acquire(
   }
 }
 
-function whyNot(cause: BalsaError, name: string, waitMs: number): BalsaError {
+function acquireError(cause: BalsaError, name: string, waitMs: number): BalsaError {
   if (cause.code !== "TIMEOUT" || cause.outcome !== "not-applied") return cause;
   const waited = waitMs === 0 ? "" : ` after ${waitMs} ms`;
   return new BalsaError("TIMEOUT", `the lock ${JSON.stringify(name)} is still held by another${waited}`);
 }
 
-async function runHolding(
+async function runWithLock(
   lock: Lock,
   command: readonly string[],
   flags: Flags,
@@ -97,20 +97,20 @@ async function runHolding(
   };
   if (lock.lost.aborted) {
     process.stderr.write(`balsa: ${lostText(lock)}; the command was not started\n`);
-    return lostCode;
+    return lockLostExitCode;
   }
   const child = foreground.start(command, { env });
-  let ending: Promise<void> | undefined;
+  let terminating: Promise<void> | undefined;
   const onLost = (): void => {
     process.stderr.write(`balsa: ${lostText(lock)}; ending the command\n`);
-    ending = child.end(numberFlag(flags, "grace") ?? 0);
+    terminating = child.terminate(numberFlag(flags, "grace") ?? 0);
   };
   lock.lost.addEventListener("abort", onLost, { once: true });
-  const code = await child.ended;
+  const code = await child.exited;
   lock.lost.removeEventListener("abort", onLost);
-  if (ending === undefined) return code;
-  await ending;
-  return lostCode;
+  if (terminating === undefined) return code;
+  await terminating;
+  return lockLostExitCode;
 }
 
 /** Holds the lock until Ctrl-C, for scripts that work alongside this process. */
@@ -123,7 +123,7 @@ async function hold(lock: Lock, flags: Flags, interrupted: AbortSignal): Promise
   await firstOf([lock.lost, interrupted]);
   if (!lock.lost.aborted) return 0;
   process.stderr.write(`balsa: ${lostText(lock)}\n`);
-  return lostCode;
+  return lockLostExitCode;
 }
 
 /** Waits for the first abort. The timer keeps the process alive, which a lock's signals do not. */

@@ -9,9 +9,9 @@ import type { Change } from "../../../client/api/change.ts";
 import { base64Of } from "../../../client/support/base64.ts";
 import { textOf } from "../../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { clientVariables, keyOf, outputOf, rangeOf, textFlag, withLastingClient } from "../io/open-client.ts";
+import { clientVariables, keyOf, outputOf, rangeOf, textFlag, withLongRunningClient } from "../io/open-client.ts";
 import { ChangePrinter, changeJson } from "../io/print-items.ts";
-import { reportSilence } from "../io/silence.ts";
+import { reportOutages } from "../io/silence.ts";
 import { Foreground } from "./foreground.ts";
 
 const retryPauseMsMin = 1_000;
@@ -30,11 +30,11 @@ export async function runWatchCommand(
   if (command.length > 0) requireUsable(flags);
   const foreground = new Foreground();
   const signal = foreground.interrupted;
-  return await withLastingClient(flags, async (client) => {
+  return await withLongRunningClient(flags, async (client) => {
     const since = sinceIn(flags);
     const changes = client.watch(range, { since, previous: flags["prev"] === true, signal });
     const ended = new AbortController();
-    void reportSilence(client, AbortSignal.any([signal, ended.signal]));
+    void reportOutages(client, AbortSignal.any([signal, ended.signal]));
     const printer = new ChangePrinter(outputOf(flags));
     const runner = command.length === 0 ? undefined : new ChangeRunner(command, flags, foreground);
     try {
@@ -69,13 +69,13 @@ class ChangeRunner {
   readonly #flags: Flags;
   readonly #foreground: Foreground;
   /** The id of the last handled change, or the initial `--since`. */
-  #doneId: string | undefined;
+  #lastHandledId: string | undefined;
 
   constructor(command: readonly string[], flags: Flags, foreground: Foreground) {
     this.#command = command;
     this.#flags = flags;
     this.#foreground = foreground;
-    this.#doneId = sinceIn(flags)?.toString();
+    this.#lastHandledId = sinceIn(flags)?.toString();
   }
 
   /** Returns undefined to continue, or the code with which to exit. */
@@ -83,19 +83,19 @@ class ChangeRunner {
     const { interrupted } = this.#foreground;
     const onFailure = textFlag(this.#flags, "onFailure") ?? "stop";
     for (let pauseMs = retryPauseMsMin; ; pauseMs = Math.min(2 * pauseMs, retryPauseMsMax)) {
-      const code = await this.#foreground.start(this.#command, this.#inputOf(change)).ended;
+      const code = await this.#foreground.start(this.#command, this.#inputOf(change)).exited;
       if (code === 0 || (onFailure === "continue" && !interrupted.aborted)) {
-        if (code !== 0) complain(change, code, "continuing with the next change");
-        this.#doneId = change.id;
+        if (code !== 0) printFailure(change, code, "continuing with the next change");
+        this.#lastHandledId = change.id;
         return interrupted.aborted ? 0 : undefined;
       }
-      const resume = `--since ${this.#doneId ?? change.revision - 1} begins with this change`;
+      const resume = `--since ${this.#lastHandledId ?? change.revision - 1} begins with this change`;
       if (onFailure === "retry" && !interrupted.aborted) {
-        complain(change, code, `running it again in ${pauseMs / 1_000} s`);
+        printFailure(change, code, `running it again in ${pauseMs / 1_000} s`);
         await sleep(pauseMs, interrupted);
         if (!interrupted.aborted) continue;
       }
-      complain(change, code, resume);
+      printFailure(change, code, resume);
       return code;
     }
   }
@@ -119,7 +119,7 @@ class ChangeRunner {
   }
 }
 
-function complain({ revision }: Change, code: number, next: string): void {
+function printFailure({ revision }: Change, code: number, next: string): void {
   process.stderr.write(
     `balsa: the command ended with exit code ${code} for the change of revision ${revision}; ${next}\n`,
   );

@@ -10,7 +10,7 @@ import type { Flags } from "../args/resolve.ts";
 import { printFields } from "../backup/backup-print.ts";
 import { makePrivate } from "../backup/backup-stream.ts";
 import { adviceOnPattern } from "../io/advice.ts";
-import { outputOf, tell, withClient } from "../io/open-client.ts";
+import { outputOf, printNotice, withClient } from "../io/open-client.ts";
 import { ItemPrinter } from "../io/print-items.ts";
 import { readImport } from "./import-input.ts";
 import { ImportError } from "./import-line.ts";
@@ -27,7 +27,7 @@ export async function runExport(prefix: string, flags: Flags): Promise<number> {
       count += 1;
       progress.text = `${count} keys so far`;
     }
-    if (count === 0) tell(noKeysMessage(prefix));
+    if (count === 0) printNotice(noKeysMessage(prefix));
     return 0;
   });
 }
@@ -44,40 +44,40 @@ export async function runImport(file: string | undefined, flags: Flags): Promise
   return await withClient(flags, true, async (client, progress) => {
     if (path === undefined) {
       claimStdin("the keys");
-      if (process.stdin.isTTY) tell("reading lines of JSON from stdin until its end (Ctrl-D)");
+      if (process.stdin.isTTY) printNotice("reading lines of JSON from stdin until its end (Ctrl-D)");
       progress.text = "";
     }
     const loader = new KeyLoader(client, { onlyAbsent: false });
     const position = { line: 0 };
-    let leftOut = 0;
+    let skipped = 0;
     try {
       for await (const item of readImport(
         path === undefined ? process.stdin : createReadStream(path),
         position,
-        tell,
+        printNotice,
       )) {
-        if (item.hadLease) leftOut += 1;
+        if (item.hadLease) skipped += 1;
         else await loader.add(item);
         if (path !== undefined) progress.text = `${loader.loaded} keys so far`;
       }
       await loader.flush();
     } catch (cause) {
       if (cause instanceof ImportError) await loader.flush();
-      const why = whyOf(cause);
-      if (position.line > 0) tell(`stopped at line ${position.line}; keys stored before it: ${loader.loaded}`);
-      else if (why === undefined) tell(`stopped; keys stored so far: ${loader.loaded}`);
-      if (why === undefined) throw cause;
-      tell(`${path ?? "stdin"}: ${why}${position.line === 0 ? "; nothing was stored" : ""}`);
+      const reason = inputErrorMessage(cause);
+      if (position.line > 0) printNotice(`stopped at line ${position.line}; keys stored before it: ${loader.loaded}`);
+      else if (reason === undefined) printNotice(`stopped; keys stored so far: ${loader.loaded}`);
+      if (reason === undefined) throw cause;
+      printNotice(`${path ?? "stdin"}: ${reason}${position.line === 0 ? "; nothing was stored" : ""}`);
       return 1;
     }
-    if (leftOut > 0) tell(`keys left out because they had a lease, which nothing would renew: ${leftOut}`);
-    else if (loader.loaded === 0) tell(`${path ?? "stdin"} has no keys`);
+    if (skipped > 0) printNotice(`keys left out because they had a lease, which nothing would renew: ${skipped}`);
+    else if (loader.loaded === 0) printNotice(`${path ?? "stdin"} has no keys`);
     printFields(outputOf(flags), { keys: loader.loaded });
     return 0;
   });
 }
 
-function whyOf(cause: unknown): string | undefined {
+function inputErrorMessage(cause: unknown): string | undefined {
   if (cause instanceof ImportError) return cause.message;
   return isError(cause) && "syscall" in cause ? cause.message : undefined;
 }

@@ -4,7 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import { firstWords } from "../../../storage/backup/format.ts";
+import { magicPrefix } from "../../../storage/backup/format.ts";
 import { itemsOfEnv } from "./import-env.ts";
 import { itemsOfJson, type Warn } from "./import-json.ts";
 import {
@@ -50,7 +50,7 @@ export async function* readImport(
 function formatOf(line: Buffer): "lines" | "whole" | undefined {
   if (line[0] === 0x1f && line[1] === 0x8b) throw new ImportError("it is compressed: unpack it first, with gunzip");
   const text = line.toString().trim();
-  if (text.startsWith(firstWords)) throw new ImportError("it is a backup: use balsa snapshot restore --into");
+  if (text.startsWith(magicPrefix)) throw new ImportError("it is a backup: use balsa snapshot restore --into");
   if (text === "") return undefined;
   try {
     const value: unknown = JSON.parse(text);

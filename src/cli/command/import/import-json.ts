@@ -4,7 +4,7 @@
  * and values.
  */
 
-import { findFault, parseJsonText, placeOf } from "../../../base/json/parse.ts";
+import { findSyntaxError, formatPosition, parseJsonText } from "../../../base/json/parse.ts";
 import { inspectNames } from "../../../base/json/repeated-name.ts";
 import { documentsIn, quoteNumbers } from "../../../base/json/scan.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
@@ -43,14 +43,16 @@ export function itemsOfJson(text: string, warn: Warn): readonly ImportedItem[] {
 }
 
 /** Numbers become strings. */
-function parse(whole: string, { text, at }: { readonly text: string; readonly at: number }): unknown {
+function parse(fullText: string, { text, at }: { readonly text: string; readonly at: number }): unknown {
   if (parseJsonText(text).kind === "fault") {
-    const fault = findFault(text) ?? { at: 0, why: "it cannot be parsed" };
-    throw new ImportError(`not JSON, ${placeOf(whole, at + fault.at)}: ${fault.why}`);
+    const fault = findSyntaxError(text) ?? { at: 0, why: "it cannot be parsed" };
+    throw new ImportError(`not JSON, ${formatPosition(fullText, at + fault.at)}: ${fault.why}`);
   }
   const names = inspectNames(text);
   if (names.kind === "repeated")
-    throw new ImportError(`${placeOf(whole, at + names.at)}: ${JSON.stringify(names.name)} is set twice in one object`);
+    throw new ImportError(
+      `${formatPosition(fullText, at + names.at)}: ${JSON.stringify(names.name)} is set twice in one object`,
+    );
   return JSON.parse(quoteNumbers(text));
 }
 

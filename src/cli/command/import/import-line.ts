@@ -59,21 +59,21 @@ function decodeWide(decoder: Decoder, chunk?: Uint8Array): Uint8Array {
 
 /** Yields lines without their line feeds. The last line may be unterminated. Throws an ImportError. */
 export async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer, void, void> {
-  let begun: Buffer[] = [];
+  let partial: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of inUtf8(chunks)) {
     let rest = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength);
     for (let end = rest.indexOf(lineEnd); end >= 0; end = rest.indexOf(lineEnd)) {
-      yield Buffer.concat([...begun, rest.subarray(0, end)]);
+      yield Buffer.concat([...partial, rest.subarray(0, end)]);
       rest = rest.subarray(end + 1);
-      begun = [];
+      partial = [];
       bytes = 0;
     }
-    begun.push(rest);
+    partial.push(rest);
     bytes += rest.byteLength;
     if (bytes > importBytesMax) throw tooLarge("a line");
   }
-  if (bytes > 0) yield Buffer.concat(begun);
+  if (bytes > 0) yield Buffer.concat(partial);
 }
 
 /** Metadata fields in the output of `balsa export` and `GET /keys`. */

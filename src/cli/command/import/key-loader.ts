@@ -21,7 +21,7 @@ export interface LoadedKey {
 export class KeyLoader {
   readonly #client: BalsaClient;
   readonly #onlyAbsent: boolean;
-  #waiting = new Map<string, PutOperation>();
+  #batch = new Map<string, PutOperation>();
   #bytes = 0;
   /** The number of keys stored so far. */
   loaded = 0;
@@ -36,20 +36,20 @@ export class KeyLoader {
   async add({ key, value, ttlMs }: LoadedKey): Promise<void> {
     const bytes = key.byteLength + value.byteLength;
     const name = Buffer.from(key).toString("latin1");
-    if (this.#waiting.size === keysMax || this.#bytes + bytes > bytesMax || this.#waiting.has(name)) await this.flush();
+    if (this.#batch.size === keysMax || this.#bytes + bytes > bytesMax || this.#batch.has(name)) await this.flush();
     if (bytes > bytesMax) {
       await this.#client.put(key, value, { ttlMs, condition: this.#onlyAbsent ? "absent" : undefined });
       this.loaded += 1;
       return;
     }
-    this.#waiting.set(name, { key, value, ttlMs });
+    this.#batch.set(name, { key, value, ttlMs });
     this.#bytes += bytes;
   }
 
   async flush(): Promise<void> {
-    const puts = [...this.#waiting.values()];
+    const puts = [...this.#batch.values()];
     if (puts.length === 0) return;
-    this.#waiting = new Map();
+    this.#batch = new Map();
     this.#bytes = 0;
     const compares = puts.map(({ key }) => ({ key, target: "version", op: "=", operand: 0 }) as const);
     const { succeeded } = await this.#client.txn({

@@ -30,7 +30,7 @@ function adviceOnConnection({ message }: BalsaError, endpoints: readonly URL[], 
     return "that server does not speak HTTP; use the --http address of a node, not its --raft address";
   }
   if (message.includes("that is not trusted")) return "--tls-ca names the file with that CA: ca.crt";
-  if (["speaks", "certificate of", "a proxy responded"].some((words) => message.includes(words))) return undefined;
+  if (["speaks", "certificate of", "a proxy responded"].some((phrase) => message.includes(phrase))) return undefined;
   if (message.includes("socket hang up") && endpoints.some(({ protocol }) => protocol === "http:"))
     return "if that node takes connections with TLS only, its endpoint begins with https://";
   const portless = endpoints.find(({ port }) => port === "");

@@ -5,7 +5,7 @@
 
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
-import { fileErrorReason, shownPath } from "../../../base/errors/secret.ts";
+import { fileErrorReason, pathForMessage } from "../../../base/errors/secret.ts";
 import { isToken, tokenTextIn } from "../../../base/tls/token-file.ts";
 import type { TlsOptions } from "../../../client/check/client-options.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
@@ -19,7 +19,7 @@ export async function tlsOf(settings: Settings): Promise<TlsOptions | undefined>
   if (cert === undefined && key !== undefined)
     throw new UsageError("--tls-key needs --tls-cert: the certificate of the key");
   if (ca === undefined && cert === undefined) return undefined;
-  const trusted = ca === undefined ? {} : { ca: await authoritiesIn(ca) };
+  const trusted = ca === undefined ? {} : { ca: await readCaCertificates(ca) };
   if (cert === undefined) return trusted;
   const files = { cert: pemSourceOf(cert, "--tls-cert"), key: pemSourceOf(key ?? cert, "--tls-key") };
   const { inspectCredentials } = await import("../../../base/tls/credentials.ts");
@@ -33,7 +33,7 @@ export async function tlsOf(settings: Settings): Promise<TlsOptions | undefined>
   }
 }
 
-async function authoritiesIn(path: string): Promise<string> {
+async function readCaCertificates(path: string): Promise<string> {
   const { readPem } = await import("../../../base/tls/pem.ts");
   const { certificates } = readFrom("--tls-ca", path, readPem);
   if (certificates.length === 0) throw new UsageError(`--tls-ca: ${path} holds no certificate`);
@@ -42,17 +42,18 @@ async function authoritiesIn(path: string): Promise<string> {
 
 /** Precedence: `--token-file`, then `BALSA_TOKEN`, then the file that a variable or the config file names. */
 export function tokenOf(flags: Flags, settings: Settings): { readonly token?: string; readonly path?: string } {
-  const typed = variableValue(process.env[tokenVariable], "string") ?? "";
-  if (flags["tokenFile"] === undefined && typed !== "") return { token: checked(typed, tokenVariable) };
+  const fromEnvironment = variableValue(process.env[tokenVariable], "string") ?? "";
+  if (flags["tokenFile"] === undefined && fromEnvironment !== "")
+    return { token: requireToken(fromEnvironment, tokenVariable) };
   const path = settings.text("token-file");
   if (path === undefined) return {};
-  const token = checked(readFrom("--token-file", path, tokenTextIn), `--token-file: ${path}`);
+  const token = requireToken(readFrom("--token-file", path, tokenTextIn), `--token-file: ${path}`);
   // A stream cannot be read again.
   return isStream(path) ? { token } : { token, path };
 }
 
 /** Errors never include the text, which may contain a secret. */
-function checked(text: string, where: string): string {
+function requireToken(text: string, where: string): string {
   if (text === "") throw new UsageError(`${where} is empty`);
   if (isToken(text)) return text;
   throw new UsageError(`${where} holds more than a token: only what balsa token create prints belongs there`);
@@ -64,6 +65,6 @@ function readFrom<T>(flag: string, path: string, read: (bytes: Buffer) => T): T 
   } catch (cause) {
     const reason = fileErrorReason(cause);
     if (reason === undefined) throw new UsageError(`${flag}: ${path}: ${messageOf(cause)}`);
-    throw new UsageError(`${flag}: ${shownPath(path)}: ${reason}`);
+    throw new UsageError(`${flag}: ${pathForMessage(path)}: ${reason}`);
   }
 }

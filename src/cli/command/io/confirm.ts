@@ -10,7 +10,7 @@ import type { Flags } from "../args/resolve.ts";
 import { wasTypedAtPrompt } from "../args/typed-command.ts";
 
 /** Deleting more keys than this needs confirmation, because the prefix may be a typo. */
-const unaskedKeysMax = 100;
+const unconfirmedKeysMax = 100;
 /** One page. Counting further would take as long as the deletion. */
 const countedKeysMax = 1_000;
 
@@ -39,43 +39,43 @@ export function confirm({ input, output }: Terminal, question: string): Promise<
   return new Promise((resolve) => {
     // The terminal itself edits the line, and turns Ctrl-C into a signal.
     const lines = createInterface({ input, output, terminal: false });
-    let answered = false;
+    let hasReply = false;
     lines.once("close", () => {
-      if (!answered) output.write("\n");
+      if (!hasReply) output.write("\n");
       resolve(false);
     });
-    lines.question(`${question} [y/N] `, (answer) => {
-      answered = true;
-      resolve(/^\s*y(es)?\s*$/i.test(answer));
+    lines.question(`${question} [y/N] `, (reply) => {
+      hasReply = true;
+      resolve(/^\s*y(es)?\s*$/i.test(reply));
       lines.close();
     });
   });
 }
 
 /** Asks before deleting the entire store, or more than `unconfirmedKeysMax` keys. Returns false if declined. */
-export async function mayDelete(client: BalsaClient, prefix: string, flags: Flags): Promise<boolean> {
+export async function confirmDelete(client: BalsaClient, prefix: string, flags: Flags): Promise<boolean> {
   const terminal = promptOf(flags);
   if (terminal === undefined) return true;
   const { items, cursor } = await client.keysPage({ prefix }, { limit: countedKeysMax });
-  if (items.length === 0 || (prefix !== "" && items.length <= unaskedKeysMax)) return true;
+  if (items.length === 0 || (prefix !== "" && items.length <= unconfirmedKeysMax)) return true;
   const count = `${cursor === undefined ? "" : "more than "}${items.length} ${items.length === 1 ? "key" : "keys"}`;
   const what = prefix === "" ? `the whole store: ${count}` : `${count} that begin with ${JSON.stringify(prefix)}`;
-  return accepted(await confirm(terminal, `This deletes ${what}. Go on?`));
+  return reportIfDeclined(await confirm(terminal, `This deletes ${what}. Go on?`));
 }
 
 /** Asks the question at a prompt, and returns true in a script. Returns false if declined. */
-export async function mayGoOn(question: string, flags: Flags): Promise<boolean> {
+export async function confirmAtPrompt(question: string, flags: Flags): Promise<boolean> {
   const terminal = promptOf(flags);
-  return terminal === undefined || accepted(await confirm(terminal, question));
+  return terminal === undefined || reportIfDeclined(await confirm(terminal, question));
 }
 
 /** Whether deleting these keys needs confirmation. */
-export function isMany(keys: readonly unknown[]): boolean {
-  return keys.length > unaskedKeysMax;
+export function needsConfirmation(keys: readonly unknown[]): boolean {
+  return keys.length > unconfirmedKeysMax;
 }
 
 /** Reports a declined question on stderr, and returns `confirmed`. */
-export function accepted(confirmed: boolean): boolean {
+export function reportIfDeclined(confirmed: boolean): boolean {
   if (!confirmed) process.stderr.write("balsa: nothing was changed (--yes goes on without this question)\n");
   return confirmed;
 }

@@ -35,17 +35,17 @@ export class LogPrinter {
 
   /** Bound, so that it can be passed as a callback. */
   readonly print = (line: LogLine): void => {
-    if (levels.indexOf(line.level) >= levels.indexOf(this.#level)) this.#put(line);
+    if (levels.indexOf(line.level) >= levels.indexOf(this.#level)) this.#emit(line);
   };
 
   /** Switches between `debug` and the initial level. The switch is logged at any level. */
   toggleDebug(nodeFields: LogLine["fields"] = {}): void {
     this.#level = this.#level === "debug" ? this.#style.level : "debug";
     const message = `lines of level ${this.#level} and above are written from now on`;
-    this.#put({ level: "info", actor: "main", message, fields: { ...nodeFields, logLevel: this.#level } });
+    this.#emit({ level: "info", actor: "main", message, fields: { ...nodeFields, logLevel: this.#level } });
   }
 
-  #put(line: LogLine): void {
+  #emit(line: LogLine): void {
     const render = this.#style.format === "json" ? renderJson : renderPretty;
     this.#write(`${render(line, this.#style.node, new Date())}\n`);
   }
@@ -64,7 +64,7 @@ function renderPretty(line: LogLine, node: string, time: Date): string {
   const clock = time.toISOString().slice(11, 23);
   const fields = Object.entries(line.fields).map(([name, value]) => ` ${name}=${prettyValue(value)}`);
   const text = `${line.level.padEnd(5)} ${node} ${line.actor.padEnd(7)} ${line.message}${fields.join("")}`;
-  return `${clock} ${visible(text)}`;
+  return `${clock} ${escapeControls(text)}`;
 }
 
 function prettyValue(value: LogLine["fields"][string]): string {
@@ -72,7 +72,7 @@ function prettyValue(value: LogLine["fields"][string]): string {
 }
 
 /** A line may contain untrusted input, which must not break the line or send escape sequences to the terminal. */
-function visible(text: string): string {
+function escapeControls(text: string): string {
   return text.replace(/[\p{Cc}\u2028\u2029]/gu, (character) => {
     return `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`;
   });

@@ -12,7 +12,7 @@ import type { KeyRange, ReadLevel } from "../../../client/call/range.ts";
 import { withoutCall } from "../../../client/support/refusal.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import type { Transport } from "../../../client/transport/transport.ts";
-import { type LocalDoor, makeOwnClient } from "../../../cluster/host/local-access.ts";
+import { type LocalEndpoint, makeLocalClient } from "../../../cluster/host/local-access.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import { readSettings } from "../args/config-file.ts";
@@ -32,14 +32,14 @@ export async function withClient(
   flags: Flags,
   writes: boolean,
   work: (client: BalsaClient, progress: Progress) => Promise<number>,
-  door?: LocalDoor,
+  localEndpoint?: LocalEndpoint,
 ): Promise<number> {
-  const client = await openClient(flags, 2, door);
+  const client = await openClient(flags, 2, localEndpoint);
   const waiting = `waiting for a response from ${client.endpoints.map(({ host }) => host).join(", ")}`;
   const progress = { text: waiting };
   return await withProgress(
     () => progress.text,
-    () => use(flags, client, writes, () => work(client, progress)),
+    () => runAndClose(flags, client, writes, () => work(client, progress)),
   );
 }
 
@@ -49,11 +49,14 @@ export interface Progress {
 }
 
 /** For commands that run until interrupted. Each call tries the endpoints until its timeout. */
-export async function withLastingClient(flags: Flags, work: (client: BalsaClient) => Promise<number>): Promise<number> {
-  return await use(flags, await openClient(flags, Number.POSITIVE_INFINITY), false, work);
+export async function withLongRunningClient(
+  flags: Flags,
+  work: (client: BalsaClient) => Promise<number>,
+): Promise<number> {
+  return await runAndClose(flags, await openClient(flags, Number.POSITIVE_INFINITY), false, work);
 }
 
-async function use(
+async function runAndClose(
   flags: Flags,
   client: BalsaClient,
   writes: boolean,
@@ -63,8 +66,8 @@ async function use(
     return await work(client);
   } catch (cause) {
     if (!(cause instanceof BalsaError)) throw cause;
-    complain(cause, writes);
-    advise(cause, client, flags);
+    printError(cause, writes);
+    printAdvice(cause, client, flags);
     return 1;
   } finally {
     client.close();
@@ -75,13 +78,14 @@ async function use(
  * `roundsMax` limits a call's passes over the endpoints, so an interactive command fails quickly if none responds.
  * `localEndpoint` is a node on this machine that replaces the endpoints.
  */
-export async function openClient(flags: Flags, roundsMax = 2, door?: LocalDoor): Promise<BalsaClient> {
+export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: LocalEndpoint): Promise<BalsaClient> {
   const settings = readSettings(clientSettings, flags);
   const [endpoints, timeoutMs] = [settings.list("endpoints"), settings.count("timeout-ms")];
   if (timeoutMs < 1 || timeoutMs > timeoutMsMax) {
     throw new UsageError(`--timeout-ms: ${timeoutMs} is not between 1 and ${timeoutMsMax}`);
   }
-  if (door !== undefined) return makeOwnClient({ endpoints: [door.url], token: door.token, timeoutMs, roundsMax });
+  if (localEndpoint !== undefined)
+    return makeLocalClient({ endpoints: [localEndpoint.url], token: localEndpoint.token, timeoutMs, roundsMax });
   const tls = await tlsOf(settings);
   const { token, path } = tokenOf(flags, settings);
   const transport: Transport = new NodeTransport({}, tls);
@@ -96,9 +100,9 @@ export async function openClient(flags: Flags, roundsMax = 2, door?: LocalDoor):
 /** The environment for a child command, so that `balsa` in it uses the same cluster and credentials. */
 export function clientVariables(flags: Flags): Readonly<Record<string, string>> {
   const settings = readSettings(clientSettings, flags);
-  const variables = settings.chosen().flatMap(([name, value]) => {
-    const isTyped = flags[flagAttribute({ name })] !== undefined && name !== "timeout-ms";
-    return isTyped ? [[variableOf({ name }), String(value)]] : [];
+  const variables = settings.entries().flatMap(([name, value]) => {
+    const isFromFlag = flags[flagAttribute({ name })] !== undefined && name !== "timeout-ms";
+    return isFromFlag ? [[variableOf({ name }), String(value)]] : [];
   });
   const tokenFile = settings.text("token-file");
   // A stream is already consumed, so the child gets the token itself.
@@ -115,19 +119,19 @@ export function outputOf(flags: Flags): OutputFormat {
   return output === "table" || output === "json" ? output : "simple";
 }
 
-export function complain(error: BalsaError, writes: boolean): 1 {
+export function printError(error: BalsaError, writes: boolean): 1 {
   const outcome = writes ? ` (outcome: ${error.outcome})` : "";
   process.stderr.write(`balsa: ${error.code}: ${withoutCall(error)}${outcome}\n`);
   return 1;
 }
 
 /** Prints a hint for the error, if there is one. */
-export function advise(error: BalsaError, client: BalsaClient, flags: Flags): void {
-  tell(adviceOn(error, client.endpoints, flags));
+export function printAdvice(error: BalsaError, client: BalsaClient, flags: Flags): void {
+  printNotice(adviceOn(error, client.endpoints, flags));
 }
 
 /** Writes a line to stderr. Does nothing for undefined. */
-export function tell(line: string | undefined): void {
+export function printNotice(line: string | undefined): void {
   if (line !== undefined) process.stderr.write(`balsa: ${line}\n`);
 }
 
@@ -143,12 +147,12 @@ export function numberFlag(flags: Flags, name: string): number | undefined {
 
 /** Aborts on Ctrl-C or SIGTERM. A second signal exits the process at once, as if it were not caught. */
 export function untilInterrupted(): AbortSignal {
-  const ending = new AbortController();
+  const cancellation = new AbortController();
   onStopSignal({
-    stop: (signal) => ending.abort(signal),
+    stop: (signal) => cancellation.abort(signal),
     stopAtOnce: (signal) => process.exit(128 + constants.signals[signal]),
   });
-  return ending.signal;
+  return cancellation.signal;
 }
 
 /** Reads stdin to its end. Hides the progress text meanwhile, because the user may be typing. */
@@ -163,8 +167,8 @@ export async function readStdin(what: string, progress: Progress): Promise<Uint8
 }
 
 export function levelOf(flags: Flags): ReadLevel {
-  const given = textFlag(flags, "level");
-  return given === "lease" || given === "stale" ? given : "linearizable";
+  const level = textFlag(flags, "level");
+  return level === "lease" || level === "stale" ? level : "linearizable";
 }
 
 export function keyOf(args: readonly string[]): string {

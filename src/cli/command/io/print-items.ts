@@ -67,7 +67,7 @@ export function changeJson(change: Change): JsonObject {
  */
 export class ChangePrinter {
   readonly #output: OutputFormat;
-  #headed = false;
+  #hasPrintedHeader = false;
 
   constructor(output: OutputFormat) {
     this.#output = output;
@@ -79,8 +79,8 @@ export class ChangePrinter {
     const value = kind === "put" ? [change.item.value] : [];
     if (this.#output === "json") return await writeStdout(`${JSON.stringify(changeJson(change))}\n`);
     if (this.#output === "table") {
-      if (!this.#headed) print("revision\tkind\tkey\tvalue");
-      this.#headed = true;
+      if (!this.#hasPrintedHeader) print("revision\tkind\tkey\tvalue");
+      this.#hasPrintedHeader = true;
       return await writeStdout(`${[revision, kind, ...[key, ...value].map(cellOfBytes)].join("\t")}\n`);
     }
     const before = previous === undefined ? [] : [previous.key, previous.value];
@@ -92,9 +92,9 @@ export class ChangePrinter {
  * `simple` prints the branch that was taken, then each operation's result as a line of JSON. `json` prints the
  * response.
  */
-export function printTransaction(output: OutputFormat, answer: JsonObject): void {
-  if (output === "json") return printJson(answer);
-  const { succeeded, results } = answer;
+export function printTransaction(output: OutputFormat, response: JsonObject): void {
+  if (output === "json") return printJson(response);
+  const { succeeded, results } = response;
   const taken = succeeded === true ? "SUCCESS" : "FAILURE";
   const list: readonly unknown[] = Array.isArray(results) ? results : [];
   if (output === "simple") print(taken);
@@ -119,7 +119,7 @@ export function printGranted(output: OutputFormat, { id, ttlMs }: GrantedLease):
   else printTable(["id", "ttlMs"], [[id, String(ttlMs)]]);
 }
 
-export function printKept(output: OutputFormat, { id, ttlMs }: GrantedLease): void {
+export function printRenewed(output: OutputFormat, { id, ttlMs }: GrantedLease): void {
   if (output === "json") printJson({ id, ttlMs });
   else print(`lease ${id} lives for ${ttlMs} ms`);
 }

@@ -45,12 +45,12 @@ export function printDeleted(output: OutputFormat, key: string, result: DeleteRe
 const statusColumns = ["id", "role", "term", "leader", "commitIndex", "appliedIndex", "revision", "version"] as const;
 
 /** Prints one line per node. `json` prints an array of the responses, each with its endpoint. */
-export function printStatus(output: OutputFormat, answers: readonly NodeStatus[]): void {
+export function printStatus(output: OutputFormat, responses: readonly NodeStatus[]): void {
   if (output === "json") {
-    printJson(answers.map(({ endpoint, status }) => ({ endpoint: baseOf(endpoint), ...status })));
+    printJson(responses.map(({ endpoint, status }) => ({ endpoint: baseOf(endpoint), ...status })));
     return;
   }
-  const rows = answers.map(({ endpoint, status }) => [
+  const rows = responses.map(({ endpoint, status }) => [
     baseOf(endpoint),
     ...statusColumns.map((column) => cellOf(column, status[column])),
   ]);
@@ -98,10 +98,10 @@ export function printMember(output: OutputFormat, member: Member): void {
 }
 
 /** Confirms an operation. `table` and `json` also print its subject. */
-export function printDone(output: OutputFormat, what: Readonly<Record<string, string>>): void {
+export function printDone(output: OutputFormat, subject: Readonly<Record<string, string>>): void {
   if (output === "simple") print("OK");
-  else if (output === "json") printJson(what);
-  else printTable(Object.keys(what), [Object.values(what)]);
+  else if (output === "json") printJson(subject);
+  else printTable(Object.keys(subject), [Object.values(subject)]);
 }
 
 function cellOf(column: (typeof statusColumns)[number], value: unknown): string {
@@ -114,7 +114,7 @@ function cellOf(column: (typeof statusColumns)[number], value: unknown): string 
 
 /** Pads each column to its widest cell. Control characters are escaped, so a value cannot forge rows. */
 export function printTable(head: readonly string[], rows: readonly (readonly string[])[]): void {
-  const lines = [head, ...rows].map((row) => row.map(visible));
+  const lines = [head, ...rows].map((row) => row.map(escapeControls));
   const widths = head.map((_, column) => Math.max(...lines.map((line) => line[column]?.length ?? 0)));
   const rule = widths.map((width) => "-".repeat(width));
   for (const line of [lines[0] ?? [], rule, ...lines.slice(1)]) {
@@ -127,13 +127,13 @@ export function printTable(head: readonly string[], rows: readonly (readonly str
   }
 }
 
-function visible(cell: string): string {
+function escapeControls(cell: string): string {
   return cell.replace(/\p{Cc}/gu, (character) => JSON.stringify(character).slice(1, -1));
 }
 
 /** Formats any bytes as a single line. */
 export function cellOfBytes(bytes: Uint8Array): string {
-  return visible(isUtf8(bytes) ? textOf(bytes) : `base64:${base64Of(bytes)}`);
+  return escapeControls(isUtf8(bytes) ? textOf(bytes) : `base64:${base64Of(bytes)}`);
 }
 
 export function printJson(value: unknown): void {

@@ -77,7 +77,7 @@ async function launchOrExplain(options: LaunchOptions): Promise<number> {
     return await launch(options);
   } catch (cause) {
     if (!(cause instanceof StartError)) throw cause;
-    options.log.say("error", cause.message);
+    options.log.write("error", cause.message);
     return 1;
   }
 }

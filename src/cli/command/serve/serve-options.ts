@@ -9,7 +9,7 @@ import { isNodeId } from "../../../base/address/node-id.ts";
 import { originUrl } from "../../../base/cache/group-rules.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import { baseOf, hasCredentials } from "../../../client/transport/endpoints.ts";
-import { isClosedTo } from "../../../cluster/options/addresses.ts";
+import { securedPorts } from "../../../cluster/options/addresses.ts";
 import { nodeLimits } from "../../../cluster/options/defaults.ts";
 import { type Begin, backupEveryMsMin, type LogLine, type NodeOptions } from "../../../cluster/options/options.ts";
 import { tokenModes } from "../../../cluster/options/token-mode.ts";
@@ -26,15 +26,15 @@ export function nodeOptionsOf(settings: Settings, log: (line: LogLine) => void):
   const insecure = settings.switch("insecure");
   const tls = tlsOptionsOf(settings, (message) => log({ level: "warn", actor: "main", message, fields: {} }));
   const tokens = tokenModes.find((mode) => mode === settings.text("tokens")) ?? "off";
-  const isClosed = isClosedTo({ ...tls, tokens });
+  const isSecured = securedPorts({ ...tls, tokens });
   const advertiseHttp = addressOf(settings, "advertise-http");
   const advertiseRaft = addressOf(settings, "advertise-raft");
-  const http = listenAddressOf(settings, "http", insecure || isClosed.http);
-  const raft = listenAddressOf(settings, "raft", insecure || isClosed.raft);
-  requireApart("--http and --raft", http, raft);
+  const http = listenAddressOf(settings, "http", insecure || isSecured.http);
+  const raft = listenAddressOf(settings, "raft", insecure || isSecured.raft);
+  requireDistinct("--http and --raft", http, raft);
   requireReachable("http", http, advertiseHttp);
   requireReachable("raft", raft, advertiseRaft);
-  requireApart("--advertise-http and --advertise-raft", advertiseHttp ?? http, advertiseRaft ?? raft);
+  requireDistinct("--advertise-http and --advertise-raft", advertiseHttp ?? http, advertiseRaft ?? raft);
   return {
     id,
     http,
@@ -87,11 +87,11 @@ function addressOf(settings: Settings, name: string): string | undefined {
 }
 
 /** `allowsNonLoopback` permits an address outside loopback. */
-function listenAddressOf(settings: Settings, name: "http" | "raft", isAllowed: boolean): string {
+function listenAddressOf(settings: Settings, name: "http" | "raft", allowsNonLoopback: boolean): string {
   const text = addressOf(settings, name);
   const address = text === undefined ? null : parseAddress(text);
   if (text === undefined || address === null) throw new UsageError(`--${name} is required`);
-  if (isAllowed || isLoopback(address.host)) return text;
+  if (allowsNonLoopback || isLoopback(address.host)) return text;
   const needed = name === "http" ? "--tls-cert and --tokens required" : "--peer-tls-cert";
   throw new UsageError(
     `--${name} ${text} is outside loopback, where it needs ${needed}; ` +
@@ -101,8 +101,8 @@ function listenAddressOf(settings: Settings, name: "http" | "raft", isAllowed: b
 
 /** The advertised address must be dialable, so it cannot be a wildcard. */
 function requireReachable(name: "http" | "raft", listen: string, advertised: string | undefined): void {
-  const told = parseAddress(advertised ?? listen);
-  if (told === null || !isUnspecified(told.host)) return;
+  const address = parseAddress(advertised ?? listen);
+  if (address === null || !isUnspecified(address.host)) return;
   const where = advertised === undefined ? `--${name} ${listen}` : `--advertise-${name} ${advertised}`;
   throw new UsageError(
     `${where} stands for every address of this machine, so others cannot connect to it; ` +
@@ -111,7 +111,7 @@ function requireReachable(name: "http" | "raft", listen: string, advertised: str
 }
 
 /** Port 0 never conflicts, because each listener gets its own free port. */
-function requireApart(flags: string, a: string, b: string): void {
+function requireDistinct(flags: string, a: string, b: string): void {
   const [one, other] = [parseAddress(a), parseAddress(b)];
   if (one === null || other === null || one.port === 0) return;
   if (one.host === other.host && one.port === other.port) throw new UsageError(`${flags} are the same address, ${a}`);
@@ -174,8 +174,8 @@ function backupsOf(settings: Settings): Pick<NodeOptions, "backups"> {
   return { backups: { directory, everyMs, keep, ...(settings.switch("backup-tokens") ? { tokens: true } : {}) } };
 }
 
-function countWithin(settings: Settings, name: string, least: number, most: number): number {
+function countWithin(settings: Settings, name: string, min: number, max: number): number {
   const count = settings.count(name);
-  if (count >= least && count <= most) return count;
-  throw new UsageError(`--${name}: ${count} is not between ${least} and ${most}`);
+  if (count >= min && count <= max) return count;
+  throw new UsageError(`--${name}: ${count} is not between ${min} and ${max}`);
 }

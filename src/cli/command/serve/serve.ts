@@ -9,9 +9,9 @@ import { dirname, resolve } from "node:path";
 import { parseAddress } from "../../../base/address/address.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../../base/errors/caught.ts";
-import { isForWantOfSpace, spaceIn } from "../../../cluster/heal/full-disk.ts";
-import { isLoss, LostFounderError, refusalIn } from "../../../cluster/host/end-cause.ts";
-import { standingFields } from "../../../cluster/host/standing.ts";
+import { isOutOfSpace, waitForSpace } from "../../../cluster/heal/full-disk.ts";
+import { isLoss, LostBootstrapNodeError, operatorErrorIn } from "../../../cluster/host/end-cause.ts";
+import { statusLogFields } from "../../../cluster/host/standing.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { endIfHungUp, onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import type { BalsaNode, LogLine, NodeOptions } from "../../../cluster/options/options.ts";
@@ -30,7 +30,7 @@ import { nodeOptionsOf } from "./serve-options.ts";
 const closeMsMax = 9_100;
 const threadsMsMax = 400;
 /** The wait for threads after a second signal. They need milliseconds, or more on a busy machine. */
-const threadsAtOnceMsMax = 2_000;
+const forcedExitMsMax = 2_000;
 
 /** Never returns: it exits the process, which closes any remaining threads and sockets. */
 export async function serve(flags: Flags): Promise<never> {
@@ -39,49 +39,49 @@ export async function serve(flags: Flags): Promise<never> {
   const { token: nodeToken, path: tokenFile } = tokenOf(flags, settings);
   const options = { ...nodeOptionsOf(settings, printer.print), ...(nodeToken === undefined ? {} : { nodeToken }) };
   let started: BalsaNode | null = null;
-  const nodeFields = (): LogLine["fields"] => (started === null ? {} : standingFields(started.standing));
+  const nodeFields = (): LogLine["fields"] => (started === null ? {} : statusLogFields(started.standing));
   process.on("SIGUSR2", () => printer.toggleDebug(nodeFields()));
   // Loads the node's code while the directory and the ports are checked.
   const module = import("../../../cluster/start-node.ts");
   module.catch(() => undefined);
-  const say = sayingOf(options, nodeFields);
+  const logMessage = loggerOf(options, nodeFields);
   // Loaded now, because a disk that hangs later could not supply the module.
-  const ends = import("../../../cluster/host/process.ts");
-  const end: End = async (code, withinMs = threadsMsMax) => (await ends).endProcess(code, withinMs);
-  const stop = onStopRequest(say, end);
-  const ending = new AbortController();
-  void stop.requested.then((why) => ending.abort(new Error(why)));
+  const exitModule = import("../../../cluster/host/process.ts");
+  const exit: Exit = async (code, withinMs = threadsMsMax) => (await exitModule).endProcess(code, withinMs);
+  const stop = onStopRequest(logMessage, exit);
+  const cancellation = new AbortController();
+  void stop.requested.then((reason) => cancellation.abort(new Error(reason)));
   const { begin, id } = options;
   for (;;) {
     const node = await withProgress(
       () => (begin.kind === "join" ? `joining the cluster at ${begin.url}` : `starting ${id}`),
-      () => start({ ...options, signal: ending.signal }, tokenFile, module),
+      () => start({ ...options, signal: cancellation.signal }, tokenFile, module),
     ).catch(async (cause: unknown) => {
-      if (ending.signal.aborted) {
-        say("info", `ended while it started: ${messageOf(cause)}`);
-        return await end(0);
+      if (cancellation.signal.aborted) {
+        logMessage("info", `ended while it started: ${messageOf(cause)}`);
+        return await exit(0);
       }
-      if (!isForWantOfSpace(cause)) throw cause;
-      say("error", `the node could not start, because its disk is full: ${messageOf(cause)}`);
+      if (!isOutOfSpace(cause)) throw cause;
+      logMessage("error", `the node could not start, because its disk is full: ${messageOf(cause)}`);
       return null;
     });
     if (node !== null) {
       if (started === null)
-        obeyParent((actor, milliseconds) => void started?.stall(actor, milliseconds), stop.request, say);
+        listenToParent((actor, milliseconds) => void started?.stall(actor, milliseconds), stop.request, logMessage);
       started = node;
-      tellStart(settings, options, say);
+      logStart(settings, options, logMessage);
       void withProgress(
         () => "waiting until this node has caught up with a leader",
         () => Promise.race([node.ready(), node.closed]).catch(() => undefined),
       );
-      const code = await outcomeOf(node, stop.requested, say);
+      const code = await outcomeOf(node, stop.requested, logMessage);
       if (code === "lost") continue;
       if (code !== "full") {
         endIfHungUp();
-        return await end(code);
+        return await exit(code);
       }
     }
-    await spaceIn(options.data, ending.signal, (message) => say("error", message));
+    await waitForSpace(options.data, cancellation.signal, (message) => logMessage("error", message));
   }
 }
 
@@ -91,29 +91,31 @@ async function start(
   tokenFile: string | undefined,
   module: Promise<{ readonly startNodeOfFlags: typeof StartNode }>,
 ): Promise<BalsaNode> {
-  const made = requireWritable(options.data);
+  const created = requireWritable(options.data);
   try {
     await Promise.all([requireFree("--http", options.http), requireFree("--raft", options.raft)]);
     const { startNodeOfFlags } = await module;
     return await startNodeOfFlags(options, tokenFile);
   } catch (cause) {
-    removeEmpty(made);
+    removeEmpty(created);
     throw startErrorOf(cause, options);
   }
 }
 
 /** Logs a line from the main thread. */
-type Say = (level: LogLevel, message: string, fields?: LogLine["fields"]) => void;
+type Logger = (level: LogLevel, message: string, fields?: LogLine["fields"]) => void;
 
-function sayingOf({ log }: NodeOptions, nodeFields: () => LogLine["fields"]): Say {
+function loggerOf({ log }: NodeOptions, nodeFields: () => LogLine["fields"]): Logger {
   return (level, message, fields = {}) =>
     log({ level, actor: "main", message, fields: { ...nodeFields(), ...fields } });
 }
 
 /** Logs the node's addresses and directory, and each setting at level `debug`. */
-function tellStart(settings: Settings, { id, data, http, raft }: NodeOptions, say: Say): void {
-  say("info", `node ${id} has started: clients at ${http}, nodes at ${raft}, data in ${data}`, { pid: process.pid });
-  for (const [name, value] of settings.chosen()) say("debug", `setting ${name} is ${String(value)}`);
+function logStart(settings: Settings, { id, data, http, raft }: NodeOptions, logMessage: Logger): void {
+  logMessage("info", `node ${id} has started: clients at ${http}, nodes at ${raft}, data in ${data}`, {
+    pid: process.pid,
+  });
+  for (const [name, value] of settings.entries()) logMessage("debug", `setting ${name} is ${String(value)}`);
 }
 
 function logStyleOf(settings: Settings): LogStyle {
@@ -126,91 +128,101 @@ function logStyleOf(settings: Settings): LogStyle {
 }
 
 /** Why a node must restart: its disk was full, or it has lost data. */
-type Again = "full" | "lost";
+type RestartReason = "full" | "lost";
 
 /**
  * Prints `ready` once the node is ready, then waits for a signal or for the node to stop. Returns the exit code or a
  * reason to restart.
  */
-async function outcomeOf(node: BalsaNode, stopRequested: Promise<string>, say: Say): Promise<number | Again> {
+async function outcomeOf(
+  node: BalsaNode,
+  stopRequested: Promise<string>,
+  logMessage: Logger,
+): Promise<number | RestartReason> {
   const failed = (message: string): number => {
-    say("error", message);
+    logMessage("error", message);
     return 1;
   };
   const ended = node.closed.then(
     () => 0,
     (cause: unknown) => {
-      if (isForWantOfSpace(cause)) {
-        say(
+      if (isOutOfSpace(cause)) {
+        logMessage(
           "error",
           `the node ended, because its disk is full, and starts again once there is space: ${messageOf(cause)}`,
         );
         return "full";
       }
       if (isLoss(cause)) {
-        say("error", `the node ended, because it has lost data, and starts again to be resynced: ${messageOf(cause)}`);
+        logMessage(
+          "error",
+          `the node ended, because it has lost data, and starts again to be resynced: ${messageOf(cause)}`,
+        );
         return "lost";
       }
-      if (cause instanceof LostFounderError) {
-        say("error", `the node ended, because its directory was lost, and starts again to join: ${messageOf(cause)}`);
+      if (cause instanceof LostBootstrapNodeError) {
+        logMessage(
+          "error",
+          `the node ended, because its directory was lost, and starts again to join: ${messageOf(cause)}`,
+        );
         return "lost";
       }
-      return failed(refusalIn(cause) ?? `the node ended unexpectedly: ${messageOf(cause)}`);
+      return failed(operatorErrorIn(cause) ?? `the node ended unexpectedly: ${messageOf(cause)}`);
     },
   );
   const ready = node.ready().then(
     () => {
       process.stdout.write(`ready id=${node.id} http=${node.httpUrl} raft=${node.raftAddr}\n`);
-      say("info", "ready");
+      logMessage("info", "ready");
     },
     () => undefined, // The node stopped first. `closed` reports the cause.
   );
-  const asked = stopRequested.then((why) => ({ why }));
-  const end = await Promise.race([ended, asked]);
-  if (typeof end !== "object") return end;
-  const { why } = end;
+  const stopping = stopRequested.then((reason) => ({ why: reason }));
+  const outcome = await Promise.race([ended, stopping]);
+  if (typeof outcome !== "object") return outcome;
+  const { why: reason } = outcome;
   void ready;
-  say("info", `${why}: handing over leadership, finishing requests in flight, then closing`);
+  logMessage("info", `${reason}: handing over leadership, finishing requests in flight, then closing`);
   return await node.close().then(
     () => {
-      say("info", "closed in order");
+      logMessage("info", "closed in order");
       return ended;
     },
     (cause: unknown) => failed(`could not close in order: ${messageOf(cause)}`),
   );
 }
 
-interface StopSwitch {
+interface StopRequest {
   /** Resolves with the name of the signal or event that requested the stop. */
   readonly requested: Promise<string>;
-  readonly request: (why: string) => void;
+  readonly request: (reason: string) => void;
 }
 
 /** Exits the process. */
-type End = (code: number, threadsMsMax?: number) => Promise<never>;
+type Exit = (code: number, threadsMsMax?: number) => Promise<never>;
 
 /** The first signal starts a graceful shutdown with a deadline. A second one exits at once. */
-function onStopRequest(say: Say, end: End): StopSwitch {
-  let request: (why: string) => void = () => undefined;
+function onStopRequest(logMessage: Logger, exit: Exit): StopRequest {
+  let request: (reason: string) => void = () => undefined;
   const requested = new Promise<string>((resolve) => {
     request = resolve;
   });
-  let isEnding = false;
+  let isExiting = false;
   onStopSignal({
     stop: request,
     stopAtOnce: (signal) => {
-      if (isEnding) return;
-      isEnding = true;
-      say("error", `second ${signal}: ending at once`);
-      void end(1, threadsAtOnceMsMax);
+      if (isExiting) return;
+      isExiting = true;
+      logMessage("error", `second ${signal}: ending at once`);
+      void exit(1, forcedExitMsMax);
     },
   });
-  void requested.then((why) => {
-    const endLate = (): void => {
-      say("error", `not closed ${closeMsMax} ms after ${why}; ending as it is`);
-      void end(1);
+  void requested.then((reason) => {
+    const exitOnTimeout = (): void => {
+      logMessage("error", `not closed ${closeMsMax} ms after ${reason}; ending as it is`);
+      void exit(1);
     };
-    setTimeout(endLate, closeMsMax).unref();
+    setTimeout(exitOnTimeout, closeMsMax).unref();
   });
   return { requested, request };
 }
@@ -219,10 +231,10 @@ function onStopRequest(say: Say, end: End): StopSwitch {
  * Handles a parent process's IPC channel, if the environment enables it. `BALSA_PARENT=ipc` stops the node when its
  * parent exits. `BALSA_FAULTS=ipc` lets tests stall an actor. Neither is reachable over the network.
  */
-function obeyParent(
-  stallActor: (...how: Parameters<BalsaNode["stall"]>) => void,
-  requestStop: (why: string) => void,
-  say: Say,
+function listenToParent(
+  stallActor: (...args: Parameters<BalsaNode["stall"]>) => void,
+  requestStop: (reason: string) => void,
+  logMessage: Logger,
 ): void {
   if (process.send === undefined) return;
   if (process.env["BALSA_PARENT"] === "ipc")
@@ -230,7 +242,7 @@ function obeyParent(
   if (process.env["BALSA_FAULTS"] !== "ipc") return;
   process.on("message", (message: unknown) => {
     const stall = parseStall(message);
-    if (stall === undefined) say("error", `unknown fault ${JSON.stringify(message)}`);
+    if (stall === undefined) logMessage("error", `unknown fault ${JSON.stringify(message)}`);
     else stallActor(stall.actor, stall.milliseconds);
   });
 }
@@ -253,24 +265,24 @@ function isStallable(actor: unknown): actor is Stall["actor"] {
 
 /** Returns the directories that it created, outermost first. */
 function requireWritable(directory: NodeOptions["data"]): readonly string[] {
-  const made: string[] = [];
+  const created: string[] = [];
   try {
-    makeDirectory(resolve(directory), made);
+    makeDirectory(resolve(directory), created);
     if (!statSync(directory).isDirectory()) throw new Error("it is no directory");
     accessSync(directory, constants.R_OK | constants.W_OK | constants.X_OK);
-    return made;
+    return created;
   } catch (cause) {
-    removeEmpty(made);
+    removeEmpty(created);
     throw new StartError(`--data ${directory} cannot be written: ${messageOf(cause)}`, { cause });
   }
 }
 
 /** Creates one level at a time. Node's recursive `mkdir` loops forever if a level cannot be created, as below /proc. */
-function makeDirectory(path: string, made: string[]): void {
+function makeDirectory(path: string, created: string[]): void {
   if (existsSync(path)) return;
-  makeDirectory(dirname(path), made);
+  makeDirectory(dirname(path), created);
   mkdirSync(path);
-  made.push(path);
+  created.push(path);
 }
 
 /** Removes directories from the innermost outwards, while they are empty. */
@@ -284,7 +296,7 @@ function removeEmpty(directories: readonly string[]): void {
   }
 }
 
-const whyNotFree: Readonly<Record<string, string>> = {
+const listenErrorTexts: Readonly<Record<string, string>> = {
   EADDRINUSE: "is in use: another process listens there",
   EADDRNOTAVAIL: "is no address of this machine: listen on one that is, and tell others another with --advertise-…",
   EACCES: "is not allowed: ports below 1024 need privileges that this user lacks",
@@ -301,8 +313,8 @@ async function requireFree(flag: string, text: string): Promise<void> {
   const probe = createServer();
   await new Promise<void>((done, reject) => {
     probe.once("error", (cause: NodeJS.ErrnoException) => {
-      const why = whyNotFree[cause.code ?? ""] ?? cause.message;
-      reject(new StartError(`${flag} ${text} ${why}`, { cause }));
+      const reason = listenErrorTexts[cause.code ?? ""] ?? cause.message;
+      reject(new StartError(`${flag} ${text} ${reason}`, { cause }));
     });
     probe.listen(address.port, address.host, done);
   });

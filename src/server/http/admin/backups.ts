@@ -6,7 +6,7 @@
 import type { BackupReader } from "../../service/maintenance.ts";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionFields, refuseFields, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseFlag, parseLevel, parseQuery } from "../exchange/query.ts";
 import { sendStream } from "../exchange/response-stream.ts";
 
@@ -16,7 +16,7 @@ const backupMsMax = 2 * 60 * 60 * 1000;
 
 export function getBackup({ service }: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
-  refuseFields(exchange.request.headers, conditionFields);
+  rejectHeaders(exchange.request.headers, conditionHeaders);
   const parameters = parseQuery(query, backupParameters);
   const level = parseLevel(parameters);
   const withTokens = parseFlag(parameters, "tokens");

@@ -7,7 +7,7 @@ import type { JoiningMember, MemberChange } from "../../../actors/ingress/reques
 import { parseDialledAddress } from "../../../base/address/address.ts";
 import { isIncarnation, isNodeId } from "../../../base/address/node-id.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { bad, shown } from "../../parse/fields.ts";
+import { badRequest, quoteName } from "../../parse/fields.ts";
 import { parseFields } from "../../parse/json-text.ts";
 
 /** The body of `POST /join`. */
@@ -15,10 +15,10 @@ export function parseJoin(body: Uint8Array): JoiningMember {
   const fields = parseFields(body, ["id", "httpAddr", "raftAddr", "incarnation", "role"]);
   const incarnation = incarnationIn(fields);
   const joinsAs = fields.get("role") ?? "voter";
-  if (joinsAs !== "voter" && joinsAs !== "learner") throw bad("role takes voter or learner");
+  if (joinsAs !== "voter" && joinsAs !== "learner") throw badRequest("role takes voter or learner");
   const nodeId = memberId(fields, "id");
   const [httpAddr, raftAddr] = [address(fields, "httpAddr"), address(fields, "raftAddr")];
-  if (httpAddr === raftAddr) throw bad("httpAddr and raftAddr are the same address");
+  if (httpAddr === raftAddr) throw badRequest("httpAddr and raftAddr are the same address");
   return { nodeId, httpAddr, raftAddr, incarnation, joinsAs };
 }
 
@@ -26,7 +26,7 @@ export function parseJoin(body: Uint8Array): JoiningMember {
 export function parseUpdate(body: Uint8Array): Omit<Extract<MemberChange, { kind: "update" }>, "kind" | "nodeId"> {
   const fields = parseFields(body, ["httpAddr", "raftAddr", "incarnation"]);
   const [httpAddr, raftAddr] = [optionalAddress(fields, "httpAddr"), optionalAddress(fields, "raftAddr")];
-  if (httpAddr === null && raftAddr === null) throw bad("the body names neither httpAddr nor raftAddr");
+  if (httpAddr === null && raftAddr === null) throw badRequest("the body names neither httpAddr nor raftAddr");
   return { httpAddr, raftAddr, incarnation: incarnationIn(fields) };
 }
 
@@ -35,15 +35,15 @@ export function parseUpdate(body: Uint8Array): Omit<Extract<MemberChange, { kind
  */
 export function parseMemberId(body: Uint8Array, field: "id" | "to"): string {
   const id = parseFields(body, [field]).get(field);
-  if (id === undefined) throw bad(`the field ${field} is missing`);
-  if (!isNodeId(id)) throw new BalsaError("MEMBER_NOT_FOUND", `no member can be called ${shown(id)}`);
+  if (id === undefined) throw badRequest(`the field ${field} is missing`);
+  if (!isNodeId(id)) throw new BalsaError("MEMBER_NOT_FOUND", `no member can be called ${quoteName(id)}`);
   return id;
 }
 
 function memberId(fields: ReadonlyMap<string, string>, field: string): string {
   const id = fields.get(field);
   if (!isNodeId(id)) {
-    throw bad(`${field} takes a member's id: 1 to 64 letters, digits, dots, underscores and hyphens`);
+    throw badRequest(`${field} takes a member's id: 1 to 64 letters, digits, dots, underscores and hyphens`);
   }
   return id;
 }
@@ -51,7 +51,7 @@ function memberId(fields: ReadonlyMap<string, string>, field: string): string {
 function incarnationIn(fields: ReadonlyMap<string, string>): string {
   const incarnation = fields.get("incarnation") ?? "";
   if (isIncarnation(incarnation)) return incarnation;
-  throw bad("incarnation takes at most 64 letters, digits, dots, underscores and hyphens");
+  throw badRequest("incarnation takes at most 64 letters, digits, dots, underscores and hyphens");
 }
 
 function optionalAddress(fields: ReadonlyMap<string, string>, field: string): string | null {
@@ -61,6 +61,6 @@ function optionalAddress(fields: ReadonlyMap<string, string>, field: string): st
 function address(fields: ReadonlyMap<string, string>, field: string): string {
   const text = fields.get(field) ?? "";
   if (parseDialledAddress(text) === null)
-    throw bad(`${field} takes host:port without a scheme, such as 127.0.0.1:8091`);
+    throw badRequest(`${field} takes host:port without a scheme, such as 127.0.0.1:8091`);
   return text;
 }

@@ -6,12 +6,12 @@
 import type { MemberEdit } from "../../../actors/ingress/request.ts";
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { parseNothing } from "../../parse/json-text.ts";
+import { parseEmptyBody } from "../../parse/json-text.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { validateTimeout } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";
-import { refuseWriteName } from "../writes/idempotency.ts";
+import { rejectRequestId } from "../writes/idempotency.ts";
 import { parseJoin, parseMemberId, parseUpdate } from "./member-bodies.ts";
 
 export function listMembers({ service }: Context, call: ExchangeCall, { query }: Target): void {
@@ -76,7 +76,7 @@ function changeMember<Change extends MemberEdit>(
 function validateChange(exchange: Exchange, query: string): void {
   parseQuery(query, []);
   exchange.kind = "cluster";
-  refuseWriteName(exchange.request);
+  rejectRequestId(exchange.request);
   validateTimeout(exchange.request.headers);
 }
 
@@ -87,7 +87,7 @@ function joinOf(body: Uint8Array): MemberEdit & { readonly kind: "join" } {
 function withoutBody(kind: "remove" | "promote", id: string): (body: Uint8Array) => MemberEdit {
   const nodeId = decodeMemberId(id);
   return (body) => {
-    parseNothing(body);
+    parseEmptyBody(body);
     return { kind, nodeId };
   };
 }

@@ -4,25 +4,25 @@
  */
 
 import type { LogFields } from "../../../actors/runtime/context.ts";
-import { bad } from "../../parse/fields.ts";
+import { badRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
-import { parseNothing } from "../../parse/json-text.ts";
+import { parseEmptyBody } from "../../parse/json-text.ts";
 import { type TokenInfo, unknownToken } from "../../service/tokens.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionFields, refuseFields } from "../exchange/header.ts";
+import { conditionHeaders, rejectHeaders } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";
 import { isTokenName, parseToken } from "./token-body.ts";
 
 /** Idempotency is unsupported: a retry could not return the first secret, which is not stored. */
-const refusedFields: readonly string[] = [...conditionFields, "idempotency-key", "balsa-session"];
+const unsupportedHeaders: readonly string[] = [...conditionHeaders, "idempotency-key", "balsa-session"];
 
 export function createToken(context: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
   validateChange(exchange, query);
   context.receiveJson(call, (body) => {
-    const { name, ttlMs, rights } = parseToken(body, context.options.keyBytesMax);
-    const token = { name, endsAtMs: ttlMs === undefined ? 0 : Date.now() + ttlMs, rights };
+    const { name, ttlMs, permissions } = parseToken(body, context.options.keyBytesMax);
+    const token = { name, endsAtMs: ttlMs === undefined ? 0 : Date.now() + ttlMs, permissions };
     exchange.subject = `token ${JSON.stringify(name)}`;
     exchange.details = permissionsOf(token);
     context.service.tokens.create(call, token, (secret) => {
@@ -43,7 +43,7 @@ export function revokeToken(context: Context, call: ExchangeCall, { id, query }:
   const name = nameIn(id);
   exchange.subject = `token ${JSON.stringify(name)}`;
   context.receiveJson(call, (body) => {
-    parseNothing(body);
+    parseEmptyBody(body);
     context.service.tokens.revoke(call, name, () => exchange.send(204, [], ""));
   });
 }
@@ -51,19 +51,26 @@ export function revokeToken(context: Context, call: ExchangeCall, { id, query }:
 function validateChange(exchange: Exchange, query: string): void {
   parseQuery(query, []);
   exchange.kind = "write";
-  refuseFields(exchange.request.headers, refusedFields);
+  rejectHeaders(exchange.request.headers, unsupportedHeaders);
 }
 
 function tokenObject(token: TokenInfo): object {
-  const { read, write, observe, admin } = token.rights;
+  const { read, write, observe, admin } = token.permissions;
   const expiresAt = expiryOf(token);
-  return { name: token.name, read: read.map(shownPrefix), write: write.map(shownPrefix), observe, admin, expiresAt };
+  return {
+    name: token.name,
+    read: read.map(describePrefix),
+    write: write.map(describePrefix),
+    observe,
+    admin,
+    expiresAt,
+  };
 }
 
 /** For the audit log. The prefixes are JSON, so that no prefix can pass for two, or for another field. */
 function permissionsOf(token: TokenInfo): LogFields {
-  const { read, write, observe, admin } = token.rights;
-  const listed = (prefixes: readonly Uint8Array[]): string => JSON.stringify(prefixes.map(shownPrefix));
+  const { read, write, observe, admin } = token.permissions;
+  const listed = (prefixes: readonly Uint8Array[]): string => JSON.stringify(prefixes.map(describePrefix));
   return { read: listed(read), write: listed(write), observe, admin, expiresAt: expiryOf(token) };
 }
 
@@ -71,7 +78,7 @@ function expiryOf({ endsAtMs }: TokenInfo): string | null {
   return endsAtMs === 0 ? null : new Date(endsAtMs).toISOString();
 }
 
-function shownPrefix(prefix: Uint8Array): unknown {
+function describePrefix(prefix: Uint8Array): unknown {
   const named = textOrBase64("prefix", prefix);
   return named["prefix"] ?? named;
 }
@@ -83,7 +90,7 @@ function nameIn(id: string): string {
     if (isTokenName(name)) return name;
     throw unknownToken(name);
   } catch (error) {
-    if (error instanceof URIError) throw bad("the token's name in the path is not percent-encoded UTF-8");
+    if (error instanceof URIError) throw badRequest("the token's name in the path is not percent-encoded UTF-8");
     throw error;
   }
 }

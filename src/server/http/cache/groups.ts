@@ -6,10 +6,10 @@
 import { isGroupName } from "../../../base/cache/group-rules.ts";
 import { parseGroup } from "../../cache/group-settings.ts";
 import { groupIn } from "../../cache/key.ts";
-import { bad } from "../../parse/fields.ts";
+import { badRequest } from "../../parse/fields.ts";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import { parseQuery } from "../exchange/query.ts";
-import { parseWriteAsk, writeOptionsOf } from "../writes/write-options.ts";
+import { parseWriteOptions, writeOptionsOf } from "../writes/write-options.ts";
 
 export function listGroups({ service }: Context, call: ExchangeCall, { query }: Target): void {
   parseQuery(query, []);
@@ -25,9 +25,9 @@ export function putGroup(context: Context, call: ExchangeCall, { path, id, query
   const { caches } = context.service;
   call.request.kind = "write";
   const name = groupIn(id);
-  if (!isGroupName(name)) throw bad("a group's name is text of 1 to 64 characters without slashes");
+  if (!isGroupName(name)) throw badRequest("a group's name is text of 1 to 64 characters without slashes");
   caches.precheckPutGroup(call, name);
-  const ask = parseWriteAsk(call, query);
+  const ask = parseWriteOptions(call, query);
   context.receiveJson(call, (body) => {
     caches.putGroup(call, { name, settings: parseGroup(body) }, writeOptionsOf(call, ask, body), (existed) => {
       if (existed) call.request.send(204, [], "");
@@ -39,6 +39,6 @@ export function putGroup(context: Context, call: ExchangeCall, { path, id, query
 export function deleteGroup({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   call.request.kind = "write";
   const name = groupIn(id);
-  const options = writeOptionsOf(call, parseWriteAsk(call, query));
+  const options = writeOptionsOf(call, parseWriteOptions(call, query));
   service.caches.deleteGroup(call, name, options, () => call.request.send(204, [], ""));
 }

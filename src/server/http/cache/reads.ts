@@ -3,7 +3,7 @@
  * `/_geecache/<group>/<key>`: GET reads a value through the cache, and DELETE invalidates it on all nodes.
  */
 
-import type { CacheAnswer } from "../../cache/group.ts";
+import type { CacheResponse } from "../../cache/group.ts";
 import { parseCachePath } from "../../cache/key.ts";
 import { freshField, groupIndexField, peerField, wholeGroupField } from "../../cache/peers.ts";
 import { defaultContentType } from "../../cache/source.ts";
@@ -12,7 +12,7 @@ import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { parseQuery } from "../exchange/query.ts";
 
-const responder: CacheResponder<Exchange> = { onValue: answerValue, keepAlive: (exchange) => exchange.signLife() };
+const responder: CacheResponder<Exchange> = { onValue: sendValue, keepAlive: (exchange) => exchange.sendKeepAlive() };
 
 export function getCacheValue({ service }: Context, call: ExchangeCall, { path, query }: Target): void {
   const { headers } = call.request.request;
@@ -32,23 +32,26 @@ export function invalidateCacheValue({ service }: Context, call: ExchangeCall, {
   service.caches.invalidate(call, { ...target, ...flags }, () => call.request.send(204, [], ""));
 }
 
-function answerValue(exchange: Exchange, isPeer: boolean, { value, revision, freshMs, metadata }: CacheAnswer): void {
+function sendValue(exchange: Exchange, isPeer: boolean, { value, revision, freshMs, metadata }: CacheResponse): void {
   const fresh = isPeer ? [freshField, String(Math.floor(freshMs))] : [];
   if (value === null) {
     const headers = ["Cache-Control", "no-cache", ...revisionField(revision), ...fresh];
-    return exchange.refuse("KEY_NOT_FOUND", "the source of the group has no such key", headers);
+    return exchange.reject("KEY_NOT_FOUND", "the source of the group has no such key", headers);
   }
   // Built as one array literal, since this is the hot path.
   const headers = [
-    "Content-Type", metadata?.contentType ?? defaultContentType,
-    "Content-Length", String(value.length),
-    "Cache-Control", metadata?.isPrivate === true ? "no-store" : "no-cache",
+    "Content-Type",
+    metadata?.contentType ?? defaultContentType,
+    "Content-Length",
+    String(value.length),
+    "Cache-Control",
+    metadata?.isPrivate === true ? "no-store" : "no-cache",
   ];
   const createdAtMs = metadata?.createdAtMs;
   if (createdAtMs !== undefined) headers.push("Age", String(Math.floor((performance.now() - createdAtMs) / 1000)));
   if (revision > 0) headers.push(...revisionField(revision));
   if (isPeer) headers.push(...fresh);
-  exchange.sendWhole(200, headers, value);
+  exchange.sendWithLength(200, headers, value);
 }
 
 /** Only groups over the store have a revision. */

@@ -13,13 +13,13 @@ import type { Credentials } from "../../../base/tls/credentials.ts";
 import { handshakeFaultOf } from "../../../base/tls/fault.ts";
 import type { PortTls } from "../../../base/tls/mode.ts";
 import { onFirstByte, SecureServer } from "../../../base/tls/secure-server.ts";
-import { rememberCarrier } from "../exchange/carrier.ts";
+import { rememberTcpSocket } from "../exchange/carrier.ts";
 import type { Connection } from "./connection.ts";
-import { takeConnections } from "./speak-http.ts";
+import { interceptConnections } from "./speak-http.ts";
 
 export interface AcceptorOptions {
   readonly tls: Exclude<PortTls, { readonly mode: "off" }>;
-  readonly peerAuthorities: string;
+  readonly peerCas: string;
   /** The timeout for the first byte and the handshake together. */
   readonly timeoutMs: number;
 }
@@ -27,7 +27,7 @@ export interface AcceptorOptions {
 /** Where connections are counted. */
 export interface ConnectionTable {
   /** Called with each connection that is accepted. */
-  enter(socket: Socket): Connection;
+  add(socket: Socket): Connection;
   /** Replaces the socket `before` with its TLS socket `after`. */
   replace(before: Socket, after: Socket): void;
   warn(message: string, fields: { readonly client: string }): void;
@@ -40,9 +40,9 @@ export class Acceptor {
   readonly #options: AcceptorOptions;
   readonly #connections: ConnectionTable;
   readonly #secure: SecureServer;
-  readonly #speakHttp: (socket: Socket) => void;
+  readonly #serveHttp: (socket: Socket) => void;
   #credentials: Credentials;
-  #peerAuthorities: string;
+  #peerCas: string;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
   #isClosing = false;
 
@@ -50,9 +50,9 @@ export class Acceptor {
     this.#options = options;
     this.#connections = connections;
     this.#credentials = options.tls.credentials;
-    this.#peerAuthorities = options.peerAuthorities;
+    this.#peerCas = options.peerCas;
     this.#secure = new SecureServer(this.#tlsOptions(), (error, client) => this.#onFailed(error, client));
-    this.#speakHttp = takeConnections(server);
+    this.#serveHttp = interceptConnections(server);
     server.on("connection", (socket) => this.#admit(socket));
   }
 
@@ -62,8 +62,8 @@ export class Acceptor {
     this.#secure.setOptions(this.#tlsOptions());
   }
 
-  setPeerAuthorities(peerAuthorities: string): void {
-    this.#peerAuthorities = peerAuthorities;
+  setPeerCas(peerCas: string): void {
+    this.#peerCas = peerCas;
     this.#secure.setOptions(this.#tlsOptions());
   }
 
@@ -73,7 +73,7 @@ export class Acceptor {
   }
 
   #admit(socket: Socket): void {
-    const connection = this.#connections.enter(socket);
+    const connection = this.#connections.add(socket);
     const timer = setTimeout(() => this.#onTimeout(connection, socket), this.#options.timeoutMs).unref();
     const settle = (): void => clearTimeout(timer);
     socket.once("close", settle);
@@ -85,28 +85,28 @@ export class Acceptor {
       if (isTls) {
         this.#secure.accept(socket, (secure) => {
           settle();
-          rememberCarrier(secure, socket);
+          rememberTcpSocket(secure, socket);
           secure.allowHalfOpen = true;
           this.#connections.replace(socket, secure);
           connection.open(secure);
-          this.#speakHttp(secure);
+          this.#serveHttp(secure);
         });
         return;
       }
       settle();
       if (this.#options.tls.mode === "required") {
-        refusePlain(connection, socket, "BAD_REQUEST", "this port accepts only TLS: use https:// instead of http://");
+        rejectPlain(connection, socket, "BAD_REQUEST", "this port accepts only TLS: use https:// instead of http://");
         return;
       }
       socket.allowHalfOpen = true;
       connection.open(socket);
-      this.#speakHttp(socket);
+      this.#serveHttp(socket);
     });
   }
 
   #onTimeout(connection: Connection, socket: Socket): void {
     const mayBePlain = this.#options.tls.mode === "both" && socket.bytesRead === 0;
-    if (mayBePlain) refusePlain(connection, socket, "REQUEST_TIMEOUT", "no request arrived in time");
+    if (mayBePlain) rejectPlain(connection, socket, "REQUEST_TIMEOUT", "no request arrived in time");
     else socket.destroy();
   }
 
@@ -120,12 +120,12 @@ export class Acceptor {
   /** Requests a client certificate only if one could be accepted, because browsers then prompt their users. */
   #tlsOptions(): TlsOptions {
     const { cert, key, ca = "" } = this.#credentials;
-    const authorities = ca + this.#peerAuthorities;
+    const caCertificates = ca + this.#peerCas;
     return {
       cert,
       key,
-      ca: authorities === "" ? [] : authorities,
-      requestCert: authorities !== "",
+      ca: caCertificates === "" ? [] : caCertificates,
+      requestCert: caCertificates !== "",
       rejectUnauthorized: false,
       minVersion: "TLSv1.2",
       secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
@@ -134,9 +134,9 @@ export class Acceptor {
   }
 }
 
-function refusePlain(connection: Connection, socket: Socket, code: ErrorCode, detail: string): void {
+function rejectPlain(connection: Connection, socket: Socket, code: ErrorCode, detail: string): void {
   connection.open(socket);
-  connection.refuse(code, detail);
+  connection.reject(code, detail);
   // Unread input would reset the connection, and the client would lose the response.
   socket.resume();
 }

@@ -27,14 +27,14 @@ export interface ConnectionOptions {
   /** Maximum responses that wait behind an earlier one; at least 1. */
   readonly pipelinedMax: number;
   /** Called with each postponed request, in order, once it may start. */
-  readonly onTurn: (arrival: Arrival) => void;
+  readonly onReady: (arrival: Arrival) => void;
 }
 
 export class Connection {
   /** Whether a request has arrived. */
-  hasAsked = false;
+  hasRequested = false;
   readonly #pipelinedMax: number;
-  readonly #onTurn: (arrival: Arrival) => void;
+  readonly #onReady: (arrival: Arrival) => void;
   #socket: Socket;
   /** Whether the connection is ready for HTTP. */
   #isOpen = false;
@@ -53,15 +53,15 @@ export class Connection {
   #awaited: Exchange | undefined;
   #isGuarded = false;
   #ending = false;
-  #lastWords = "";
+  #finalResponse = "";
   #linger: NodeJS.Timeout | undefined;
   #bytesMoved = 0;
   #movedAtMs = performance.now();
 
-  constructor(socket: Socket, { pipelinedMax, onTurn }: ConnectionOptions) {
+  constructor(socket: Socket, { pipelinedMax, onReady }: ConnectionOptions) {
     this.#socket = socket;
     this.#pipelinedMax = pipelinedMax;
-    this.#onTurn = onTurn;
+    this.#onReady = onReady;
   }
 
   /** The socket that carries, or will carry, HTTP. */
@@ -77,12 +77,12 @@ export class Connection {
   }
 
   /** Whether the connection is ready for HTTP, and the client has sent nothing. */
-  get isMute(): boolean {
+  get hasSentNothing(): boolean {
     return this.#isOpen && this.#socket.bytesRead === 0;
   }
 
   /** Milliseconds since traffic was last observed. */
-  silentMs(nowMs: number): number {
+  idleMs(nowMs: number): number {
     const moved = this.#socket.bytesRead + this.#socket.bytesWritten - this.#socket.writableLength;
     if (moved !== this.#bytesMoved) {
       this.#bytesMoved = moved;
@@ -102,18 +102,18 @@ export class Connection {
   }
 
   /** Ignores further requests: the connection closes after the pending response. */
-  hearNoMore(): void {
+  ignoreFurtherRequests(): void {
     this.#ending = true;
   }
 
   /** Whether the socket is paused until earlier requests have their responses. */
-  get isHeldBack(): boolean {
+  get isPaused(): boolean {
     return this.#postponed.length > 0;
   }
 
   /** Returns true if a pipelined request has to wait; it is passed to `onReady` later. */
   postpone(arrival: Arrival): boolean {
-    if (!this.isHeldBack && this.#mayBegin(arrival)) return false;
+    if (!this.isPaused && this.#mayStart(arrival)) return false;
     this.#postponed.push(arrival);
     this.#socket.pause();
     this.#awaitBody();
@@ -121,7 +121,7 @@ export class Connection {
     this.#isGuarded = true;
     // node:http resumes the socket whenever it is done with a request.
     this.#socket.on("resume", () => {
-      if (this.isHeldBack) this.#socket.pause();
+      if (this.isPaused) this.#socket.pause();
     });
     return true;
   }
@@ -130,19 +130,19 @@ export class Connection {
    * Reads run concurrently, and so do writes, which keep their order in the log. Between a read and a write, the
    * earlier one completes first, as if the client had waited (RFC 9112 §9.3.2).
    */
-  #mayBegin({ request }: Arrival): boolean {
+  #mayStart({ request }: Arrival): boolean {
     if (this.#pipelined >= this.#pipelinedMax) return false;
     const last = this.#open.at(-1);
     return last === undefined || (!isArriving(last) && isRead(last.request) === isRead(request));
   }
 
-  #takeTurns(): void {
-    if (!this.isHeldBack || this.#socket.destroyed) return;
-    for (let next = this.#postponed[0]; next !== undefined && this.#mayBegin(next); next = this.#postponed[0]) {
+  #startPostponed(): void {
+    if (!this.isPaused || this.#socket.destroyed) return;
+    for (let next = this.#postponed[0]; next !== undefined && this.#mayStart(next); next = this.#postponed[0]) {
       this.#postponed.shift();
-      this.#onTurn(next);
+      this.#onReady(next);
     }
-    if (this.isHeldBack) this.#awaitBody();
+    if (this.isPaused) this.#awaitBody();
     else this.#socket.resume();
   }
 
@@ -151,13 +151,13 @@ export class Connection {
     const last = this.#open.at(-1);
     if (last === undefined || !isArriving(last) || last === this.#awaited || !isStreamed(last.request)) return;
     this.#awaited = last;
-    last.request.once("end", () => this.#takeTurns());
+    last.request.once("end", () => this.#startPostponed());
   }
 
   hold(exchange: Exchange): void {
     if (this.#open.includes(exchange)) return;
     this.#open.push(exchange);
-    exchange.onAnswered = (answered) => this.#drop(answered);
+    exchange.onResponded = (responded) => this.#drop(responded);
   }
 
   /** Held until its response is sent, which may wait for earlier responses. */
@@ -173,13 +173,13 @@ export class Connection {
   #drop(exchange: Exchange): void {
     const position = this.#open.indexOf(exchange);
     if (position >= 0) this.#open.splice(position, 1);
-    this.#takeTurns();
-    if (this.#lastWords !== "" && this.#open.length === 0) this.#sayLastWords();
+    this.#startPostponed();
+    if (this.#finalResponse !== "" && this.#open.length === 0) this.#sendFinalResponse();
   }
 
   /** Rejects the connection's input: sends the error after all pending responses, then closes the connection. */
-  refuse(code: ErrorCode, detail: string): void {
-    if (this.#lastWords !== "") return;
+  reject(code: ErrorCode, detail: string): void {
+    if (this.#finalResponse !== "") return;
     if (!this.#isOpen) return void this.#socket.destroy();
     this.#ending = true;
     // A truncated postponed request was never submitted, so this error is its response.
@@ -188,35 +188,35 @@ export class Connection {
       // A request with a complete body gets its own response: the parse error came after it.
       if (!exchange.receiving || exchange.request.complete) continue;
       exchange.closing = true;
-      exchange.brokenOff = true;
-      exchange.refuse(code, detail);
-      this.#lingerOn();
+      exchange.isBodyTruncated = true;
+      exchange.reject(code, detail);
+      this.#startLinger();
       return;
     }
-    this.#lastWords = rawProblem(code, detail);
-    if (this.#open.length === 0) this.#sayLastWords();
+    this.#finalResponse = rawProblem(code, detail);
+    if (this.#open.length === 0) this.#sendFinalResponse();
   }
 
   /** Call when the socket has closed. Returns the requests that got no response. */
   close(): readonly Exchange[] {
     clearTimeout(this.#linger);
     this.#postponed.length = 0;
-    return this.#open.filter((exchange) => !exchange.answered);
+    return this.#open.filter((exchange) => !exchange.responded);
   }
 
-  #sayLastWords(): void {
-    if (this.#socket.writable) this.#socket.end(this.#lastWords);
-    this.#lingerOn();
+  #sendFinalResponse(): void {
+    if (this.#socket.writable) this.#socket.end(this.#finalResponse);
+    this.#startLinger();
   }
 
-  #lingerOn(): void {
+  #startLinger(): void {
     this.#linger ??= setTimeout(() => this.#socket.destroy(), lingerMs).unref();
   }
 }
 
 /** Whether the request is not submitted yet, because its body is still arriving. */
-function isArriving({ receiving, answered }: Exchange): boolean {
-  return receiving && !answered;
+function isArriving({ receiving, responded }: Exchange): boolean {
+  return receiving && !responded;
 }
 
 function isRead({ method }: HttpRequest): boolean {

@@ -17,7 +17,7 @@ export interface ConnectionsBounds {
  * A connection that sends no request for this long may be evicted when the node is full. An overflow connection is
  * closed then.
  */
-const muteMsMax = 1_000;
+const unusedMsMax = 1_000;
 
 export const tooManyConnections = "this node has reached its connection limit";
 
@@ -25,9 +25,9 @@ export class Connections {
   readonly #bounds: ConnectionsBounds;
   readonly #all = new Map<Socket, Connection>();
   /** Connections that have not sent a request yet, oldest first. */
-  readonly #mute = new Set<Socket>();
+  readonly #unused = new Set<Socket>();
   /** Overflow connections, each with the timer that closes it. */
-  readonly #guests = new Map<Socket, NodeJS.Timeout>();
+  readonly #overflow = new Map<Socket, NodeJS.Timeout>();
 
   constructor(bounds: ConnectionsBounds) {
     this.#bounds = bounds;
@@ -46,28 +46,28 @@ export class Connections {
   }
 
   add(socket: Socket, connection: Connection): void {
-    this.#makeRoom(this.#guests.size >= this.#bounds.refusedConnectionsMax);
-    const isGuest = this.#isFull;
+    this.#evictUnused(this.#overflow.size >= this.#bounds.refusedConnectionsMax);
+    const isOverflow = this.#isFull;
     this.#all.set(socket, connection);
-    this.#mute.add(socket);
-    if (isGuest) this.#receive(socket);
+    this.#unused.add(socket);
+    if (isOverflow) this.#addOverflow(socket);
   }
 
   /** Replaces the socket `before` with its TLS socket `after`. */
   replace(before: Socket, after: Socket): void {
     const connection = this.#all.get(before);
     if (connection === undefined) return;
-    const isGuest = this.#guests.has(before);
+    const isOverflow = this.#overflow.has(before);
     this.delete(before);
     this.#all.set(after, connection);
-    this.#mute.add(after);
-    if (isGuest) this.#receive(after);
+    this.#unused.add(after);
+    if (isOverflow) this.#addOverflow(after);
   }
 
   delete(socket: Socket): void {
-    clearTimeout(this.#guests.get(socket));
-    this.#guests.delete(socket);
-    this.#mute.delete(socket);
+    clearTimeout(this.#overflow.get(socket));
+    this.#overflow.delete(socket);
+    this.#unused.delete(socket);
     this.#all.delete(socket);
   }
 
@@ -75,26 +75,26 @@ export class Connections {
    * Call on a connection's first request. Returns whether it is served: an overflow connection is promoted if a slot is
    * free.
    */
-  onAsked(socket: Socket): boolean {
-    this.#mute.delete(socket);
-    if (!this.#guests.has(socket)) return true;
-    this.#makeRoom(false);
-    return this.#serve(socket);
+  onFirstRequest(socket: Socket): boolean {
+    this.#unused.delete(socket);
+    if (!this.#overflow.has(socket)) return true;
+    this.#evictUnused(false);
+    return this.#promote(socket);
   }
 
-  #receive(guest: Socket): void {
-    this.#guests.set(guest, setTimeout(() => this.#endVisit(guest), muteMsMax).unref());
+  #addOverflow(socket: Socket): void {
+    this.#overflow.set(socket, setTimeout(() => this.#onOverflowTimeout(socket), unusedMsMax).unref());
   }
 
   get #isFull(): boolean {
-    return this.#all.size - this.#guests.size >= this.#bounds.connectionsMax;
+    return this.#all.size - this.#overflow.size >= this.#bounds.connectionsMax;
   }
 
   /** Promotes an overflow connection to a regular one. Returns false if no slot is free. */
-  #serve(guest: Socket): boolean {
+  #promote(socket: Socket): boolean {
     if (this.#isFull) return false;
-    clearTimeout(this.#guests.get(guest));
-    this.#guests.delete(guest);
+    clearTimeout(this.#overflow.get(socket));
+    this.#overflow.delete(socket);
     return true;
   }
 
@@ -102,22 +102,22 @@ export class Connections {
    * Evicts the oldest unused connections (browsers and pools open them in advance), so that they cannot lock out other
    * clients. If the overflow limit is reached too, one is evicted at once, whatever its age.
    */
-  #makeRoom(isCrowded: boolean): void {
-    let atOnce = isCrowded;
-    for (const oldest of this.#mute) {
+  #evictUnused(isOverflowFull: boolean): void {
+    let atOnce = isOverflowFull;
+    for (const oldest of this.#unused) {
       if (!this.#isFull) return;
-      const silentMs = this.#all.get(oldest)?.silentMs(performance.now()) ?? 0;
-      if (silentMs < muteMsMax && !atOnce) return;
+      const idleMs = this.#all.get(oldest)?.idleMs(performance.now()) ?? 0;
+      if (idleMs < unusedMsMax && !atOnce) return;
       atOnce = false;
       this.delete(oldest);
       oldest.destroy();
     }
   }
 
-  #endVisit(guest: Socket): void {
+  #onOverflowTimeout(socket: Socket): void {
     // A connection that has sent a request closes after its response.
-    if (!this.#mute.has(guest) || this.#serve(guest)) return;
-    if (guest.bytesRead === 0) guest.destroy();
-    else this.#all.get(guest)?.refuse("OVERLOADED", tooManyConnections);
+    if (!this.#unused.has(socket) || this.#promote(socket)) return;
+    if (socket.bytesRead === 0) socket.destroy();
+    else this.#all.get(socket)?.reject("OVERLOADED", tooManyConnections);
   }
 }

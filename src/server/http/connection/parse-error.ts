@@ -10,7 +10,7 @@ export interface ParseError extends Error {
   readonly rawPacket?: Uint8Array;
 }
 
-export const notInTime = "the request did not arrive in time";
+export const requestTimeoutDetail = "the request did not arrive in time";
 
 type ParseErrorCode = "HEADERS_TOO_LARGE" | "REQUEST_TIMEOUT" | "METHOD_NOT_ALLOWED" | "BAD_REQUEST";
 
@@ -32,7 +32,7 @@ export function describeParseError(error: ParseError): readonly [code: ParseErro
         ? ["METHOD_NOT_ALLOWED", "no path takes this method"]
         : ["BAD_REQUEST", "the request is not HTTP/1.1"];
     case "ERR_HTTP_REQUEST_TIMEOUT":
-      return ["REQUEST_TIMEOUT", notInTime];
+      return ["REQUEST_TIMEOUT", requestTimeoutDetail];
     case undefined:
     default:
       return ["BAD_REQUEST", "the request is not HTTP/1.1"];

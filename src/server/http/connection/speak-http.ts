@@ -10,7 +10,7 @@ import type { Socket } from "node:net";
  * Makes `server` only accept connections, for other listeners to handle. Returns a function that makes it serve a
  * connection, whose input may start with unshifted bytes.
  */
-export function takeConnections(server: Server): (socket: Socket) => void {
+export function interceptConnections(server: Server): (socket: Socket) => void {
   // node:http receives connections through this event, including those that are passed to it.
   const listeners = server.listeners("connection");
   server.removeAllListeners("connection");

@@ -12,7 +12,7 @@ const absoluteForm = /^https?:\/\/([^/?#@]+)((?:[/?#].*)?)$/i;
  * Rewrites an absolute-form target to its path and query, so that all users of `url` see the same form. Its authority
  * replaces the Host. Other forms are left unchanged.
  */
-export function takeAbsoluteForm(request: Pick<IncomingMessage, "url" | "headers" | "httpVersionMinor">): void {
+export function normalizeAbsoluteForm(request: Pick<IncomingMessage, "url" | "headers" | "httpVersionMinor">): void {
   const [, authority, rest = ""] = absoluteForm.exec(request.url ?? "") ?? [];
   if (authority === undefined) return;
   request.url = rest.startsWith("/") ? rest : `/${rest}`;

@@ -35,7 +35,7 @@ export class AuditLog {
   };
 
   /** Logs an admitted request once, whatever its outcome. */
-  follow(exchange: Exchange): void {
+  track(exchange: Exchange): void {
     // A closed socket no longer has its address.
     const from = addressOf(exchange);
     exchange.audit = (_, status) => {

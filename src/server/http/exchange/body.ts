@@ -15,7 +15,7 @@ const chunked = /^\s*chunked\s*$/i;
 const drainBytesMax = 16 * 1024 * 1024;
 
 /** Whether `Content-Length` exceeds `bytesMax`. */
-export function announcesMore(request: HttpRequest, bytesMax: number): boolean {
+export function declaresMoreThan(request: HttpRequest, bytesMax: number): boolean {
   return Number(request.headers["content-length"] ?? 0) > bytesMax;
 }
 
@@ -56,58 +56,58 @@ export function readBody(
   bytesMax: number,
   budget: ByteBudget,
   onBody: (body: Uint8Array, release: () => void) => void,
-  onRefused: (code: ErrorCode, detail: string) => void,
+  onRejected: (code: ErrorCode, detail: string) => void,
 ): void {
-  if (!isStreamed(request)) return takeBody(request.body, budget, onBody, onRefused);
+  if (!isStreamed(request)) return acceptBufferedBody(request.body, budget, onBody, onRejected);
   const chunks: Buffer[] = [];
   let bytes = 0;
   let held = 0;
-  let refused = false;
-  let handedOn = false;
+  let rejected = false;
+  let delivered = false;
   const release = (): void => {
-    budget.give(held);
+    budget.release(held);
     held = 0;
   };
-  const refuse = (code: ErrorCode, detail: string): void => {
-    refused = true;
+  const reject = (code: ErrorCode, detail: string): void => {
+    rejected = true;
     chunks.length = 0;
     release();
-    onRefused(code, detail);
+    onRejected(code, detail);
   };
   request.on("data", (chunk: Buffer) => {
     bytes += chunk.length;
-    if (refused) {
+    if (rejected) {
       if (bytes > drainBytesMax) request.destroy();
     } else if (bytes > bytesMax) {
-      refuse("VALUE_TOO_LARGE", tooLargeDetail(bytesMax));
-    } else if (!budget.take(chunk.length)) {
-      refuse("OVERLOADED", fullDetail);
+      reject("VALUE_TOO_LARGE", tooLargeDetail(bytesMax));
+    } else if (!budget.reserve(chunk.length)) {
+      reject("OVERLOADED", fullDetail);
     } else {
       held += chunk.length;
       chunks.push(chunk);
     }
   });
   request.on("end", () => {
-    if (refused) return;
-    handedOn = true;
+    if (rejected) return;
+    delivered = true;
     onBody(chunks.length === 1 ? (chunks[0] ?? Buffer.alloc(0)) : Buffer.concat(chunks, bytes), release);
   });
   request.on("close", () => {
-    if (!handedOn) release();
+    if (!delivered) release();
   });
 }
 
 /** Handles a body that has fully arrived, and is no larger than its `Content-Length`. */
-function takeBody(
+function acceptBufferedBody(
   body: Uint8Array,
   budget: ByteBudget,
   onBody: (body: Uint8Array, release: () => void) => void,
-  onRefused: (code: ErrorCode, detail: string) => void,
+  onRejected: (code: ErrorCode, detail: string) => void,
 ): void {
-  if (!budget.take(body.length)) return onRefused("OVERLOADED", fullDetail);
+  if (!budget.reserve(body.length)) return onRejected("OVERLOADED", fullDetail);
   let held = body.length;
   onBody(body, () => {
-    budget.give(held);
+    budget.release(held);
     held = 0;
   });
 }

@@ -5,16 +5,16 @@
 
 import type { Socket } from "node:net";
 
-const carriers = new WeakMap<Socket, Socket>();
+const tcpSockets = new WeakMap<Socket, Socket>();
 
-export function rememberCarrier(socket: Socket, carrier: Socket): void {
-  carriers.set(socket, carrier);
+export function rememberTcpSocket(socket: Socket, tcpSocket: Socket): void {
+  tcpSockets.set(socket, tcpSocket);
 }
 
 /** Resets the connection, so that the client cannot mistake it for the end of a response. */
 export function resetConnection(socket: Socket): void {
   if (socket.destroyed) return;
   // Only TCP can be reset: Node.js throws for a TLS socket.
-  (carriers.get(socket) ?? socket).resetAndDestroy();
+  (tcpSockets.get(socket) ?? socket).resetAndDestroy();
   socket.destroy();
 }

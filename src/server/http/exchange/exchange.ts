@@ -17,7 +17,7 @@ import { problemBody, problemType } from "./problem.ts";
 import type { SlowRequests } from "./slow-requests.ts";
 
 /** What all exchanges of a server share. */
-export interface Accounts {
+export interface Recorders {
   readonly meter: Meter;
   readonly slow: SlowRequests;
   readonly router: { redirect(exchange: Exchange, httpAddr: string): void };
@@ -26,7 +26,7 @@ export interface Accounts {
 /** Up to this size, a body is sent as a string in one write with its headers, which saves 5 % of the request's cost. */
 const smallBodyBytes = 4096;
 /** Up to this size, copying chunks together is cheaper than writing them separately. */
-const piecesTogetherBytes = 64 * 1024;
+const concatBytesMax = 64 * 1024;
 /** How long to wait for the rest of a request body after an early response. */
 const restOfBodyMs = 3_000;
 
@@ -37,7 +37,7 @@ export class Exchange implements ServiceRequest {
   readonly request: HttpRequest;
   readonly #response: HttpResponse;
   readonly startedAtMs: number;
-  readonly #accounts: Accounts;
+  readonly #recorders: Recorders;
   kind: RequestKind = "other";
   ticket: Ticket | undefined = undefined;
   milestones: Milestones | null = null;
@@ -54,9 +54,9 @@ export class Exchange implements ServiceRequest {
   clusterId: (() => string | null) | undefined = undefined;
   /** Whether the connection closes after this response. */
   closing = false;
-  answered = false;
+  responded = false;
   /** Whether the rest of the body is lost to a parse error. */
-  brokenOff = false;
+  isBodyTruncated = false;
   /** Whether its client waits for `100 Continue` before it sends the body. */
   awaitsContinue = false;
   /** Whether the body is still arriving, so that nothing has been submitted yet. */
@@ -66,13 +66,13 @@ export class Exchange implements ServiceRequest {
   /** Releases the body's bytes from the budget; set once the body has arrived. Idempotent. */
   releaseBody: (() => void) | undefined = undefined;
   /** Called once, when the response is passed on for sending. */
-  onAnswered: ((exchange: Exchange) => void) | undefined = undefined;
+  onResponded: ((exchange: Exchange) => void) | undefined = undefined;
 
-  constructor(request: HttpRequest, response: HttpResponse, startedAtMs: number, accounts: Accounts) {
+  constructor(request: HttpRequest, response: HttpResponse, startedAtMs: number, recorders: Recorders) {
     this.request = request;
     this.#response = response;
     this.startedAtMs = startedAtMs;
-    this.#accounts = accounts;
+    this.#recorders = recorders;
   }
 
   /** The node:http response, for streaming. The fast path handles no request that needs it. */
@@ -91,7 +91,7 @@ export class Exchange implements ServiceRequest {
   }
 
   get isOpen(): boolean {
-    return !this.answered && !this.request.socket.destroyed;
+    return !this.responded && !this.request.socket.destroyed;
   }
 
   timeoutMs(defaultMs: number): number {
@@ -103,11 +103,11 @@ export class Exchange implements ServiceRequest {
   }
 
   sendError(code: ErrorCode, detail: string, revision?: number): void {
-    this.refuse(code, detail, revision === undefined ? [] : revisionHeaders(revision));
+    this.reject(code, detail, revision === undefined ? [] : revisionHeaders(revision));
   }
 
   redirect(httpAddr: string): void {
-    this.#accounts.router.redirect(this, httpAddr);
+    this.#recorders.router.redirect(this, httpAddr);
   }
 
   abort(): void {
@@ -115,14 +115,14 @@ export class Exchange implements ServiceRequest {
   }
 
   /** Sends `100 Continue` if the client waits for it. Call it once the headers are validated. */
-  inviteBody(): void {
+  sendContinue(): void {
     if (!this.awaitsContinue) return;
     this.awaitsContinue = false;
     this.response.writeContinue();
   }
 
   /** Sends `102 Processing` as a keep-alive. */
-  signLife(): void {
+  sendKeepAlive(): void {
     this.#response.writeProcessing();
   }
 
@@ -131,13 +131,13 @@ export class Exchange implements ServiceRequest {
     if (status !== 204 && status !== 304) {
       headers.push("Content-Length", String(typeof body === "string" ? Buffer.byteLength(body) : body.length));
     }
-    this.sendWhole(status, headers, body);
+    this.sendWithLength(status, headers, body);
   }
 
   /** Like `send`, but `headers` already includes Content-Length. */
-  sendWhole(status: number, headers: string[], body: string | Uint8Array): void {
-    if (this.answered) return;
-    this.begin(status, headers);
+  sendWithLength(status: number, headers: string[], body: string | Uint8Array): void {
+    if (this.responded) return;
+    this.sendHeaders(status, headers);
     const response = this.#response;
     if (this.#endsAheadOfBody()) this.#endAfterBody(body);
     else if (this.request.method === "HEAD" || body.length === 0) response.end();
@@ -147,14 +147,14 @@ export class Exchange implements ServiceRequest {
   }
 
   /** Like `send`, for a body in chunks. A large body is written chunk by chunk, without a copy. */
-  sendPieces(status: number, headers: string[], pieces: readonly Buffer[]): void {
-    const bytes = pieces.reduce((sum, piece) => sum + piece.length, 0);
-    if (bytes <= piecesTogetherBytes || this.request.method === "HEAD" || this.#endsAheadOfBody())
-      return this.send(status, headers, Buffer.concat(pieces));
-    if (this.answered) return;
+  sendChunks(status: number, headers: string[], chunks: readonly Buffer[]): void {
+    const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
+    if (bytes <= concatBytesMax || this.request.method === "HEAD" || this.#endsAheadOfBody())
+      return this.send(status, headers, Buffer.concat(chunks));
+    if (this.responded) return;
     headers.push("Content-Length", String(bytes));
-    this.begin(status, headers);
-    for (const piece of pieces) this.response.write(piece);
+    this.sendHeaders(status, headers);
+    for (const chunk of chunks) this.response.write(chunk);
     this.finish();
   }
 
@@ -162,8 +162,8 @@ export class Exchange implements ServiceRequest {
    * Sends the headers of a response whose length may be unknown; no other response can be sent afterwards. Write the
    * body to `response`, and end it with `finish` or `abort`. Modifies `headers`.
    */
-  begin(status: number, headers: string[]): void {
-    this.answered = true;
+  sendHeaders(status: number, headers: string[]): void {
+    this.responded = true;
     // Any body may hold stored bytes: a browser must neither guess their type nor run them as a page of this node.
     if (status !== 204) headers.push("X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox");
     const clusterId = this.clusterId?.() ?? null;
@@ -181,12 +181,12 @@ export class Exchange implements ServiceRequest {
    * and the connection closes with it. Returns null if a response was sent already, or for HEAD.
    */
   stream(headers: string[]): ServerResponse | null {
-    if (this.answered) return null;
+    if (this.responded) return null;
     this.closing = true;
     const { response } = this;
-    response.once("close", () => this.onAnswered?.(this));
-    this.begin(200, headers);
-    this.#account(200);
+    response.once("close", () => this.onResponded?.(this));
+    this.sendHeaders(200, headers);
+    this.#record(200);
     if (this.request.method !== "HEAD") return response;
     response.end();
     return null;
@@ -199,33 +199,33 @@ export class Exchange implements ServiceRequest {
   }
 
   /** Aborts the started response by resetting the connection, so that the client notices. */
-  cut(): void {
+  reset(): void {
     resetConnection(this.request.socket);
     this.#settle(this.response.statusCode);
   }
 
   #settle(status: number): void {
-    this.#account(status);
-    if (this.onAnswered !== undefined) this.onAnswered(this);
+    this.#record(status);
+    if (this.onResponded !== undefined) this.onResponded(this);
   }
 
-  #account(status: number): void {
+  #record(status: number): void {
     const method = this.request.method ?? "";
-    const { meter, slow } = this.#accounts;
+    const { meter, slow } = this.#recorders;
     const nowMs = performance.now();
     const tookMs = nowMs - this.startedAtMs;
     meter.count(method, status);
     meter.record(this.kind, tookMs);
     this.audit?.(this, status);
     // A backup's duration depends on its client.
-    if (tookMs >= slow.thresholdMs && this.kind !== "backup") slow.onAnswered(this, status, nowMs);
+    if (tookMs >= slow.thresholdMs && this.kind !== "backup") slow.onResponded(this, status, nowMs);
     if (this.releaseBody !== undefined) this.releaseBody();
   }
 
   /** Whether the connection closes after this response while the client is still sending. */
   #endsAheadOfBody(): boolean {
-    const { request, brokenOff, closing } = this;
-    if (request.complete || brokenOff || (this.response.shouldKeepAlive && !closing)) return false;
+    const { request, isBodyTruncated, closing } = this;
+    if (request.complete || isBodyTruncated || (this.response.shouldKeepAlive && !closing)) return false;
     return Number(request.headers["content-length"] ?? 0) > 0 || request.headers["transfer-encoding"] !== undefined;
   }
 
@@ -251,7 +251,7 @@ export class Exchange implements ServiceRequest {
     this.send(status, headers, JSON.stringify(body));
   }
 
-  refuse(code: ErrorCode, detail: string, headers: string[] = []): void {
+  reject(code: ErrorCode, detail: string, headers: string[] = []): void {
     headers.push("Content-Type", problemType);
     // No browser knows this scheme, so none asks its user for a password.
     if (code === "UNAUTHENTICATED") headers.push("WWW-Authenticate", 'Bearer realm="balsa"');

@@ -34,10 +34,10 @@ export function parseMinRevision(headers: IncomingHttpHeaders): number {
 }
 
 /** Headers that reads of several keys do not support. An Idempotency-Key on a read is ignored. */
-export const conditionFields: readonly string[] = ["if-match", "if-none-match"];
+export const conditionHeaders: readonly string[] = ["if-match", "if-none-match"];
 
 /** Rejects headers that this request does not support, so that they do not appear to be honoured. */
-export function refuseFields(headers: IncomingHttpHeaders, names: readonly string[]): void {
+export function rejectHeaders(headers: IncomingHttpHeaders, names: readonly string[]): void {
   for (const name of names) {
     if (headers[name] === undefined) continue;
     throw new BalsaError("BAD_REQUEST", `the header field ${name} is not supported on this request`);

@@ -4,9 +4,9 @@
  */
 
 import { IncomingMessage, type ServerResponse } from "node:http";
-import type { QuickRequest } from "../fast-path/request.ts";
+import type { FastPathRequest } from "../fast-path/request.ts";
 
-export type HttpRequest = IncomingMessage | QuickRequest;
+export type HttpRequest = IncomingMessage | FastPathRequest;
 
 /** A response that is sent in one piece. */
 export interface HttpResponse extends Pick<ServerResponse, "socket"> {

@@ -27,7 +27,7 @@ export interface HttpOptions extends GuardOptions, FixedOptions {
 /** The options that have a default. */
 interface FixedOptions extends Pick<GuardOptions, "tls"> {
   /** The CA certificates of other nodes (PEM), which may present client certificates too. */
-  readonly peerAuthorities: string;
+  readonly peerCas: string;
   /** The limit for the bodies of all pending requests together. */
   readonly bodiesBytesMax: number;
   /** Maximum requests of one connection that wait behind the current one. */
@@ -45,7 +45,7 @@ interface FixedOptions extends Pick<GuardOptions, "tls"> {
 
 export const httpDefaults: FixedOptions = {
   tls: { mode: "off" },
-  peerAuthorities: "",
+  peerCas: "",
   bodiesBytesMax: 16 * 1024 * 1024,
   pipelinedMax: 16,
   handshakeTimeoutMs: 10_000,

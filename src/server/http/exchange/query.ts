@@ -7,7 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { parseDurationMs } from "../../parse/duration.ts";
 import { percentDecode } from "../../parse/percent.ts";
-import type { Level } from "../../service/reads.ts";
+import type { ReadLevel } from "../../service/reads.ts";
 
 export type QueryParameters = ReadonlyMap<string, string>;
 
@@ -46,7 +46,7 @@ export function parseFlag(parameters: QueryParameters, name: string): boolean {
   throw new BalsaError("BAD_REQUEST", `the query parameter ${name} takes true, false or no value`);
 }
 
-export interface ReadQuery extends Level {
+export interface ReadQuery extends ReadLevel {
   /** The revision to read at; undefined for the current one. */
   readonly revision: number | undefined;
 }
@@ -61,20 +61,20 @@ const levels: ReadonlyMap<string, "linearizable" | "lease" | "stale"> = new Map(
 /** The parameters that every data read accepts. */
 export const levelParameters: readonly string[] = ["level", "max-age", "redirect"];
 const readParameters: readonly string[] = [...levelParameters, "revision"];
-const rememberedMax = 64;
-const rememberedLengthMax = 64;
+const cachedMax = 64;
+const cachedLengthMax = 64;
 
 /** Parses the queries of reads. Caches the last few, since a client nearly always sends the same ones. */
 export class ReadQueryParser {
-  readonly #remembered = new Map<string, ReadQuery>();
+  readonly #cache = new Map<string, ReadQuery>();
 
   parse(text: string): ReadQuery {
-    const remembered = this.#remembered.get(text);
-    if (remembered !== undefined) return remembered;
+    const cached = this.#cache.get(text);
+    if (cached !== undefined) return cached;
     const query = parseReadQuery(text);
-    if (text.length <= rememberedLengthMax) {
-      if (this.#remembered.size >= rememberedMax) this.#remembered.clear();
-      this.#remembered.set(text, query);
+    if (text.length <= cachedLengthMax) {
+      if (this.#cache.size >= cachedMax) this.#cache.clear();
+      this.#cache.set(text, query);
     }
     return query;
   }
@@ -86,7 +86,7 @@ function parseReadQuery(text: string): ReadQuery {
 }
 
 /** `?level=`, `?max-age=` and `?redirect`. */
-export function parseLevel(parameters: QueryParameters): Level {
+export function parseLevel(parameters: QueryParameters): ReadLevel {
   const level = levels.get(parameters.get("level") ?? "linearizable");
   if (level === undefined) throw new BalsaError("BAD_REQUEST", `level takes ${[...levels.keys()].join(", ")}`);
   const stale = level === "stale";

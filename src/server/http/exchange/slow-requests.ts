@@ -22,23 +22,23 @@ const targetMax = 200;
 export class SlowRequests {
   /** A plain number, because every request is compared with it. Infinite if logging is off. */
   readonly thresholdMs: number;
-  readonly #say: (message: string, fields: SlowRequestFields) => void;
+  readonly #log: (message: string, fields: SlowRequestFields) => void;
   #windowFromMs = 0;
   #lines = 0;
-  #leftOut = 0;
+  #suppressed = 0;
 
   /** A threshold of 0 turns logging off. */
-  constructor(thresholdMs: number, say: (message: string, fields: SlowRequestFields) => void) {
+  constructor(thresholdMs: number, log: (message: string, fields: SlowRequestFields) => void) {
     this.thresholdMs = thresholdMs === 0 ? Number.POSITIVE_INFINITY : thresholdMs;
-    this.#say = say;
+    this.#log = log;
   }
 
   /** Call only for a request that took at least `thresholdMs`. */
-  onAnswered(exchange: TimedRequest, status: number, nowMs: number): void {
+  onResponded(exchange: TimedRequest, status: number, nowMs: number): void {
     if (!this.#admit(nowMs)) return;
     const { method, target, client } = partsOf(exchange);
     const fields = { method, target, client, status, ...stagesOf(exchange, nowMs) };
-    this.#say(`${method} ${target} was answered ${status} after ${fields.totalMs} ms`, fields);
+    this.#log(`${method} ${target} was answered ${status} after ${fields.totalMs} ms`, fields);
   }
 
   /** Logs a request whose client disconnected before the response, if it had waited at least `thresholdMs`. */
@@ -47,7 +47,7 @@ export class SlowRequests {
     if (waitedMs < this.thresholdMs || !this.#admit(nowMs)) return;
     const { method, target, client } = partsOf(exchange);
     const fields = { method, target, client, ...stagesOf(exchange, nowMs) };
-    this.#say(`${method} ${target} was abandoned by its client after ${fields.totalMs} ms`, fields);
+    this.#log(`${method} ${target} was abandoned by its client after ${fields.totalMs} ms`, fields);
   }
 
   /** Called about once a second. Logs the number of suppressed lines, even if no other slow request follows. */
@@ -61,7 +61,7 @@ export class SlowRequests {
       this.#windowFromMs = nowMs;
     }
     if (this.#lines >= linesMax) {
-      this.#leftOut += 1;
+      this.#suppressed += 1;
       return false;
     }
     this.#lines += 1;
@@ -69,10 +69,10 @@ export class SlowRequests {
   }
 
   #closeWindow(): void {
-    const leftOut = this.#leftOut;
+    const leftOut = this.#suppressed;
     this.#lines = 0;
-    this.#leftOut = 0;
-    if (leftOut > 0) this.#say(`${leftOut} more requests took over ${this.thresholdMs} ms`, { leftOut });
+    this.#suppressed = 0;
+    if (leftOut > 0) this.#log(`${leftOut} more requests took over ${this.thresholdMs} ms`, { leftOut });
   }
 }
 
@@ -94,15 +94,15 @@ function stagesOf(exchange: TimedRequest, nowMs: number): { readonly totalMs: nu
   if (ticket === undefined) return { totalMs };
   const receiveMs = between(startedAtMs, receivedAtMs);
   if (milestones === null) return { totalMs, receiveMs, queueMs: between(receivedAtMs, nowMs) };
-  const { askedAtMs, decidedAtMs } = milestones;
+  const { requestedAtMs, decidedAtMs } = milestones;
   // If a result or a deadline decided the request before raft responded, all that time counts as raft's.
-  const takenAtMs = milestones.takenAtMs === 0 ? decidedAtMs : milestones.takenAtMs;
+  const acceptedAtMs = milestones.acceptedAtMs === 0 ? decidedAtMs : milestones.acceptedAtMs;
   return {
     totalMs,
     receiveMs,
-    queueMs: between(receivedAtMs, askedAtMs),
-    raftMs: between(askedAtMs, takenAtMs),
-    applyMs: between(takenAtMs, decidedAtMs),
+    queueMs: between(receivedAtMs, requestedAtMs),
+    raftMs: between(requestedAtMs, acceptedAtMs),
+    applyMs: between(acceptedAtMs, decidedAtMs),
     answerMs: between(decidedAtMs, nowMs),
   };
 }

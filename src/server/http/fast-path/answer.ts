@@ -12,7 +12,7 @@ import { httpDate } from "./date.ts";
 /** Characters that a header value must not contain: line breaks and other non-text (RFC 9110, section 5.5). */
 const forbidden = /[^\t -~\x80-\xff]/;
 
-export class QuickAnswer implements HttpResponse {
+export class FastPathResponse implements HttpResponse {
   readonly socket: Socket;
   readonly #onSent: (isLast: boolean) => void;
   #head = "";

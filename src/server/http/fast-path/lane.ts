@@ -5,37 +5,37 @@
  */
 
 import type { Socket } from "node:net";
-import { QuickAnswer } from "./answer.ts";
-import { type QuickRequest, RequestReader } from "./request.ts";
+import { FastPathResponse } from "./answer.ts";
+import { type FastPathRequest, RequestReader } from "./request.ts";
 
-export interface LaneOptions {
+export interface FastPathOptions {
   /** Request line and header fields of one request, roughly. */
   readonly headerBytesMax: number;
-  readonly onRequest: (request: QuickRequest, answer: QuickAnswer) => void;
+  readonly onRequest: (request: FastPathRequest, response: FastPathResponse) => void;
   /** Passes the connection to node:http, which starts with the socket's unread bytes. */
-  readonly speakHttp: (socket: Socket) => void;
+  readonly serveHttp: (socket: Socket) => void;
 }
 
 const emptyLine = Buffer.from("\r\n");
 
 /** Serves the connection until it moves to node:http. */
-export function openLane(socket: Socket, options: LaneOptions): void {
-  new QuickConnection(socket, options).open();
+export function openFastPath(socket: Socket, options: FastPathOptions): void {
+  new FastPathConnection(socket, options).open();
 }
 
-class QuickConnection {
+class FastPathConnection {
   readonly #socket: Socket;
-  readonly #options: LaneOptions;
+  readonly #options: FastPathOptions;
   readonly #reader: RequestReader;
-  #hasAsked = false;
+  #hasRequested = false;
   /** Whether a request waits for its response. */
-  #isOwing = false;
+  #isResponsePending = false;
   /** Whether input for node:http has arrived meanwhile. */
   #isLeaving = false;
   /** Whether the client has closed its half. */
   #hasEnded = false;
 
-  constructor(socket: Socket, options: LaneOptions) {
+  constructor(socket: Socket, options: FastPathOptions) {
     this.#socket = socket;
     this.#options = options;
     this.#reader = new RequestReader(socket, options.headerBytesMax);
@@ -49,28 +49,28 @@ class QuickConnection {
     // The final response has been sent.
     if (!this.#socket.writable) return;
     // While a response is still unsent, leave further input to node:http, which applies backpressure.
-    const isFree = !this.#isOwing && this.#socket.writableLength === 0;
+    const isFree = !this.#isResponsePending && this.#socket.writableLength === 0;
     const request = isFree ? this.#reader.read(bytes) : undefined;
     if (request === undefined) {
       // Some clients send an empty line after a body (RFC 9112, section 2.2). node:http would wait for the rest of a
       // request.
-      if (!this.#hasAsked || !emptyLine.equals(bytes)) this.#leave(bytes);
+      if (!this.#hasRequested || !emptyLine.equals(bytes)) this.#leave(bytes);
       return;
     }
-    this.#hasAsked = true;
-    this.#isOwing = true;
-    this.#options.onRequest(request, new QuickAnswer(this.#socket, this.#onSent));
+    this.#hasRequested = true;
+    this.#isResponsePending = true;
+    this.#options.onRequest(request, new FastPathResponse(this.#socket, this.#onSent));
   };
 
   readonly #onSent = (isLast: boolean): void => {
-    this.#isOwing = false;
+    this.#isResponsePending = false;
     if (isLast || this.#hasEnded) this.#socket.destroySoon();
     else if (this.#isLeaving) this.#handOver();
   };
 
   readonly #onEnd = (): void => {
     this.#hasEnded = true;
-    if (!this.#isOwing) this.#socket.end();
+    if (!this.#isResponsePending) this.#socket.end();
   };
 
   /** Puts the bytes back into the socket, which buffers further input, up to its limit, until node:http reads it. */
@@ -79,7 +79,7 @@ class QuickConnection {
     socket.off("data", this.#onData).off("end", this.#onEnd).pause();
     socket.unshift(bytes);
     this.#isLeaving = true;
-    if (!this.#isOwing) this.#handOver();
+    if (!this.#isResponsePending) this.#handOver();
   }
 
   /**
@@ -89,10 +89,10 @@ class QuickConnection {
   #handOver(): void {
     const socket = this.#socket;
     // Without a size, Node.js 26 returns only the first chunk.
-    const kept: Buffer | null = socket.read(socket.readableLength);
-    if (kept !== null) socket.unshift(kept);
+    const buffered: Buffer | null = socket.read(socket.readableLength);
+    if (buffered !== null) socket.unshift(buffered);
     socket.off("error", ignore);
-    this.#options.speakHttp(socket);
+    this.#options.serveHttp(socket);
     socket.resume();
   }
 }

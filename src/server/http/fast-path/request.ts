@@ -11,7 +11,7 @@ import type { Socket } from "node:net";
 import { isSameSecret } from "../../service/auth/secret.ts";
 import { type HeaderFields, readFields } from "./fields.ts";
 
-export interface QuickRequest {
+export interface FastPathRequest {
   readonly method: string;
   readonly url: string;
   readonly headers: HeaderFields["headers"];
@@ -45,7 +45,7 @@ export class RequestReader {
   }
 
   /** Returns undefined unless `bytes` is exactly one supported request. */
-  read(bytes: Buffer): QuickRequest | undefined {
+  read(bytes: Buffer): FastPathRequest | undefined {
     const text = bytes.toString("latin1", 0, this.#headBytesMax);
     const lineLength = text.indexOf(lineEnd);
     const headLength = text.indexOf(headEnd, lineLength);

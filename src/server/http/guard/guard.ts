@@ -17,7 +17,7 @@ import type { Exchange } from "../exchange/exchange.ts";
 import type { HttpRequest } from "../exchange/message.ts";
 
 /** Captures the name without a trailing dot, and the port with its colon. */
-const hostForm = /^(\[[0-9a-f:.]+\]|[^:/?#@[\]\s]+?)\.?(:\d{1,5})?$/;
+const hostPattern = /^(\[[0-9a-f:.]+\]|[^:/?#@[\]\s]+?)\.?(:\d{1,5})?$/;
 /** Load balancers and orchestrators put any name into the Host of their probes. */
 const probePath = /^\/(?:livez|readyz)(?:\?|$)/;
 
@@ -41,10 +41,10 @@ export class Guard {
   readonly #corsOrigins: ReadonlySet<string>;
   #certificateHosts: ReadonlySet<string> = new Set();
   /** The last Host that was accepted by name, which holds on any address. Nearly every request repeats it. */
-  #knownHost = "";
+  #lastAcceptedHost = "";
 
   constructor(options: GuardOptions) {
-    this.#allowedHosts = new Set(options.allowedHosts.map(plainHost));
+    this.#allowedHosts = new Set(options.allowedHosts.map(normalizeHost));
     this.#corsOrigins = new Set(options.corsOrigins);
     if (options.tls.mode !== "off") this.setCredentials(options.tls.credentials);
   }
@@ -66,16 +66,16 @@ export class Guard {
   #checkHost(request: GuardedRequest): void {
     const host = request.headers.host;
     if (countHosts(request.rawHeaders) > 1) throw new BalsaError("BAD_REQUEST", "the request has two Host fields");
-    if (host === this.#knownHost && host !== "") return;
+    if (host === this.#lastAcceptedHost && host !== "") return;
     if (host === undefined || host === "") {
       if (request.httpVersionMinor === 0) return;
       throw new BalsaError("BAD_REQUEST", "the request has no Host field");
     }
-    const [, name, port = ""] = hostForm.exec(host.toLowerCase()) ?? [];
+    const [, name, port = ""] = hostPattern.exec(host.toLowerCase()) ?? [];
     if (name === undefined) throw new BalsaError("BAD_REQUEST", "the Host field is not a name with a port");
     const address = name.replace(/^\[(.*)\]$/, "$1");
     if (isLoopback(address) || this.#allowedHosts.has(name) || this.#allowedHosts.has(name + port)) {
-      this.#knownHost = host;
+      this.#lastAcceptedHost = host;
       return;
     }
     // With a rebound name, a browser fails certificate verification before it sends a request.
@@ -112,9 +112,9 @@ function countHosts(rawHeaders: readonly string[]): number {
 }
 
 /** Normalises a host for comparison: lower case, without a trailing dot. */
-function plainHost(host: string): string {
+function normalizeHost(host: string): string {
   const lower = host.toLowerCase();
-  const [, name, port = ""] = hostForm.exec(lower) ?? [];
+  const [, name, port = ""] = hostPattern.exec(lower) ?? [];
   return name === undefined ? lower : name + port;
 }
 
@@ -127,9 +127,9 @@ export function isPreflight(request: HttpRequest): boolean {
 }
 
 /** The guard has already accepted the origin. Without an origin there is nothing to allow. */
-export function answerPreflight(exchange: Exchange): void {
+export function respondToPreflight(exchange: Exchange): void {
   if (exchange.origin === "") {
-    exchange.refuse("FORBIDDEN", "no origin is named that --cors-origin allows");
+    exchange.reject("FORBIDDEN", "no origin is named that --cors-origin allows");
     return;
   }
   const headers = ["Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, PATCH, DELETE"];

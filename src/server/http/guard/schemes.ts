@@ -13,20 +13,20 @@ import { parseDialledAddress } from "../../../base/address/address.ts";
 export type Scheme = "http" | "https";
 
 /** How long a result is cached: a restarted member may use another scheme. */
-const knownMsMax = 10_000;
-const askMsMax = 500;
+const cachedMsMax = 10_000;
+const probeMsMax = 500;
 /** OpenSSL's errors for a peer that does not use TLS. */
 const notTls = /wrong version number|packet length too long|record layer failure/;
 /** More than the members of any cluster. */
 const addressesMax = 100;
 
-interface Known {
+interface CachedScheme {
   readonly atMs: number;
   readonly scheme: Promise<Scheme>;
 }
 
 export class Schemes {
-  readonly #known = new Map<string, Known>();
+  readonly #cache = new Map<string, CachedScheme>();
 
   /**
    * Resolves with the client's own scheme if the member accepts it or does not respond, and otherwise with the other
@@ -35,11 +35,11 @@ export class Schemes {
   for(address: string, socket: Socket): Promise<Scheme> {
     const wanted: Scheme = socket instanceof TLSSocket ? "https" : "http";
     const nowMs = performance.now();
-    const known = this.#known.get(`${wanted} ${address}`);
-    if (known !== undefined && nowMs - known.atMs < knownMsMax) return known.scheme;
-    if (this.#known.size >= addressesMax) this.#known.clear();
-    const scheme = isRefused(wanted, address).then((refused) => (refused ? otherOf(wanted) : wanted));
-    this.#known.set(`${wanted} ${address}`, { atMs: nowMs, scheme });
+    const cached = this.#cache.get(`${wanted} ${address}`);
+    if (cached !== undefined && nowMs - cached.atMs < cachedMsMax) return cached.scheme;
+    if (this.#cache.size >= addressesMax) this.#cache.clear();
+    const scheme = isUnsupported(wanted, address).then((unsupported) => (unsupported ? otherOf(wanted) : wanted));
+    this.#cache.set(`${wanted} ${address}`, { atMs: nowMs, scheme });
     return scheme;
   }
 }
@@ -49,7 +49,7 @@ function otherOf(scheme: Scheme): Scheme {
 }
 
 /** Whether a server responds at that address, but does not accept this scheme. The promise never rejects. */
-function isRefused(scheme: Scheme, address: string): Promise<boolean> {
+function isUnsupported(scheme: Scheme, address: string): Promise<boolean> {
   const to = parseDialledAddress(address);
   if (to === null) return Promise.resolve(false);
   return new Promise((resolve) => {
@@ -58,13 +58,13 @@ function isRefused(scheme: Scheme, address: string): Promise<boolean> {
       ...to,
       path: "/livez",
       agent: false,
-      signal: AbortSignal.timeout(askMsMax),
+      signal: AbortSignal.timeout(probeMsMax),
       rejectUnauthorized: false,
     };
-    const request = (scheme === "http" ? requestPlain : requestSecure)(options, (answer) => {
-      answer.resume();
+    const request = (scheme === "http" ? requestPlain : requestSecure)(options, (response) => {
+      response.resume();
       // 503 is the response of a node with a hung actor: it does accept this scheme.
-      resolve(scheme === "http" && answer.statusCode !== 200 && answer.statusCode !== 503);
+      resolve(scheme === "http" && response.statusCode !== 200 && response.statusCode !== 503);
     });
     // A port without TLS responds to a handshake in plain text.
     request.on("error", (error: NodeJS.ErrnoException) => resolve(notTls.test(error.message)));

@@ -19,7 +19,7 @@ interface Preference {
 }
 
 const [json, bytes, lines] = ["application/json", "application/octet-stream", "application/x-ndjson"];
-const weightForm = /^\s*q\s*=\s*([01](?:\.\d{0,3})?)\s*$/i;
+const weightPattern = /^\s*q\s*=\s*([01](?:\.\d{0,3})?)\s*$/i;
 
 /**
  * Decides whether a key read returns the JSON record. Caches the last header, since a client always sends the same one.
@@ -37,7 +37,7 @@ export class RecordPreference {
 }
 
 /** Whether to stream a listing: only if the header names NDJSON explicitly, with at least the weight of JSON. */
-export function wantsLines(accept: string | undefined): boolean {
+export function wantsNdjson(accept: string | undefined): boolean {
   if (accept === undefined) return false;
   const { weight, precision } = preferenceFor(accept, lines);
   return precision === precisions.named && weight > 0 && weight >= preferenceFor(accept, json).weight;
@@ -65,7 +65,7 @@ function precisionOf(range: string, type: string): number {
 /** Defaults to 1 if there is no valid weight. */
 function weightIn(parameters: readonly string[]): number {
   for (const parameter of parameters) {
-    const weight = weightForm.exec(parameter)?.[1];
+    const weight = weightPattern.exec(parameter)?.[1];
     if (weight !== undefined) return Math.min(1, Number(weight));
   }
   return 1;

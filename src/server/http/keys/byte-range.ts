@@ -10,14 +10,14 @@ export interface ByteRange {
 }
 
 /** Matches a single range. A request for several gets the entire value, which the RFC allows. */
-const rangeForm = /^bytes\s*=\s*(?:(\d{1,15})\s*-\s*(\d{1,15})?|-\s*(\d{1,15}))\s*$/i;
+const rangePattern = /^bytes\s*=\s*(?:(\d{1,15})\s*-\s*(\d{1,15})?|-\s*(\d{1,15}))\s*$/i;
 
 /**
  * The requested range of a value of `length` bytes; null if it is unsatisfiable; undefined if the header must be
  * ignored.
  */
 export function parseByteRange(field: string, length: number): ByteRange | null | undefined {
-  const found = rangeForm.exec(field);
+  const found = rangePattern.exec(field);
   if (found === null) return undefined;
   const [, first, last, suffix] = found;
   if (suffix !== undefined) {

@@ -8,9 +8,9 @@
  */
 
 import { createHash } from "node:crypto";
-import { type KeyRange, readWhole, viewOf, writeWhole } from "../../../kv/rows/keys.ts";
+import { type KeyRange, readUint64, viewOf, writeUint64 } from "../../../kv/rows/keys.ts";
 import type { Order } from "../../../kv/rows/row.ts";
-import { bad } from "../../parse/fields.ts";
+import { badRequest } from "../../parse/fields.ts";
 
 /** What is listed. */
 export interface Listing {
@@ -20,25 +20,25 @@ export interface Listing {
 }
 
 /** The remainder of a listing. */
-export interface Rest extends Listing {
+export interface ListingRemainder extends Listing {
   readonly revision: number;
   /** The `digestOf` the original listing. */
   readonly digest: Uint8Array;
 }
 
 const version = 1;
-const flag = { descending: 1, withoutValues: 2, endless: 4 } as const;
+const flag = { descending: 1, withoutValues: 2, unbounded: 4 } as const;
 const digestBytes = 8;
 const fromAt = 12 + digestBytes;
 
-export function encodeCursor({ range, order, values, revision, digest }: Rest): string {
+export function encodeCursor({ range, order, values, revision, digest }: ListingRemainder): string {
   const { from, to } = range;
   const end = to ?? new Uint8Array(0);
   const bytes = Buffer.alloc(fromAt + from.length + end.length + digestBytes);
   bytes[0] = version;
   bytes[1] =
-    (order === "desc" ? flag.descending : 0) | (values ? 0 : flag.withoutValues) | (to === null ? flag.endless : 0);
-  writeWhole(viewOf(bytes), 2, revision);
+    (order === "desc" ? flag.descending : 0) | (values ? 0 : flag.withoutValues) | (to === null ? flag.unbounded : 0);
+  writeUint64(viewOf(bytes), 2, revision);
   bytes.set(digest, 10);
   bytes.writeUInt16BE(from.length, 10 + digestBytes);
   bytes.set(from, fromAt);
@@ -49,23 +49,23 @@ export function encodeCursor({ range, order, values, revision, digest }: Rest): 
 }
 
 /** Throws BAD_REQUEST for any text that `encodeCursor` did not produce. */
-export function decodeCursor(text: string): Rest {
+export function decodeCursor(text: string): ListingRemainder {
   const bytes = Buffer.from(text, "base64url");
   const content = bytes.subarray(0, -digestBytes);
-  const sound =
+  const isValid =
     bytes.length >= fromAt + digestBytes &&
     // Re-encode and compare: base64 has spare trailing bits, and decoding skips invalid characters.
     bytes.toString("base64url") === text &&
     hashOf("cursor", content).equals(bytes.subarray(content.length)) &&
     bytes[0] === version;
-  if (!sound) throw bad("the cursor was not issued by this store, or it was altered");
+  if (!isValid) throw badRequest("the cursor was not issued by this store, or it was altered");
   const flags = bytes[1] ?? 0;
   const toAt = fromAt + bytes.readUInt16BE(10 + digestBytes);
   return {
-    range: { from: content.subarray(fromAt, toAt), to: (flags & flag.endless) === 0 ? content.subarray(toAt) : null },
+    range: { from: content.subarray(fromAt, toAt), to: (flags & flag.unbounded) === 0 ? content.subarray(toAt) : null },
     order: (flags & flag.descending) === 0 ? "asc" : "desc",
     values: (flags & flag.withoutValues) === 0,
-    revision: readWhole(viewOf(bytes), 2),
+    revision: readUint64(viewOf(bytes), 2),
     digest: content.subarray(10, 10 + digestBytes),
   };
 }

@@ -7,7 +7,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 
 /** One tag of a list, with its separator. Empty list elements are skipped. */
 const listedTag = /\s*(?:,\s*)*(W\/)?"([\x21\x23-\x7e\x80-\xff]*)"\s*(?:,|$)/y;
-const revisionForm = /^[1-9]\d{0,15}$/;
+const revisionPattern = /^[1-9]\d{0,15}$/;
 
 interface EntityTag {
   readonly weak: boolean;
@@ -29,10 +29,10 @@ export function isAnyTag(field: string): boolean {
  */
 export function revisionsIn(ifMatch: string): readonly number[] {
   const tags = parseTags("If-Match", ifMatch);
-  if (tags.length === 0) throw notTags("If-Match");
+  if (tags.length === 0) throw invalidTags("If-Match");
   const revisions = new Set<number>();
   for (const { weak, opaque } of tags) {
-    const revision = !weak && revisionForm.test(opaque) ? Number(opaque) : Number.NaN;
+    const revision = !weak && revisionPattern.test(opaque) ? Number(opaque) : Number.NaN;
     if (Number.isSafeInteger(revision)) revisions.add(revision);
   }
   return [...revisions];
@@ -51,12 +51,12 @@ function parseTags(field: string, text: string): readonly EntityTag[] {
   listedTag.lastIndex = 0;
   while (listedTag.lastIndex < list.length) {
     const found = listedTag.exec(list);
-    if (found === null) throw notTags(field);
+    if (found === null) throw invalidTags(field);
     tags.push({ weak: found[1] !== undefined, opaque: found[2] ?? "" });
   }
   return tags;
 }
 
-function notTags(field: string): BalsaError {
+function invalidTags(field: string): BalsaError {
   return new BalsaError("BAD_REQUEST", `${field} takes * or a list of ETags, such as "42", "43"`);
 }

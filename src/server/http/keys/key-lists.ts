@@ -6,14 +6,14 @@
 import type { ByteBudget } from "../../../base/async/byte-budget.ts";
 import { successorOf } from "../../../kv/rows/keys.ts";
 import type { KeyItem } from "../../../kv/rows/record.ts";
-import { bad } from "../../parse/fields.ts";
+import { badRequest } from "../../parse/fields.ts";
 import { itemText } from "../../parse/item-json.ts";
 import type { RangeReader } from "../../service/kv.ts";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionFields, refuseFields, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { sendStream } from "../exchange/response-stream.ts";
-import { wantsLines } from "./accept.ts";
+import { wantsNdjson } from "./accept.ts";
 import { encodeCursor } from "./cursor.ts";
 import { type ListQuery, pageItemsDefault, parseListQuery } from "./list-query.ts";
 import { Page } from "./page.ts";
@@ -24,10 +24,10 @@ const streamMsMax = 30 * 60 * 1000;
 export function listKeys({ service, options, pages }: Context, call: ExchangeCall, target: Target): void {
   const exchange = call.request;
   const { headers } = exchange.request;
-  refuseFields(headers, conditionFields);
+  rejectHeaders(headers, conditionHeaders);
   const query = parseListQuery(target.query, options.keyBytesMax);
-  if (!wantsLines(headers.accept)) service.kv.range(call, query, (reader) => sendPage(exchange, pages, query, reader));
-  else if (query.continues) throw bad("a stream has no pages: it takes no cursor");
+  if (!wantsNdjson(headers.accept)) service.kv.range(call, query, (reader) => sendPage(exchange, pages, query, reader));
+  else if (query.continues) throw badRequest("a stream has no pages: it takes no cursor");
   else service.kv.streamRange(call, query, (reader) => sendLines(exchange, query, reader));
   exchange.kind = "list";
 }
@@ -38,7 +38,7 @@ async function sendPage(exchange: Exchange, pages: ByteBudget, query: ListQuery,
   try {
     const last = await reader.fill(page);
     const rest = last === undefined ? undefined : encodeCursor({ ...restOf(query, last), revision });
-    page.answer({ revision, name: "items", rest }, ["Vary", "Accept", ...revisionHeaders(revision, ageMs)]);
+    page.respond({ revision, name: "items", rest }, ["Vary", "Accept", ...revisionHeaders(revision, ageMs)]);
   } finally {
     page.close();
   }

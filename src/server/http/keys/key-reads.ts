@@ -8,7 +8,7 @@ import { parseMinRevision, validateTimeout } from "../exchange/header.ts";
 import { ReadQueryParser } from "../exchange/query.ts";
 import { RecordPreference } from "./accept.ts";
 import { keyIn } from "./key.ts";
-import { answerRead, parseReadTerms } from "./read-response.ts";
+import { parseReadConditions, sendReadResult } from "./read-response.ts";
 
 const queries = new ReadQueryParser();
 const preference = new RecordPreference();
@@ -21,8 +21,8 @@ export function getKey({ service, options }: Context, call: ExchangeCall, { path
   parseMinRevision(headers);
   validateTimeout(headers);
   const key = keyIn(path, options.keyBytesMax);
-  const terms = parseReadTerms(headers, preference.isRecord(headers.accept));
-  service.kv.get(call, { key, level, revision, terms }, answerRead);
+  const conditions = parseReadConditions(headers, preference.isRecord(headers.accept));
+  service.kv.get(call, { key, level, revision, conditions }, sendReadResult);
   // Set last, so that rejected requests stay out of the latencies of reads.
   if (revision === undefined) exchange.kind = level.stale ? "staleRead" : "read";
   else exchange.kind = "list";

@@ -7,7 +7,7 @@
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
 import { rangeOfPrefix } from "../../../kv/transaction.ts";
-import { bad, checkedKey, type Fields } from "../../parse/fields.ts";
+import { badRequest, checkedKey, type Fields } from "../../parse/fields.ts";
 import { percentDecode } from "../../parse/percent.ts";
 
 const prefix = "/key/";
@@ -38,7 +38,7 @@ export const rangeParameters: readonly string[] = [
   "endBase64",
 ];
 
-export function namesRange(fields: Fields): boolean {
+export function hasRange(fields: Fields): boolean {
   return rangeParameters.some((name) => fields.has(name));
 }
 
@@ -48,12 +48,13 @@ export function namesRange(fields: Fields): boolean {
  */
 export function rangeIn(fields: Fields, keyBytesMax: number): KeyRange {
   const [prefix, from, to] = [fields.bytes("prefix"), fields.bytes("start"), fields.bytes("end")];
-  for (const edge of [prefix, from, to]) if (edge !== undefined) checkedKey(edge, keyBytesMax);
+  for (const bound of [prefix, from, to]) if (bound !== undefined) checkedKey(bound, keyBytesMax);
   if (prefix !== undefined) {
-    if (from !== undefined || to !== undefined) throw bad(`${fields.what} has prefix beside start or end`);
+    if (from !== undefined || to !== undefined) throw badRequest(`${fields.what} has prefix beside start or end`);
     return rangeOfPrefix(prefix);
   }
   const start = from ?? new Uint8Array(0);
-  if (to !== undefined && compareBytes(to, start) < 0) throw bad(`the end in ${fields.what} lies before its start`);
+  if (to !== undefined && compareBytes(to, start) < 0)
+    throw badRequest(`the end in ${fields.what} lies before its start`);
   return { from: start, to: to ?? null };
 }

@@ -4,14 +4,14 @@
  */
 
 import { rangeLimitMax } from "../../../kv/limits.ts";
-import { bad, Fields } from "../../parse/fields.ts";
-import type { Level } from "../../service/reads.ts";
+import { badRequest, Fields } from "../../parse/fields.ts";
+import type { ReadLevel } from "../../service/reads.ts";
 import { levelParameters, parseFlag, parseLevel, parseQuery, parseRevision } from "../exchange/query.ts";
 import { decodeCursor, digestOf, type Listing } from "./cursor.ts";
 import { rangeIn, rangeParameters } from "./key.ts";
 
 export interface ListQuery extends Listing {
-  readonly level: Level;
+  readonly level: ReadLevel;
   /** Undefined for the current revision. */
   readonly revision: number | undefined;
   /** Maximum items in one response; undefined if the query omits it. */
@@ -45,9 +45,10 @@ export function parseListQuery(text: string, keyBytesMax: number): ListQuery {
   if (cursor === undefined) return { ...common, ...listing, revision, digest, continues: false };
   const rest = decodeCursor(cursor);
   const repeated = listingParameters.some((name) => parameters.has(name));
-  if (repeated && !digest.equals(rest.digest)) throw bad("the cursor belongs to another listing than the query names");
+  if (repeated && !digest.equals(rest.digest))
+    throw badRequest("the cursor belongs to another listing than the query names");
   if (revision !== undefined && revision !== rest.revision)
-    throw bad(`the cursor belongs to a listing of revision ${rest.revision}`);
+    throw badRequest(`the cursor belongs to a listing of revision ${rest.revision}`);
   return { ...common, ...rest, continues: true };
 }
 
@@ -55,5 +56,5 @@ export function parseLimit(text: string | undefined): number | undefined {
   if (text === undefined) return undefined;
   const limit = /^\d{1,5}$/.test(text) ? Number(text) : 0;
   if (limit >= 1 && limit <= rangeLimitMax) return limit;
-  throw bad(`limit takes a number from 1 to ${rangeLimitMax}`);
+  throw badRequest(`limit takes a number from 1 to ${rangeLimitMax}`);
 }

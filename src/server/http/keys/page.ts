@@ -13,14 +13,14 @@ const pageBytesMax = 16 * 1024 * 1024;
 /** The limit for all pages that are being built or are not fully sent. */
 const pagesBytesMax = 256 * 1024 * 1024;
 /** Text is encoded in chunks of this size. */
-const pieceLength = 64 * 1024;
+const chunkLength = 64 * 1024;
 
 /** Creates the budget that all pages of this node share. */
 export function createPageBudget(): ByteBudget {
   return new ByteBudget(pagesBytesMax);
 }
 
-interface PageEnds {
+interface PageEnvelope {
   readonly revision: number | undefined;
   /** The name of the JSON field that holds the items. */
   readonly name: string;
@@ -33,11 +33,11 @@ export class Page<Item> implements PageSink<Item> {
   readonly #budget: ByteBudget;
   readonly #itemsMax: number;
   readonly #encode: (item: Item) => string;
-  readonly #pieces: Buffer[] = [];
+  readonly #chunks: Buffer[] = [];
   #text = "";
   #items = 0;
   #bytes = 0;
-  #answered = false;
+  #responded = false;
 
   /** `encode` returns JSON. */
   constructor(exchange: Exchange, budget: ByteBudget, itemsMax: number, encode: (item: Item) => string) {
@@ -56,34 +56,34 @@ export class Page<Item> implements PageSink<Item> {
     const json = this.#encode(item);
     this.#text += this.#items === 0 ? json : `,${json}`;
     this.#items++;
-    if (this.#text.length >= pieceLength) this.#cut();
+    if (this.#text.length >= chunkLength) this.#flushText();
   }
 
-  answer({ revision, name, rest }: PageEnds, headers: string[]): void {
-    this.#cut();
+  respond({ revision, name, rest }: PageEnvelope, headers: string[]): void {
+    this.#flushText();
     const before = `{${revision === undefined ? "" : `"revision":${revision},`}${JSON.stringify(name)}:[`;
     const after = rest === undefined ? "]}" : `],"cursor":${JSON.stringify(rest)}}`;
     headers.push("Content-Type", "application/json", "Cache-Control", "no-store");
     const held = this.#bytes;
-    this.#answered = true;
+    this.#responded = true;
     const { response } = this.#exchange;
-    if (response.destroyed) this.#budget.give(held);
-    else response.once("close", () => this.#budget.give(held));
-    this.#exchange.sendPieces(200, headers, [Buffer.from(before), ...this.#pieces, Buffer.from(after)]);
+    if (response.destroyed) this.#budget.release(held);
+    else response.once("close", () => this.#budget.release(held));
+    this.#exchange.sendChunks(200, headers, [Buffer.from(before), ...this.#chunks, Buffer.from(after)]);
   }
 
   /** Releases the page's bytes from the budget, unless its response will. */
   close(): void {
-    if (!this.#answered) this.#budget.give(this.#bytes);
-    this.#pieces.length = 0;
+    if (!this.#responded) this.#budget.release(this.#bytes);
+    this.#chunks.length = 0;
   }
 
-  #cut(): void {
-    const piece = Buffer.from(this.#text);
-    if (!this.#budget.take(piece.length))
+  #flushText(): void {
+    const chunk = Buffer.from(this.#text);
+    if (!this.#budget.reserve(chunk.length))
       throw new BalsaError("OVERLOADED", "too many listings are being sent by this node");
     this.#text = "";
-    this.#bytes += piece.length;
-    this.#pieces.push(piece);
+    this.#bytes += chunk.length;
+    this.#chunks.push(chunk);
   }
 }

@@ -17,57 +17,57 @@ import { isAnyTag, isUnchanged, revisionsIn, tagOf } from "./entity-tag.ts";
  * The value and the record share a path and an ETag. Caches distinguish them by `Accept`, and revalidate on every use.
  * `ageMs` is sent as Balsa-Age-Ms, unless it is negative.
  */
-export function answerRead(exchange: Exchange, ask: ReadAsk, read: KeyRead, ageMs: number): void {
+export function sendReadResult(exchange: Exchange, options: ReadOptions, read: KeyRead, ageMs: number): void {
   const { revision, record } = read;
   if (record === undefined) {
     const headers = ["Vary", "Accept", "Cache-Control", "no-cache", ...revisionHeaders(revision, ageMs)];
-    exchange.refuse("KEY_NOT_FOUND", "there is no such key", headers);
-  } else if (ask.terms === undefined) {
-    exchange.sendWhole(200, valueHeaders(record, revision, ageMs), record.value);
+    exchange.reject("KEY_NOT_FOUND", "there is no such key", headers);
+  } else if (options.conditions === undefined) {
+    exchange.sendWithLength(200, valueHeaders(record, revision, ageMs), record.value);
   } else {
-    answerOnTerms(exchange, { key: ask.key, terms: ask.terms, record, revision, ageMs });
+    sendConditionally(exchange, { key: options.key, conditions: options.conditions, record, revision, ageMs });
   }
 }
 
-interface Found {
+interface FoundKey {
   readonly key: Uint8Array;
-  readonly terms: ReadTerms;
+  readonly conditions: ReadConditions;
   readonly record: KeyRecord;
   readonly revision: number;
   readonly ageMs: number;
 }
 
 /** Evaluates the conditions in the order of RFC 9110, section 13.2.2. */
-function answerOnTerms(exchange: Exchange, found: Found): void {
-  const { key, terms, record, revision, ageMs } = found;
-  const { isRecord, ifMatch, ifNoneMatch } = terms;
+function sendConditionally(exchange: Exchange, found: FoundKey): void {
+  const { key, conditions, record, revision, ageMs } = found;
+  const { isRecord, ifMatch, ifNoneMatch } = conditions;
   const { modRevision } = record;
   const headers = ["ETag", tagOf(modRevision), "Vary", "Accept", ...revisionHeaders(revision, ageMs)];
   if (ifMatch !== undefined && !isAnyTag(ifMatch) && !revisionsIn(ifMatch).includes(modRevision)) {
     headers.push("Cache-Control", "no-cache");
-    exchange.refuse("PRECONDITION_FAILED", `the key is at revision ${modRevision}`, headers);
+    exchange.reject("PRECONDITION_FAILED", `the key is at revision ${modRevision}`, headers);
   } else if (ifNoneMatch !== undefined && isUnchanged(ifNoneMatch, modRevision)) {
     headers.push("Cache-Control", "no-cache");
     exchange.send(304, headers, "");
   } else if (isRecord) {
     exchange.json(200, itemObject(key, record), headers);
   } else {
-    answerValue(exchange, found, headers);
+    sendValue(exchange, found, headers);
   }
 }
 
 /** Sends the requested byte range, or the entire value. `headers` is for a partial response, and is modified. */
-function answerValue(exchange: Exchange, { terms, record, revision, ageMs }: Found, headers: string[]): void {
-  const { range, ifRange } = terms;
+function sendValue(exchange: Exchange, { conditions, record, revision, ageMs }: FoundKey, headers: string[]): void {
+  const { range, ifRange } = conditions;
   const { modRevision, value } = record;
   const isPart = range !== undefined && exchange.request.method === "GET";
   const isSame = ifRange === undefined || ifRange.trim() === tagOf(modRevision);
   const part = isPart && isSame ? parseByteRange(range, value.length) : undefined;
-  if (part === undefined) return exchange.sendWhole(200, valueHeaders(record, revision, ageMs), value);
+  if (part === undefined) return exchange.sendWithLength(200, valueHeaders(record, revision, ageMs), value);
   headers.push("Cache-Control", "no-cache", "Accept-Ranges", "bytes");
   if (part === null) {
     headers.push("Content-Range", `bytes */${value.length}`);
-    return exchange.refuse("RANGE_NOT_SATISFIABLE", `the value has ${value.length} bytes`, headers);
+    return exchange.reject("RANGE_NOT_SATISFIABLE", `the value has ${value.length} bytes`, headers);
   }
   headers.push("Content-Type", "application/octet-stream");
   headers.push("Content-Range", `bytes ${part.from}-${part.to - 1}/${value.length}`);
@@ -104,7 +104,7 @@ function valueHeaders(record: KeyRecord, revision: number, ageMs: number): strin
 }
 
 /** The conditional and range headers, unparsed, and the requested representation. */
-export interface ReadTerms {
+export interface ReadConditions {
   /** The record in JSON instead of the value. */
   readonly isRecord: boolean;
   readonly ifMatch: string | undefined;
@@ -113,12 +113,12 @@ export interface ReadTerms {
   readonly ifRange: string | undefined;
 }
 
-export interface ReadAsk extends GetOptions {
+export interface ReadOptions extends GetOptions {
   /** Undefined for an unconditional read of the entire value. */
-  readonly terms: ReadTerms | undefined;
+  readonly conditions: ReadConditions | undefined;
 }
 
-export function parseReadTerms(headers: IncomingHttpHeaders, isRecord: boolean): ReadTerms | undefined {
+export function parseReadConditions(headers: IncomingHttpHeaders, isRecord: boolean): ReadConditions | undefined {
   const { range, "if-match": ifMatch, "if-none-match": ifNoneMatch } = headers;
   if (!isRecord && range === undefined && ifMatch === undefined && ifNoneMatch === undefined) return undefined;
   const ifRange = headers["if-range"];

@@ -5,49 +5,49 @@
 
 import type { Operation } from "../../../kv/command.ts";
 import type { Result } from "../../../kv/result.ts";
-import { bad, Fields } from "../../parse/fields.ts";
+import { badRequest, Fields } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
-import { parseJsonObject, parseNothing } from "../../parse/json-text.ts";
+import { parseEmptyBody, parseJsonObject } from "../../parse/json-text.ts";
 import { percentDecode } from "../../parse/percent.ts";
 import { leaseNotFound } from "../../service/errors.ts";
 import type { LeaseInfo } from "../../service/leases.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { conditionFields, refuseFields, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
 import { pageItemsDefault, parseLimit } from "../keys/list-query.ts";
 import { Page } from "../keys/page.ts";
 import { writeBody } from "../writes/key-writes.ts";
-import { answerRefusal } from "../writes/response.ts";
-import { parseWriteAsk, writeOptionsOf } from "../writes/write-options.ts";
+import { sendRejection } from "../writes/response.ts";
+import { parseWriteOptions, writeOptionsOf } from "../writes/write-options.ts";
 import { parseLeaseId } from "./lease-id.ts";
 
 const listParameters: readonly string[] = [...levelParameters, "limit", "cursor"];
 
 export function grantLease(context: Context, call: ExchangeCall, { query }: Target): void {
-  writeBody(context, call, query, parseGrant, answerLease);
+  writeBody(context, call, query, parseGrant, sendLeaseResult);
 }
 
 export function keepLeaseAlive(context: Context, call: ExchangeCall, { id, query }: Target): void {
   call.request.kind = "write";
   const leaseId = leaseIdIn(id);
-  const ask = parseWriteAsk(call, query);
+  const options = parseWriteOptions(call, query);
   context.receiveJson(call, (body) => {
-    parseNothing(body);
-    context.service.leases.keepAlive(call, leaseId, writeOptionsOf(call, ask, body), answerLease);
+    parseEmptyBody(body);
+    context.service.leases.keepAlive(call, leaseId, writeOptionsOf(call, options, body), sendLeaseResult);
   });
 }
 
 export function revokeLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   call.request.kind = "write";
   const operation = { kind: "leaseRevoke", leaseId: leaseIdIn(id) } as const;
-  service.kv.write(call, operation, writeOptionsOf(call, parseWriteAsk(call, query)), answerLease);
+  service.kv.write(call, operation, writeOptionsOf(call, parseWriteOptions(call, query)), sendLeaseResult);
 }
 
 export function getLease({ service }: Context, call: ExchangeCall, { id, query }: Target): void {
   const exchange = call.request;
   const leaseId = leaseIdIn(id);
-  refuseFields(exchange.request.headers, conditionFields);
+  rejectHeaders(exchange.request.headers, conditionHeaders);
   service.leases.get(call, leaseId, parseLevel(parseQuery(query, levelParameters)), ({ revision, ageMs }, lease) =>
     exchange.json(200, leaseObject(lease), revisionHeaders(revision, ageMs)),
   );
@@ -57,7 +57,7 @@ export function getLease({ service }: Context, call: ExchangeCall, { id, query }
 /** Lists leases in pages, ordered by id. Includes those created for a single key's TTL. */
 export function listLeases({ service, pages }: Context, call: ExchangeCall, { query }: Target): void {
   const exchange = call.request;
-  refuseFields(exchange.request.headers, conditionFields);
+  rejectHeaders(exchange.request.headers, conditionHeaders);
   const parameters = parseQuery(query, listParameters);
   const limit = parseLimit(parameters.get("limit")) ?? pageItemsDefault;
   const after = afterCursor(parameters.get("cursor"));
@@ -65,7 +65,7 @@ export function listLeases({ service, pages }: Context, call: ExchangeCall, { qu
     const page = new Page(exchange, pages, limit, (lease: LeaseInfo) => JSON.stringify(leaseObject(lease)));
     try {
       const rest = (await reader.fill(page, after))?.toString();
-      page.answer({ revision: undefined, name: "leases", rest }, revisionHeaders(reader.revision, reader.ageMs));
+      page.respond({ revision: undefined, name: "leases", rest }, revisionHeaders(reader.revision, reader.ageMs));
     } finally {
       page.close();
     }
@@ -75,7 +75,7 @@ export function listLeases({ service, pages }: Context, call: ExchangeCall, { qu
 
 function parseGrant(body: Uint8Array): Operation {
   const ttlMs = Fields.of(parseJsonObject(body), "the body", ["ttl"]).ttl("ttl");
-  if (ttlMs === undefined) throw bad("the body has no ttl");
+  if (ttlMs === undefined) throw badRequest("the body has no ttl");
   return { kind: "leaseGrant", ttlMs };
 }
 
@@ -84,21 +84,21 @@ function leaseObject({ leaseId, ttlMs, remainingMs, keys }: LeaseInfo): object {
   return { id: String(leaseId), ttlMs, remainingMs, keys: fields.map((field) => field["key"] ?? field) };
 }
 
-function answerLease(exchange: Exchange, revision: number, result: Result): void {
+function sendLeaseResult(exchange: Exchange, revision: number, result: Result): void {
   const headers = revisionHeaders(revision);
   if (result.kind === "leaseGranted") {
     const id = String(result.leaseId);
     headers.push("Location", `/lease/${id}`);
     exchange.json(201, { id, ttlMs: result.ttlMs }, headers);
-  } else if (result.kind === "leasesKept") {
-    const [kept] = result.leases;
-    if (kept === undefined || kept.ttlMs === 0) throw leaseNotFound(kept?.leaseId ?? 0, revision);
-    exchange.json(200, { id: String(kept.leaseId), ttlMs: kept.ttlMs }, headers);
+  } else if (result.kind === "leasesRenewed") {
+    const [renewed] = result.leases;
+    if (renewed === undefined || renewed.ttlMs === 0) throw leaseNotFound(renewed?.leaseId ?? 0, revision);
+    exchange.json(200, { id: String(renewed.leaseId), ttlMs: renewed.ttlMs }, headers);
   } else if (result.kind === "leaseEnded") {
     headers.push("Balsa-Deleted", String(result.deleted));
     exchange.send(204, headers, "");
   } else {
-    answerRefusal(exchange, result, headers);
+    sendRejection(exchange, result, headers);
   }
 }
 
@@ -107,12 +107,12 @@ function afterCursor(cursor: string | undefined): number {
   if (cursor === undefined) return 0;
   const leaseId = /^[1-9]\d{0,15}$/.test(cursor) ? Number(cursor) : Number.NaN;
   if (Number.isSafeInteger(leaseId)) return leaseId;
-  throw bad("the cursor was not issued by this store");
+  throw badRequest("the cursor was not issued by this store");
 }
 
 /** Parses a lease id from a path segment. */
 function leaseIdIn(id: string): number {
   const decoded = percentDecode(id);
-  if (decoded === undefined) throw bad("a % in the path is not followed by two hexadecimal digits");
+  if (decoded === undefined) throw badRequest("a % in the path is not followed by two hexadecimal digits");
   return parseLeaseId(decoded.toString());
 }

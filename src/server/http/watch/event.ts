@@ -24,7 +24,7 @@ export interface EventSink {
    */
   readonly socket: { cork(): void; uncork(): void; setTimeout(milliseconds: number): unknown } | null;
   /** `onFlushed` is called once the bytes are sent, or with an error if they never will be. */
-  write(bytes: Uint8Array, onTaken: (error?: Error | null) => void): unknown;
+  write(bytes: Uint8Array, onFlushed: (error?: Error | null) => void): unknown;
   end(): unknown;
   destroy(): unknown;
 }
@@ -67,7 +67,7 @@ export class EventStream implements WatchSink {
   }
 
   sendCreated(revision: number | null): void {
-    this.#write(encodeBeginning(revision));
+    this.#write(encodeStreamStart(revision));
   }
 
   sendProgress(revision: number | null): void {
@@ -123,8 +123,8 @@ function createEncoders(withPrevious: boolean): Encoders {
 
 function encodeChange({ revision, key, record, previous }: KeyChange, id: string, withPrevious: boolean): Buffer {
   const item = record === null ? { ...textOrBase64("key", key), modRevision: revision } : itemObject(key, record);
-  const shown = withPrevious && previous !== null ? { ...item, prev: itemObject(key, previous) } : item;
-  return Buffer.from(`id: ${id}\nevent: ${record === null ? "delete" : "put"}\ndata: ${JSON.stringify(shown)}\n\n`);
+  const data = withPrevious && previous !== null ? { ...item, prev: itemObject(key, previous) } : item;
+  return Buffer.from(`id: ${id}\nevent: ${record === null ? "delete" : "put"}\ndata: ${JSON.stringify(data)}\n\n`);
 }
 
 /**
@@ -144,7 +144,7 @@ export function encodeProgress(revision: number | null): Buffer {
 }
 
 /** The start of every stream; see `encodeProgress`. */
-export function encodeBeginning(revision: number | null): Buffer {
+export function encodeStreamStart(revision: number | null): Buffer {
   return Buffer.concat([Buffer.from(`retry: ${retryMs}\n`), encodeProgress(revision)]);
 }
 

@@ -7,12 +7,12 @@ import type { IncomingHttpHeaders } from "node:http";
 import { afterRevision, type ChangePosition, successorOf } from "../../../kv/rows/keys.ts";
 import { isEmptyRange } from "../../../kv/transaction.ts";
 import { parseDurationMs } from "../../parse/duration.ts";
-import { bad, Fields } from "../../parse/fields.ts";
-import type { WatchAsk } from "../../service/watch/watcher.ts";
+import { badRequest, Fields } from "../../parse/fields.ts";
+import type { WatchOptions } from "../../service/watch/watcher.ts";
 import { parseFlag, parseQuery, parseRevision, type QueryParameters } from "../exchange/query.ts";
-import { namesRange, rangeIn, rangeParameters } from "../keys/key.ts";
+import { hasRange, rangeIn, rangeParameters } from "../keys/key.ts";
 
-export interface WatchQuery extends WatchAsk {
+export interface WatchQuery extends WatchOptions {
   /** Whether events include the key's previous record. */
   readonly previous: boolean;
 }
@@ -21,7 +21,7 @@ const keyParameters: readonly string[] = ["key", "keyBase64"];
 const watchParameters: readonly string[] = [...keyParameters, ...rangeParameters, "since", "prev", "max-age"];
 /** A node checks the age of its state only once a second. */
 const maxAgeMsMin = 3_000;
-const eventIdForm = /^(\d{1,16})(?:\.(\d{1,10}))?$/;
+const eventIdPattern = /^(\d{1,16})(?:\.(\d{1,10}))?$/;
 
 /** Throws BAD_REQUEST. */
 export function parseWatch(headers: IncomingHttpHeaders, queryText: string, keyBytesMax: number): WatchQuery {
@@ -38,19 +38,19 @@ function maxAgeIn(parameters: QueryParameters): number {
   if (text === undefined) return Number.POSITIVE_INFINITY;
   const maxAgeMs = parseDurationMs(text) ?? 0;
   if (maxAgeMs >= maxAgeMsMin) return maxAgeMs;
-  throw bad("max-age of a watch takes a duration from 3s");
+  throw badRequest("max-age of a watch takes a duration from 3s");
 }
 
-function keysIn(fields: Fields, keyBytesMax: number): Pick<WatchAsk, "range" | "key"> {
+function keysIn(fields: Fields, keyBytesMax: number): Pick<WatchOptions, "range" | "key"> {
   const isKey = keyParameters.some((name) => fields.has(name));
-  if (isKey === namesRange(fields))
-    throw bad("a watch takes one of key, prefix, or start and end; prefix= is every key");
+  if (isKey === hasRange(fields))
+    throw badRequest("a watch takes one of key, prefix, or start and end; prefix= is every key");
   if (isKey) {
     const key = fields.key("key", keyBytesMax);
     return { key, range: { from: key, to: successorOf(key) } };
   }
   const range = rangeIn(fields, keyBytesMax);
-  if (isEmptyRange(range)) throw bad("no key can be between start and end, which are the same");
+  if (isEmptyRange(range)) throw badRequest("no key can be between start and end, which are the same");
   return { key: null, range };
 }
 
@@ -60,13 +60,13 @@ function keysIn(fields: Fields, keyBytesMax: number): Pick<WatchAsk, "range" | "
  */
 function parseEventId(field: string | string[] | undefined): ChangePosition | null {
   if (field === undefined || field === "") return null;
-  const [, revisionText = "", place] = (typeof field === "string" ? eventIdForm.exec(field) : null) ?? [];
+  const [, revisionText = "", ordinalText] = (typeof field === "string" ? eventIdPattern.exec(field) : null) ?? [];
   const revision = revisionText === "" ? Number.NaN : Number(revisionText);
-  const ordinal = place === undefined ? 0 : Number(place) - 1;
+  const ordinal = ordinalText === undefined ? 0 : Number(ordinalText) - 1;
   if (!Number.isSafeInteger(revision) || ordinal < 0 || ordinal > lastOrdinal) {
-    throw bad("Last-Event-ID takes the id of an event of this store, such as 42 or 42.1");
+    throw badRequest("Last-Event-ID takes the id of an event of this store, such as 42 or 42.1");
   }
-  return place === undefined ? afterRevision(revision) : { revision, ordinal };
+  return ordinalText === undefined ? afterRevision(revision) : { revision, ordinal };
 }
 
 const lastOrdinal = afterRevision(0).ordinal;

@@ -5,7 +5,7 @@
 
 import type { Socket } from "node:net";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
-import { conditionFields, refuseFields, revisionHeaders } from "../exchange/header.ts";
+import { conditionHeaders, rejectHeaders, revisionHeaders } from "../exchange/header.ts";
 import { EventStream } from "./event.ts";
 import { parseWatch } from "./query.ts";
 
@@ -14,7 +14,7 @@ const watchedSockets = new WeakSet<Socket>();
 export function watchKeys({ service, options }: Context, call: ExchangeCall, target: Target): void {
   const exchange = call.request;
   exchange.kind = "watch";
-  refuseFields(exchange.request.headers, conditionFields);
+  rejectHeaders(exchange.request.headers, conditionHeaders);
   const query = parseWatch(exchange.request.headers, target.query, options.keyBytesMax);
   service.watches.watch(call, query, (revision, start) => {
     const headers = ["Content-Type", "text/event-stream", "Cache-Control", "no-store", "X-Accel-Buffering", "no"];

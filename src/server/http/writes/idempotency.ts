@@ -6,31 +6,31 @@
 
 import { createHash } from "node:crypto";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import type { Idempotency, SessionPlace } from "../../../kv/command.ts";
+import type { Idempotency, SessionPosition } from "../../../kv/command.ts";
 import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumbersMax } from "../../../kv/limits.ts";
 import type { HttpRequest } from "../exchange/message.ts";
 
 const visible = /^[\x21-\x7e]+$/;
 
-const sessionForm = /^([\w-]{16}); *number=([1-9]\d{0,15}); *awaited=([1-9]\d{0,15})$/;
+const sessionPattern = /^([\w-]{16}); *number=([1-9]\d{0,15}); *awaited=([1-9]\d{0,15})$/;
 
 /** A client's id for a write: an idempotency key, or a session's id as the key plus a position in that session. */
-export interface WriteName {
+export interface RequestId {
   readonly key: string;
-  readonly place?: SessionPlace;
+  readonly place?: SessionPosition;
 }
 
 /** Returns undefined if the request has no id, so that every retry is a new write. */
-export function parseWriteName(request: HttpRequest): WriteName | undefined {
+export function parseRequestId(request: HttpRequest): RequestId | undefined {
   const key = parseIdempotencyKey(request);
   const session = request.headers["balsa-session"];
   if (session === undefined) return key === undefined ? undefined : { key };
   if (key !== undefined)
     throw new BalsaError("BAD_REQUEST", "a write has an Idempotency-Key or a Balsa-Session, not both");
-  const [, id = "", number = "", awaited = ""] = sessionForm.exec(String(session)) ?? [];
+  const [, id = "", number = "", awaited = ""] = sessionPattern.exec(String(session)) ?? [];
   const place = { number: Number(number), awaited: Number(awaited) };
-  const isPlace = id !== "" && place.number <= sessionNumberMax && place.awaited <= place.number;
-  if (!isPlace) throw new BalsaError("BAD_REQUEST", sessionDetail);
+  const isValid = id !== "" && place.number <= sessionNumberMax && place.awaited <= place.number;
+  if (!isValid) throw new BalsaError("BAD_REQUEST", sessionDetail);
   if (place.number - place.awaited < sessionNumbersMax) return { key: id, place };
   throw new BalsaError(
     "BAD_REQUEST",
@@ -42,7 +42,7 @@ export function parseWriteName(request: HttpRequest): WriteName | undefined {
  * The id of a request that opens a session, and so has no position in one. It must send the same header as the
  * session's writes. If a proxy strips that header, this request fails, instead of a later retry being applied twice.
  */
-export function parseOpeningName(request: HttpRequest): WriteName | undefined {
+export function parseSessionOpenId(request: HttpRequest): RequestId | undefined {
   if (request.headers["balsa-session"] !== "new")
     throw new BalsaError("BAD_REQUEST", "a session begins with the header Balsa-Session: new");
   const key = parseIdempotencyKey(request);
@@ -67,13 +67,13 @@ function parseIdempotencyKey(request: HttpRequest): string | undefined {
 
 /** `queryText` is what follows the `?` of the target. */
 export function idempotencyOf(
-  { key, place }: WriteName,
+  { key, place: position }: RequestId,
   request: HttpRequest,
   queryText: string,
   body: Uint8Array,
 ): Idempotency {
   const named = { key: Buffer.from(key, "latin1"), requestHash: requestHashOf(request, queryText, body) };
-  return place === undefined ? named : { ...named, place };
+  return position === undefined ? named : { ...named, position };
 }
 
 /**
@@ -81,13 +81,13 @@ export function idempotencyOf(
  * `redirect` are excluded, so that a retry may go to another node.
  */
 function requestHashOf({ method, url = "", headers }: HttpRequest, queryText: string, body: Uint8Array): Uint8Array {
-  const mark = url.indexOf("?");
-  const path = mark < 0 ? url : url.slice(0, mark);
+  const queryAt = url.indexOf("?");
+  const path = queryAt < 0 ? url : url.slice(0, queryAt);
   const parameters = queryText.split("&").filter((pair) => pair !== "" && !/^redirect(?:=|$)/.test(pair));
-  const asked = [method, path, parameters.sort(), headers["if-match"] ?? null, headers["if-none-match"] ?? null];
+  const hashed = [method, path, parameters.sort(), headers["if-match"] ?? null, headers["if-none-match"] ?? null];
   // JSON keeps the parts unambiguous, whatever they contain.
   return createHash("sha256")
-    .update(JSON.stringify(asked))
+    .update(JSON.stringify(hashed))
     .update("\n")
     .update(body)
     .digest()
@@ -95,7 +95,7 @@ function requestHashOf({ method, url = "", headers }: HttpRequest, queryText: st
 }
 
 /** Rejects a request id on a request that does not support one, so that it does not appear to be honoured. */
-export function refuseWriteName({ headers }: HttpRequest): void {
+export function rejectRequestId({ headers }: HttpRequest): void {
   for (const name of ["Idempotency-Key", "Balsa-Session"]) {
     if (headers[name.toLowerCase()] === undefined) continue;
     throw new BalsaError("BAD_REQUEST", `${name} has no use here: this request may be sent again as it is`);

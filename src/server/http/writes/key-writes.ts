@@ -5,20 +5,20 @@
 
 import type { Operation } from "../../../kv/command.ts";
 import type { Result } from "../../../kv/result.ts";
-import { bad, Fields } from "../../parse/fields.ts";
+import { badRequest, Fields } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import type { OnApplied } from "../../service/dispatcher.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { parseQuery, type QueryParameters } from "../exchange/query.ts";
-import { keyIn, namesRange, rangeIn, rangeParameters } from "../keys/key.ts";
+import { hasRange, keyIn, rangeIn, rangeParameters } from "../keys/key.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
 import { parseWriteCondition, resultOfChange, type WriteCondition, whenAtOneOf } from "./condition.ts";
 import { parsePairs } from "./pairs-body.ts";
-import { answerDeletedRange, answerWrite } from "./response.ts";
-import { parseWriteAsk, writeOptionsOf, writeParameters } from "./write-options.ts";
+import { respondToDeleteRange, sendWriteResult } from "./response.ts";
+import { parseWriteOptions, writeOptionsOf, writeParameters } from "./write-options.ts";
 
-const keyFields: readonly string[] = ["balsa-min-revision"];
+const unsupportedKeyHeaders: readonly string[] = ["balsa-min-revision"];
 const putParameters: readonly string[] = [...writeParameters, "ttl", "lease"];
 const deleteRangeParameters: readonly string[] = [...writeParameters, ...rangeParameters];
 
@@ -28,12 +28,17 @@ export function putKey(context: Context, call: ExchangeCall, { path, query }: Ta
   const key = keyIn(path, context.options.keyBytesMax);
   const condition = parseWriteCondition(headers, "PUT");
   const parameters = parseQuery(query, putParameters);
-  const ask = parseWriteAsk(call, query, parameters, keyFields);
+  const ask = parseWriteOptions(call, query, parameters, unsupportedKeyHeaders);
   if (headers["content-range"] !== undefined)
-    throw bad("a value is put whole: Content-Range, as of an upload that is resumed, is not supported");
-  const life = lifeIn(parameters);
+    throw badRequest("a value is put whole: Content-Range, as of an upload that is resumed, is not supported");
+  const lifetime = lifetimeIn(parameters);
   context.receive(call, context.options.valueBytesMax, (value) => {
-    context.service.kv.write(call, putOf(key, value, life, condition), writeOptionsOf(call, ask, value), sendKeyResult);
+    context.service.kv.write(
+      call,
+      putOf(key, value, lifetime, condition),
+      writeOptionsOf(call, ask, value),
+      sendKeyResult,
+    );
   });
 }
 
@@ -41,7 +46,7 @@ export function deleteKey({ service, options }: Context, call: ExchangeCall, { p
   call.request.kind = "write";
   const key = keyIn(path, options.keyBytesMax);
   const condition = parseWriteCondition(call.request.request.headers, "DELETE");
-  const ask = parseWriteAsk(call, query, parseQuery(query, writeParameters), keyFields);
+  const ask = parseWriteOptions(call, query, parseQuery(query, writeParameters), unsupportedKeyHeaders);
   const operation: Operation =
     condition.kind === "modRevisions"
       ? whenAtOneOf(condition.revisions, { kind: "delete", key })
@@ -67,9 +72,14 @@ export function deleteRange({ service, options }: Context, call: ExchangeCall, {
   call.request.kind = "write";
   const parameters = parseQuery(query, deleteRangeParameters);
   const fields = Fields.ofQuery(parameters);
-  if (!namesRange(fields)) throw bad("say which keys: prefix, or start and end; prefix= means all of them");
+  if (!hasRange(fields)) throw badRequest("say which keys: prefix, or start and end; prefix= means all of them");
   const operation: Operation = { kind: "deleteRange", range: rangeIn(fields, options.keyBytesMax) };
-  service.kv.write(call, operation, writeOptionsOf(call, parseWriteAsk(call, query, parameters)), answerDeletedRange);
+  service.kv.write(
+    call,
+    operation,
+    writeOptionsOf(call, parseWriteOptions(call, query, parameters)),
+    respondToDeleteRange,
+  );
 }
 
 /** Handles a write whose operation is in its JSON body. */
@@ -81,23 +91,23 @@ export function writeBody(
   onApplied: OnApplied<Exchange>,
 ): void {
   call.request.kind = "write";
-  const ask = parseWriteAsk(call, query);
+  const ask = parseWriteOptions(call, query);
   context.receiveJson(call, (body) => {
     context.service.kv.write(call, operationOf(body), writeOptionsOf(call, ask, body), onApplied);
   });
 }
 
 function parseCompaction(body: Uint8Array): Operation {
-  const revision = Fields.of(parseJsonObject(body), "the body", ["revision"]).whole("revision");
-  if (revision === undefined) throw bad("the body has no revision");
+  const revision = Fields.of(parseJsonObject(body), "the body", ["revision"]).wholeNumber("revision");
+  if (revision === undefined) throw badRequest("the body has no revision");
   return { kind: "compact", revision };
 }
 
 function sendKeyResult(exchange: Exchange, revision: number, result: Result): void {
-  answerWrite(exchange, revision, resultOfChange(result));
+  sendWriteResult(exchange, revision, resultOfChange(result));
 }
 
-function putOf(key: Uint8Array, value: Uint8Array, { leaseId, ttlMs }: Life, condition: WriteCondition): Operation {
+function putOf(key: Uint8Array, value: Uint8Array, { leaseId, ttlMs }: Lifetime, condition: WriteCondition): Operation {
   if (condition.kind === "modRevisions")
     return whenAtOneOf(condition.revisions, { kind: "put", key, value, leaseId, ttlMs: ttlMs ?? 0 });
   if (ttlMs === undefined) return { kind: "put", key, value, leaseId, condition };
@@ -105,16 +115,16 @@ function putOf(key: Uint8Array, value: Uint8Array, { leaseId, ttlMs }: Life, con
 }
 
 /** A key's lease or time to live. */
-interface Life {
+interface Lifetime {
   readonly leaseId: number;
   readonly ttlMs?: number;
 }
 
 /** Parses `?ttl=` or `?lease=`. With neither, the key never expires. */
-function lifeIn(parameters: QueryParameters): Life {
+function lifetimeIn(parameters: QueryParameters): Lifetime {
   if (parameters.size === 0) return { leaseId: 0 };
   const [ttlMs, lease] = [Fields.ofQuery(parameters).ttl("ttl"), parameters.get("lease")];
-  if (ttlMs !== undefined && lease !== undefined) throw bad("ttl and lease exclude each other");
+  if (ttlMs !== undefined && lease !== undefined) throw badRequest("ttl and lease exclude each other");
   if (ttlMs !== undefined) return { leaseId: 0, ttlMs };
   return { leaseId: lease === undefined ? 0 : parseLeaseId(lease) };
 }

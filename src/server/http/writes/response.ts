@@ -9,7 +9,7 @@ import { errorOfResult } from "../../service/errors.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { revisionHeaders } from "../exchange/header.ts";
 
-export function answerWrite(exchange: Exchange, revision: number, result: Result): void {
+export function sendWriteResult(exchange: Exchange, revision: number, result: Result): void {
   const headers = ["Balsa-Revision", String(revision)];
   switch (result.kind) {
     case "put":
@@ -25,7 +25,7 @@ export function answerWrite(exchange: Exchange, revision: number, result: Result
       return exchange.json(200, { compactedRevision: result.compactedRevision }, headers);
     case "txn":
       // A retry with an Idempotency-Key: the result, with the key's revision, was too large to store.
-      return exchange.refuse("PRECONDITION_FAILED", "the key was at none of these revisions", headers);
+      return exchange.reject("PRECONDITION_FAILED", "the key was at none of these revisions", headers);
     case "conditionFailed":
     case "leaseNotFound":
     case "leaseFull":
@@ -36,29 +36,29 @@ export function answerWrite(exchange: Exchange, revision: number, result: Result
     case "idempotencyMismatch":
     case "sessionsFull":
     case "sessionForgotten":
-    case "settingRefused":
+    case "metadataRejected":
     case "tokenRevoked":
     case "forbidden":
     case "leaseGranted":
-    case "leasesKept":
+    case "leasesRenewed":
     case "leaseEnded":
     case "sessionOpened":
-    case "settingChanged":
-      return answerRefusal(exchange, result, headers);
+    case "metadataItemChanged":
+      return sendRejection(exchange, result, headers);
     default:
       return unreachable(result);
   }
 }
 
-export function answerDeletedRange(exchange: Exchange, revision: number, result: Result): void {
+export function respondToDeleteRange(exchange: Exchange, revision: number, result: Result): void {
   const headers = revisionHeaders(revision);
   if (result.kind === "deleted") exchange.json(200, { deleted: result.deleted, revision }, headers);
-  else answerRefusal(exchange, result, headers);
+  else sendRejection(exchange, result, headers);
 }
 
 /** Sends the error for a rejected command, or INTERNAL for any other result. Modifies `headers`. */
-export function answerRefusal(exchange: Exchange, result: Result, headers: string[]): void {
+export function sendRejection(exchange: Exchange, result: Result, headers: string[]): void {
   if (result.kind === "conditionFailed" && result.modRevision > 0) headers.push("ETag", `"${result.modRevision}"`);
   const [code, detail] = errorOfResult(result, exchange.request.headers["balsa-session"] !== undefined);
-  exchange.refuse(code, detail, headers);
+  exchange.reject(code, detail, headers);
 }

@@ -6,28 +6,34 @@
 import { randomBytes } from "node:crypto";
 import { sessionIdBytes } from "../../../kv/limits.ts";
 import type { Result } from "../../../kv/result.ts";
-import { parseNothing } from "../../parse/json-text.ts";
+import { parseEmptyBody } from "../../parse/json-text.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import { revisionHeaders } from "../exchange/header.ts";
 import { parseQuery } from "../exchange/query.ts";
-import { parseOpeningName } from "./idempotency.ts";
-import { answerRefusal } from "./response.ts";
-import { parseWriteAsk, unconditionalFields, writeOptionsOf, writeParameters } from "./write-options.ts";
+import { parseSessionOpenId } from "./idempotency.ts";
+import { sendRejection } from "./response.ts";
+import { parseWriteOptions, unsupportedWriteHeaders, writeOptionsOf, writeParameters } from "./write-options.ts";
 
 export function openWriteSession(context: Context, call: ExchangeCall, { query }: Target): void {
   call.request.kind = "write";
-  const ask = parseWriteAsk(call, query, parseQuery(query, writeParameters), unconditionalFields, parseOpeningName);
+  const options = parseWriteOptions(
+    call,
+    query,
+    parseQuery(query, writeParameters),
+    unsupportedWriteHeaders,
+    parseSessionOpenId,
+  );
   context.receiveJson(call, (body) => {
-    parseNothing(body);
+    parseEmptyBody(body);
     const operation = { kind: "sessionOpen", sessionId: freshId() } as const;
-    context.service.kv.write(call, operation, writeOptionsOf(call, ask, body), sendSession);
+    context.service.kv.write(call, operation, writeOptionsOf(call, options, body), sendSession);
   });
 }
 
 function sendSession(exchange: Exchange, revision: number, result: Result): void {
   const headers = revisionHeaders(revision);
-  if (result.kind !== "sessionOpened") return answerRefusal(exchange, result, headers);
+  if (result.kind !== "sessionOpened") return sendRejection(exchange, result, headers);
   exchange.json(201, { id: Buffer.from(result.sessionId).toString("latin1") }, headers);
 }
 

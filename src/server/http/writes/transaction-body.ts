@@ -12,9 +12,9 @@ import {
   type Transaction,
   type TransactionOperation,
 } from "../../../kv/transaction.ts";
-import { bad, Fields } from "../../parse/fields.ts";
+import { badRequest, Fields } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
-import { namesRange, rangeIn, rangeParameters } from "../keys/key.ts";
+import { hasRange, rangeIn, rangeParameters } from "../keys/key.ts";
 import { pageItemsDefault } from "../keys/list-query.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
 import type { PairLimits } from "./pairs-body.ts";
@@ -29,7 +29,9 @@ const operations = ["put", "get", "range", "delete", "txn"] as const;
 export function parseTransaction(body: Uint8Array, limits: PairLimits): Transaction {
   const transaction = new TransactionParser(limits).parse(parseJsonObject(body), "the body", 0);
   if (changesKeyTwice(transaction))
-    throw bad("the transaction changes a key twice: on any path through it, each key is put or deleted at most once");
+    throw badRequest(
+      "the transaction changes a key twice: on any path through it, each key is put or deleted at most once",
+    );
   return transaction;
 }
 
@@ -44,14 +46,14 @@ class TransactionParser {
 
   /** `what` is its path in the body, for error messages. */
   parse(value: unknown, what: string, depth: number): Transaction {
-    if (depth > nestedMax) throw bad(`transactions are nested more than ${nestedMax} deep`);
+    if (depth > nestedMax) throw badRequest(`transactions are nested more than ${nestedMax} deep`);
     const fields = Fields.of(value, what, ["if", "then", "else"]);
     const within = (name: string, at: number): string => (depth === 0 ? `${name}[${at}]` : `${what}.${name}[${at}]`);
     const branch = (name: string): TransactionOperation[] =>
       this.#counted(fields.list(name)).map((operation, at) => this.#operation(operation, within(name, at), depth));
     const compares = fields.list("if");
     this.#compares += compares.length;
-    if (this.#compares > comparesMax) throw bad(`the transaction has more than ${comparesMax} compares`);
+    if (this.#compares > comparesMax) throw badRequest(`the transaction has more than ${comparesMax} compares`);
     return {
       compares: compares.map((compare, at) => this.#compare(compare, within("if", at))),
       success: branch("then"),
@@ -62,7 +64,7 @@ class TransactionParser {
   /** Checks the number of operations before they are parsed, since there may be very many. */
   #counted(operations: readonly unknown[]): readonly unknown[] {
     this.#operations += operations.length;
-    if (this.#operations > operationsMax) throw bad(`the transaction has more than ${operationsMax} operations`);
+    if (this.#operations > operationsMax) throw badRequest(`the transaction has more than ${operationsMax} operations`);
     return operations;
   }
 
@@ -70,15 +72,15 @@ class TransactionParser {
     const fields = Fields.of(value, what, [...keyFields, "target", "op", "operand", "operandBase64"]);
     const key = fields.key("key", this.#limits.keyBytesMax);
     const target = fields.oneOf("target", targets);
-    if (target === undefined) throw bad(`${what} has no target: ${targets.join(", ")}`);
+    if (target === undefined) throw badRequest(`${what} has no target: ${targets.join(", ")}`);
     const operator = fields.oneOf("op", compareOperators);
-    if (operator === undefined) throw bad(`${what} has no op: ${compareOperators.join(", ")}`);
+    if (operator === undefined) throw badRequest(`${what} has no op: ${compareOperators.join(", ")}`);
     if (target === "value") {
       return { key, target, operator, operand: fields.value("operand", this.#limits.valueBytesMax) };
     }
-    if (fields.has("operandBase64")) throw bad(`operand of ${what} is a number, since its target is ${target}`);
-    const operand = fields.whole("operand");
-    if (operand === undefined) throw bad(`${what} has no operand`);
+    if (fields.has("operandBase64")) throw badRequest(`operand of ${what} is a number, since its target is ${target}`);
+    const operand = fields.wholeNumber("operand");
+    if (operand === undefined) throw badRequest(`${what} has no operand`);
     return { key, target, operator, operand };
   }
 
@@ -104,7 +106,7 @@ class TransactionParser {
   #put(value: unknown, what: string): TransactionOperation {
     const fields = Fields.of(value, what, [...keyFields, "value", "valueBase64", "ttl", "lease"]);
     const [ttlMs, lease] = [fields.ttl("ttl"), fields.text("lease")];
-    if (ttlMs !== undefined && lease !== undefined) throw bad(`${what} has both ttl and lease`);
+    if (ttlMs !== undefined && lease !== undefined) throw badRequest(`${what} has both ttl and lease`);
     return {
       kind: "put",
       key: fields.key("key", this.#limits.keyBytesMax),
@@ -116,10 +118,11 @@ class TransactionParser {
 
   #range(value: unknown, what: string): TransactionOperation {
     const fields = Fields.of(value, what, [...rangeParameters, "limit", "order", "values"]);
-    const limit = fields.whole("limit") ?? pageItemsDefault;
-    if (limit < 1 || limit > rangeLimitMax) throw bad(`limit of ${what} takes a number from 1 to ${rangeLimitMax}`);
+    const limit = fields.wholeNumber("limit") ?? pageItemsDefault;
+    if (limit < 1 || limit > rangeLimitMax)
+      throw badRequest(`limit of ${what} takes a number from 1 to ${rangeLimitMax}`);
     const values = fields.get("values") ?? true;
-    if (typeof values !== "boolean") throw bad(`values of ${what} takes true or false`);
+    if (typeof values !== "boolean") throw badRequest(`values of ${what} takes true or false`);
     const order = fields.oneOf("order", orders) ?? "asc";
     return { kind: "range", range: rangeIn(fields, this.#limits.keyBytesMax), order, limit, values };
   }
@@ -128,9 +131,9 @@ class TransactionParser {
     const fields = Fields.of(value, what, [...keyFields, ...rangeParameters]);
     const { keyBytesMax } = this.#limits;
     const namesKey = keyFields.some((name) => fields.has(name));
-    if (namesKey && namesRange(fields)) throw bad(`${what} names a key beside a range`);
+    if (namesKey && hasRange(fields)) throw badRequest(`${what} names a key beside a range`);
     if (namesKey) return { kind: "delete", key: fields.key("key", keyBytesMax) };
-    if (!namesRange(fields)) throw bad(`${what} names neither key nor prefix`);
+    if (!hasRange(fields)) throw badRequest(`${what} names neither key nor prefix`);
     return { kind: "deleteRange", range: rangeIn(fields, keyBytesMax) };
   }
 }

@@ -5,24 +5,24 @@
 
 import type { Result, TransactionResult } from "../../../kv/result.ts";
 import { isReadOnly } from "../../../kv/transaction.ts";
-import { bad } from "../../parse/fields.ts";
+import { badRequest } from "../../parse/fields.ts";
 import { itemObject } from "../../parse/item-json.ts";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
 import {
-  conditionFields,
+  conditionHeaders,
   parseMinRevision,
-  refuseFields,
+  rejectHeaders,
   revisionHeaders,
   validateTimeout,
 } from "../exchange/header.ts";
 import { levelParameters, parseLevel, parseQuery } from "../exchange/query.ts";
-import { parseWriteName } from "./idempotency.ts";
-import { answerRefusal } from "./response.ts";
+import { parseRequestId } from "./idempotency.ts";
+import { sendRejection } from "./response.ts";
 import { parseTransaction } from "./transaction-body.ts";
-import { parseWriteAsk, writeOptionsOf } from "./write-options.ts";
+import { parseWriteOptions, writeOptionsOf } from "./write-options.ts";
 
-const readsOnly: readonly string[] = ["level", "max-age"];
+const readOnlyParameters: readonly string[] = ["level", "max-age"];
 
 export function runTransaction(context: Context, call: ExchangeCall, { query }: Target): void {
   const { service, options } = context;
@@ -31,31 +31,31 @@ export function runTransaction(context: Context, call: ExchangeCall, { query }: 
   exchange.kind = "write";
   const parameters = parseQuery(query, levelParameters);
   const level = parseLevel(parameters);
-  refuseFields(headers, conditionFields);
+  rejectHeaders(headers, conditionHeaders);
   parseMinRevision(headers);
   validateTimeout(headers);
-  parseWriteName(exchange.request);
+  parseRequestId(exchange.request);
   context.receiveJson(call, (body) => {
     const transaction = parseTransaction(body, options);
     if (isReadOnly(transaction)) {
       // The request id is ignored: a read is safe to repeat.
       service.kv.readTxn(call, transaction, level, ({ revision, ageMs }, result) =>
-        answerTransaction(exchange, revision, result, ageMs),
+        sendTransactionResult(exchange, revision, result, ageMs),
       );
       exchange.kind = "list";
       return;
     }
-    const readParameter = readsOnly.find((name) => parameters.has(name));
+    const readParameter = readOnlyParameters.find((name) => parameters.has(name));
     if (readParameter !== undefined)
-      throw bad(`${readParameter} belongs to reads, and this transaction can change something`);
-    const writeOptions = writeOptionsOf(call, parseWriteAsk(call, query, parameters), body);
-    service.kv.write(call, { kind: "txn", transaction }, writeOptions, answerTransaction);
+      throw badRequest(`${readParameter} belongs to reads, and this transaction can change something`);
+    const writeOptions = writeOptionsOf(call, parseWriteOptions(call, query, parameters), body);
+    service.kv.write(call, { kind: "txn", transaction }, writeOptions, sendTransactionResult);
   });
 }
 
-function answerTransaction(exchange: Exchange, revision: number, result: Result, ageMs = -1): void {
+function sendTransactionResult(exchange: Exchange, revision: number, result: Result, ageMs = -1): void {
   const headers = revisionHeaders(revision, ageMs);
-  if (result.kind !== "txn") return answerRefusal(exchange, result, headers);
+  if (result.kind !== "txn") return sendRejection(exchange, result, headers);
   const { succeeded, results } = result;
   if (results !== null) return exchange.json(200, { succeeded, revision, results: results.map(resultObject) }, headers);
   const detail = "this was executed before, and its results were too large to be kept";

@@ -5,18 +5,18 @@
 
 import type { WriteOptions } from "../../service/dispatcher.ts";
 import type { ExchangeCall } from "../context.ts";
-import { refuseFields, validateTimeout } from "../exchange/header.ts";
+import { rejectHeaders, validateTimeout } from "../exchange/header.ts";
 import type { HttpRequest } from "../exchange/message.ts";
 import { parseFlag, parseQuery, type QueryParameters } from "../exchange/query.ts";
-import { idempotencyOf, parseWriteName, type WriteName } from "./idempotency.ts";
+import { idempotencyOf, parseRequestId, type RequestId } from "./idempotency.ts";
 
 /** The headers that a write rejects unless it supports a condition on one key. */
-export const unconditionalFields: readonly string[] = ["if-match", "if-none-match", "balsa-min-revision"];
+export const unsupportedWriteHeaders: readonly string[] = ["if-match", "if-none-match", "balsa-min-revision"];
 
 export interface WriteAsk {
   readonly redirect: boolean;
   /** The request id; undefined if a retry is executed again. */
-  readonly name: WriteName | undefined;
+  readonly requestId: RequestId | undefined;
   readonly queryText: string;
 }
 
@@ -26,25 +26,25 @@ export const writeParameters: readonly string[] = ["redirect"];
 const emptyBody = new Uint8Array(0);
 
 /** `unsupported` lists the headers that this write rejects. Throws BAD_REQUEST. */
-export function parseWriteAsk(
+export function parseWriteOptions(
   { request: exchange }: ExchangeCall,
   queryText: string,
   parameters: QueryParameters = parseQuery(queryText, writeParameters),
-  refused: readonly string[] = unconditionalFields,
-  parseName: (request: HttpRequest) => WriteName | undefined = parseWriteName,
+  unsupported: readonly string[] = unsupportedWriteHeaders,
+  parseId: (request: HttpRequest) => RequestId | undefined = parseRequestId,
 ): WriteAsk {
   const { request } = exchange;
-  refuseFields(request.headers, refused);
+  rejectHeaders(request.headers, unsupported);
   const redirect = parseFlag(parameters, "redirect");
   validateTimeout(request.headers);
-  return { redirect, name: parseName(request), queryText };
+  return { redirect, requestId: parseId(request), queryText };
 }
 
 /** `body` is the request's, as it was sent. */
 export function writeOptionsOf(
   call: ExchangeCall,
-  { redirect, name, queryText }: WriteAsk,
+  { redirect, requestId, queryText }: WriteAsk,
   body: Uint8Array = emptyBody,
 ): WriteOptions {
-  return { redirect, idempotency: name && idempotencyOf(name, call.request.request, queryText, body) };
+  return { redirect, idempotency: requestId && idempotencyOf(requestId, call.request.request, queryText, body) };
 }

@@ -6,7 +6,7 @@
 
 import { timingSafeEqual } from "node:crypto";
 import { BalsaError, StartError } from "../../../base/errors/balsa-error.ts";
-import { type Asked, isAllowed } from "../../../kv/permission.ts";
+import { type AccessRequest, isAllowed } from "../../../kv/permission.ts";
 import type { Backend } from "../backend.ts";
 import type { ServiceOptions } from "../options.ts";
 import type { ServiceRequest } from "../request.ts";
@@ -66,12 +66,12 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
   }
 
   /** Throws FORBIDDEN if the token lacks a permission, and UNAUTHENTICATED if it is no longer valid. */
-  authorize(action: Asked): void {
+  authorize(action: AccessRequest): void {
     if (action.kind !== "observe") this.#checkCertificate();
     const { grant } = this;
     if (grant === undefined) return;
-    if (!this.isValid) throw wrongToken();
-    if (!isAllowed(action, grant.token.rights)) throw new BalsaError("FORBIDDEN", forbiddenDetail(grant, action));
+    if (!this.isValid) throw invalidToken();
+    if (!isAllowed(action, grant.token.permissions)) throw new BalsaError("FORBIDDEN", forbiddenDetail(grant, action));
   }
 
   /**
@@ -126,9 +126,9 @@ export class Access {
 
   constructor(backend: Backend, options: ServiceOptions, catchUp: CatchUp) {
     const streams = new OpenStreams();
-    this.#state = { backend, options, tokens: new TokenTable(backend.settings), streams };
+    this.#state = { backend, options, tokens: new TokenTable(backend.metadata), streams };
     this.#catchUp = catchUp;
-    backend.settings.onChange("tokens", () => streams.abortInvalid());
+    backend.metadata.onChange("tokens", () => streams.abortInvalid());
   }
 
   /**
@@ -144,17 +144,14 @@ export class Access {
       if (node !== undefined && !isRevoked(backend, node)) return this.#nodeCall(request, node);
       if (options.tokens === "accepted") return this.#unrestricted(request);
       if (node !== undefined) return undefined;
-      throw new BalsaError(
-        "UNAUTHENTICATED",
-        "this cluster requires a token: Authorization: Bearer <token>",
-      );
+      throw new BalsaError("UNAUTHENTICATED", "this cluster requires a token: Authorization: Bearer <token>");
     }
     const credential = Credential.of(connection, authorization);
     if (isLocalToken(credential, options)) {
       request.sender = "the owner of this node";
       return this.#unrestricted(request);
     }
-    if (!backend.settings.isKnown)
+    if (!backend.metadata.isLoaded)
       throw new BalsaError("TOO_STALE", "this node has not read yet which tokens there are");
     const grant = tokens.grantOf(credential);
     return grant === undefined ? undefined : this.#tokenCall(request, grant);
@@ -172,7 +169,7 @@ export class Access {
     this.#catchUp(this.#unrestricted(request), () => {
       if (node === undefined) {
         const grant = tokens.grantOf(Credential.of(connection, authorization ?? ""));
-        if (grant === undefined) throw wrongToken();
+        if (grant === undefined) throw invalidToken();
         return onCall(this.#tokenCall(request, grant));
       }
       if (!isRevoked(backend, node)) return onCall(this.#nodeCall(request, node));
@@ -240,7 +237,7 @@ function revokedCertificate(node: string): BalsaError {
   return new BalsaError("UNAUTHENTICATED", detail);
 }
 
-function wrongToken(): BalsaError {
+function invalidToken(): BalsaError {
   return new BalsaError("UNAUTHENTICATED", "the token is unknown, has expired, or was revoked");
 }
 

@@ -7,15 +7,15 @@ import { createHash } from "node:crypto";
 import { isSameSecret } from "./secret.ts";
 
 /** The scheme, and what follows it. Schemes are compared without case (RFC 9110, section 11.1). */
-const form = /^(bearer|basic) +([\w.~+/-]+=*) *$/i;
+const headerPattern = /^(bearer|basic) +([\w.~+/-]+=*) *$/i;
 
-const last = new WeakMap<object, Credential>();
+const lastBySocket = new WeakMap<object, Credential>();
 
 export class Credential {
   /** SHA-256 of the secret. */
   readonly hash: Buffer;
   /** Caches the result of the lookup in the token table, with the table's version. */
-  found: { readonly version: number; readonly grant: unknown } | undefined = undefined;
+  cachedLookup: { readonly version: number; readonly grant: unknown } | undefined = undefined;
   readonly #header: string;
 
   private constructor(header: string) {
@@ -25,10 +25,10 @@ export class Credential {
 
   /** Reuses the credential of the connection's previous request if the header is the same. */
   static of(connection: object, header: string): Credential {
-    const known = last.get(connection);
-    if (known !== undefined && isSameSecret(known.#header, header)) return known;
+    const cached = lastBySocket.get(connection);
+    if (cached !== undefined && isSameSecret(cached.#header, header)) return cached;
     const credential = new Credential(header);
-    last.set(connection, credential);
+    lastBySocket.set(connection, credential);
     return credential;
   }
 }
@@ -38,7 +38,7 @@ export class Credential {
  * token.
  */
 function secretIn(header: string): string {
-  const [, scheme = "", value = ""] = form.exec(header) ?? [];
+  const [, scheme = "", value = ""] = headerPattern.exec(header) ?? [];
   if (scheme.toLowerCase() !== "basic") return value;
   const text = Buffer.from(value, "base64").toString();
   return text.slice(text.indexOf(":") + 1);

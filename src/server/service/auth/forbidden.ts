@@ -7,7 +7,7 @@
 import { isUtf8 } from "node:buffer";
 import { quoted } from "../../../base/errors/secret.ts";
 import type { Operation } from "../../../kv/command.ts";
-import { type Asked, isAllowed, type Rights, rangeOfKey } from "../../../kv/permission.ts";
+import { type AccessRequest, isAllowed, type Permissions, rangeOfKey } from "../../../kv/permission.ts";
 import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
 import { rangeOfPrefix, type Transaction, type TransactionOperation } from "../../../kv/transaction.ts";
 import type { Grant } from "./token-table.ts";
@@ -15,25 +15,25 @@ import type { Grant } from "./token-table.ts";
 const keyCharsMax = 200;
 
 /** `accessRequest` must be one that the token is denied. */
-export function forbiddenDetail({ name, token }: Grant, asked: Asked): string {
-  return `the token ${JSON.stringify(name)} lacks ${missingFor(asked, token.rights)}`;
+export function forbiddenDetail({ name, token }: Grant, accessRequest: AccessRequest): string {
+  return `the token ${JSON.stringify(name)} lacks ${missingFor(accessRequest, token.permissions)}`;
 }
 
-function missingFor(asked: Asked, rights: Rights): string {
-  switch (asked.kind) {
+function missingFor(accessRequest: AccessRequest, permissions: Permissions): string {
+  switch (accessRequest.kind) {
     case "admin":
     case "observe":
-      return `the ${asked.kind} permission`;
+      return `the ${accessRequest.kind} permission`;
     case "read":
-      return on("read", asked.range);
+      return on("read", accessRequest.range);
     case "readKeys":
       return "read permission for a key that the lease holds";
     case "operation":
-      return missingForOperation(asked.operation, rights);
+      return missingForOperation(accessRequest.operation, permissions);
   }
 }
 
-function missingForOperation(operation: Operation, rights: Rights): string {
+function missingForOperation(operation: Operation, permissions: Permissions): string {
   switch (operation.kind) {
     case "put":
     case "delete":
@@ -42,10 +42,10 @@ function missingForOperation(operation: Operation, rights: Rights): string {
       return on("write", operation.range);
     case "putAll": {
       const success = operation.pairs.map(({ key }) => ({ kind: "delete", key }) as const);
-      return missingIn({ compares: [], success, failure: [] }, rights);
+      return missingIn({ compares: [], success, failure: [] }, permissions);
     }
     case "txn":
-      return missingIn(operation.transaction, rights);
+      return missingIn(operation.transaction, permissions);
     case "leaseGrant":
     case "leaseKeepAlive":
     case "leaseRevoke":
@@ -53,23 +53,23 @@ function missingForOperation(operation: Operation, rights: Rights): string {
       return "write permission for any prefix, which leases and sessions need";
     case "leaseExpire":
     case "leasesExpire":
-    case "setting":
+    case "metadata":
     case "compact":
       return "the admin permission";
   }
 }
 
 /** Authorizes each part as a transaction of its own, so that the rules stay in `isAllowed`. */
-function missingIn({ compares, success, failure }: Transaction, rights: Rights): string {
+function missingIn({ compares, success, failure }: Transaction, permissions: Permissions): string {
   const isDenied = (part: Partial<Transaction>): boolean => {
     const transaction = { compares: [], success: [], failure: [], ...part };
-    return !isAllowed({ kind: "operation", operation: { kind: "txn", transaction } }, rights);
+    return !isAllowed({ kind: "operation", operation: { kind: "txn", transaction } }, permissions);
   };
   const compare = compares.find((each) => isDenied({ compares: [each] }));
   if (compare !== undefined) return on(compare.target === "value" ? "read" : "read or write", rangeOfKey(compare.key));
   const denied = [...success, ...failure].find((each) => isDenied({ success: [each] }));
   if (denied === undefined) return "a permission for this transaction";
-  return denied.kind === "txn" ? missingIn(denied.transaction, rights) : neededBy(denied);
+  return denied.kind === "txn" ? missingIn(denied.transaction, permissions) : neededBy(denied);
 }
 
 function neededBy(operation: Exclude<TransactionOperation, { kind: "txn" }>): string {

@@ -6,17 +6,17 @@
 import { randomBytes } from "node:crypto";
 
 /** The prefix of every secret, so that scanners of code and logs can find leaked ones. */
-const start = "balsa_";
-const form = /balsa_[\w-]{43}/;
+const secretPrefix = "balsa_";
+const secretPattern = /balsa_[\w-]{43}/;
 
 /** The prefix, followed by 256 random bits. */
 export function makeSecret(): string {
-  return `${start}${randomBytes(32).toString("base64url")}`;
+  return `${secretPrefix}${randomBytes(32).toString("base64url")}`;
 }
 
 /** Whether the text contains a token's secret, which users sometimes give in place of its name. */
 export function containsSecret(text: string): boolean {
-  return form.test(text);
+  return secretPattern.test(text);
 }
 
 /** Runs in constant time for equal lengths, because a proxy may send several clients' requests on one connection. */

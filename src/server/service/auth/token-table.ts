@@ -4,11 +4,11 @@
  */
 
 import { createHash, timingSafeEqual } from "node:crypto";
-import type { SettingsView } from "../../../actors/ingress/settings.ts";
+import type { MetadataView } from "../../../actors/ingress/settings.ts";
 import { decode } from "../../../base/cbor/codec.ts";
 import type { Idempotency, Principal } from "../../../kv/command.ts";
 import { requestHashBytes } from "../../../kv/limits.ts";
-import type { Setting } from "../../../kv/setting.ts";
+import type { MetadataItem } from "../../../kv/setting.ts";
 import { decodeToken, type Token } from "../../../kv/token.ts";
 import type { Credential } from "./credential.ts";
 
@@ -21,14 +21,14 @@ export interface Grant {
 }
 
 export class TokenTable {
-  readonly #settings: SettingsView;
+  readonly #metadata: MetadataView;
   /** Keyed by a prefix of the hash. The full hash is compared afterwards, in constant time. */
   #byHash: Map<string, Grant> | undefined = undefined;
   #version = 0;
 
-  constructor(settings: SettingsView) {
-    this.#settings = settings;
-    settings.onChange("tokens", () => {
+  constructor(metadata: MetadataView) {
+    this.#metadata = metadata;
+    metadata.onChange("tokens", () => {
       this.#byHash = undefined;
       this.#version++;
     });
@@ -36,48 +36,48 @@ export class TokenTable {
 
   /** Undefined if there is no such token, or it has expired. */
   grantOf(credential: Credential): Grant | undefined {
-    if (credential.found?.version !== this.#version)
-      credential.found = { version: this.#version, grant: this.#find(credential.hash) };
-    const grant = credential.found.grant as Grant | undefined;
-    return grant !== undefined && !isOver(grant.token) ? grant : undefined;
+    if (credential.cachedLookup?.version !== this.#version)
+      credential.cachedLookup = { version: this.#version, grant: this.#find(credential.hash) };
+    const grant = credential.cachedLookup.grant as Grant | undefined;
+    return grant !== undefined && !isExpired(grant.token) ? grant : undefined;
   }
 
   /** Whether the token still exists and has not expired. */
   isValid({ name, index, token }: Grant): boolean {
-    return this.#settings.get("tokens", name)?.index === index && !isOver(token);
+    return this.#metadata.get("tokens", name)?.index === index && !isExpired(token);
   }
 
   /** Whether there is no token, not even an expired one. */
   get isEmpty(): boolean {
-    return this.#settings.list("tokens").size === 0;
+    return this.#metadata.list("tokens").size === 0;
   }
 
   /** Whether there is a valid admin token. */
   get hasAdmin(): boolean {
-    return [...this.#table().values()].some(({ token }) => token.rights.admin && !isOver(token));
+    return [...this.#table().values()].some(({ token }) => token.permissions.admin && !isExpired(token));
   }
 
   #find(hash: Buffer): Grant | undefined {
-    const grant = this.#table().get(startOf(hash));
+    const grant = this.#table().get(hashPrefixOf(hash));
     return grant !== undefined && timingSafeEqual(grant.token.hash, hash) ? grant : undefined;
   }
 
   #table(): Map<string, Grant> {
-    this.#byHash ??= new Map([...this.#settings.list("tokens")].flatMap(entryOf));
+    this.#byHash ??= new Map([...this.#metadata.list("tokens")].flatMap(entryOf));
     return this.#byHash;
   }
 }
 
-function entryOf([name, { index, value }]: [string, Setting]): [string, Grant][] {
+function entryOf([name, { index, value }]: [string, MetadataItem]): [string, Grant][] {
   const token = decodeToken(value, { decode });
-  return token === undefined ? [] : [[startOf(token.hash), { name, index, token }]];
+  return token === undefined ? [] : [[hashPrefixOf(token.hash), { name, index, token }]];
 }
 
-function startOf(hash: Uint8Array): string {
+function hashPrefixOf(hash: Uint8Array): string {
   return Buffer.from(hash.subarray(0, 12)).toString("latin1");
 }
 
-function isOver({ endsAtMs }: Token): boolean {
+function isExpired({ endsAtMs }: Token): boolean {
   return endsAtMs !== 0 && endsAtMs <= Date.now();
 }
 
@@ -89,11 +89,11 @@ export function principalOf({ name, index }: Grant): Principal {
  * Scopes a request id to the token that sent it. The same Idempotency-Key from another token is a different key. A
  * session's id is known only to its client, and the same number from another token is a different request.
  */
-export function ownedBy(grant: Grant | undefined, idempotency: Idempotency): Idempotency {
+export function scopedTo(grant: Grant | undefined, idempotency: Idempotency): Idempotency {
   if (grant === undefined) return idempotency;
-  const { key, requestHash, place } = idempotency;
-  if (place === undefined) return { key: hashOf(grant, key), requestHash };
-  return { key, requestHash: hashOf(grant, requestHash).subarray(0, requestHashBytes), place };
+  const { key, requestHash, position } = idempotency;
+  if (position === undefined) return { key: hashOf(grant, key), requestHash };
+  return { key, requestHash: hashOf(grant, requestHash).subarray(0, requestHashBytes), position };
 }
 
 function hashOf({ name, index }: Grant, bytes: Uint8Array): Buffer {

@@ -15,13 +15,13 @@ export interface BacklogBounds {
 }
 
 /** The minimum interval between measurements of all backlogs, which shrink without notice. */
-const lookAgainMs = 100;
+const remeasureIntervalMs = 100;
 
 export class Backlogs {
   readonly #bounds: BacklogBounds;
   readonly #bytes = new Map<Watcher, number>();
   #total = 0;
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
+  #measuredAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(bounds: BacklogBounds) {
     this.#bounds = bounds;
@@ -45,18 +45,18 @@ export class Backlogs {
   /**
    * Whether `watcher`, with a backlog of `bytes`, must get no more events: it is over its own limit, or the total is.
    */
-  isTooMuch(watcher: Watcher, bytes: number): boolean {
+  isOverLimit(watcher: Watcher, bytes: number): boolean {
     this.measure(watcher, bytes);
     if (bytes === 0) return false;
     if (bytes > this.#bounds.bytesMax) return true;
-    if (this.#total > this.#bounds.totalBytesMax) this.#lookAgain();
+    if (this.#total > this.#bounds.totalBytesMax) this.#remeasure();
     return this.#total > this.#bounds.totalBytesMax;
   }
 
-  #lookAgain(): void {
+  #remeasure(): void {
     const nowMs = performance.now();
-    if (nowMs - this.#lookedAtMs < lookAgainMs) return;
-    this.#lookedAtMs = nowMs;
+    if (nowMs - this.#measuredAtMs < remeasureIntervalMs) return;
+    this.#measuredAtMs = nowMs;
     for (const watcher of this.#bytes.keys()) this.measure(watcher, watcher.backlog);
   }
 }

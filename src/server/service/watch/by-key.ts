@@ -26,7 +26,7 @@ export class WatchIndex {
 
   add(watcher: Watcher): void {
     this.#all.add(watcher);
-    const { key, range } = watcher.ask;
+    const { key, range } = watcher.options;
     if (key === null) return this.#byRange.add(range, watcher);
     const name = keyName(key);
     const watchers = this.#byKey.get(name);
@@ -36,7 +36,7 @@ export class WatchIndex {
 
   remove(watcher: Watcher): void {
     if (!this.#all.delete(watcher)) return;
-    const { key, range } = watcher.ask;
+    const { key, range } = watcher.options;
     if (key === null) return this.#byRange.remove(range, watcher);
     const name = keyName(key);
     const watchers = this.#byKey.get(name);
@@ -45,7 +45,7 @@ export class WatchIndex {
   }
 
   isWatched(key: Uint8Array): boolean {
-    return (this.#byKey.size > 0 && this.#byKey.has(keyName(key))) || this.#byRange.holds(key);
+    return (this.#byKey.size > 0 && this.#byKey.has(keyName(key))) || this.#byRange.contains(key);
   }
 
   /** Returns a copy, which later additions and removals do not affect. */

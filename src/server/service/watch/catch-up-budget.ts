@@ -15,79 +15,79 @@ import { Semaphore } from "../../../base/async/semaphore.ts";
 import type { Watcher } from "./watcher.ts";
 
 /** The minimum interval between measurements of all unsent bytes, which shrink without notice. */
-const lookAgainMs = 100;
+const remeasureIntervalMs = 100;
 
-export class PastRoom {
+export class CatchUpBudget {
   readonly #bytesMax: number;
   /** Every watch that is catching up, with its unsent bytes as last measured. */
-  readonly #untaken = new Map<Watcher, number>();
+  readonly #unsent = new Map<Watcher, number>();
   #total = 0;
-  #lookedAtMs = Number.NEGATIVE_INFINITY;
-  readonly #line = new Semaphore(1);
+  #measuredAtMs = Number.NEGATIVE_INFINITY;
+  readonly #queue = new Semaphore(1);
   #waiting = 0;
 
   constructor(bytesMax: number) {
     this.#bytesMax = bytesMax;
   }
 
-  enter(watcher: Watcher): void {
-    this.#untaken.set(watcher, 0);
-    this.#measure(watcher, watcher.untaken);
+  add(watcher: Watcher): void {
+    this.#unsent.set(watcher, 0);
+    this.#measure(watcher, watcher.unsent);
   }
 
-  leave(watcher: Watcher): void {
+  remove(watcher: Watcher): void {
     this.#measure(watcher, 0);
-    this.#untaken.delete(watcher);
+    this.#unsent.delete(watcher);
   }
 
   /** Each watch's share, in bytes. */
   get share(): number {
-    return this.#bytesMax / 2 / Math.max(1, this.#untaken.size);
+    return this.#bytesMax / 2 / Math.max(1, this.#unsent.size);
   }
 
   /** Reserves `bytes` more for `watcher`. Returns false if they do not fit. */
-  take(watcher: Watcher, bytes: number): boolean {
-    const untaken = watcher.untaken + bytes;
-    if (!this.#hasRoom(watcher, untaken)) {
-      this.#lookAgain();
-      if (!this.#hasRoom(watcher, untaken)) return false;
+  reserve(watcher: Watcher, bytes: number): boolean {
+    const unsent = watcher.unsent + bytes;
+    if (!this.#fits(watcher, unsent)) {
+      this.#remeasure();
+      if (!this.#fits(watcher, unsent)) return false;
     }
-    this.#measure(watcher, untaken);
+    this.#measure(watcher, unsent);
     return true;
   }
 
   /** Resolves once `bytes` fit for `watcher`, whose backlog is empty, or once it has ended. */
   async wait(watcher: Watcher, bytes: number): Promise<void> {
     this.#waiting++;
-    await this.#line.acquire();
+    await this.#queue.acquire();
     try {
-      while (!watcher.ended && !this.#hasRoom(watcher, bytes)) {
-        for (const other of this.#untaken.keys()) if (other.untaken > this.share) other.hurry();
-        await setTimeout(lookAgainMs, undefined, { ref: false });
-        this.#lookAgain();
+      while (!watcher.ended && !this.#fits(watcher, bytes)) {
+        for (const other of this.#unsent.keys()) if (other.unsent > this.share) other.shortenStallTimeout();
+        await setTimeout(remeasureIntervalMs, undefined, { ref: false });
+        this.#remeasure();
       }
     } finally {
       this.#waiting--;
-      this.#line.release();
+      this.#queue.release();
     }
   }
 
   /** Whether the budget allows `watcher` to have `unsent` bytes in total. */
-  #hasRoom(watcher: Watcher, untaken: number): boolean {
-    const total = this.#total - (this.#untaken.get(watcher) ?? 0) + untaken;
-    if (untaken <= this.share && total <= this.#bytesMax) return true;
-    return total <= this.#bytesMax / 2 && (this.#waiting === 0 || watcher.untaken === 0);
+  #fits(watcher: Watcher, unsent: number): boolean {
+    const total = this.#total - (this.#unsent.get(watcher) ?? 0) + unsent;
+    if (unsent <= this.share && total <= this.#bytesMax) return true;
+    return total <= this.#bytesMax / 2 && (this.#waiting === 0 || watcher.unsent === 0);
   }
 
   #measure(watcher: Watcher, bytes: number): void {
-    this.#total += bytes - (this.#untaken.get(watcher) ?? 0);
-    this.#untaken.set(watcher, bytes);
+    this.#total += bytes - (this.#unsent.get(watcher) ?? 0);
+    this.#unsent.set(watcher, bytes);
   }
 
-  #lookAgain(): void {
+  #remeasure(): void {
     const nowMs = performance.now();
-    if (nowMs - this.#lookedAtMs < lookAgainMs) return;
-    this.#lookedAtMs = nowMs;
-    for (const watcher of this.#untaken.keys()) this.#measure(watcher, watcher.untaken);
+    if (nowMs - this.#measuredAtMs < remeasureIntervalMs) return;
+    this.#measuredAtMs = nowMs;
+    for (const watcher of this.#unsent.keys()) this.#measure(watcher, watcher.unsent);
   }
 }

@@ -5,7 +5,7 @@
  */
 
 import { setTimeout } from "node:timers/promises";
-import { Slice } from "../../../base/async/time-slice.ts";
+import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
 import type { ChangesRead } from "../../../kv/state-view.ts";
@@ -13,13 +13,13 @@ import type { Backend } from "../backend.ts";
 import { WatchIndex } from "./by-key.ts";
 import { ChangeEvent } from "./sink.ts";
 import { readAfter, type WatchRead } from "./step.ts";
-import { isAbove, isEnd, type Watcher } from "./watcher.ts";
+import { isAbove, isRevisionEnd, type Watcher } from "./watcher.ts";
 
 const readBytesMax = 256 * 1024;
 /** The minimum interval between reads under continuous writes. Changes in between are read together. */
-const readsApartMs = 4;
+const readIntervalMs = 4;
 /** The minimum interval between reads while no watched key changes. */
-const idleReadsApartMs = 16;
+const idleReadIntervalMs = 16;
 
 export class WatchFeed {
   readonly #backend: Backend;
@@ -64,7 +64,7 @@ export class WatchFeed {
    */
   join(watcher: Watcher, caughtUp: boolean): boolean {
     assert(this.#reading === null, "no watcher joins while changes are being read");
-    if (watcher.holds) return false;
+    if (watcher.hasHeldEvent) return false;
     const { position } = watcher;
     if (this.#live.size === 0 && !this.#running) {
       const now = afterRevision(this.#backend.view()?.revision() ?? 0);
@@ -85,7 +85,7 @@ export class WatchFeed {
 
   /** Checks for new changes. Called at every ingress step; costs nothing if there are none. */
   wake(): void {
-    if (this.#running || !this.#hasNews()) return;
+    if (this.#running || !this.#hasNewChanges()) return;
     this.#running = true;
     this.#run().then(
       () => {
@@ -96,7 +96,7 @@ export class WatchFeed {
     );
   }
 
-  #hasNews(): boolean {
+  #hasNewChanges(): boolean {
     if (this.#live.size === 0) return false;
     const view = this.#backend.view();
     return view !== undefined && isAbove(afterRevision(view.revision()), this.#position);
@@ -109,29 +109,29 @@ export class WatchFeed {
     this.#reading = reading.catch(() => undefined);
     const read = await reading;
     if (read.kind === "compacted") return this.#onCompacted();
-    if (read.kind === "replaced") return await new Slice().next();
-    await this.#give(read);
+    if (read.kind === "replaced") return await new TimeSlice().next();
+    await this.#deliver(read);
     this.#position = read.through;
   }
 
   async #read(): Promise<WatchRead> {
-    const beganAtMs = performance.now();
+    const startedAtMs = performance.now();
     const isWanted = (key: Uint8Array): boolean => this.#live.isWatched(key);
     try {
-      const ask = { after: this.#position, ranges: null, isWanted, bytesMax: readBytesMax };
-      const read = await readAfter(this.#backend, ask, "stored");
+      const query = { after: this.#position, ranges: null, isWanted, bytesMax: readBytesMax };
+      const read = await readAfter(this.#backend, query, "stored");
       if (read.kind !== "changes") return read;
       // Set before any watcher can join: these changes were filtered without a new watcher's keys.
       this.#frontier = read.through;
-      if (!read.more) this.#nextReadMs = beganAtMs + (read.changes.length > 0 ? readsApartMs : idleReadsApartMs);
+      if (!read.more) this.#nextReadMs = startedAtMs + (read.changes.length > 0 ? readIntervalMs : idleReadIntervalMs);
       return read;
     } finally {
       this.#reading = null;
     }
   }
 
-  async #give({ changes, through }: ChangesRead): Promise<void> {
-    const slice = new Slice();
+  async #deliver({ changes, through }: ChangesRead): Promise<void> {
+    const slice = new TimeSlice();
     let revision = this.#position.revision;
     for (const change of changes) {
       if (change.revision !== revision && this.#touched.size > 0) await this.#finish(afterRevision(revision), slice);
@@ -139,7 +139,7 @@ export class WatchFeed {
       const event = new ChangeEvent(change);
       for (const watcher of this.#live.watchersOf(change.key)) {
         this.#offer(watcher, event);
-        if (slice.isOver) await slice.next();
+        if (slice.isExpired) await slice.next();
       }
     }
     await this.#finish(through, slice);
@@ -147,43 +147,43 @@ export class WatchFeed {
 
   /** Checks the backlog before each revision, so a slow watcher ends between revisions. */
   #offer(watcher: Watcher, event: ChangeEvent): void {
-    if (this.#touched.has(watcher)) return void watcher.take(event);
+    if (this.#touched.has(watcher)) return void watcher.push(event);
     if (!isAbove(event.change, watcher.position) || !this.#live.has(watcher)) return;
     if (watcher.isBehind) {
       this.leave(watcher);
-      watcher.turnAway(afterRevision(event.change.revision - 1));
-    } else if (watcher.take(event)) {
+      watcher.endLagged(afterRevision(event.change.revision - 1));
+    } else if (watcher.push(event)) {
       this.#touched.add(watcher);
     }
   }
 
   /** Tells the touched watchers that all changes up to `through` were delivered. */
-  async #finish(through: ChangePosition, slice: Slice): Promise<void> {
+  async #finish(through: ChangePosition, slice: TimeSlice): Promise<void> {
     for (const watcher of [...this.#touched]) {
-      watcher.reach(through);
-      if (isEnd(through)) {
+      watcher.advanceTo(through);
+      if (isRevisionEnd(through)) {
         this.#touched.delete(watcher);
       } else if (watcher.isBehind) {
         this.leave(watcher);
         this.#onOutpaced(watcher);
       }
-      if (slice.isOver) await slice.next();
+      if (slice.isExpired) await slice.next();
     }
   }
 
   /** Ends the watches that need changes from before the history of an installed snapshot. */
   async #onCompacted(): Promise<void> {
-    const slice = new Slice();
-    const given = this.#position;
-    const now = afterRevision(this.#backend.view()?.revision() ?? given.revision);
+    const slice = new TimeSlice();
+    const delivered = this.#position;
+    const now = afterRevision(this.#backend.view()?.revision() ?? delivered.revision);
     this.#position = now;
     this.#frontier = now;
     for (const watcher of [...this.#live]) {
       // A watcher that is at or beyond the current revision misses nothing.
       if (!isAbove(now, watcher.position)) continue;
       this.leave(watcher);
-      watcher.turnAway(given);
-      if (slice.isOver) await slice.next();
+      watcher.endLagged(delivered);
+      if (slice.isExpired) await slice.next();
     }
   }
 }

@@ -6,7 +6,7 @@
  */
 
 import { setImmediate, setTimeout } from "node:timers/promises";
-import { Slice } from "../../../base/async/time-slice.ts";
+import { TimeSlice } from "../../../base/async/time-slice.ts";
 import type { Watcher } from "./watcher.ts";
 
 /** The pause after the first probe, by which the reset may have arrived. Later pauses grow. */
@@ -19,7 +19,7 @@ export class HalfClosed {
   readonly #write: (watcher: Watcher) => void;
   readonly #onFailure: (cause: unknown) => void;
   /** Half-closed watchers, oldest first. Some may have ended since. */
-  readonly #known = new Set<Watcher>();
+  readonly #watchers = new Set<Watcher>();
   /** Those added in this event-loop iteration, which are probed together. */
   #latest: Watcher[] = [];
 
@@ -31,34 +31,34 @@ export class HalfClosed {
 
   /** The open watcher whose client half-closed first; undefined if there is none. */
   oldest(): Watcher | undefined {
-    for (const watcher of this.#known) {
+    for (const watcher of this.#watchers) {
       if (!watcher.ended) return watcher;
-      this.#known.delete(watcher);
+      this.#watchers.delete(watcher);
     }
     return undefined;
   }
 
   /** Ensures that the watch ends soon after its client is gone. */
   add(watcher: Watcher): void {
-    this.#known.add(watcher);
+    this.#watchers.add(watcher);
     this.#latest.push(watcher);
-    if (this.#latest.length === 1) this.#tellApart().catch(this.#onFailure);
+    if (this.#latest.length === 1) this.#probe().catch(this.#onFailure);
   }
 
-  async #tellApart(): Promise<void> {
+  async #probe(): Promise<void> {
     await setImmediate();
-    let left: readonly Watcher[] = this.#latest;
+    let remaining: readonly Watcher[] = this.#latest;
     this.#latest = [];
-    const slice = new Slice();
-    for (let pauseMs = pauseMsMin; left.length > 0; pauseMs = Math.min(pauseGrowth * pauseMs, pauseMsMax)) {
-      for (const watcher of left) {
+    const slice = new TimeSlice();
+    for (let pauseMs = pauseMsMin; remaining.length > 0; pauseMs = Math.min(pauseGrowth * pauseMs, pauseMsMax)) {
+      for (const watcher of remaining) {
         // While bytes are unsent, Node.js notices the reset by itself.
         if (!watcher.ended && watcher.backlog === 0) this.#write(watcher);
-        if (slice.isOver) await slice.next();
+        if (slice.isExpired) await slice.next();
       }
       await setTimeout(pauseMs, undefined, { ref: false });
-      for (const watcher of left) if (watcher.ended) this.#known.delete(watcher);
-      left = left.filter((watcher) => !watcher.ended);
+      for (const watcher of remaining) if (watcher.ended) this.#watchers.delete(watcher);
+      remaining = remaining.filter((watcher) => !watcher.ended);
     }
   }
 }

@@ -5,11 +5,11 @@
  */
 
 import { Semaphore } from "../../../base/async/semaphore.ts";
-import { Slice } from "../../../base/async/time-slice.ts";
+import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { afterRevision } from "../../../kv/rows/keys.ts";
 import type { ChangesRead } from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
-import type { PastRoom } from "./catch-up-budget.ts";
+import type { CatchUpBudget } from "./catch-up-budget.ts";
 import type { WatchFeed } from "./feed.ts";
 import { ChangeEvent } from "./sink.ts";
 import { readAfter } from "./step.ts";
@@ -22,80 +22,82 @@ const readsMax = 8;
 /**
  * The result of one read: whether it reached the end of the history, or the size of the change that exceeds the budget.
  */
-type Step = { readonly kind: "delivered"; readonly caughtUp: boolean } | { readonly kind: "full"; readonly bytes: number };
+type ReadResult =
+  | { readonly kind: "delivered"; readonly caughtUp: boolean }
+  | { readonly kind: "full"; readonly bytes: number };
 
 export class WatchHistory {
   readonly #backend: Backend;
   readonly #feed: WatchFeed;
-  readonly #room: PastRoom;
+  readonly #budget: CatchUpBudget;
   readonly #readers = new Semaphore(readsMax);
 
-  constructor(backend: Backend, feed: WatchFeed, room: PastRoom) {
+  constructor(backend: Backend, feed: WatchFeed, budget: CatchUpBudget) {
     this.#backend = backend;
     this.#feed = feed;
-    this.#room = room;
+    this.#budget = budget;
   }
 
   /** Replays the history to the watcher until it can join the feed. */
-  follow(watcher: Watcher): void {
-    this.#follow(watcher).catch((error: unknown) => this.#backend.fail(error));
+  catchUp(watcher: Watcher): void {
+    this.#catchUp(watcher).catch((error: unknown) => this.#backend.fail(error));
   }
 
-  async #follow(watcher: Watcher): Promise<void> {
-    this.#room.enter(watcher);
+  async #catchUp(watcher: Watcher): Promise<void> {
+    this.#budget.add(watcher);
     try {
-      await this.#bring(watcher);
+      await this.#replay(watcher);
     } finally {
-      this.#room.leave(watcher);
+      this.#budget.remove(watcher);
     }
   }
 
-  async #bring(watcher: Watcher): Promise<void> {
+  async #replay(watcher: Watcher): Promise<void> {
     let caughtUp = false;
     for (;;) {
       while (this.#feed.reading !== null) await this.#feed.reading;
       if (watcher.ended || this.#feed.join(watcher, caughtUp)) return;
       await watcher.drained();
       await this.#readers.acquire();
-      let step: Step;
+      let result: ReadResult;
       try {
         if (watcher.ended) return;
-        step = await this.#step(watcher);
+        result = await this.#readNext(watcher);
       } finally {
         this.#readers.release();
       }
-      caughtUp = step.kind === "delivered" && step.caughtUp;
+      caughtUp = result.kind === "delivered" && result.caughtUp;
       // A watcher with a backlog of its own waits for that to drain, instead of queuing for the budget.
-      if (step.kind === "full" && watcher.backlog === 0) await this.#room.wait(watcher, step.bytes);
+      if (result.kind === "full" && watcher.backlog === 0) await this.#budget.wait(watcher, result.bytes);
       // The read may have completed without I/O, so yield to other work before the next one.
-      await new Slice().next();
+      await new TimeSlice().next();
     }
   }
 
-  async #step(watcher: Watcher): Promise<Step> {
-    const ask = { after: watcher.position, ranges: [watcher.ask.range], bytesMax: readBytesMax };
-    const read = await readAfter(this.#backend, ask, "compacted");
-    if (read.kind === "compacted") watcher.turnAway(null);
+  async #readNext(watcher: Watcher): Promise<ReadResult> {
+    const query = { after: watcher.position, ranges: [watcher.options.range], bytesMax: readBytesMax };
+    const read = await readAfter(this.#backend, query, "compacted");
+    if (read.kind === "compacted") watcher.endLagged(null);
     if (read.kind !== "changes") return { kind: "delivered", caughtUp: false };
-    return this.#give(watcher, read);
+    return this.#deliver(watcher, read);
   }
 
-  async #give(watcher: Watcher, { changes, through, more }: ChangesRead): Promise<Step> {
-    const slice = new Slice();
+  async #deliver(watcher: Watcher, { changes, through, more }: ChangesRead): Promise<ReadResult> {
+    const slice = new TimeSlice();
     let revision = watcher.position.revision;
     for (const change of changes) {
-      if (change.revision !== revision) watcher.reach(afterRevision(revision));
+      if (change.revision !== revision) watcher.advanceTo(afterRevision(revision));
       revision = change.revision;
       const event = new ChangeEvent(change);
       const length = watcher.sizeOf(event);
-      if (!this.#room.take(watcher, length)) {
-        watcher.pause();
-        if (!this.#room.take(watcher, length)) return { kind: "full", bytes: length };
+      if (!this.#budget.reserve(watcher, length)) {
+        watcher.flushHeld();
+        if (!this.#budget.reserve(watcher, length)) return { kind: "full", bytes: length };
       }
-      watcher.take(event);
-      if (slice.isOver) await slice.next();
+      watcher.push(event);
+      if (slice.isExpired) await slice.next();
     }
-    watcher.reach(through);
+    watcher.advanceTo(through);
     return { kind: "delivered", caughtUp: !more };
   }
 }

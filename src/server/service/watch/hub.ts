@@ -3,28 +3,28 @@
  * All watches of this node: how a watch starts, is kept alive, and ends.
  */
 
-import { Slice } from "../../../base/async/time-slice.ts";
+import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { afterRevision } from "../../../kv/rows/keys.ts";
 import { isInRange } from "../../../kv/transaction.ts";
 import type { Call } from "../auth/access.ts";
 import type { Dispatcher } from "../dispatcher.ts";
-import { StateRefusal } from "../errors.ts";
+import { StateError } from "../errors.ts";
 import { ageOf, isOlder } from "../freshness.ts";
 import { openView } from "../reads.ts";
 import { Backlogs } from "./backlogs.ts";
-import { PastRoom } from "./catch-up-budget.ts";
+import { CatchUpBudget } from "./catch-up-budget.ts";
 import { WatchFeed } from "./feed.ts";
 import { HalfClosed } from "./half-closed.ts";
 import { WatchHistory } from "./history.ts";
 import type { WatchSink } from "./sink.ts";
 import { isBelow } from "./step.ts";
-import { type WatchAsk, Watcher, type WatchTally } from "./watcher.ts";
+import { type WatchCounters, Watcher, type WatchOptions } from "./watcher.ts";
 
 /** A watch that was idle for this long gets a keep-alive. Checked once a second. */
-const quietMsMax = 10_000;
-const lookMs = 1_000;
+const idleMsMax = 10_000;
+const checkIntervalMs = 1_000;
 
 /** The watch metrics in `/metrics`. */
 export interface WatchCounts {
@@ -52,7 +52,7 @@ export class WatchHub {
   readonly #history: WatchHistory;
   readonly #halfClosed: HalfClosed;
   readonly #watchers = new Set<Watcher>();
-  readonly #tally: WatchTally = { events: 0, lagged: 0 };
+  readonly #tally: WatchCounters = { events: 0, lagged: 0 };
   #ticker: NodeJS.Timeout | undefined;
 
   constructor(dispatcher: Dispatcher) {
@@ -60,9 +60,9 @@ export class WatchHub {
     this.#dispatcher = dispatcher;
     const { watchBytesMax, watchesBytesMax } = options;
     this.#backlogs = new Backlogs({ bytesMax: watchBytesMax, totalBytesMax: watchesBytesMax });
-    this.#feed = new WatchFeed(backend, (watcher) => this.#history.follow(watcher));
+    this.#feed = new WatchFeed(backend, (watcher) => this.#history.catchUp(watcher));
     // The other half is for live watches.
-    this.#history = new WatchHistory(backend, this.#feed, new PastRoom(watchesBytesMax / 2));
+    this.#history = new WatchHistory(backend, this.#feed, new CatchUpBudget(watchesBytesMax / 2));
     this.#halfClosed = new HalfClosed(
       (watcher) => this.#keepAlive(watcher),
       (cause) => backend.fail(cause),
@@ -98,7 +98,7 @@ export class WatchHub {
    * A watch without a start position starts after everything acknowledged so far, which takes a linearizable read of
    * the revision. A watch with a start position needs no leader.
    */
-  watch(call: Call, ask: WatchAsk, onWatch: OnWatch): void {
+  watch(call: Call, ask: WatchOptions, onWatch: OnWatch): void {
     assert(ask.key === null || isInRange(ask.key, ask.range), "the range that is authorized contains the key");
     const minRevision = call.request.minRevision();
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
@@ -107,24 +107,24 @@ export class WatchHub {
     this.#dispatcher.wait(call, barrier, timeoutMs, () => this.#accept(call, ask, onWatch));
   }
 
-  #accept(call: Call, ask: WatchAsk, onWatch: OnWatch): void {
+  #accept(call: Call, ask: WatchOptions, onWatch: OnWatch): void {
     const { backend } = this.#dispatcher;
     this.#dispatcher.assertOpen();
     this.#check(call, ask);
     ageOf(backend, ask.maxAgeMs);
-    const moment = openView(backend.view()).moment();
+    const moment = openView(backend.view()).readView();
     const { revision, compactedRevision } = moment;
     moment.close().catch((error: unknown) => backend.fail(error));
     const after = ask.after ?? afterRevision(revision);
     if (isBelow(after, compactedRevision)) {
       const kept = `changes are kept from revision ${compactedRevision} on; list the keys again, then watch from there`;
-      throw new StateRefusal("COMPACTED", kept, revision);
+      throw new StateError("COMPACTED", kept, revision);
     }
     onWatch(revision, (sink) => this.#start(call, new Watcher(ask, after, sink, this.#backlogs, this.#tally)));
   }
 
   /** Checks the permission, then the capacity. */
-  #check(call: Call, { range, after }: WatchAsk): void {
+  #check(call: Call, { range, after }: WatchOptions): void {
     call.authorize({ kind: "read", range });
     if (after !== null) call.requireCurrent();
     const { watchesMax } = this.#dispatcher.options;
@@ -148,9 +148,9 @@ export class WatchHub {
     const onStreamEnd = call.abortOnRevocation();
     this.#makeRoom();
     this.#watchers.add(watcher);
-    watcher.begin();
-    this.#ticker ??= setInterval(() => void this.#look(), lookMs).unref();
-    this.#history.follow(watcher);
+    watcher.start();
+    this.#ticker ??= setInterval(() => void this.#look(), checkIntervalMs).unref();
+    this.#history.catchUp(watcher);
     return {
       onHalfClosed: () => this.#halfClosed.add(watcher),
       onClosed: () => {
@@ -167,15 +167,15 @@ export class WatchHub {
    * their clients continue at another node.
    */
   async #look(): Promise<void> {
-    const slice = new Slice();
+    const slice = new TimeSlice();
     const nowMs = performance.now();
     for (const watcher of [...this.#watchers]) {
-      const { maxAgeMs } = watcher.ask;
+      const { maxAgeMs } = watcher.options;
       if (isOlder(this.#dispatcher.backend, maxAgeMs)) this.#end(watcher);
-      const quietMs = Math.min(quietMsMax, maxAgeMs / 2);
+      const quietMs = Math.min(idleMsMax, maxAgeMs / 2);
       if (watcher.ended || nowMs - watcher.wroteAtMs < quietMs || watcher.backlog > 0) continue;
       this.#keepAlive(watcher);
-      if (slice.isOver) await slice.next();
+      if (slice.isExpired) await slice.next();
     }
   }
 

@@ -15,7 +15,7 @@ interface Node<Value> {
   left: Node<Value> | null;
   right: Node<Value> | null;
   /** The greatest range end in this subtree; null for unbounded. */
-  reach: Uint8Array | null;
+  maxEnd: Uint8Array | null;
 }
 
 type Subtree<Value> = Node<Value> | null;
@@ -32,7 +32,7 @@ export class RangeTree<Value> {
     }
     const { from, to } = range;
     const values = new Set([value]);
-    const node: Node<Value> = { range, values, priority: Math.random(), left: null, right: null, reach: to };
+    const node: Node<Value> = { range, values, priority: Math.random(), left: null, right: null, maxEnd: to };
     const [below, above] = split(this.#root, { from, to });
     this.#root = merge(merge(below, node), above);
   }
@@ -50,8 +50,8 @@ export class RangeTree<Value> {
   }
 
   /** Whether any range contains the key. */
-  holds(key: Uint8Array): boolean {
-    return holds(this.#root, key);
+  contains(key: Uint8Array): boolean {
+    return contains(this.#root, key);
   }
 
   #find(range: KeyRange): Subtree<Value> {
@@ -66,18 +66,18 @@ export class RangeTree<Value> {
 }
 
 function collect<Value>(node: Subtree<Value>, key: Uint8Array, into: Value[]): void {
-  if (node === null || (node.reach !== null && compareBytes(key, node.reach) >= 0)) return;
+  if (node === null || (node.maxEnd !== null && compareBytes(key, node.maxEnd) >= 0)) return;
   collect(node.left, key, into);
   if (compareBytes(key, node.range.from) < 0) return;
   if (isInRange(key, node.range)) for (const value of node.values) into.push(value);
   collect(node.right, key, into);
 }
 
-function holds<Value>(node: Subtree<Value>, key: Uint8Array): boolean {
-  if (node === null || (node.reach !== null && compareBytes(key, node.reach) >= 0)) return false;
-  if (holds(node.left, key)) return true;
+function contains<Value>(node: Subtree<Value>, key: Uint8Array): boolean {
+  if (node === null || (node.maxEnd !== null && compareBytes(key, node.maxEnd) >= 0)) return false;
+  if (contains(node.left, key)) return true;
   if (compareBytes(key, node.range.from) < 0) return false;
-  return isInRange(key, node.range) || holds(node.right, key);
+  return isInRange(key, node.range) || contains(node.right, key);
 }
 
 /** Splits the subtree into the ranges below `at`, and the rest. */
@@ -86,11 +86,11 @@ function split<Value>(node: Subtree<Value>, at: KeyRange): [Subtree<Value>, Subt
   if (compareRanges(node.range, at) < 0) {
     const [below, rest] = split(node.right, at);
     node.right = below;
-    return [measured(node), rest];
+    return [updateMaxEnd(node), rest];
   }
   const [below, rest] = split(node.left, at);
   node.left = rest;
-  return [below, measured(node)];
+  return [below, updateMaxEnd(node)];
 }
 
 /** Everything in `below` is below everything in `above`. */
@@ -99,10 +99,10 @@ function merge<Value>(below: Subtree<Value>, above: Subtree<Value>): Subtree<Val
   if (above === null) return below;
   if (below.priority > above.priority) {
     below.right = merge(below.right, above);
-    return measured(below);
+    return updateMaxEnd(below);
   }
   above.left = merge(below, above.left);
-  return measured(above);
+  return updateMaxEnd(above);
 }
 
 function without<Value>(node: Subtree<Value>, range: KeyRange): Subtree<Value> {
@@ -111,17 +111,17 @@ function without<Value>(node: Subtree<Value>, range: KeyRange): Subtree<Value> {
   if (order === 0) return merge(node.left, node.right);
   if (order < 0) node.left = without(node.left, range);
   else node.right = without(node.right, range);
-  return measured(node);
+  return updateMaxEnd(node);
 }
 
-function measured<Value>(node: Node<Value>): Node<Value> {
-  let reach = node.range.to;
-  for (const child of [node.left, node.right]) if (child !== null) reach = further(reach, child.reach);
-  node.reach = reach;
+function updateMaxEnd<Value>(node: Node<Value>): Node<Value> {
+  let maxEnd = node.range.to;
+  for (const child of [node.left, node.right]) if (child !== null) maxEnd = greaterEnd(maxEnd, child.maxEnd);
+  node.maxEnd = maxEnd;
   return node;
 }
 
-function further(one: Uint8Array | null, other: Uint8Array | null): Uint8Array | null {
+function greaterEnd(one: Uint8Array | null, other: Uint8Array | null): Uint8Array | null {
   if (one === null || other === null) return null;
   return compareBytes(one, other) >= 0 ? one : other;
 }

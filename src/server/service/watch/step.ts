@@ -3,9 +3,9 @@
  * Reads one batch of changes through its own read view. Nothing stays open between two reads.
  */
 
-import { type ChangesAsk, type ChangesRead, MomentClosedError, type StateMoment } from "../../../kv/state-view.ts";
+import { type ChangesQuery, type ChangesRead, type ReadView, ReadViewClosedError } from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
-import { isEnd } from "./watcher.ts";
+import { isRevisionEnd } from "./watcher.ts";
 
 /** `compacted`: some of the requested changes are gone. `replaced`: a snapshot replaced the state, so read again. */
 export type WatchRead =
@@ -19,21 +19,21 @@ export type WatchRead =
  */
 export async function readAfter(
   backend: Pick<Backend, "view">,
-  ask: ChangesAsk,
+  query: ChangesQuery,
   from: "stored" | "compacted",
 ): Promise<WatchRead> {
-  let moment: StateMoment | undefined;
+  let readView: ReadView | undefined;
   try {
-    moment = backend.view()?.moment();
-    if (moment === undefined) return { kind: "replaced" };
-    if (isBelow(ask.after, from === "stored" ? moment.historyFrom : moment.compactedRevision))
+    readView = backend.view()?.readView();
+    if (readView === undefined) return { kind: "replaced" };
+    if (isBelow(query.after, from === "stored" ? readView.historyFrom : readView.compactedRevision))
       return { kind: "compacted" };
-    return { kind: "changes", ...(await moment.changes(ask)) };
+    return { kind: "changes", ...(await readView.changes(query)) };
   } catch (error) {
-    if (error instanceof MomentClosedError) return { kind: "replaced" };
+    if (error instanceof ReadViewClosedError) return { kind: "replaced" };
     throw error;
   } finally {
-    await moment?.close();
+    await readView?.close();
   }
 }
 
@@ -41,6 +41,6 @@ export async function readAfter(
  * Whether changes after the position are missing if only those above `revision` remain. For a position within a
  * revision, the rest of that revision counts.
  */
-export function isBelow(after: ChangesAsk["after"], revision: number): boolean {
-  return (isEnd(after) ? after.revision : after.revision - 1) < revision;
+export function isBelow(after: ChangesQuery["after"], revision: number): boolean {
+  return (isRevisionEnd(after) ? after.revision : after.revision - 1) < revision;
 }

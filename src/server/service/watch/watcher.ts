@@ -7,7 +7,7 @@ import { afterRevision, type ChangePosition, type KeyRange } from "../../../kv/r
 import type { Backlogs } from "./backlogs.ts";
 import type { ChangeEvent, WatchSink } from "./sink.ts";
 
-export interface WatchAsk {
+export interface WatchOptions {
   readonly range: KeyRange;
   /** The key of a single-key watch; null for a range. */
   readonly key: Uint8Array | null;
@@ -18,7 +18,7 @@ export interface WatchAsk {
 }
 
 /** Totals over all watches since the node started. */
-export interface WatchTally {
+export interface WatchCounters {
   events: number;
   lagged: number;
 }
@@ -26,41 +26,47 @@ export interface WatchTally {
 /** A client that is catching up, and reads nothing for this long, is disconnected. */
 const stallMsMax = 30_000;
 /** The shorter stall timeout, used while others wait for the budget that the watch holds. */
-const hurriedStallMsMax = 2_000;
+const contendedStallMsMax = 2_000;
 /** The events of one revision are batched into chunks of this size. */
-const pieceBytes = 64 * 1024;
+const chunkBytes = 64 * 1024;
 
 /**
  * Receives changes in order, possibly more than once, and emits each one above its position exactly once. The last
  * change is held back until it is known whether another of the same revision follows, because its id depends on that.
  */
 export class Watcher {
-  readonly ask: WatchAsk;
+  readonly options: WatchOptions;
   readonly #sink: WatchSink;
   readonly #backlogs: Backlogs;
-  readonly #tally: WatchTally;
+  readonly #counters: WatchCounters;
   /** Every watched change up to here is written or held back. */
   #position: ChangePosition;
   #held: ChangeEvent | null = null;
   #ended = false;
   /** Set while `drained` waits. */
   #onDrained: (() => void) | null = null;
-  #isHurried = false;
+  #isContended = false;
   /** `performance.now()` when bytes were last written. */
   wroteAtMs: number = performance.now();
 
-  constructor(ask: WatchAsk, after: ChangePosition, sink: WatchSink, backlogs: Backlogs, tally: WatchTally) {
-    this.ask = ask;
+  constructor(
+    options: WatchOptions,
+    after: ChangePosition,
+    sink: WatchSink,
+    backlogs: Backlogs,
+    counters: WatchCounters,
+  ) {
+    this.options = options;
     this.#position = after;
     this.#sink = sink;
     this.#backlogs = backlogs;
-    this.#tally = tally;
+    this.#counters = counters;
     sink.onDrained = () => this.#onDrained?.();
   }
 
   /** Writes the start of the stream. */
-  begin(): void {
-    this.#sink.sendCreated(isEnd(this.#position) ? this.#position.revision : null);
+  start(): void {
+    this.#sink.sendCreated(isRevisionEnd(this.#position) ? this.#position.revision : null);
     this.#onSent();
   }
 
@@ -74,37 +80,41 @@ export class Watcher {
   }
 
   /** Whether an event is held back until it is known to be the last of its revision. */
-  get holds(): boolean {
+  get hasHeldEvent(): boolean {
     return this.#held !== null;
   }
 
   /** Whether the delivered events end at a revision boundary. */
-  get isWhole(): boolean {
-    return this.#held === null && isEnd(this.#position);
+  get isAtRevisionEnd(): boolean {
+    return this.#held === null && isRevisionEnd(this.#position);
   }
 
   /** Whether the client reads more slowly than events arrive, so that a backlog limit is exceeded. */
   get isBehind(): boolean {
-    return !this.#ended && this.#backlogs.isTooMuch(this, this.#sink.backlog);
+    return !this.#ended && this.#backlogs.isOverLimit(this, this.#sink.backlog);
   }
 
   /** Adds a change of a watched key. Returns whether it was new to this watcher. */
-  take(event: ChangeEvent): boolean {
+  push(event: ChangeEvent): boolean {
     if (this.#ended || !isAbove(event.change, this.#position)) return false;
     const held = this.#held;
-    if (held !== null) this.#gather(held, held.change.revision !== event.change.revision);
+    if (held !== null) this.#buffer(held, held.change.revision !== event.change.revision);
     this.#held = event;
     this.#position = { revision: event.change.revision, ordinal: event.change.ordinal };
     return true;
   }
 
   /** Records that everything up to `through` was delivered, and writes what it can. */
-  reach(through: ChangePosition): void {
+  advanceTo(through: ChangePosition): void {
     if (this.#ended) return;
     if (isAbove(through, this.#position)) this.#position = through;
     const held = this.#held;
-    if (held !== null && isAbove(through, held.change) && (isEnd(through) || through.revision > held.change.revision)) {
-      this.#gather(held, true);
+    if (
+      held !== null &&
+      isAbove(through, held.change) &&
+      (isRevisionEnd(through) || through.revision > held.change.revision)
+    ) {
+      this.#buffer(held, true);
       this.#held = null;
     }
     this.#flush();
@@ -114,7 +124,7 @@ export class Watcher {
   keepAlive(through: ChangePosition | null): void {
     if (this.#ended) return;
     if (through !== null && this.#held === null && isAbove(through, this.#position)) this.#position = through;
-    this.#sink.sendProgress(this.isWhole ? this.#position.revision : null);
+    this.#sink.sendProgress(this.isAtRevisionEnd ? this.#position.revision : null);
     this.#onSent();
   }
 
@@ -126,20 +136,20 @@ export class Watcher {
       this.#onDrained = resolve;
     });
     this.#onDrained = null;
-    this.#isHurried = false;
+    this.#isContended = false;
     this.#sink.setStallTimeout(0);
   }
 
   /** Shortens the stall timeout, because others wait for the budget that this watch holds. */
-  hurry(): void {
-    if (this.#isHurried || this.#onDrained === null) return;
-    this.#isHurried = true;
-    this.#sink.setStallTimeout(hurriedStallMsMax);
+  shortenStallTimeout(): void {
+    if (this.#isContended || this.#onDrained === null) return;
+    this.#isContended = true;
+    this.#sink.setStallTimeout(contendedStallMsMax);
   }
 
   /** Writes the held-back event now. Call it when another event of the same revision is known to follow, but later. */
-  pause(): void {
-    if (this.#held !== null) this.#gather(this.#held, false);
+  flushHeld(): void {
+    if (this.#held !== null) this.#buffer(this.#held, false);
     this.#held = null;
     this.#flush();
   }
@@ -149,10 +159,10 @@ export class Watcher {
    * the rest. `through` is as in `keepAlive`. Within a revision there is no revision to resume from, so it just ends,
    * and the id of its last event gives the position.
    */
-  turnAway(through: ChangePosition | null): void {
+  endLagged(through: ChangePosition | null): void {
     if (this.#ended) return;
     if (through !== null && this.#held === null && isAbove(through, this.#position)) this.#position = through;
-    if (this.isWhole) this.#lag(this.#position.revision);
+    if (this.isAtRevisionEnd) this.#lag(this.#position.revision);
     else this.end();
   }
 
@@ -175,16 +185,16 @@ export class Watcher {
   }
 
   #lag(revision: number): void {
-    this.#tally.lagged++;
+    this.#counters.lagged++;
     this.#sink.sendLagged(revision);
     this.#onSent();
     this.end();
   }
 
-  #gather(event: ChangeEvent, isLast: boolean): void {
-    this.#tally.events++;
+  #buffer(event: ChangeEvent, isLast: boolean): void {
+    this.#counters.events++;
     this.#sink.add(event, isLast);
-    if (this.#sink.buffered >= pieceBytes) this.#flush();
+    if (this.#sink.buffered >= chunkBytes) this.#flush();
   }
 
   #flush(): void {
@@ -208,7 +218,7 @@ export class Watcher {
   }
 
   /** The backlog, plus the bytes that are about to be written. */
-  get untaken(): number {
+  get unsent(): number {
     const held = this.#held === null ? 0 : this.sizeOf(this.#held);
     return this.backlog + this.#sink.buffered + held;
   }
@@ -219,6 +229,6 @@ export function isAbove(one: ChangePosition, other: ChangePosition): boolean {
 }
 
 /** Whether a position is the end of its revision. */
-export function isEnd(position: ChangePosition): boolean {
+export function isRevisionEnd(position: ChangePosition): boolean {
   return position.ordinal === afterRevision(position.revision).ordinal;
 }

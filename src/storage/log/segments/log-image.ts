@@ -6,7 +6,7 @@
 import { addTerm, type TermRuns, truncateTerms } from "../../../raft/log/term-runs.ts";
 import type { HardState } from "../../../raft/types.ts";
 import { type ChainLink, firstLink, type Run } from "../record.ts";
-import { type Address, RecordPlaces } from "../record-places.ts";
+import { type Address, RecordAddresses } from "../record-places.ts";
 import type { LogStart } from "./segment.ts";
 
 /** Changed only by the write in flight. Invariant: start ≤ last. */
@@ -16,7 +16,7 @@ export interface LogImage {
   /** The last entry, or the start if there is none. */
   last: ChainLink;
   terms: TermRuns;
-  places: RecordPlaces;
+  addresses: RecordAddresses;
 }
 
 /** A log with no entries: a new one, or one whose entries are still to be read. */
@@ -28,23 +28,23 @@ export function initialImage(
 }
 
 /** The fields of a log that has no entries after `link`. */
-export function emptyAfter(link: ChainLink): Pick<LogImage, "last" | "terms" | "places"> {
+export function emptyAfter(link: ChainLink): Pick<LogImage, "last" | "terms" | "addresses"> {
   const { index, term } = link;
   const terms: TermRuns = { startIndex: index, startTerm: term, runs: [], lastIndex: index };
-  return { last: link, terms, places: new RecordPlaces(index) };
+  return { last: link, terms, addresses: new RecordAddresses(index) };
 }
 
 /** Adds a record to the end of the log. */
 export function addRecord(image: LogImage, { firstIndex, entries, link }: Run, address: Address): void {
   for (const [offset, [term]] of entries.entries()) addTerm(image.terms, { index: firstIndex + offset, term });
-  image.places.append(link.index, address);
+  image.addresses.append(link.index, address);
   image.last = link;
 }
 
 /** Drops what follows `link`, which ends a record or is the start. */
 export function truncateAfter(image: LogImage, link: ChainLink): void {
   if (link.index < image.last.index) {
-    image.places.dropFrom(link.index + 1);
+    image.addresses.dropFrom(link.index + 1);
     truncateTerms(image.terms, link.index + 1);
   }
   image.last = link;

@@ -74,14 +74,14 @@ export class SegmentChange {
     const { hardState, start } = this.#image;
     const before = this.#hardStateBefore;
     const isSameState = hardState.currentTerm === before.currentTerm && hardState.votedFor === before.votedFor;
-    const facts = {
+    const metadata = {
       hardState: isSameState ? null : hardState,
       start: start === this.#startBefore ? null : start,
       after: this.#after === this.#lastBefore ? null : this.#after,
     };
     const records = [...this.#records.values()];
-    if (isSameState && facts.start === null && facts.after === null && records.length === 0) return null;
-    return { facts, records, hardState, start, after: this.#after, isReset: this.#isReset };
+    if (isSameState && metadata.start === null && metadata.after === null && records.length === 0) return null;
+    return { metadata, records, hardState, start, after: this.#after, isReset: this.#isReset };
   }
 
   #append({ firstIndex, entries, hardState, term, lastIndex }: Append): void {
@@ -95,7 +95,7 @@ export class SegmentChange {
       assert(firstIndex <= image.last.index + 1, "the log has no gaps");
       if (firstIndex <= image.last.index) this.#truncate(firstIndex);
     }
-    for (const piece of splitRun(entries)) this.#putRecord(piece);
+    for (const run of splitRun(entries)) this.#putRecord(run);
     assert(image.last.index === lastIndex && image.last.term === term, "the core and the log agree on the last entry");
   }
 
@@ -110,13 +110,13 @@ export class SegmentChange {
 
   /** Drops the entries from `fromIndex` on. */
   #truncate(fromIndex: LogIndex): void {
-    const first = this.#image.places.firstOf(fromIndex);
-    const kept = fromIndex === first ? [] : this.#runAt(first).entries.slice(0, fromIndex - first);
+    const first = this.#image.addresses.firstOf(fromIndex);
+    const retained = fromIndex === first ? [] : this.#runAt(first).entries.slice(0, fromIndex - first);
     const link = this.#linkAt(first - 1);
     for (const put of this.#records.keys()) if (put >= first) this.#records.delete(put);
     if (link.index < this.#after.index) this.#after = link;
     truncateAfter(this.#image, link);
-    if (kept.length > 0) this.#putRecord(kept);
+    if (retained.length > 0) this.#putRecord(retained);
   }
 
   #compact(index: LogIndex, snapshot: SnapshotMetadata): void {
@@ -125,12 +125,12 @@ export class SegmentChange {
     if (index <= image.start.link.index) return;
     assert(index <= image.last.index, "only entries that are there are compacted");
     assert(index <= snapshot.lastIncludedIndex, "a snapshot covers what is compacted (§7)");
-    const end = image.places.endAtOrBelow(index);
+    const end = image.addresses.endAtOrBelow(index);
     if (end === image.start.link.index) return;
     const link = this.#linkAt(end);
     image.start = { ...image.start, link: { ...link, chainHash: Buffer.from(link.chainHash) } };
     compactTerms(image.terms, end);
-    image.places.compact(end);
+    image.addresses.compact(end);
   }
 
   #reset(snapshot: SnapshotMetadata): void {
@@ -143,29 +143,29 @@ export class SegmentChange {
   }
 
   #recordSnapshot(snapshot: SnapshotMetadata): void {
-    const known = this.#image.start.snapshot?.lastIncludedIndex ?? 0;
-    if (snapshot.lastIncludedIndex > known) this.#image.start = { ...this.#image.start, snapshot };
+    const recordedIndex = this.#image.start.snapshot?.lastIncludedIndex ?? 0;
+    if (snapshot.lastIncludedIndex > recordedIndex) this.#image.start = { ...this.#image.start, snapshot };
   }
 
   /** The link of the last entry of a record, or of the start. */
   #linkAt(index: LogIndex): ChainLink {
-    const { start, last, places } = this.#image;
+    const { start, last, addresses } = this.#image;
     if (index === start.link.index) return start.link;
-    return index === last.index ? last : this.#runAt(places.firstOf(index)).link;
+    return index === last.index ? last : this.#runAt(addresses.firstOf(index)).link;
   }
 
   /** Decodes the record that starts with `first`. */
   #runAt(first: LogIndex): Run {
     const put = this.#records.get(first);
     if (put !== undefined) return openRecord(put);
-    return this.#set.open(this.#pointBefore(first), this.#set.record(first, this.#image.places.addressOf(first)));
+    return this.#set.open(this.#pointBefore(first), this.#set.record(first, this.#image.addresses.addressOf(first)));
   }
 
   /** The chain point before a record on disk. The previous record is then on disk too. */
   #pointBefore(first: LogIndex): ChainPoint {
-    const { start, places } = this.#image;
+    const { start, addresses } = this.#image;
     if (first - 1 === start.link.index) return start.link;
-    const before = places.firstOf(first - 1);
-    return { index: first - 1, chainHash: chainHashOf(this.#set.record(before, places.addressOf(before))) };
+    const before = addresses.firstOf(first - 1);
+    return { index: first - 1, chainHash: chainHashOf(this.#set.record(before, addresses.addressOf(before))) };
   }
 }

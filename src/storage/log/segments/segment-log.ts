@@ -32,7 +32,7 @@ export class SegmentLog implements LogStorage {
   /** The log's start as of the last durable write. No crash can make the entries below it live again. */
   #durableStartIndex: LogIndex = 0;
   /** The numbers of obsolete segments that are not deleted yet, ascending. */
-  #dead: number[] = [];
+  #obsolete: number[] = [];
 
   constructor(files: LogFiles, sizes: SegmentSizes = segmentSizes) {
     this.#files = files;
@@ -62,10 +62,10 @@ export class SegmentLog implements LogStorage {
   }
 
   get records(): number {
-    return this.#image.places.count;
+    return this.#image.addresses.count;
   }
 
-  kept(operations: readonly LogOperation[]): EntryId {
+  lastUnchanged(operations: readonly LogOperation[]): EntryId {
     const { start, last, terms } = this.#image;
     let index = last.index;
     for (const operation of operations) {
@@ -82,10 +82,10 @@ export class SegmentLog implements LogStorage {
   async write(operations: readonly LogOperation[]): Promise<LogHead> {
     assert(!this.#writing, "one write at a time, and none after one that failed");
     this.#writing = true;
-    const building = new SegmentChange(this.#image, this.#set);
-    for (const operation of operations) building.apply(operation);
-    const change = building.finish();
-    if (change !== null) this.#image.places.settle(await this.#writer.write(change));
+    const builder = new SegmentChange(this.#image, this.#set);
+    for (const operation of operations) builder.apply(operation);
+    const change = builder.finish();
+    if (change !== null) this.#image.addresses.setLastAddresses(await this.#writer.write(change));
     this.#writing = false;
     const { last, hardState, start } = this.#image;
     this.#durableStartIndex = start.link.index;
@@ -94,7 +94,7 @@ export class SegmentLog implements LogStorage {
 
   async read({ from, to, bytesMax }: LogRange): Promise<readonly PackedEntry[]> {
     assert(!this.#writing, "a read begins between writes");
-    const { start, last, places } = this.#image;
+    const { start, last, addresses } = this.#image;
     assert(from < to && to <= last.index + 1, "only what the log holds is read");
     if (from <= start.link.index) return [];
     const window = new FileWindow(this.#files, {
@@ -103,10 +103,10 @@ export class SegmentLog implements LogStorage {
     });
     const entries: PackedEntry[] = [];
     let bytes = 0;
-    let previous = this.#pointBefore(places.firstOf(from));
+    let previous = this.#pointBefore(addresses.firstOf(from));
     while (previous.index + 1 < to) {
       const first = previous.index + 1;
-      const run = this.#set.open(previous, this.#set.record(first, places.addressOf(first), window));
+      const run = this.#set.open(previous, this.#set.record(first, addresses.addressOf(first), window));
       for (const entry of run.entries.slice(Math.max(0, from - first), to - first)) {
         bytes += entry[3].length;
         if (entries.length > 0 && bytes > bytesMax) return entries;
@@ -121,8 +121,8 @@ export class SegmentLog implements LogStorage {
   async sweep(): Promise<boolean> {
     const { segments } = this.#set;
     const first = segments.findLastIndex(({ afterIndex }) => afterIndex <= this.#durableStartIndex);
-    if (first > 0) this.#dead.push(...segments.splice(0, first).map(({ number }) => number));
-    const number = this.#dead.shift();
+    if (first > 0) this.#obsolete.push(...segments.splice(0, first).map(({ number }) => number));
+    const number = this.#obsolete.shift();
     if (number === undefined) return false;
     await this.#files.remove(segmentName(number));
     return true;
@@ -135,7 +135,7 @@ export class SegmentLog implements LogStorage {
 
   /** The size on disk of the entries above the start, including replaced ones among them. */
   get #bytes(): number {
-    const from = this.#image.places.firstAddress;
+    const from = this.#image.addresses.firstAddress;
     return from === null ? 0 : this.#set.endAddress - from;
   }
 
@@ -149,7 +149,7 @@ export class SegmentLog implements LogStorage {
     this.#durableStartIndex = image.start.link.index;
     const { last, segments } = this.#set;
     const first = segments[0]?.number ?? 0;
-    this.#dead = numbers.filter((number) => number < first);
+    this.#obsolete = numbers.filter((number) => number < first);
     this.#writer = new SegmentWriter(this.#set, this.#sizes, isTorn);
     if (last === null || lastWrite === null) return;
     // A process that was killed, or whose sync failed, may have left the last write unsynced. After a failed sync, the
@@ -161,9 +161,9 @@ export class SegmentLog implements LogStorage {
 
   /** The chain point before the record that starts with `first`. */
   #pointBefore(first: LogIndex): ChainPoint {
-    const { start, places } = this.#image;
+    const { start, addresses } = this.#image;
     if (first - 1 === start.link.index) return start.link;
-    const before = places.firstOf(first - 1);
-    return { index: first - 1, chainHash: this.#set.chainHashAt(before, places.addressOf(before)) };
+    const before = addresses.firstOf(first - 1);
+    return { index: first - 1, chainHash: this.#set.chainHashAt(before, addresses.addressOf(before)) };
   }
 }

@@ -50,7 +50,7 @@ class Replay {
   readonly #window: FileWindow;
   readonly #image: LogImage = initialImage();
   /** The replayed entries start after this link. */
-  #known: ChainLink = this.#image.last;
+  #base: ChainLink = this.#image.last;
   #lastWrite: Replayed["lastWrite"] = null;
 
   constructor(set: SegmentSet) {
@@ -59,10 +59,10 @@ class Replay {
   }
 
   run(numbers: readonly number[]): Replayed {
-    const heads = this.#headsThatCount(numbers);
+    const heads = this.#liveHeads(numbers);
     let isTorn = false;
     for (const [at, found] of heads.entries()) {
-      this.#begin(found);
+      this.#startSegment(found);
       const next = heads[at + 1];
       const end = this.#readWrites(found, next?.head.previousEnd ?? null);
       if (next === undefined) isTorn = !this.#isUnwritten(found, end);
@@ -76,7 +76,7 @@ class Replay {
    * The heads of the live segments: the newest consecutive ones, back to the one that holds the start named by the
    * newest head.
    */
-  #headsThatCount(numbers: readonly number[]): readonly FoundHead[] {
+  #liveHeads(numbers: readonly number[]): readonly FoundHead[] {
     const heads: FoundHead[] = [];
     let startIndex = 0;
     for (let at = numbers.length - 1; at >= 0; at -= 1) {
@@ -93,18 +93,18 @@ class Replay {
   #readHead(number: number): FoundHead {
     const name = segmentName(number);
     const headBytes = measureSegmentHead(this.#window.view(name, 0, headPrefixBytes));
-    if (typeof headBytes === "string") throw damaged(`${this.#set.files.place}/${name}`, headBytes);
+    if (typeof headBytes === "string") throw damaged(`${this.#set.files.location}/${name}`, headBytes);
     const isPossible = headBytes <= this.#set.files.size(name);
     const head = isPossible ? decodeSegmentHead(this.#window.view(name, 0, headBytes)) : null;
     if (head === null) throw this.#fault(number, 0, "its head does not verify");
     return { number, head, headBytes };
   }
 
-  #begin({ number, head, headBytes }: FoundHead): void {
+  #startSegment({ number, head, headBytes }: FoundHead): void {
     const { last, segments } = this.#set;
     const segment: Segment = {
       number,
-      mark: head.mark,
+      marker: head.marker,
       size: this.#set.files.size(segmentName(number)),
       address: last === null ? 0 : last.address + last.end,
       end: headBytes,
@@ -114,7 +114,7 @@ class Replay {
     this.#image.hardState = head.hardState;
     this.#image.start = head.start;
     if (last === null) this.#restartAfter(head.after);
-    else this.#goOnAfter(head.after);
+    else this.#continueAfter(head.after);
     this.#lastWrite = { position: 0, bytes: headBytes };
   }
 
@@ -125,7 +125,7 @@ class Replay {
     if (segment === null) return 0;
     while (segment.end !== to) {
       const position = segment.end;
-      const bytes = measureWrite(head.mark, position, this.#window.view(name, position, writeHeadBytes));
+      const bytes = measureWrite(head.marker, position, this.#window.view(name, position, writeHeadBytes));
       if (bytes === null || position + bytes > segment.size) return position;
       const write = openWrite(this.#window.view(name, position, bytes));
       if (write === null) return position;
@@ -136,12 +136,12 @@ class Replay {
     return segment.end;
   }
 
-  #apply({ facts, records }: OpenedWrite, address: number): void {
+  #apply({ metadata, records }: OpenedWrite, address: number): void {
     const image = this.#image;
-    if (facts !== null) {
-      image.hardState = facts.hardState ?? image.hardState;
-      image.start = facts.start ?? image.start;
-      if (facts.after !== null) this.#goOnAfter(facts.after);
+    if (metadata !== null) {
+      image.hardState = metadata.hardState ?? image.hardState;
+      image.start = metadata.start ?? image.start;
+      if (metadata.after !== null) this.#continueAfter(metadata.after);
     }
     for (const { offset, record } of records) {
       const run = this.#set.open(image.last, record);
@@ -152,44 +152,44 @@ class Replay {
   }
 
   /** Discards the replayed entries after `link`. */
-  #goOnAfter(link: ChainLink): void {
+  #continueAfter(link: ChainLink): void {
     const image = this.#image;
-    if (link.index < this.#known.index) return this.#restartAfter(link);
+    if (link.index < this.#base.index) return this.#restartAfter(link);
     if (link.index > image.last.index) throw this.#missing(image.last.index + 1);
     this.#checkLink(link);
     truncateAfter(image, link);
   }
 
   #restartAfter(link: ChainLink): void {
-    this.#known = link;
+    this.#base = link;
     Object.assign(this.#image, emptyAfter(link));
   }
 
   /** Throws unless the link's hash matches the replayed records. */
   #checkLink({ index, chainHash }: ChainLink): void {
-    const { last, places } = this.#image;
+    const { last, addresses } = this.#image;
     const expected =
       index === last.index
         ? last.chainHash
-        : index === this.#known.index
-          ? this.#known.chainHash
-          : this.#set.chainHashAt(places.firstOf(index), places.addressOf(places.firstOf(index)));
+        : index === this.#base.index
+          ? this.#base.chainHash
+          : this.#set.chainHashAt(addresses.firstOf(index), addresses.addressOf(addresses.firstOf(index)));
     const isSame = Buffer.compare(expected.subarray(0, checksumBytes), chainHash) === 0;
-    if (!isSame) throw damaged(this.#set.files.place, `what follows entry ${index} belongs to another log`);
+    if (!isSame) throw damaged(this.#set.files.location, `what follows entry ${index} belongs to another log`);
   }
 
   /** Drops from memory what is below the log's start. */
   #cutToStart(firstNumber: number): void {
-    const { start, terms, places } = this.#image;
+    const { start, terms, addresses } = this.#image;
     const { index } = start.link;
-    if (index < this.#known.index) {
+    if (index < this.#base.index) {
       const missing = `${segmentName(firstNumber - 1)} is missing`;
-      throw damaged(this.#set.files.place, `${missing}, which holds entries from ${index + 1} on`);
+      throw damaged(this.#set.files.location, `${missing}, which holds entries from ${index + 1} on`);
     }
     this.#checkLink(start.link);
-    if (index === this.#known.index) return;
+    if (index === this.#base.index) return;
     compactTerms(terms, index);
-    places.compact(index);
+    addresses.compact(index);
   }
 
   /**
@@ -202,11 +202,11 @@ class Replay {
     let isUnwritten = true;
     // Chunks overlap, so that each write's head is complete in one of them.
     for (let position = end; position < size; position += bytesPerRead - writeHeadBytes) {
-      const piece = this.#window.view(name, position, Math.min(bytesPerRead, size - position));
-      if (isZero(piece)) continue;
+      const chunk = this.#window.view(name, position, Math.min(bytesPerRead, size - position));
+      if (isZero(chunk)) continue;
       isUnwritten = false;
-      for (let at = piece.indexOf(head.mark); at >= 0; at = piece.indexOf(head.mark, at + 1)) {
-        const isLater = position + at > end && measureWrite(head.mark, position + at, piece.subarray(at)) !== null;
+      for (let at = chunk.indexOf(head.marker); at >= 0; at = chunk.indexOf(head.marker, at + 1)) {
+        const isLater = position + at > end && measureWrite(head.marker, position + at, chunk.subarray(at)) !== null;
         if (isLater) throw this.#fault(number, end, `a write does not verify, and one at byte ${position + at} does`);
       }
     }
@@ -214,11 +214,11 @@ class Replay {
   }
 
   #missing(index: number): StorageError {
-    return damaged(this.#set.files.place, `entry ${index} is missing`);
+    return damaged(this.#set.files.location, `entry ${index} is missing`);
   }
 
   #fault(number: number, position: number, fault: string): StorageError {
-    return damaged(`${this.#set.files.place}/${segmentName(number)}`, `at byte ${position}, ${fault}`);
+    return damaged(`${this.#set.files.location}/${segmentName(number)}`, `at byte ${position}, ${fault}`);
   }
 }
 

@@ -23,7 +23,7 @@ import { lengthBytes } from "./segment.ts";
 export interface Segment {
   /** From 1, without a gap. */
   readonly number: number;
-  readonly mark: Buffer;
+  readonly marker: Buffer;
   /** The file's size. */
   readonly size: number;
   /** The address of its first byte. */
@@ -51,8 +51,8 @@ export function segmentNumberOf(name: string): number | null {
 }
 
 /** The error for a damaged part of the log. Nothing has been changed. */
-export function damaged(place: string, fault: string): StorageError {
-  return new StorageError(`${place} is damaged: ${fault}`);
+export function damaged(location: string, fault: string): StorageError {
+  return new StorageError(`${location} is damaged: ${fault}`);
 }
 
 export class SegmentSet {
@@ -106,6 +106,6 @@ export class SegmentSet {
   }
 
   #fault(first: LogIndex, fault: string): StorageError {
-    return damaged(this.files.place, describeFault(first, fault));
+    return damaged(this.files.location, describeFault(first, fault));
   }
 }

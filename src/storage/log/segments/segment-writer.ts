@@ -9,7 +9,7 @@
 import type { HardState } from "../../../raft/types.ts";
 import type { ChainLink } from "../record.ts";
 import type { Address } from "../record-places.ts";
-import { encodeSegmentHead, type Facts, type LogStart, newMark, sealWrite } from "./segment.ts";
+import { encodeSegmentHead, type LogStart, newMarker, sealWrite, type WriteMetadata } from "./segment.ts";
 import { type Segment, type SegmentSet, segmentName } from "./segment-set.ts";
 
 export interface SegmentSizes {
@@ -25,7 +25,7 @@ export const segmentSizes: SegmentSizes = { firstBytes: 1024 * 1024, bytesMax: 1
 
 /** All that one write changes. */
 export interface Change {
-  readonly facts: Facts;
+  readonly metadata: WriteMetadata;
   readonly records: readonly Buffer[];
   /** The log's term, vote and start after the write. */
   readonly hardState: HardState;
@@ -42,7 +42,7 @@ const spareName = "next";
 interface Spare {
   readonly bytes: number;
   /** Resolves to false if the preallocation failed. */
-  readonly isMade: Promise<boolean>;
+  readonly isCreated: Promise<boolean>;
 }
 
 export class SegmentWriter {
@@ -62,40 +62,40 @@ export class SegmentWriter {
   async write(change: Change): Promise<readonly Address[]> {
     const { last, files } = this.#set;
     if (last === null || this.#isClosed || change.isReset) return this.#writeIntoNext(change);
-    const { bytes, offsets } = sealWrite(last.mark, last.end, change.facts, change.records);
+    const { bytes, offsets } = sealWrite(last.marker, last.end, change.metadata, change.records);
     if (last.end + bytes.length > last.size) return this.#writeIntoNext(change);
     await files.write(segmentName(last.number), last.end, bytes);
     const address = last.address + last.end;
     last.end += bytes.length;
-    if (last.end > last.size / 2) this.#prepare(last);
+    if (last.end > last.size / 2) this.#preallocate(last);
     return offsets.map((offset) => address + offset);
   }
 
   /** Waits for a running preallocation. */
   async close(): Promise<void> {
-    await this.#spare?.isMade;
+    await this.#spare?.isCreated;
   }
 
   async #writeIntoNext({ records, hardState, start, after }: Change): Promise<readonly Address[]> {
     const { last, files, segments, endAddress: address } = this.#set;
-    const mark = newMark();
-    const head = encodeSegmentHead({ mark, hardState, start, after, previousEnd: last?.end ?? 0 });
-    const write = records.length === 0 ? null : sealWrite(mark, head.length, null, records);
+    const marker = newMarker();
+    const head = encodeSegmentHead({ marker, hardState, start, after, previousEnd: last?.end ?? 0 });
+    const write = records.length === 0 ? null : sealWrite(marker, head.length, null, records);
     const bytes = write === null ? head : Buffer.concat([head, write.bytes]);
-    const size = await this.#makeSpare(bytes.length);
+    const size = await this.#ensureSpare(bytes.length);
     await files.write(spareName, 0, bytes);
     const number = (last?.number ?? 0) + 1;
     await files.rename(spareName, segmentName(number));
-    segments.push({ number, mark, size, address, end: bytes.length, afterIndex: after.index });
+    segments.push({ number, marker, size, address, end: bytes.length, afterIndex: after.index });
     this.#isClosed = false;
     return (write?.offsets ?? []).map((offset) => address + head.length + offset);
   }
 
   /** Ensures a spare segment of at least `bytes`, and returns its size. */
-  async #makeSpare(bytes: number): Promise<number> {
+  async #ensureSpare(bytes: number): Promise<number> {
     const ready = this.#spare;
     this.#spare = null;
-    if (ready !== null && (await ready.isMade) && ready.bytes >= bytes) return ready.bytes;
+    if (ready !== null && (await ready.isCreated) && ready.bytes >= bytes) return ready.bytes;
     const size = Math.max(bytes, this.#nextBytes(this.#set.last));
     await this.#set.files.create(spareName, size);
     return size;
@@ -104,15 +104,15 @@ export class SegmentWriter {
   /**
    * Preallocates the next segment before the last one is full: a write that waited for it would take many times longer.
    */
-  #prepare(last: Segment): void {
+  #preallocate(last: Segment): void {
     if (this.#spare !== null) return;
     const bytes = this.#nextBytes(last);
-    const isMade = this.#set.files.create(spareName, bytes).then(
+    const isCreated = this.#set.files.create(spareName, bytes).then(
       () => true,
       // It is retried when the segment is needed. A failure then stops the node.
       () => false,
     );
-    this.#spare = { bytes, isMade };
+    this.#spare = { bytes, isCreated };
   }
 
   #nextBytes(last: Segment | null): number {

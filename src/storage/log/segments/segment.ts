@@ -13,7 +13,7 @@
 
 import { randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
-import { decode, encodeBehind, encodePooled } from "../../../base/cbor/codec.ts";
+import { decode, encodePooled, encodeWithPrefix } from "../../../base/cbor/codec.ts";
 import type { HardState, SnapshotMetadata } from "../../../raft/types.ts";
 import { type ChainLink, checksum, checksumBytes } from "../record.ts";
 
@@ -30,7 +30,7 @@ export const headPrefixBytes: number = checksumOffset + checksumBytes;
  */
 const headBodyBytesMax = 8 * 1024 * 1024;
 
-const markBytes = 8;
+const markerBytes = 8;
 export const writeHeadBytes = 20;
 const bodyCrcOffset = 12;
 const headCrcOffset = 16;
@@ -48,7 +48,7 @@ export interface LogStart {
 /** The header at the start of a segment. */
 export interface SegmentHead {
   /** Starts each write of the segment. */
-  readonly mark: Buffer;
+  readonly marker: Buffer;
   readonly hardState: HardState;
   readonly start: LogStart;
   /** The entry that the segment's first record follows. Later entries in earlier segments are obsolete. */
@@ -58,7 +58,7 @@ export interface SegmentHead {
 }
 
 /** What a write changes besides the entries. Null means unchanged. */
-export interface Facts {
+export interface WriteMetadata {
   readonly hardState: HardState | null;
   readonly start: LogStart | null;
   /** The entry that the write's records follow, if that is not the log's last entry. Later entries are replaced. */
@@ -68,19 +68,19 @@ export interface Facts {
 type PackedLink = readonly [index: number, term: number, time: number, chainHash: Uint8Array];
 type PackedStart = readonly [link: PackedLink, snapshot: SnapshotMetadata | null];
 type PackedHardState = readonly [currentTerm: number, votedFor: string | null];
-type PackedFacts = readonly [PackedHardState | null, PackedStart | null, PackedLink | null];
+type PackedMetadata = readonly [PackedHardState | null, PackedStart | null, PackedLink | null];
 type PackedHead = readonly [Uint8Array, PackedHardState, PackedStart, PackedLink, number];
 
-export function newMark(): Buffer {
-  const mark = randomBytes(markBytes);
+export function newMarker(): Buffer {
+  const marker = randomBytes(markerBytes);
   // Differs from the zeros after the last write.
-  mark[0] = 0xba;
-  return mark;
+  marker[0] = 0xba;
+  return marker;
 }
 
-export function encodeSegmentHead({ mark, hardState, start, after, previousEnd }: SegmentHead): Buffer {
-  const body: PackedHead = [mark, packHardState(hardState), packStart(start), packLink(after), previousEnd];
-  const encoded = encodeBehind(headPrefixBytes, body);
+export function encodeSegmentHead({ marker, hardState, start, after, previousEnd }: SegmentHead): Buffer {
+  const body: PackedHead = [marker, packHardState(hardState), packStart(start), packLink(after), previousEnd];
+  const encoded = encodeWithPrefix(headPrefixBytes, body);
   const head = Buffer.from(encoded.buffer);
   head.set(magic);
   head.writeUInt32BE(segmentVersion, versionOffset);
@@ -102,12 +102,12 @@ export function measureSegmentHead(prefix: Buffer): number | string {
 
 /** Null when it does not verify. Nothing in it is a view of `bytes`. */
 export function decodeSegmentHead(bytes: Buffer): SegmentHead | null {
-  const whole = Buffer.from(bytes);
-  whole.fill(0, checksumOffset, headPrefixBytes);
-  if (!checksum(whole).equals(bytes.subarray(checksumOffset, headPrefixBytes))) return null;
-  const [mark, hardState, start, after, previousEnd] = decode(whole.subarray(headPrefixBytes)) as PackedHead;
+  const copy = Buffer.from(bytes);
+  copy.fill(0, checksumOffset, headPrefixBytes);
+  if (!checksum(copy).equals(bytes.subarray(checksumOffset, headPrefixBytes))) return null;
+  const [marker, hardState, start, after, previousEnd] = decode(copy.subarray(headPrefixBytes)) as PackedHead;
   return {
-    mark: Buffer.from(mark),
+    marker: Buffer.from(marker),
     hardState: unpackHardState(hardState),
     start: unpackStart(start),
     after: unpackLink(after),
@@ -120,12 +120,12 @@ export function decodeSegmentHead(bytes: Buffer): SegmentHead | null {
  * prefix.
  */
 export function sealWrite(
-  mark: Buffer,
+  marker: Buffer,
   position: number,
-  facts: Facts | null,
+  metadata: WriteMetadata | null,
   records: readonly Buffer[],
 ): { readonly bytes: Buffer; readonly offsets: readonly number[] } {
-  const packed = facts === null ? null : encodePooled(packFacts(facts));
+  const packed = metadata === null ? null : encodePooled(packMetadata(metadata));
   const write = Buffer.allocUnsafe(writeBytesOf(packed?.length ?? 0, records));
   const offsets: number[] = [];
   let at = write.writeUInt32BE(packed?.length ?? 0, writeHeadBytes);
@@ -139,28 +139,28 @@ export function sealWrite(
     write.set(record, at);
     at += record.length;
   }
-  write.set(mark);
-  write.writeUInt32BE(write.length - writeHeadBytes, markBytes);
+  write.set(marker);
+  write.writeUInt32BE(write.length - writeHeadBytes, markerBytes);
   write.writeUInt32BE(crc32(write.subarray(writeHeadBytes)), bodyCrcOffset);
   write.writeUInt32BE(headCrc(write, position), headCrcOffset);
   return { bytes: write, offsets };
 }
 
-function writeBytesOf(factsBytes: number, records: readonly Buffer[]): number {
-  let bytes = writeHeadBytes + lengthBytes + factsBytes;
+function writeBytesOf(metadataBytes: number, records: readonly Buffer[]): number {
+  let bytes = writeHeadBytes + lengthBytes + metadataBytes;
   for (const record of records) bytes += lengthBytes + record.length;
   return bytes;
 }
 
 /** The length of the write at `position`; null if `head` is not a valid head for that position. */
-export function measureWrite(mark: Buffer, position: number, head: Buffer): number | null {
-  if (head.length < writeHeadBytes || !head.subarray(0, markBytes).equals(mark)) return null;
+export function measureWrite(marker: Buffer, position: number, head: Buffer): number | null {
+  if (head.length < writeHeadBytes || !head.subarray(0, markerBytes).equals(marker)) return null;
   if (head.readUInt32BE(headCrcOffset) !== headCrc(head, position)) return null;
-  return writeHeadBytes + head.readUInt32BE(markBytes);
+  return writeHeadBytes + head.readUInt32BE(markerBytes);
 }
 
 export interface OpenedWrite {
-  readonly facts: Facts | null;
+  readonly metadata: WriteMetadata | null;
   /** Views of the write, each with the offset of its length prefix. */
   readonly records: readonly { readonly offset: number; readonly record: Buffer }[];
 }
@@ -168,8 +168,8 @@ export interface OpenedWrite {
 /** Decodes a write whose head is valid; null if its body does not verify. */
 export function openWrite(write: Buffer): OpenedWrite | null {
   if (write.readUInt32BE(bodyCrcOffset) !== crc32(write.subarray(writeHeadBytes))) return null;
-  const factsBytes = write.readUInt32BE(writeHeadBytes);
-  let at = writeHeadBytes + lengthBytes + factsBytes;
+  const metadataBytes = write.readUInt32BE(writeHeadBytes);
+  let at = writeHeadBytes + lengthBytes + metadataBytes;
   const packed = write.subarray(writeHeadBytes + lengthBytes, at);
   const records: { offset: number; record: Buffer }[] = [];
   while (at < write.length) {
@@ -177,14 +177,14 @@ export function openWrite(write: Buffer): OpenedWrite | null {
     records.push({ offset: at, record: write.subarray(at + lengthBytes, end) });
     at = end;
   }
-  return { facts: factsBytes === 0 ? null : unpackFacts(decode(packed) as PackedFacts), records };
+  return { metadata: metadataBytes === 0 ? null : unpackMetadata(decode(packed) as PackedMetadata), records };
 }
 
 function headCrc(write: Buffer, position: number): number {
   return crc32(write.subarray(0, headCrcOffset), position);
 }
 
-function packFacts({ hardState, start, after }: Facts): PackedFacts {
+function packMetadata({ hardState, start, after }: WriteMetadata): PackedMetadata {
   return [
     hardState === null ? null : packHardState(hardState),
     start === null ? null : packStart(start),
@@ -192,7 +192,7 @@ function packFacts({ hardState, start, after }: Facts): PackedFacts {
   ];
 }
 
-function unpackFacts([hardState, start, after]: PackedFacts): Facts {
+function unpackMetadata([hardState, start, after]: PackedMetadata): WriteMetadata {
   return {
     hardState: hardState === null ? null : unpackHardState(hardState),
     start: start === null ? null : unpackStart(start),

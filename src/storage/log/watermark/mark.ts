@@ -74,10 +74,10 @@ export function decodeSlot(bytes: Buffer): Slot | null {
   if (bytes.length < bodyOffset || !bytes.subarray(0, magic.length).equals(magic)) return null;
   const end = bodyOffset + bytes.readUInt16BE(lengthOffset);
   if (bytes.length < end) return null;
-  const whole = Buffer.from(bytes.subarray(0, end));
-  whole.fill(0, checksumOffset, bodyOffset);
-  if (!checksum(whole).equals(bytes.subarray(checksumOffset, bodyOffset))) return null;
-  const body = decode(whole.subarray(bodyOffset)) as Body;
+  const copy = Buffer.from(bytes.subarray(0, end));
+  copy.fill(0, checksumOffset, bodyOffset);
+  if (!checksum(copy).equals(bytes.subarray(checksumOffset, bodyOffset))) return null;
+  const body = decode(copy.subarray(bodyOffset)) as Body;
   const [lastIndex, lastTerm, currentTerm, votedFor, nodeId, clusterId, incarnation] = body;
   return {
     sequence: readU64(bytes, sequenceOffset),
@@ -92,13 +92,13 @@ export function decodeSlot(bytes: Buffer): Slot | null {
  * A mark below the log's start cannot be checked and shows no loss: a snapshot covers it.
  */
 export function findLoss({ last, hardState }: Mark, contents: LogContents): string | null {
-  const held = contents.hardState;
-  if (held.currentTerm < hardState.currentTerm) {
-    return `it knows term ${held.currentTerm}, ${hardState.currentTerm} was durable`;
+  const stored = contents.hardState;
+  if (stored.currentTerm < hardState.currentTerm) {
+    return `it knows term ${stored.currentTerm}, ${hardState.currentTerm} was durable`;
   }
-  const isVoteLost = hardState.votedFor !== null && held.votedFor !== hardState.votedFor;
-  if (held.currentTerm === hardState.currentTerm && isVoteLost) {
-    return `its vote of term ${held.currentTerm} is ${held.votedFor ?? "missing"}, one for ${hardState.votedFor} was durable`;
+  const isVoteLost = hardState.votedFor !== null && stored.votedFor !== hardState.votedFor;
+  if (stored.currentTerm === hardState.currentTerm && isVoteLost) {
+    return `its vote of term ${stored.currentTerm} is ${stored.votedFor ?? "missing"}, one for ${hardState.votedFor} was durable`;
   }
   if (contents.last.index < last.index) {
     return `it ends at ${contents.last.index}, entry ${last.index} was durable`;

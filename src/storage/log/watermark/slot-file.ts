@@ -17,7 +17,7 @@ const dataSync = promisify(fdatasync);
 
 export interface SlotFile {
   /** The file's name in error messages. */
-  readonly place: string;
+  readonly location: string;
   /** The file's contents; null if it has never existed. Throws `StorageError` if it existed and is gone. */
   read(): Promise<Buffer | null>;
   /** Creates the file atomically and durably. */
@@ -29,18 +29,18 @@ export interface SlotFile {
 }
 
 export class DiskSlotFile implements SlotFile {
-  readonly place: string;
+  readonly location: string;
   readonly #begunFile: string;
   #descriptor: number | null = null;
 
   constructor(path: string) {
-    this.place = path;
+    this.location = path;
     this.#begunFile = join(dirname(path), "begun");
   }
 
   async read(): Promise<Buffer | null> {
     try {
-      const bytes = await readFile(this.place);
+      const bytes = await readFile(this.location);
       // A crash may have come between creating the watermark and creating `begun`.
       if (!(await this.#hasBegun())) await this.#recordBegun();
       return bytes;
@@ -49,12 +49,12 @@ export class DiskSlotFile implements SlotFile {
       if (errorCode(cause) !== "ENOENT") throw this.#failure("cannot be read", cause);
     }
     if (!(await this.#hasBegun())) return null;
-    const place = dirname(this.place);
-    throw new StorageError(`${place} has lost its log: ${this.place} is missing; replace this member`);
+    const directory = dirname(this.location);
+    throw new StorageError(`${directory} has lost its log: ${this.location} is missing; replace this member`);
   }
 
   async create(bytes: Buffer): Promise<void> {
-    await writeFileDurably(this.place, bytes);
+    await writeFileDurably(this.location, bytes);
     await this.#recordBegun();
   }
 
@@ -96,11 +96,11 @@ export class DiskSlotFile implements SlotFile {
   }
 
   #open(): number {
-    this.#descriptor ??= openSync(this.place, "r+");
+    this.#descriptor ??= openSync(this.location, "r+");
     return this.#descriptor;
   }
 
   #failure(what: string, cause: unknown): StorageError {
-    return new StorageError(`${this.place} ${what}: ${errorCode(cause)}`, { cause });
+    return new StorageError(`${this.location} ${what}: ${errorCode(cause)}`, { cause });
   }
 }

@@ -69,15 +69,15 @@ export class Watermark {
     const newest = Math.max(...slots.map((slot) => slot?.sequence ?? 0));
     const position = slots.findIndex((slot) => slot?.sequence === newest);
     const found = slots[position] ?? null;
-    if (found === null) throw new StorageError(`${this.#file.place} does not verify: none of its slots is intact`);
-    this.#refuseForeign(found.identity);
+    if (found === null) throw new StorageError(`${this.#file.location} does not verify: none of its slots is intact`);
+    this.#rejectForeign(found.identity);
     // A killed process may have left its last write unsynced.
     await this.#file.sync();
     this.#mark = found.mark;
     this.#sequence = newest;
     this.#syncedSequence = newest;
     this.#stable = position;
-    this.#dirty = this.#slotBeside(position, position);
+    this.#dirty = this.#otherSlot(position, position);
     return found.mark;
   }
 
@@ -154,22 +154,22 @@ export class Watermark {
 
   #beginSync(): { readonly promise: Promise<void>; readonly slot: number; readonly sequence: number } {
     const slot = this.#dirty;
-    this.#dirty = this.#slotBeside(this.#stable, slot);
+    this.#dirty = this.#otherSlot(this.#stable, slot);
     return { promise: this.#file.sync(), slot, sequence: this.#sequence };
   }
 
   /** A slot that is neither of these. */
-  #slotBeside(one: number, other: number): number {
+  #otherSlot(one: number, other: number): number {
     const slot = [...Array(slotCount).keys()].find((candidate) => candidate !== one && candidate !== other);
     assert(slot !== undefined, "there are more slots than are in use");
     return slot;
   }
 
-  #refuseForeign(found: NodeIdentity): void {
+  #rejectForeign(found: NodeIdentity): void {
     const { identity } = this.#options;
     for (const field of ["nodeId", "clusterId", "incarnation"] as const) {
       if (found[field] === identity[field]) continue;
-      const text = `${this.#file.place} belongs to another log: its ${field} is ${found[field]}, not ${identity[field]}`;
+      const text = `${this.#file.location} belongs to another log: its ${field} is ${found[field]}, not ${identity[field]}`;
       throw new StorageError(text);
     }
   }

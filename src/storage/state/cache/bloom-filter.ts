@@ -6,7 +6,7 @@
  * adding layers, each with twice the capacity of the last, so keys are never rehashed.
  */
 
-import { mixed } from "./key-hash.ts";
+import { mixHash } from "./key-hash.ts";
 
 const bitsPerKey = 10;
 const probes = 7;
@@ -16,7 +16,7 @@ interface Layer {
   readonly words: Uint32Array;
   /** The number of bits, a power of two, minus one. */
   readonly mask: number;
-  room: number;
+  freeCapacity: number;
 }
 
 export class BloomFilter {
@@ -40,10 +40,10 @@ export class BloomFilter {
 
   /** `hash` comes from `hashOfKey`. */
   add(hash: number): void {
-    if (this.mayHold(hash)) return;
+    if (this.mayContain(hash)) return;
     const last = this.#layers.at(-1);
-    const layer = last === undefined || last.room === 0 ? this.#grow(2 * ((last?.mask ?? 0) + 1)) : last;
-    layer.room -= 1;
+    const layer = last === undefined || last.freeCapacity === 0 ? this.#grow(2 * ((last?.mask ?? 0) + 1)) : last;
+    layer.freeCapacity -= 1;
     this.#size += 1;
     const { words, mask } = layer;
     const stride = strideOf(hash);
@@ -54,14 +54,14 @@ export class BloomFilter {
   }
 
   /** False only for keys that were never added. */
-  mayHold(hash: number): boolean {
+  mayContain(hash: number): boolean {
     const stride = strideOf(hash);
     for (const layer of this.#layers) if (isSet(layer, hash, stride)) return true;
     return false;
   }
 
   #grow(bits: number): Layer {
-    const layer = { words: new Uint32Array(bits / 32), mask: bits - 1, room: Math.floor(bits / bitsPerKey) };
+    const layer = { words: new Uint32Array(bits / 32), mask: bits - 1, freeCapacity: Math.floor(bits / bitsPerKey) };
     this.#layers.push(layer);
     this.#bytes += layer.words.byteLength;
     return layer;
@@ -73,7 +73,7 @@ export class BloomFilter {
  * that no two probes coincide in a layer whose size is a power of two.
  */
 function strideOf(hash: number): number {
-  return mixed(hash ^ 0x5bd1e995) | 1;
+  return mixHash(hash ^ 0x5bd1e995) | 1;
 }
 
 function isSet({ words, mask }: Layer, hash: number, stride: number): boolean {

@@ -13,14 +13,14 @@ const rowBytesMax = 4_096;
 /** The lengths of key and row, stored before both. */
 const headBytes = 4;
 /** The table has one slot for this many bytes of the ring. */
-const bytesPerPlace = 128;
+const bytesPerSlot = 128;
 /** The table's associativity: how many slots a key may use. */
-const placesPerKey = 4;
+const slotsPerKey = 4;
 
 export class RecentRows {
   readonly #ring: Uint8Array;
   /** Per slot: where its entry starts, in bytes since the first write ever; -1 for none. */
-  readonly #places: Float64Array;
+  readonly #positions: Float64Array;
   /** Per slot: the hash of its key. */
   readonly #hashes: Int32Array;
   /** Where the next entry starts, counted like `#positions`. */
@@ -29,16 +29,16 @@ export class RecentRows {
   /** `bytes` is the size of the ring: a power of two, at least 8 KiB. */
   constructor(bytes: number) {
     this.#ring = new Uint8Array(bytes);
-    this.#places = new Float64Array(bytes / bytesPerPlace).fill(-1);
-    this.#hashes = new Int32Array(bytes / bytesPerPlace);
+    this.#positions = new Float64Array(bytes / bytesPerSlot).fill(-1);
+    this.#hashes = new Int32Array(bytes / bytesPerSlot);
   }
 
   /** A copy of the row; undefined if it is not cached. `hash` is the key's. */
   get(key: Uint8Array, hash: number): Uint8Array | undefined {
-    const place = this.#places[this.#slotOf(hash)] ?? -1;
-    if (place < 0 || this.#end - place > this.#ring.length) return undefined;
+    const position = this.#positions[this.#slotOf(hash)] ?? -1;
+    if (position < 0 || this.#end - position > this.#ring.length) return undefined;
     const ring = this.#ring;
-    const at = place % ring.length;
+    const at = position % ring.length;
     const keyBytes = read16(ring, at);
     if (keyBytes !== key.length) return undefined;
     const keyAt = at + headBytes;
@@ -52,31 +52,31 @@ export class RecentRows {
   set(key: Uint8Array, hash: number, row: Uint8Array | null): void {
     const slot = this.#slotOf(hash);
     if (row === null || key.length + row.length > rowBytesMax) {
-      if (this.#hashes[slot] === hash) this.#places[slot] = -1;
+      if (this.#hashes[slot] === hash) this.#positions[slot] = -1;
       return;
     }
     const ring = this.#ring;
     const bytes = headBytes + key.length + row.length;
-    const left = ring.length - (this.#end % ring.length);
+    const bytesToEnd = ring.length - (this.#end % ring.length);
     // An entry never wraps around.
-    if (bytes > left) this.#end += left;
+    if (bytes > bytesToEnd) this.#end += bytesToEnd;
     const at = this.#end % ring.length;
     write16(ring, at, key.length);
     write16(ring, at + 2, row.length);
     ring.set(key, at + headBytes);
     ring.set(row, at + headBytes + key.length);
-    this.#places[slot] = this.#end;
+    this.#positions[slot] = this.#end;
     this.#hashes[slot] = hash;
     this.#end += bytes;
   }
 
   /** The slot with that hash; otherwise the slot in its set with the oldest entry. */
   #slotOf(hash: number): number {
-    const first = (hash & (this.#places.length / placesPerKey - 1)) * placesPerKey;
+    const first = (hash & (this.#positions.length / slotsPerKey - 1)) * slotsPerKey;
     let oldest = first;
-    for (let slot = first; slot < first + placesPerKey; slot++) {
+    for (let slot = first; slot < first + slotsPerKey; slot++) {
       if (this.#hashes[slot] === hash) return slot;
-      if ((this.#places[slot] ?? 0) < (this.#places[oldest] ?? 0)) oldest = slot;
+      if ((this.#positions[slot] ?? 0) < (this.#positions[oldest] ?? 0)) oldest = slot;
     }
     return oldest;
   }

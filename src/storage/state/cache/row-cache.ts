@@ -18,63 +18,63 @@ import { hashOfKey } from "./key-hash.ts";
 import { RecentRows } from "./recent-rows.ts";
 
 /** The rows whose keys clients choose. Only these are looked up before they exist. */
-const coveredPrefixes: readonly number[] = [rowPrefixes.current, rowPrefixes.session];
+const coveredPrefixes: readonly number[] = [rowPrefixes.current, rowPrefixes.idempotency];
 
 /** How many rows of a large batch are processed before the thread yields. */
-const rowsAtOnce = 8192;
+const rowsPerStep = 8192;
 
-export interface KnownRowsLimits {
+export interface RowCacheLimits {
   /** The filter's memory limit. A state with more keys than fit is read without a filter. */
   readonly filterBytesMax: number;
   /**
    * The most covered rows, in bytes on disk, that are scanned to build the filter. A longer scan would occupy the disk
    * for too long.
    */
-  readonly learnBytesMax: number;
+  readonly scanBytesMax: number;
   /** The filter is rebuilt once this many rows were removed, and at least half as many as it holds. */
   readonly removedMin: number;
   /** The memory for recently written rows: a power of two, at least 8 KiB. */
   readonly recentBytes: number;
 }
 
-export const knownRowsDefaults: KnownRowsLimits = {
+export const rowCacheDefaults: RowCacheLimits = {
   filterBytesMax: 16 * 1024 * 1024,
-  learnBytesMax: 1024 * 1024 * 1024,
+  scanBytesMax: 1024 * 1024 * 1024,
   removedMin: 100_000,
   recentBytes: 16 * 1024 * 1024,
 };
 
-export interface KnownRowsStorage extends RowReader {
+export interface RowCacheStorage extends RowReader {
   /** Once it resolves, `keys` includes the rows. */
   write(rows: RowChanges): Promise<void>;
   keys(from: Uint8Array, to: Uint8Array): AsyncIterable<readonly Uint8Array[]>;
   /** The size on disk. Rows that are still in memory do not count. */
-  filedBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
+  diskBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
 }
 
-export class KnownRows implements RowReader {
-  readonly #storage: KnownRowsStorage;
-  readonly #limits: KnownRowsLimits;
+export class RowCache implements RowReader {
+  readonly #storage: RowCacheStorage;
+  readonly #limits: RowCacheLimits;
   readonly #fail: (cause: unknown) => void;
   readonly #recent: RecentRows;
   /** Holds the key of every covered row; null while there is no complete filter. */
-  #whole: BloomFilter | null = null;
+  #filter: BloomFilter | null = null;
   /** The filter that is being built. */
-  #learning: BloomFilter | null = null;
+  #nextFilter: BloomFilter | null = null;
   /** Resolves when the latest build has ended. Never rejects. */
-  #learnt: Promise<void> = Promise.resolve();
+  #filterBuilt: Promise<void> = Promise.resolve();
   /** Settles once the last write has; never rejects. */
   #written: Promise<void> = Promise.resolve();
   #removed = 0;
   #isClosed = false;
 
   /** Starts to build the filter. No write may be in flight. `fail` is called if the keys cannot be read. */
-  constructor(storage: KnownRowsStorage, fail: (cause: unknown) => void, limits: KnownRowsLimits = knownRowsDefaults) {
+  constructor(storage: RowCacheStorage, fail: (cause: unknown) => void, limits: RowCacheLimits = rowCacheDefaults) {
     this.#storage = storage;
     this.#fail = fail;
     this.#limits = limits;
     this.#recent = new RecentRows(limits.recentBytes);
-    this.#learn();
+    this.#buildFilter();
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -82,7 +82,7 @@ export class KnownRows implements RowReader {
     const hash = hashOfKey(key);
     const recent = this.#recent.get(key, hash);
     if (recent !== undefined) return recent;
-    if (this.#whole !== null && !this.#whole.mayHold(hash)) return undefined;
+    if (this.#filter !== null && !this.#filter.mayContain(hash)) return undefined;
     const stored = this.#storage.get(key);
     // Return the same class as for recent rows, so that callers stay monomorphic.
     return stored === undefined ? undefined : asPlain(stored);
@@ -91,58 +91,58 @@ export class KnownRows implements RowReader {
   /** Writes one batch; one call at a time. All writes of covered rows must go through here. */
   write(rows: RowChanges): Promise<void> {
     // Start the rebuild first, so that these rows also go into the new filter: its scan may miss them.
-    if (this.#isWorn()) this.#learn();
-    const writing = rows.length <= rowsAtOnce ? this.#writeFew(rows) : this.#writeMany(rows);
+    if (this.#isFilterStale()) this.#buildFilter();
+    const writing = rows.length <= rowsPerStep ? this.#writeFew(rows) : this.#writeMany(rows);
     this.#written = writing.catch(() => undefined);
     return writing;
   }
 
   #writeFew(rows: RowChanges): Promise<void> {
-    for (const row of rows) this.#note(row, true);
+    for (const row of rows) this.#track(row, true);
     return this.#storage.write(rows);
   }
 
   /** Does not cache the rows: they would evict all others, and few of them are read soon. */
   async #writeMany(rows: RowChanges): Promise<void> {
-    let noted = 0;
+    let tracked = 0;
     for (const row of rows) {
-      if (noted > 0 && noted % rowsAtOnce === 0) await setImmediate();
-      this.#note(row, false);
-      noted++;
+      if (tracked > 0 && tracked % rowsPerStep === 0) await setImmediate();
+      this.#track(row, false);
+      tracked++;
     }
     await this.#storage.write(rows);
   }
 
-  #note({ key, value }: RowChange, isKept: boolean): void {
+  #track({ key, value }: RowChange, isCached: boolean): void {
     if (!isCovered(key)) return;
     const hash = hashOfKey(key);
-    this.#recent.set(key, hash, isKept ? value : null);
+    this.#recent.set(key, hash, isCached ? value : null);
     if (value === null) this.#removed += 1;
     else this.#add(hash);
   }
 
   /** Resolves once the filter is built, or its build was abandoned. */
-  learnt(): Promise<void> {
-    return this.#learnt;
+  filterBuilt(): Promise<void> {
+    return this.#filterBuilt;
   }
 
   /** Resolves once the cache has stopped reading from the storage. */
   async close(): Promise<void> {
     this.#isClosed = true;
-    await this.#learnt;
+    await this.#filterBuilt;
   }
 
   /** Whether the filter holds too many removed keys to be useful. */
-  #isWorn(): boolean {
-    if (this.#whole === null || this.#learning !== null) return false;
-    return this.#removed >= Math.max(this.#limits.removedMin, this.#whole.size / 2);
+  #isFilterStale(): boolean {
+    if (this.#filter === null || this.#nextFilter !== null) return false;
+    return this.#removed >= Math.max(this.#limits.removedMin, this.#filter.size / 2);
   }
 
-  #learn(): void {
-    this.#learning = new BloomFilter();
+  #buildFilter(): void {
+    this.#nextFilter = new BloomFilter();
     this.#removed = 0;
-    this.#learnt = this.#readKeys(this.#written).catch((cause: unknown) => {
-      this.#giveUp();
+    this.#filterBuilt = this.#readKeys(this.#written).catch((cause: unknown) => {
+      this.#dropFilter();
       if (!this.#isClosed) this.#fail(cause);
     });
   }
@@ -152,29 +152,29 @@ export class KnownRows implements RowReader {
     await written;
     const ranges = coveredPrefixes.map(rangeOf);
     let bytes = 0;
-    for (const { from, to } of ranges) bytes += await this.#storage.filedBytes(from, to);
-    if (bytes > this.#limits.learnBytesMax) return this.#giveUp();
+    for (const { from, to } of ranges) bytes += await this.#storage.diskBytes(from, to);
+    if (bytes > this.#limits.scanBytesMax) return this.#dropFilter();
     for (const { from, to } of ranges) {
       for await (const keys of this.#storage.keys(from, to)) {
-        if (this.#isClosed || this.#learning === null) return;
+        if (this.#isClosed || this.#nextFilter === null) return;
         for (const key of keys) this.#add(hashOfKey(key));
       }
     }
-    this.#whole = this.#learning;
-    this.#learning = null;
+    this.#filter = this.#nextFilter;
+    this.#nextFilter = null;
   }
 
   #add(hash: number): void {
-    this.#whole?.add(hash);
-    this.#learning?.add(hash);
+    this.#filter?.add(hash);
+    this.#nextFilter?.add(hash);
     const { filterBytesMax } = this.#limits;
-    if ((this.#learning ?? this.#whole ?? none).bytes > filterBytesMax) this.#giveUp();
+    if ((this.#nextFilter ?? this.#filter ?? none).bytes > filterBytesMax) this.#dropFilter();
   }
 
   /** From now on, every row that is not cached is read from the storage. */
-  #giveUp(): void {
-    this.#whole = null;
-    this.#learning = null;
+  #dropFilter(): void {
+    this.#filter = null;
+    this.#nextFilter = null;
   }
 }
 

@@ -6,20 +6,20 @@
 import { crc32 } from "node:zlib";
 import { changesOfChunk, decodeChange, type StoredChange } from "../../../kv/rows/history.ts";
 import { afterRevision, type ChangePosition, positionOfHistory } from "../../../kv/rows/keys.ts";
-import type { ChangesAsk, ChangesRead, KeyChange } from "../../../kv/state-view.ts";
+import type { ChangesQuery, ChangesRead, KeyChange } from "../../../kv/state-view.ts";
 import { isInRange } from "../../../kv/transaction.ts";
 import type { Row, RowCursor } from "../state-storage.ts";
 import { type HistoryReader, verifiedChunk } from "./history-reader.ts";
 
-const chunksAtOnce = 16;
+const chunksPerRead = 16;
 
 /** Reads up to `revision`, the revision of the read view. */
-export async function readChanges(history: HistoryReader, revision: number, ask: ChangesAsk): Promise<ChangesRead> {
-  const { after } = ask;
+export async function readChanges(history: HistoryReader, revision: number, query: ChangesQuery): Promise<ChangesRead> {
+  const { after } = query;
   if (!isAbove(afterRevision(revision), after)) return { changes: [], through: after, more: false };
   const chunks = new Chunks(history.chunksFrom(await startOf(history, after)));
   try {
-    return await readFrom(chunks, revision, ask);
+    return await readFrom(chunks, revision, query);
   } finally {
     await chunks.close();
   }
@@ -43,9 +43,9 @@ async function startOf(history: HistoryReader, after: ChangePosition): Promise<C
   return (await history.chunkBefore(next))?.first ?? next;
 }
 
-async function readFrom(chunks: Chunks, revision: number, ask: ChangesAsk): Promise<ChangesRead> {
+async function readFrom(chunks: Chunks, revision: number, query: ChangesQuery): Promise<ChangesRead> {
   let changes: KeyChange[] = [];
-  let through = ask.after;
+  let through = query.after;
   let bytes = 0;
   for (;;) {
     const row = await chunks.next();
@@ -53,11 +53,11 @@ async function readFrom(chunks: Chunks, revision: number, ask: ChangesAsk): Prom
     verifiedChunk(row.key, row.value);
     bytes += row.value.length;
     for (const change of changesOfChunk(row.key, row.value)) {
-      if (!isAbove(change, ask.after)) continue;
+      if (!isAbove(change, query.after)) continue;
       through = { revision: change.revision, ordinal: change.ordinal };
-      if (isAskedFor(change, ask)) changes.push(keyChange(change));
+      if (matchesQuery(change, query)) changes.push(keyChange(change));
     }
-    if (bytes < ask.bytesMax) continue;
+    if (bytes < query.bytesMax) continue;
     const next = await chunks.peek();
     if (next === undefined) continue;
     if (positionOfHistory(next.key).ordinal === 0)
@@ -65,13 +65,13 @@ async function readFrom(chunks: Chunks, revision: number, ask: ChangesAsk): Prom
     // The last command continues in the next chunk. Leave it for the next read, unless this read would then make no
     // progress.
     const before = afterRevision(through.revision - 1);
-    if (!isAbove(before, ask.after)) return { changes, through, more: true };
+    if (!isAbove(before, query.after)) return { changes, through, more: true };
     changes = changes.filter((change) => change.revision <= before.revision);
     return { changes, through: before, more: true };
   }
 }
 
-function isAskedFor({ key }: StoredChange, { ranges, isWanted }: ChangesAsk): boolean {
+function matchesQuery({ key }: StoredChange, { ranges, isWanted }: ChangesQuery): boolean {
   const isInRanges = ranges === null || ranges.some((range) => isInRange(key, range));
   return isInRanges && (isWanted === undefined || isWanted(key));
 }
@@ -94,8 +94,8 @@ function isAbove(one: ChangePosition, other: ChangePosition): boolean {
 /** Iterates over chunks, with a lookahead of one. */
 class Chunks {
   readonly #cursor: RowCursor;
-  #read: readonly Row[] = [];
-  #place = 0;
+  #buffered: readonly Row[] = [];
+  #position = 0;
 
   constructor(cursor: RowCursor) {
     this.#cursor = cursor;
@@ -103,16 +103,16 @@ class Chunks {
 
   async next(): Promise<Row | undefined> {
     const row = await this.peek();
-    this.#place++;
+    this.#position++;
     return row;
   }
 
   async peek(): Promise<Row | undefined> {
-    if (this.#place >= this.#read.length) {
-      this.#read = await this.#cursor.next(chunksAtOnce);
-      this.#place = 0;
+    if (this.#position >= this.#buffered.length) {
+      this.#buffered = await this.#cursor.next(chunksPerRead);
+      this.#position = 0;
     }
-    return this.#read[this.#place];
+    return this.#buffered[this.#position];
   }
 
   close(): Promise<void> {

@@ -20,7 +20,7 @@ import {
   rowPrefixes,
 } from "../../../kv/rows/keys.ts";
 import { type CurrentRecord, decodeRecord, RecordFormatError } from "../../../kv/rows/record.ts";
-import type { RowCursor, RowMoment } from "../state-storage.ts";
+import type { RowCursor, RowView } from "../state-storage.ts";
 
 /** A verified chunk of the history. */
 export interface HistoryChunk {
@@ -30,15 +30,15 @@ export interface HistoryChunk {
   readonly lastRevision: number;
 }
 
-const chunksKept = 16;
+const cachedChunksMax = 16;
 const history = rangeOf(rowPrefixes.history);
 
 export class HistoryReader {
-  readonly #rows: RowMoment;
+  readonly #rows: RowView;
   /** The newest last. */
-  #kept: HistoryChunk[] = [];
+  #cached: HistoryChunk[] = [];
 
-  constructor(rows: RowMoment) {
+  constructor(rows: RowView) {
     this.#rows = rows;
   }
 
@@ -72,7 +72,7 @@ export class HistoryReader {
     // A key created after the revision was absent or deleted before that, so skip its later versions.
     const isNewer = record.kind === "value" && record.createRevision > revision;
     const changedAt = isNewer ? record.createRevision : record.modRevision;
-    for (const chunk of this.#kept) {
+    for (const chunk of this.#cached) {
       const mayHoldIt = chunk.first.revision <= changedAt && changedAt <= chunk.lastRevision;
       const replaced = mayHoldIt ? replacedAfter(chunk, key, revision) : undefined;
       if (replaced !== undefined) return replaced;
@@ -81,7 +81,7 @@ export class HistoryReader {
       const chunk = await this.chunkBefore(position);
       const replaced = chunk === undefined ? undefined : replacedAfter(chunk, key, revision);
       if (chunk !== undefined && replaced !== undefined) {
-        this.#kept = [...this.#kept.slice(1 - chunksKept), chunk];
+        this.#cached = [...this.#cached.slice(1 - cachedChunksMax), chunk];
         return replaced;
       }
       // A command's changes may fill several chunks.

@@ -13,8 +13,8 @@ import { type HistoryReader, replacedAfter, verifiedChunk } from "./history-read
 /**
  * How many backward steps come before the forward search starts. Most keys have changed only a few times, if at all.
  */
-const stepsBackAlone = 2;
-const chunksAtOnce = 16;
+const backwardOnlySteps = 2;
+const chunksPerRead = 16;
 
 export class PastSearch {
   readonly #history: HistoryReader;
@@ -22,7 +22,7 @@ export class PastSearch {
   readonly #revision: number;
   #record: CurrentRecord | null;
   #stepsBack = 0;
-  #onward: RowCursor | null = null;
+  #forward: RowCursor | null = null;
 
   /** `record` is the key's current record, or null if it has none. */
   constructor(history: HistoryReader, key: Uint8Array, record: CurrentRecord | null, revision: number) {
@@ -50,17 +50,17 @@ export class PastSearch {
     const record = this.#record;
     assert(record !== null && !this.found, "a finished search takes no more steps");
     this.#record = await this.#history.stepBack(this.#key, record, this.#revision);
-    if (!this.found && ++this.#stepsBack > stepsBackAlone) await this.#stepOn();
+    if (!this.found && ++this.#stepsBack > backwardOnlySteps) await this.#stepForward();
   }
 
   /** Call it when the search is done, before the read view is closed. */
   async close(): Promise<void> {
-    await this.#onward?.close();
+    await this.#forward?.close();
   }
 
-  async #stepOn(): Promise<void> {
-    this.#onward ??= await this.#history.chunksAbove(this.#revision);
-    const rows = await this.#onward.next(chunksAtOnce);
+  async #stepForward(): Promise<void> {
+    this.#forward ??= await this.#history.chunksAbove(this.#revision);
+    const rows = await this.#forward.next(chunksPerRead);
     if (rows.length === 0) throw new RecordFormatError(`the history has lost changes above revision ${this.#revision}`);
     for (const row of rows) {
       const replaced = replacedAfter(verifiedChunk(row.key, row.value), this.#key, this.#revision);

@@ -10,25 +10,25 @@ import { currentScan, keyOfCurrent } from "../../../kv/rows/keys.ts";
 import { type CurrentRecord, decodeRecord, type KeyItem } from "../../../kv/rows/record.ts";
 import type { RangeCursor, RangeQuery, RangeStep, StepBounds } from "../../../kv/state-view.ts";
 import { isEmptyRange } from "../../../kv/transaction.ts";
-import type { Row, RowCursor, RowMoment } from "../state-storage.ts";
-import { verified, verifiedNow } from "../verify/verified.ts";
+import type { Row, RowCursor, RowView } from "../state-storage.ts";
+import { verified, verifiedSync } from "../verify/verified.ts";
 import type { HistoryReader } from "./history-reader.ts";
 import { PastSearch } from "./past-search.ts";
 
 /** The most history search steps in one step of a listing. */
 const searchStepsMax = 64;
-const rowsAtOnce = 256;
+const rowsPerRead = 256;
 
 export class RangeReader implements RangeCursor {
   readonly #query: RangeQuery;
   readonly #history: HistoryReader;
   readonly #rows: RowCursor | null;
-  #read: readonly Row[] = [];
-  #place = 0;
+  #buffered: readonly Row[] = [];
+  #position = 0;
   /** The key whose history is being searched. */
-  #sought: { readonly key: Uint8Array; readonly search: PastSearch } | null = null;
+  #searching: { readonly key: Uint8Array; readonly search: PastSearch } | null = null;
 
-  constructor(query: RangeQuery, rows: RowMoment, history: HistoryReader) {
+  constructor(query: RangeQuery, rows: RowView, history: HistoryReader) {
     this.#query = query;
     this.#history = history;
     this.#rows = isEmptyRange(query.range) ? null : rows.scan(currentScan(query.range, query.order));
@@ -38,16 +38,16 @@ export class RangeReader implements RangeCursor {
     const items: KeyItem[] = [];
     let bytes = 0;
     let searchSteps = 0;
-    for (let rows = this.#sought === null ? 0 : 1; ; ) {
-      if (this.#sought !== null) {
-        const { key, search } = this.#sought;
+    for (let rows = this.#searching === null ? 0 : 1; ; ) {
+      if (this.#searching !== null) {
+        const { key, search } = this.#searching;
         for (; !search.found; searchSteps++) {
           if (searchSteps === searchStepsMax) return { items, done: false };
           await verified(() => search.step());
         }
-        this.#take(items, key, search.record);
+        this.#addItem(items, key, search.record);
         await search.close();
-        this.#sought = null;
+        this.#searching = null;
       }
       if (rows >= rowsMax || bytes >= bytesMax) return { items, done: false };
       const row = await this.#nextRow(rowsMax - rows);
@@ -55,27 +55,27 @@ export class RangeReader implements RangeCursor {
       rows++;
       bytes += row.key.length + row.value.length;
       const key = keyOfCurrent(row.key);
-      const record = verifiedNow(() => decodeRecord(key, row.value, crc32));
-      if (record.modRevision <= this.#query.revision) this.#take(items, key, record);
-      else this.#sought = { key, search: new PastSearch(this.#history, key, record, this.#query.revision) };
+      const record = verifiedSync(() => decodeRecord(key, row.value, crc32));
+      if (record.modRevision <= this.#query.revision) this.#addItem(items, key, record);
+      else this.#searching = { key, search: new PastSearch(this.#history, key, record, this.#query.revision) };
     }
   }
 
-  #take(items: KeyItem[], key: Uint8Array, record: CurrentRecord | null): void {
+  #addItem(items: KeyItem[], key: Uint8Array, record: CurrentRecord | null): void {
     if (record?.kind === "value") items.push(itemOf(key, record, this.#query.values));
   }
 
   async close(): Promise<void> {
-    await this.#sought?.search.close();
+    await this.#searching?.search.close();
     await this.#rows?.close();
   }
 
   async #nextRow(rowsMax: number): Promise<Row | undefined> {
     if (this.#rows === null) return undefined;
-    if (this.#place === this.#read.length) {
-      this.#read = await this.#rows.next(Math.min(rowsMax, rowsAtOnce));
-      this.#place = 0;
+    if (this.#position === this.#buffered.length) {
+      this.#buffered = await this.#rows.next(Math.min(rowsMax, rowsPerRead));
+      this.#position = 0;
     }
-    return this.#read[this.#place++];
+    return this.#buffered[this.#position++];
   }
 }

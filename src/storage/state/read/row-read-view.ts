@@ -29,36 +29,36 @@ import { ReadAhead } from "../../../kv/rows/read-ahead.ts";
 import { type CurrentRecord, decodeRecord, type KeyRecord, type ValueRecord } from "../../../kv/rows/record.ts";
 import type { Order, Scan } from "../../../kv/rows/row.ts";
 import { itemsPerStep } from "../../../kv/rows/steps.ts";
-import { readSettings, type Setting } from "../../../kv/setting.ts";
+import { type MetadataItem, readMetadata } from "../../../kv/setting.ts";
 import type {
-  ChangesAsk,
+  ChangesQuery,
   ChangesRead,
   Lease,
-  LeaseKeysAsk,
+  LeaseKeysQuery,
   RangeCursor,
   RangeQuery,
+  ReadView,
   RevisionAvailability,
-  StateMoment,
 } from "../../../kv/state-view.ts";
 import { isEmptyRange, type Transaction } from "../../../kv/transaction.ts";
-import type { Row, RowMoment } from "../state-storage.ts";
-import { verified, verifiedNow } from "../verify/verified.ts";
+import type { Row, RowView } from "../state-storage.ts";
+import { verified, verifiedSync } from "../verify/verified.ts";
 import { readChanges } from "./changes-reader.ts";
 import { HistoryReader } from "./history-reader.ts";
 import { PastSearch } from "./past-search.ts";
 import { RangeReader } from "./range-reader.ts";
 
-const rowsAtOnce = 256;
+const rowsPerRead = 256;
 
-export class RowStateMoment implements StateMoment {
-  readonly #rows: RowMoment;
+export class RowReadView implements ReadView {
+  readonly #rows: RowView;
   readonly #meta: StateMeta;
   readonly #history: HistoryReader;
 
-  constructor(rows: RowMoment) {
+  constructor(rows: RowView) {
     this.#rows = rows;
     const row = rows.get(metaKey);
-    this.#meta = row === undefined ? emptyMeta : verifiedNow(() => decodeMeta(row, crc32));
+    this.#meta = row === undefined ? emptyMeta : verifiedSync(() => decodeMeta(row, crc32));
     this.#history = new HistoryReader(rows);
   }
 
@@ -88,13 +88,13 @@ export class RowStateMoment implements StateMoment {
   }
 
   get(key: Uint8Array): KeyRecord | undefined {
-    return verifiedNow(() => this.#value(key));
+    return verifiedSync(() => this.#value(key));
   }
 
   async getAt(key: Uint8Array, revision: number, isWanted: () => boolean): Promise<KeyRecord | undefined> {
     assert(this.availabilityOf(revision) === "readable", "the requested revision is readable");
-    const present = verifiedNow(() => this.#current(key));
-    const search = new PastSearch(this.#history, key, present, revision);
+    const current = verifiedSync(() => this.#current(key));
+    const search = new PastSearch(this.#history, key, current, revision);
     try {
       while (!search.found && isWanted()) await verified(() => search.step());
       return search.found && search.record?.kind === "value" ? search.record : undefined;
@@ -103,8 +103,8 @@ export class RowStateMoment implements StateMoment {
     }
   }
 
-  settings(): readonly Setting[] {
-    return verifiedNow(() => readSettings(this.#rows, crc32));
+  metadata(): readonly MetadataItem[] {
+    return verifiedSync(() => readMetadata(this.#rows, crc32));
   }
 
   range(query: RangeQuery): RangeCursor {
@@ -112,9 +112,9 @@ export class RowStateMoment implements StateMoment {
     return new RangeReader(query, this.#rows, this.#history);
   }
 
-  async changes(ask: ChangesAsk): Promise<ChangesRead> {
-    assert(ask.after.revision >= this.historyFrom, "the requested changes are still in the history");
-    return verified(() => readChanges(this.#history, this.revision, ask));
+  async changes(query: ChangesQuery): Promise<ChangesRead> {
+    assert(query.after.revision >= this.historyFrom, "the requested changes are still in the history");
+    return verified(() => readChanges(this.#history, this.revision, query));
   }
 
   async transact(transaction: Transaction): Promise<Result> {
@@ -126,7 +126,7 @@ export class RowStateMoment implements StateMoment {
     const options = { limits: machineLimits, revision: this.revision, firstLeaseId: 0, itemsPerStep };
     const drafting = draftTransaction(transaction, source, options);
     for (;;) {
-      const step = verifiedNow(() => drafting.next());
+      const step = verifiedSync(() => drafting.next());
       if (step.done === true) {
         const draft = step.value;
         if (draft.kind !== "draft") return draft;
@@ -153,7 +153,7 @@ export class RowStateMoment implements StateMoment {
     return rows.map(({ key, value }) => this.#leaseIn(key, value));
   }
 
-  async leaseKeys({ leaseId, after, limit }: LeaseKeysAsk): Promise<readonly Uint8Array[]> {
+  async leaseKeys({ leaseId, after, limit }: LeaseKeysQuery): Promise<readonly Uint8Array[]> {
     const scan = attachmentScan(leaseId);
     const from = after === null ? scan.from : attachmentKey(leaseId, successorOf(after));
     const rows = await this.#read({ ...scan, from }, limit);
@@ -175,7 +175,7 @@ export class RowStateMoment implements StateMoment {
   }
 
   #leaseIn(rowKey: Uint8Array, row: Uint8Array): Lease {
-    const lease = verifiedNow(() => decodeLease(rowKey, row, crc32));
+    const lease = verifiedSync(() => decodeLease(rowKey, row, crc32));
     return leaseOf(numberOfKey(rowKey), lease, this.#meta.termStartTime);
   }
 
@@ -185,7 +185,7 @@ export class RowStateMoment implements StateMoment {
     const rows: Row[] = [];
     try {
       while (rows.length < rowsMax) {
-        const read = await cursor.next(Math.min(rowsMax - rows.length, rowsAtOnce));
+        const read = await cursor.next(Math.min(rowsMax - rows.length, rowsPerRead));
         if (read.length === 0) break;
         rows.push(...read);
       }

@@ -16,34 +16,34 @@ export function crc32c(bytes: Uint8Array): number {
     const low = sum ^ view.getInt32(at, true);
     const high = view.getInt32(at + 4, true);
     sum =
-      effect(7, low) ^
-      effect(6, low >>> 8) ^
-      effect(5, low >>> 16) ^
-      effect(4, low >>> 24) ^
-      effect(3, high) ^
-      effect(2, high >>> 8) ^
-      effect(1, high >>> 16) ^
-      effect(0, high >>> 24);
+      lookup(7, low) ^
+      lookup(6, low >>> 8) ^
+      lookup(5, low >>> 16) ^
+      lookup(4, low >>> 24) ^
+      lookup(3, high) ^
+      lookup(2, high >>> 8) ^
+      lookup(1, high >>> 16) ^
+      lookup(0, high >>> 24);
   }
-  for (let at = stepsEnd; at < bytes.length; at++) sum = effect(0, sum ^ view.getUint8(at)) ^ (sum >>> 8);
+  for (let at = stepsEnd; at < bytes.length; at++) sum = lookup(0, sum ^ view.getUint8(at)) ^ (sum >>> 8);
   return ~sum >>> 0;
 }
 
 /** Looks up the contribution of the lowest 8 bits of `byte`. */
-function effect(following: number, byte: number): number {
+function lookup(following: number, byte: number): number {
   return table[(following << 8) | (byte & 255)] as number;
 }
 
 function makeTable(): Int32Array {
-  const made = new Int32Array(8 * 256);
+  const entries = new Int32Array(8 * 256);
   for (let byte = 0; byte < 256; byte++) {
     let sum = byte;
     for (let bit = 0; bit < 8; bit++) sum = (sum & 1) === 1 ? (sum >>> 1) ^ polynomial : sum >>> 1;
-    made[byte] = sum;
+    entries[byte] = sum;
   }
-  for (let at = 256; at < made.length; at++) {
-    const before = made[at - 256] as number;
-    made[at] = (made[before & 255] as number) ^ (before >>> 8);
+  for (let at = 256; at < entries.length; at++) {
+    const before = entries[at - 256] as number;
+    entries[at] = (entries[before & 255] as number) ^ (before >>> 8);
   }
-  return made;
+  return entries;
 }

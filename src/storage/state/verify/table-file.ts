@@ -13,7 +13,7 @@ import { crc32c } from "./crc32c.ts";
 const footerBytes = 48;
 const magic = 0xdb4775248b80fb57n;
 /** Each block is followed by its compression type and its checksum. */
-const sealBytes = 5;
+const trailerBytes = 5;
 /** LevelDB masks stored checksums with this, because a CRC over data that contains CRCs is weak. */
 const maskDelta = 0xa282ead8;
 const notCompressed = 0;
@@ -21,12 +21,12 @@ const notCompressed = 0;
 const blockBytesMax = 64 * 1024 * 1024;
 
 /** A block's offset, and its length without the trailer. */
-interface Handle {
+interface BlockHandle {
   readonly offset: number;
   readonly bytes: number;
 }
 
-class Damage extends Error {}
+class TableDamageError extends Error {}
 
 /** Describes the file's damage; null if all of its blocks are intact. Throws if it cannot be read. */
 export function inspectTable(path: string): string | null {
@@ -35,7 +35,7 @@ export function inspectTable(path: string): string | null {
     inspect(file, fstatSync(file).size);
     return null;
   } catch (error) {
-    if (error instanceof Damage) return error.message;
+    if (error instanceof TableDamageError) return error.message;
     throw error;
   } finally {
     closeSync(file);
@@ -43,33 +43,33 @@ export function inspectTable(path: string): string | null {
 }
 
 function inspect(file: number, size: number): void {
-  if (size < footerBytes) throw new Damage("it is cut off");
+  if (size < footerBytes) throw new TableDamageError("it is cut off");
   const footer = read(file, { offset: size - footerBytes, bytes: footerBytes });
-  if (footer.readBigUInt64LE(footerBytes - 8) !== magic) throw new Damage("it does not end as a table does");
-  const handles = new Varints(footer);
+  if (footer.readBigUInt64LE(footerBytes - 8) !== magic) throw new TableDamageError("it does not end as a table does");
+  const handles = new VarintReader(footer);
   const metaIndex = handles.handle();
   const index = handles.handle();
   const end = size - footerBytes;
   // Block lengths by offset. The footer has no checksum: if it points to the wrong index block, the lengths do not add
   // up.
   const verified = new Map<number, number>();
-  const verify = (block: Handle): Buffer => {
-    verified.set(block.offset, block.bytes + sealBytes);
+  const verify = (block: BlockHandle): Buffer => {
+    verified.set(block.offset, block.bytes + trailerBytes);
     return readBlock(file, block, end);
   };
   // The meta index points to the filter block, whose damage can also hide a key.
   for (const each of [metaIndex, index]) for (const block of blocksOf(verify(each))) verify(block);
   let bytes = 0;
   for (const length of verified.values()) bytes += length;
-  if (bytes !== end) throw new Damage("its footer does not lead to all of its blocks");
+  if (bytes !== end) throw new TableDamageError("its footer does not lead to all of its blocks");
 }
 
 /** An index is a block whose values are block handles. */
-function blocksOf(index: Buffer): readonly Handle[] {
-  if (index.length < 4) throw new Damage("its index is cut off");
+function blocksOf(index: Buffer): readonly BlockHandle[] {
+  if (index.length < 4) throw new TableDamageError("its index is cut off");
   const restarts = index.readUInt32LE(index.length - 4);
-  const rows = new Varints(index.subarray(0, Math.max(0, index.length - 4 - restarts * 4)));
-  const found: Handle[] = [];
+  const rows = new VarintReader(index.subarray(0, Math.max(0, index.length - 4 - restarts * 4)));
+  const found: BlockHandle[] = [];
   while (!rows.isAtEnd) {
     rows.next(); // The length of the prefix shared with the previous key.
     const keyBytes = rows.next();
@@ -80,29 +80,31 @@ function blocksOf(index: Buffer): readonly Handle[] {
   return found;
 }
 
-function readBlock(file: number, { offset, bytes }: Handle, end: number): Buffer {
-  if (offset + bytes + sealBytes > end) throw new Damage("a block reaches beyond its end");
-  if (bytes > blockBytesMax) throw new Damage(`the block at ${offset} has an impossible length, ${bytes} bytes`);
-  const sealed = read(file, { offset, bytes: bytes + sealBytes });
-  const sum = crc32c(sealed.subarray(0, bytes + 1));
+function readBlock(file: number, { offset, bytes }: BlockHandle, end: number): Buffer {
+  if (offset + bytes + trailerBytes > end) throw new TableDamageError("a block reaches beyond its end");
+  if (bytes > blockBytesMax)
+    throw new TableDamageError(`the block at ${offset} has an impossible length, ${bytes} bytes`);
+  const withTrailer = read(file, { offset, bytes: bytes + trailerBytes });
+  const sum = crc32c(withTrailer.subarray(0, bytes + 1));
   const masked = (((sum >>> 15) | (sum << 17)) + maskDelta) >>> 0;
-  if (sealed.readUInt32LE(bytes + 1) !== masked) throw new Damage(`the checksum of the block at ${offset} is wrong`);
-  if (sealed[bytes] !== notCompressed) throw new Damage(`the block at ${offset} is compressed`);
-  return sealed.subarray(0, bytes);
+  if (withTrailer.readUInt32LE(bytes + 1) !== masked)
+    throw new TableDamageError(`the checksum of the block at ${offset} is wrong`);
+  if (withTrailer[bytes] !== notCompressed) throw new TableDamageError(`the block at ${offset} is compressed`);
+  return withTrailer.subarray(0, bytes);
 }
 
-function read(file: number, { offset, bytes }: Handle): Buffer {
+function read(file: number, { offset, bytes }: BlockHandle): Buffer {
   const taken = Buffer.allocUnsafe(bytes);
   for (let filled = 0; filled < bytes; ) {
     const count = readSync(file, taken, filled, bytes - filled, offset + filled);
-    if (count === 0) throw new Damage("it is cut off");
+    if (count === 0) throw new TableDamageError("it is cut off");
     filled += count;
   }
   return taken;
 }
 
 /** Reads varints (seven bits per byte, lowest first), and skips the bytes between them. */
-class Varints {
+class VarintReader {
   readonly #bytes: Buffer;
   #at = 0;
 
@@ -122,14 +124,14 @@ class Varints {
       value += (byte & 127) * factor;
       if (byte < 128) return value;
     }
-    throw new Damage("a number in it has no end");
+    throw new TableDamageError("a number in it has no end");
   }
 
   skip(bytes: number): void {
     this.#at += bytes;
   }
 
-  handle(): Handle {
+  handle(): BlockHandle {
     return { offset: this.next(), bytes: this.next() };
   }
 }

@@ -7,7 +7,7 @@ import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { RecordFormatError } from "../../../kv/rows/record.ts";
 
 /** Calls `decode`, and reports a damaged row as a disk failure. */
-export function verifiedNow<Decoded>(decode: () => Decoded): Decoded {
+export function verifiedSync<Decoded>(decode: () => Decoded): Decoded {
   try {
     return decode();
   } catch (cause) {

@@ -8,9 +8,9 @@ import { randomUUID } from "node:crypto";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { everyEndpoint } from "../../../../src/server/http/routes.ts";
-import { type Ask, ask, problemOf } from "../../../support/server/client.ts";
+import { problemOf, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { giveToken, type TokenRights } from "../../../support/server/tokens.ts";
+import { addToken, type TestPermissions } from "../../../support/server/tokens.ts";
 
 const senders = {
   reader: { read: ["a/"] },
@@ -21,19 +21,19 @@ const senders = {
   cached: { read: ["_geecache/other/"] },
   nothing: {},
   admin: { admin: true },
-} as const satisfies Record<string, TokenRights>;
+} as const satisfies Record<string, TestPermissions>;
 type Sender = keyof typeof senders;
 
 /** The senders that are allowed, besides `admin`. */
-const anybody: readonly Sender[] = ["reader", "writer", "both", "stranger", "observer", "cached", "nothing"];
+const allSenders: readonly Sender[] = ["reader", "writer", "both", "stranger", "observer", "cached", "nothing"];
 const observers: readonly Sender[] = ["observer"];
 const readers: readonly Sender[] = ["reader", "both"];
 const writers: readonly Sender[] = ["writer", "both"];
-const oneWithBoth: readonly Sender[] = ["both"];
+const readWriters: readonly Sender[] = ["both"];
 const anyWriter: readonly Sender[] = ["writer", "both", "stranger"];
-const nobody: readonly Sender[] = [];
+const adminOnly: readonly Sender[] = [];
 
-interface Operation extends Ask {
+interface Operation extends SendOptions {
   /** The request target, as sent. */
   readonly target: string;
   readonly allowed: readonly Sender[];
@@ -56,23 +56,23 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
     { target: "/key/a/1?revision=1", allowed: readers },
     { target: "/key/a/missing", allowed: readers },
     { target: "/key/a%2F1", allowed: readers },
-    { target: "/key/a", allowed: nobody },
+    { target: "/key/a", allowed: adminOnly },
   ],
   "PUT /key/*": [
     { target: "/key/a/1", body: "v", allowed: writers },
     { target: "/key/a/1", body: "v", headers: { "if-match": '"99"' }, allowed: writers },
     { target: "/key/a/1", body: "v", headers: { "if-match": '"98", "99"' }, allowed: writers },
     { target: "/key/a/1?ttl=30s", body: "v", allowed: writers },
-    { target: "/key/c", body: "v", allowed: nobody },
+    { target: "/key/c", body: "v", allowed: adminOnly },
   ],
   "DELETE /key/*": [
     { target: "/key/a/gone", allowed: writers },
     { target: "/key/a/1", headers: { "if-match": '"98", "99"' }, allowed: writers },
-    { target: "/key/b", headers: { "if-match": '"98", "99"' }, allowed: nobody },
+    { target: "/key/b", headers: { "if-match": '"98", "99"' }, allowed: adminOnly },
   ],
   "POST /key": [
     { target: "/key", body: '{"a/1":"v","a/2":"v"}', allowed: writers },
-    { target: "/key", body: '{"a/1":"v","b/2":"v"}', allowed: nobody },
+    { target: "/key", body: '{"a/1":"v","b/2":"v"}', allowed: adminOnly },
   ],
   "GET /keys": [
     { target: "/keys?prefix=a/", allowed: readers },
@@ -80,27 +80,27 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
     { target: `/keys?prefixBase64=${base64Url}`, allowed: readers },
     { target: "/keys?prefix=a/", headers: { accept: "application/x-ndjson" }, allowed: readers },
     { target: "/keys?start=a/&end=a0", allowed: readers },
-    { target: "/keys?start=a/&end=a1", allowed: nobody },
-    { target: "/keys?start=a/", allowed: nobody },
-    { target: "/keys", allowed: nobody },
+    { target: "/keys?start=a/&end=a1", allowed: adminOnly },
+    { target: "/keys?start=a/", allowed: adminOnly },
+    { target: "/keys", allowed: adminOnly },
   ],
   "DELETE /keys": [
     { target: "/keys?prefix=a/gone", allowed: writers },
-    { target: "/keys?prefix=", allowed: nobody },
+    { target: "/keys?prefix=", allowed: adminOnly },
   ],
   "POST /txn": [
     txn({ then: [put] }, writers),
     txn({ then: [get] }, readers),
-    txn({ then: [put, get] }, oneWithBoth),
-    txn({ then: [], else: [{ txn: { then: [{ txn: { else: [get, put] } }] } }] }, oneWithBoth),
-    txn({ then: [{ delete: { prefix: "" } }] }, nobody),
-    txn({ then: [{ range: { prefix: "" } }] }, nobody),
+    txn({ then: [put, get] }, readWriters),
+    txn({ then: [], else: [{ txn: { then: [{ txn: { else: [get, put] } }] } }] }, readWriters),
+    txn({ then: [{ delete: { prefix: "" } }] }, adminOnly),
+    txn({ then: [{ range: { prefix: "" } }] }, adminOnly),
     txn({ then: [{ range: { prefix: "a/1", values: false } }] }, readers),
-    txn({ if: [{ ...compare, target: "value", operand: "v" }], then: [put] }, oneWithBoth),
+    txn({ if: [{ ...compare, target: "value", operand: "v" }], then: [put] }, readWriters),
     txn({ if: [{ ...compare, target: "version", operand: 0 }], then: [put] }, writers),
-    txn({ if: [{ ...compare, key: "c", target: "version", operand: 0 }], then: [put] }, nobody),
+    txn({ if: [{ ...compare, key: "c", target: "version", operand: 0 }], then: [put] }, adminOnly),
   ],
-  "POST /compact": [{ target: "/compact", body: '{"revision":1}', allowed: nobody }],
+  "POST /compact": [{ target: "/compact", body: '{"revision":1}', allowed: adminOnly }],
   "GET /lease": [{ target: "/lease", allowed: readers }],
   "POST /lease": [{ target: "/lease", body: '{"ttl":"30s"}', allowed: anyWriter }],
   "GET /lease/:id": [{ target: "/lease/LEASE", allowed: readers }],
@@ -114,24 +114,24 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
     { target: "/watch?prefix=a/", allowed: readers },
     { target: "/watch?key=a/1&prev", allowed: readers },
     { target: "/watch?prefix=a/&since=1", allowed: readers },
-    { target: "/watch?prefix=", allowed: nobody },
+    { target: "/watch?prefix=", allowed: adminOnly },
   ],
-  "POST /join": [{ target: "/join", body: "{}", allowed: nobody }],
-  "POST /remove": [{ target: "/remove", body: "{}", allowed: nobody }],
+  "POST /join": [{ target: "/join", body: "{}", allowed: adminOnly }],
+  "POST /remove": [{ target: "/remove", body: "{}", allowed: adminOnly }],
   "GET /cluster/members": [{ target: "/cluster/members", allowed: observers }],
-  "POST /cluster/members": [{ target: "/cluster/members", body: "{}", allowed: nobody }],
-  "PATCH /cluster/members/:id": [{ target: "/cluster/members/n9", body: "{}", allowed: nobody }],
-  "DELETE /cluster/members/:id": [{ target: "/cluster/members/n9", allowed: nobody }],
-  "POST /cluster/members/:id/promote": [{ target: "/cluster/members/n9/promote", allowed: nobody }],
-  "POST /cluster/transfer": [{ target: "/cluster/transfer", body: "{}", allowed: nobody }],
+  "POST /cluster/members": [{ target: "/cluster/members", body: "{}", allowed: adminOnly }],
+  "PATCH /cluster/members/:id": [{ target: "/cluster/members/n9", body: "{}", allowed: adminOnly }],
+  "DELETE /cluster/members/:id": [{ target: "/cluster/members/n9", allowed: adminOnly }],
+  "POST /cluster/members/:id/promote": [{ target: "/cluster/members/n9/promote", allowed: adminOnly }],
+  "POST /cluster/transfer": [{ target: "/cluster/transfer", body: "{}", allowed: adminOnly }],
   "GET /status": [{ target: "/status", allowed: observers }],
-  "GET /livez": [{ target: "/livez", allowed: anybody }],
-  "GET /readyz": [{ target: "/readyz", allowed: anybody }],
+  "GET /livez": [{ target: "/livez", allowed: allSenders }],
+  "GET /readyz": [{ target: "/readyz", allowed: allSenders }],
   "GET /metrics": [{ target: "/metrics", allowed: observers }],
-  "GET /snapshot": [{ target: "/snapshot", allowed: nobody }],
-  "GET /token": [{ target: "/token", allowed: nobody }],
-  "POST /token": [{ target: "/token", body: "{}", allowed: nobody }],
-  "DELETE /token/:id": [{ target: "/token/unknown", allowed: nobody }],
+  "GET /snapshot": [{ target: "/snapshot", allowed: adminOnly }],
+  "GET /token": [{ target: "/token", allowed: adminOnly }],
+  "POST /token": [{ target: "/token", body: "{}", allowed: adminOnly }],
+  "DELETE /token/:id": [{ target: "/token/unknown", allowed: adminOnly }],
   "GET /_geecache/*": [
     { target: "/_geecache/store/1", allowed: readers },
     { target: "/_geecache/other/1", allowed: ["cached"] },
@@ -142,30 +142,30 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
   ],
   "GET /cache": [{ target: "/cache", allowed: observers }],
   "GET /cache/:id": [{ target: "/cache/store", allowed: observers }],
-  "PUT /cache/:id": [{ target: "/cache/store", body: "{}", allowed: nobody }],
-  "DELETE /cache/:id": [{ target: "/cache/unknown", allowed: nobody }],
+  "PUT /cache/:id": [{ target: "/cache/store", body: "{}", allowed: adminOnly }],
+  "DELETE /cache/:id": [{ target: "/cache/unknown", allowed: adminOnly }],
 };
 
 describe("the permission matrix", () => {
   let node: FakeNode;
   let lease: string;
-  const asks = new Map<Sender, Ask>();
+  const asks = new Map<Sender, SendOptions>();
 
   before(async () => {
     node = await FakeNode.start({ tokens: "required" }, (fake) => {
       fake.configuration = { ...fake.configuration, level: 4 };
     });
-    node.hearLeader(-3_600_000);
-    for (const [name, rights] of Object.entries(senders)) asks.set(name as Sender, giveToken(node, name, rights));
+    node.markFresh(-3_600_000);
+    for (const [name, rights] of Object.entries(senders)) asks.set(name as Sender, addToken(node, name, rights));
     const value = Buffer.from('{"source":{"store":{"prefix":"a/"}}}');
-    node.applySetting({ space: "caches", name: Buffer.from("store"), value, expected: "any" });
-    const made = await ask(node.port, "POST", "/lease", { ...asks.get("admin"), body: '{"ttl":"1h"}' });
+    node.applyMetadata({ space: "caches", name: Buffer.from("store"), value, expected: "any" });
+    const made = await sendRequest(node.port, "POST", "/lease", { ...asks.get("admin"), body: '{"ttl":"1h"}' });
     lease = JSON.parse(String(made.body)).id;
   });
 
   /** Some requests delete what this creates. */
   beforeEach(async () => {
-    const held = await ask(node.port, "PUT", `/key/a/held?lease=${lease}`, { ...asks.get("admin"), body: "v" });
+    const held = await sendRequest(node.port, "PUT", `/key/a/held?lease=${lease}`, { ...asks.get("admin"), body: "v" });
     expect(held.status).to.equal(204);
   });
 
@@ -174,11 +174,11 @@ describe("the permission matrix", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  async function statusOf(method: string, { target, body, headers }: Operation, sender: Ask): Promise<number> {
+  async function statusOf(method: string, { target, body, headers }: Operation, sender: SendOptions): Promise<number> {
     const whole = { headers: { ...headers, ...sender.headers }, ...(body === undefined ? {} : { body }) };
     const path = target.replace("LEASE", lease);
-    if (!path.startsWith("/watch")) return (await ask(node.port, method, path, whole)).status;
-    const head = await ask(node.port, "HEAD", path, whole);
+    if (!path.startsWith("/watch")) return (await sendRequest(node.port, method, path, whole)).status;
+    const head = await sendRequest(node.port, "HEAD", path, whole);
     return head.status;
   }
 
@@ -187,7 +187,7 @@ describe("the permission matrix", () => {
       const tried = operations[`${method} ${path}`];
       if (tried === undefined) throw new Error("this route has no line in the table of operations");
       for (const operation of tried) {
-        const isOpen = operation.allowed === anybody;
+        const isOpen = operation.allowed === allSenders;
         const passed: string[] = [];
         for (const [name, sender] of asks) {
           const status = await statusOf(method, operation, sender);
@@ -207,8 +207,8 @@ describe("the permission matrix", () => {
 
   it("is the same for HEAD, and for a target in absolute form", async () => {
     const stranger = asks.get("stranger") ?? {};
-    expect((await ask(node.port, "HEAD", "/key/a/1", stranger)).status).to.equal(403);
-    const refused = await ask(node.port, "GET", `http://127.0.0.1:${node.port}/key/a/1`, stranger);
-    expect(problemOf(refused).code).to.equal("FORBIDDEN");
+    expect((await sendRequest(node.port, "HEAD", "/key/a/1", stranger)).status).to.equal(403);
+    const rejected = await sendRequest(node.port, "GET", `http://127.0.0.1:${node.port}/key/a/1`, stranger);
+    expect(problemOf(rejected).code).to.equal("FORBIDDEN");
   });
 });

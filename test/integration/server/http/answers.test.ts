@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { type Ask, ask, problemOf, type Reply } from "../../../support/server/client.ts";
+import { problemOf, type Reply, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
-describeEachWay("http: a response to a data request", () => {
+describeEachMode("http: a response to a data request", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -16,7 +16,8 @@ describeEachWay("http: a response to a data request", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  const to = (method: string, target: string, extra?: Ask): Promise<Reply> => ask(node.port, method, target, extra);
+  const to = (method: string, target: string, extra?: SendOptions): Promise<Reply> =>
+    sendRequest(node.port, method, target, extra);
   const put = (key: string, body = "v"): Promise<Reply> => to("PUT", `/key/${key}`, { body });
   const revisionOf = ({ headers }: Reply): number => Number(headers["balsa-revision"] ?? Number.NaN);
 
@@ -24,7 +25,7 @@ describeEachWay("http: a response to a data request", () => {
     for (const key of ["a", "b", "c", "d"]) await put(key);
     await to("POST", "/compact", { body: '{"revision":3}' });
     const stale = { "balsa-timeout": "30ms", "balsa-min-revision": "9" };
-    const refusals: readonly (readonly [code: string, method: string, target: string, extra?: Ask])[] = [
+    const rejections: readonly (readonly [code: string, method: string, target: string, extra?: SendOptions])[] = [
       ["KEY_NOT_FOUND", "GET", "/key/none"],
       ["PRECONDITION_FAILED", "PUT", "/key/a", { headers: { "if-none-match": "*" } }],
       ["PRECONDITION_FAILED", "DELETE", "/key/none", { headers: { "if-match": '"1"' } }],
@@ -45,7 +46,7 @@ describeEachWay("http: a response to a data request", () => {
       ["TOO_STALE", "GET", "/key/a", { headers: stale }],
       ["TOO_STALE", "GET", "/keys?level=stale", { headers: stale }],
     ];
-    for (const [code, method, target, extra] of refusals) {
+    for (const [code, method, target, extra] of rejections) {
       const reply = await to(method, target, extra);
       expect([method, target, problemOf(reply).code, revisionOf(reply)]).to.deep.equal([method, target, code, 4]);
     }

@@ -3,21 +3,21 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { Connection } from "../../../../src/server/http/connection/connection.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
-import { ask, exchangeRaw, RawConnection } from "../../../support/server/client.ts";
+import { exchangeRaw, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { ManualBackend, ManualServer, manualOptions } from "../../../support/server/manual-backend.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
 const host = "Host: localhost\r\n";
 const deletion = `DELETE /key/a HTTP/1.1\r\n${host}\r\n`;
 /** More than the pipelining limit. */
 const many = 40;
-const takenMax = 1 + manualOptions.pipelinedMax;
+const acceptedMax = 1 + manualOptions.pipelinedMax;
 
-describeEachWay("http: a connection with many requests at once", () => {
+describeEachMode("http: a connection with many requests at once", () => {
   let backend: ManualBackend;
   let server: ManualServer;
   let port: number;
-  let answered: number;
+  let responded: number;
   let aheadMax: number;
 
   async function serve(headersTimeoutMs: number): Promise<void> {
@@ -28,25 +28,25 @@ describeEachWay("http: a connection with many requests at once", () => {
 
   beforeEach(async () => {
     await serve(20_000);
-    answered = 0;
+    responded = 0;
     aheadMax = 0;
   });
 
   afterEach(() => server.stop(0));
 
   /** Responds to each request with its own revision, from 1. */
-  function answerAll(): void {
-    while (answered < backend.submitted.length) {
-      answered++;
-      const requestId = backend.submitted[answered - 1]?.requestId ?? 0;
-      backend.answer(requestId, { kind: "applied", revision: answered, result: { kind: "deleted", deleted: 0 } });
+  function respondToAll(): void {
+    while (responded < backend.submitted.length) {
+      responded++;
+      const requestId = backend.submitted[responded - 1]?.requestId ?? 0;
+      backend.respond(requestId, { kind: "applied", revision: responded, result: { kind: "deleted", deleted: 0 } });
     }
   }
 
-  function answerAsTheyCome(): void {
+  function respondAsTheyCome(): void {
     backend.onSubmit = () => {
-      aheadMax = Math.max(aheadMax, backend.submitted.length - answered);
-      setImmediate(answerAll);
+      aheadMax = Math.max(aheadMax, backend.submitted.length - responded);
+      setImmediate(respondToAll);
     };
   }
 
@@ -63,18 +63,18 @@ describeEachWay("http: a connection with many requests at once", () => {
   const upTo = (count: number): number[] => Array.from({ length: count }, (_, at) => at + 1);
 
   it("responds to all in order, and accepts no more at a time than its limit", async () => {
-    answerAsTheyCome();
+    respondAsTheyCome();
     const connection = new RawConnection(port);
     connection.socket.write(deletion.repeat(many));
     expect(revisionsIn(await connection.until("Balsa-Revision", many))).to.deep.equal(upTo(many));
-    expect(aheadMax).to.equal(takenMax);
+    expect(aheadMax).to.equal(acceptedMax);
     connection.socket.write(deletion);
     await connection.until("Balsa-Revision", many + 1);
     connection.socket.destroy();
   });
 
   it("responds to a client that has half-closed", async () => {
-    answerAsTheyCome();
+    respondAsTheyCome();
     const connection = new RawConnection(port);
     connection.socket.end(deletion.repeat(many));
     expect(revisionsIn(await connection.closed())).to.deep.equal(upTo(many));
@@ -82,18 +82,18 @@ describeEachWay("http: a connection with many requests at once", () => {
 
   it("leaves the socket unread while they wait", async () => {
     const connection = new RawConnection(port);
-    const taken = submitted(takenMax);
+    const taken = submitted(acceptedMax);
     // More than the system's buffers hold: the rest stays with the client.
     connection.socket.write(Buffer.alloc(400_000 * deletion.length, deletion));
     await taken;
-    for (let round = 0; round < 5; round++) await ask(port, "GET", "/livez");
+    for (let round = 0; round < 5; round++) await sendRequest(port, "GET", "/livez");
     expect(connection.socket.writableLength).to.be.above(0);
-    expect(backend.submitted.length).to.equal(takenMax);
+    expect(backend.submitted.length).to.equal(acceptedMax);
     connection.socket.destroy();
   });
 
   it("accepts a body that arrives in pieces once its request is next", async () => {
-    answerAsTheyCome();
+    respondAsTheyCome();
     const connection = new RawConnection(port);
     const body = "x".repeat(400);
     const put = `PUT /key/a HTTP/1.1\r\n${host}Content-Length: ${2 * body.length}\r\n\r\n${body}`;
@@ -115,11 +115,11 @@ describeEachWay("http: a connection with many requests at once", () => {
       backend.submitted.map(({ request }) => (request.kind === "write" ? request.operation.kind : request.kind));
     expect(kinds()).to.deep.equal(["put", "delete", "put"]);
     const wereRead = submitted(5);
-    answerAll();
+    respondToAll();
     await wereRead;
     expect(kinds().slice(3)).to.deep.equal(["read", "read"]);
     const deleted = submitted(6);
-    for (const { requestId } of backend.submitted.slice(3)) backend.answer(requestId, { kind: "readable" });
+    for (const { requestId } of backend.submitted.slice(3)) backend.respond(requestId, { kind: "readable" });
     await deleted;
     expect(kinds().slice(5)).to.deep.equal(["delete"]);
     connection.socket.destroy();
@@ -130,30 +130,30 @@ describeEachWay("http: a connection with many requests at once", () => {
     // The server reads each piece before it responds to a later request on another connection.
     const say = async (piece: string): Promise<void> => {
       connection.socket.write(piece);
-      await ask(port, "GET", "/livez");
+      await sendRequest(port, "GET", "/livez");
     };
     await say(deletion);
-    await say(`${deletion.repeat(takenMax + 1)}PUT /key/a HTTP/1.1\r\n${host}Content-Length: 3\r\n\r\n1`);
+    await say(`${deletion.repeat(acceptedMax + 1)}PUT /key/a HTTP/1.1\r\n${host}Content-Length: 3\r\n\r\n1`);
     await say("2");
-    answerAll();
+    respondToAll();
     await say("3");
-    answerAsTheyCome();
-    answerAll();
-    await connection.until("Balsa-Revision", takenMax + 3);
+    respondAsTheyCome();
+    respondToAll();
+    await connection.until("Balsa-Revision", acceptedMax + 3);
     const last = backend.submitted.at(-1)?.request;
     expect(last).to.have.nested.property("operation.value").that.deep.equals(Buffer.from("123"));
     connection.socket.destroy();
   });
 
   it("responds to all requests before a malformed one, then reports the error", async () => {
-    answerAsTheyCome();
+    respondAsTheyCome();
     const reply = await exchangeRaw(port, `${deletion.repeat(many)}nonsense\r\n\r\n`);
     expect(revisionsIn(reply)).to.deep.equal(upTo(many));
     expect(reply).to.match(/HTTP\/1\.1 400 Bad Request\r\n[^]*"code":"BAD_REQUEST"[^}]*}$/);
   });
 
   it("reports once that the last request was truncated", async () => {
-    answerAsTheyCome();
+    respondAsTheyCome();
     const broken = `PUT /key/a HTTP/1.1\r\n${host}Transfer-Encoding: chunked\r\n\r\nzz\r\n`;
     const reply = await exchangeRaw(port, deletion.repeat(many) + broken);
     expect(revisionsIn(reply)).to.deep.equal(upTo(many));
@@ -165,13 +165,13 @@ describeEachWay("http: a connection with many requests at once", () => {
     await server.stop(0);
     await serve(manualOptions.headersTimeoutMs);
     const connection = new RawConnection(port);
-    const taken = submitted(takenMax);
+    const taken = submitted(acceptedMax);
     connection.socket.write(`${deletion.repeat(many)}DELETE /key/a HTTP/1.1\r\n`);
     await taken;
     // A really slow request gets a 408. By then the other would have had one too.
     expect(await exchangeRaw(port, "DELETE /key/a HTTP/1.1\r\n")).to.match(/^HTTP\/1\.1 408 /);
-    answerAsTheyCome();
-    answerAll();
+    respondAsTheyCome();
+    respondToAll();
     connection.socket.write(`${host}\r\n`);
     expect(revisionsIn(await connection.until("Balsa-Revision", many + 1))).to.deep.equal(upTo(many + 1));
     expect(connection.received).to.not.include("408");
@@ -179,7 +179,7 @@ describeEachWay("http: a connection with many requests at once", () => {
   });
 });
 
-describeEachWay("http: a client that waits for 100 Continue", () => {
+describeEachMode("http: a client that waits for 100 Continue", () => {
   let backend: ManualBackend;
   let server: ManualServer;
   let port: number;
@@ -193,7 +193,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
   afterEach(() => server.stop(0));
 
   const expecting = "Expect: 100-continue\r\n";
-  const refused: readonly (readonly [what: string, status: number, line: string, fields?: string])[] = [
+  const rejected: readonly (readonly [what: string, status: number, line: string, fields?: string])[] = [
     ["an unknown path", 404, "PUT /kye/a"],
     ["a method that the path does not take", 405, "POST /key/a"],
     ["a malformed key", 400, "PUT /key/%zz"],
@@ -209,7 +209,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
     ["a member that cannot be", 404, "POST /cluster/members/a%20b/promote"],
   ];
 
-  for (const [what, status, line, fields = ""] of refused) {
+  for (const [what, status, line, fields = ""] of rejected) {
     it(`gets ${status} at once: ${what}`, async () => {
       const length = /^(?:Content-Length|Transfer)/.test(fields) ? "" : "Content-Length: 4\r\n";
       const connection = new RawConnection(port);
@@ -226,7 +226,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
     connection.socket.write(`PUT /key/a HTTP/1.1\r\n${host}${expecting}Content-Length: 4\r\n\r\n`);
     expect(await connection.until("\r\n\r\n")).to.equal("HTTP/1.1 100 Continue\r\n\r\n");
     backend.onSubmit = () => {
-      setImmediate(() => backend.answer(1, { kind: "applied", revision: 7, result: { kind: "put", modRevision: 7 } }));
+      setImmediate(() => backend.respond(1, { kind: "applied", revision: 7, result: { kind: "put", modRevision: 7 } }));
     };
     connection.socket.write("body");
     expect(await connection.until('"7"')).to.match(/HTTP\/1\.1 204 /);
@@ -240,7 +240,7 @@ describeEachWay("http: a client that waits for 100 Continue", () => {
     });
     connection.socket.write(`${deletion}PUT /key/a HTTP/1.1\r\n${host}${expecting}Content-Length: 4\r\n\r\n`);
     await submitted;
-    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 0 } });
+    backend.respond(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 0 } });
     expect(await connection.until("100 Continue")).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 100 Continue/);
     connection.socket.destroy();
   });
@@ -251,12 +251,12 @@ describe("http: the idle time of a connection", () => {
 
   it("is measured from the end of the TLS handshake, not from its start", () => {
     const clock = useFakeClock();
-    const options = { pipelinedMax: 1, onTurn: () => undefined };
+    const options = { pipelinedMax: 1, onReady: () => undefined };
     const connection = new Connection(new Socket(), options);
     clock.tick(300);
-    expect(connection.silentMs(performance.now())).to.equal(300);
+    expect(connection.idleMs(performance.now())).to.equal(300);
     connection.open(new Socket());
     clock.tick(20);
-    expect(connection.silentMs(performance.now())).to.equal(20);
+    expect(connection.idleMs(performance.now())).to.equal(20);
   });
 });

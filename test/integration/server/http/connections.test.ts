@@ -1,14 +1,14 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { ask, exchangeRaw, problemOf, RawConnection } from "../../../support/server/client.ts";
+import { exchangeRaw, problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { ManualBackend, ManualServer, manualOptions } from "../../../support/server/manual-backend.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
 const host = "Host: localhost\r\n";
 const read = `GET /key/a?level=stale HTTP/1.1\r\n${host}\r\n`;
 const refusedConnectionsMax = 5;
 
-describeEachWay("http: connections beyond the limit", () => {
+describeEachMode("http: connections beyond the limit", () => {
   let backend: ManualBackend;
   let server: ManualServer;
   let port: number;
@@ -38,7 +38,7 @@ describeEachWay("http: connections beyond the limit", () => {
       ["DELETE", "/cluster/members/n1"],
       ["GET", "/nowhere"],
     ] as const)
-      expect(problemOf(await ask(port, method, path)).code, path).to.equal("OVERLOADED");
+      expect(problemOf(await sendRequest(port, method, path)).code, path).to.equal("OVERLOADED");
     expect(backend.submitted).to.deep.equal([]);
     served.socket.write(read);
     await served.until("KEY_NOT_FOUND", 2);
@@ -46,20 +46,20 @@ describeEachWay("http: connections beyond the limit", () => {
 
   it("still serves health and status requests", async () => {
     backend.metrics = async () => ({ contentType: "text/plain", text: "up 1\n" });
-    backend.onSubmit = () => backend.answer(1, { kind: "done", created: false, body: { members: [] } });
-    const answers = {
+    backend.onSubmit = () => backend.respond(1, { kind: "done", created: false, body: { members: [] } });
+    const responses = {
       "/livez": { live: true },
       "/readyz": { ready: false, checks: backend.readiness() },
       "/status": {},
       "/cluster/members": { members: [] },
     };
-    for (const [path, body] of Object.entries(answers)) {
-      const reply = await ask(port, "GET", path);
+    for (const [path, body] of Object.entries(responses)) {
+      const reply = await sendRequest(port, "GET", path);
       expect([path, reply.headers.connection]).to.deep.equal([path, "close"]);
       expect(JSON.parse(reply.body.toString())).to.deep.equal(body);
     }
-    expect((await ask(port, "GET", "/metrics")).body.toString()).to.equal("up 1\n");
-    expect((await ask(port, "HEAD", "/livez?")).status).to.equal(200);
+    expect((await sendRequest(port, "GET", "/metrics")).body.toString()).to.equal("up 1\n");
+    expect((await sendRequest(port, "HEAD", "/livez?")).status).to.equal(200);
   });
 
   it("accepts one request on each", async () => {
@@ -78,7 +78,7 @@ describeEachWay("http: connections beyond the limit", () => {
 
   it("keeps few idle ones, and serves the newest", async () => {
     const silent = Array.from({ length: 4 * refusedConnectionsMax }, () => new RawConnection(port));
-    const reply = await ask(port, "GET", "/livez");
+    const reply = await sendRequest(port, "GET", "/livez");
     expect(reply.status).to.equal(200);
     expect(server.connections).to.be.at.most(1 + refusedConnectionsMax);
     for (const { socket } of silent) socket.destroy();
@@ -87,7 +87,7 @@ describeEachWay("http: connections beyond the limit", () => {
   it("serves one whose request arrives after a slot is freed", async () => {
     const guest = new RawConnection(port);
     // Once a later connection gets a response, this one has been accepted.
-    await ask(port, "GET", "/livez");
+    await sendRequest(port, "GET", "/livez");
     served.socket.end();
     await served.closed();
     guest.socket.write(read);

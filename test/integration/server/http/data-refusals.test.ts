@@ -1,14 +1,14 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { type Ask, ask, problemOf } from "../../../support/server/client.ts";
+import { problemOf, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
-type Case = readonly [what: string, method: string, target: string, ask?: Ask];
+type Case = readonly [what: string, method: string, target: string, ask?: SendOptions];
 
-const txn = (body: unknown): Ask => ({ body: typeof body === "string" ? body : JSON.stringify(body) });
+const txn = (body: unknown): SendOptions => ({ body: typeof body === "string" ? body : JSON.stringify(body) });
 const put = (key: string): object => ({ put: { key, value: "v" } });
-const compare = (changes: object): Ask =>
+const compare = (changes: object): SendOptions =>
   txn({ if: [{ key: "a", target: "version", op: "=", operand: 1, ...changes }], then: [put("a")] });
 const nested = (depth: number): object => (depth === 0 ? { then: [put("a")] } : { then: [{ txn: nested(depth - 1) }] });
 
@@ -158,7 +158,7 @@ const transactions: readonly Case[] = [
   ],
 ];
 
-describeEachWay("http: invalid data requests", () => {
+describeEachMode("http: invalid data requests", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -173,9 +173,9 @@ describeEachWay("http: invalid data requests", () => {
   for (const [group, cases] of Object.entries({ conditions, leases, ranges, transactions })) {
     for (const [what, method, target, extra] of cases) {
       it(`rejects ${what} with 400 (${group})`, async () => {
-        const reply = await ask(node.port, method, target, extra);
+        const reply = await sendRequest(node.port, method, target, extra);
         expect(problemOf(reply)).to.include({ code: "BAD_REQUEST", status: 400, outcome: "not-applied" });
-        expect(node.asked).to.deep.equal([]);
+        expect(node.sentToRaft).to.deep.equal([]);
         expect(node.view.revision()).to.equal(0);
       });
     }
@@ -183,10 +183,10 @@ describeEachWay("http: invalid data requests", () => {
 
   it("accepts transactions at their limits", async () => {
     const body = JSON.stringify(nested(16));
-    expect((await ask(node.port, "POST", "/txn", { body })).status).to.equal(200);
+    expect((await sendRequest(node.port, "POST", "/txn", { body })).status).to.equal(200);
     const then = Array.from({ length: 128 }, (_, at) => put(`k${at}`));
     const compares = Array.from({ length: 128 }, () => ({ key: "x", target: "version", op: "=", operand: 0 }));
-    const reply = await ask(node.port, "POST", "/txn", txn({ if: compares, then }));
+    const reply = await sendRequest(node.port, "POST", "/txn", txn({ if: compares, then }));
     expect(JSON.parse(reply.body.toString())).to.include({ succeeded: true, revision: 2 });
   });
 
@@ -194,19 +194,19 @@ describeEachWay("http: invalid data requests", () => {
     await node.stop();
     node = await FakeNode.start({ valueBytesMax: 8 });
     const then = [put("a"), { put: { key: "b", value: "123456789" } }];
-    const reply = await ask(node.port, "POST", "/txn", txn({ then }));
+    const reply = await sendRequest(node.port, "POST", "/txn", txn({ then }));
     expect(problemOf(reply)).to.include({ code: "VALUE_TOO_LARGE", status: 413, outcome: "not-applied" });
-    expect(node.asked).to.deep.equal([]);
+    expect(node.sentToRaft).to.deep.equal([]);
   });
 
   it("reports the position of an error in a transaction", async () => {
     const then = [{ txn: { else: [put("a"), { put: { key: "b", value: "", life: 1 } }] } }];
-    const problem = problemOf(await ask(node.port, "POST", "/txn", txn({ then })));
+    const problem = problemOf(await sendRequest(node.port, "POST", "/txn", txn({ then })));
     expect(problem.detail).to.equal('then[0].txn.else[1].put has the field "life", which is unknown there');
   });
 
   it("responds with 404 for unknown leases and invalid lease ids", async () => {
-    const cases: readonly (readonly [method: string, target: string, ask?: Ask])[] = [
+    const cases: readonly (readonly [method: string, target: string, ask?: SendOptions])[] = [
       ["PUT", "/key/a?lease=7"],
       ["PUT", "/key/a?lease=x"],
       ["PUT", "/key/a?lease=0"],
@@ -219,7 +219,7 @@ describeEachWay("http: invalid data requests", () => {
       ["POST", "/txn", txn({ then: [{ put: { key: "a", value: "", lease: "7" } }, put("b")] })],
     ];
     for (const [method, target, extra] of cases) {
-      const reply = await ask(node.port, method, target, extra);
+      const reply = await sendRequest(node.port, method, target, extra);
       expect([target, problemOf(reply).code]).to.deep.equal([target, "LEASE_NOT_FOUND"]);
     }
     expect(node.view.revision()).to.equal(0);
@@ -235,10 +235,10 @@ describeEachWay("http: invalid data requests", () => {
       ["GET", "/lease/1/keepalive", "POST"],
     ] as const;
     for (const [method, path, allow] of cases) {
-      const reply = await ask(node.port, method, path);
+      const reply = await sendRequest(node.port, method, path);
       expect([path, reply.status, reply.headers.allow]).to.deep.equal([path, 405, allow]);
     }
     for (const path of ["/lease/", "/lease/1/renew", "/lease/1/keepalive/x", "/txn/"])
-      expect(problemOf(await ask(node.port, "GET", path)).code).to.equal("ROUTE_NOT_FOUND");
+      expect(problemOf(await sendRequest(node.port, "GET", path)).code).to.equal("ROUTE_NOT_FOUND");
   });
 });

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { ask, exchangeRaw, problemOf, RawConnection } from "../../../support/server/client.ts";
+import { exchangeRaw, problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import {
   ManualBackend,
   type ManualOptions,
@@ -8,12 +8,12 @@ import {
   manualOptions,
 } from "../../../support/server/manual-backend.ts";
 import { MemoryView } from "../../../support/server/memory-view.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
 const get = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\n\r\n";
 const lastGet = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
 
-describeEachWay("http: bytes on the wire", ({ tls }) => {
+describeEachMode("http: bytes on the wire", ({ tls }) => {
   let backend: ManualBackend;
   let server: ManualServer;
   let port: number;
@@ -114,7 +114,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
 
   it("does not attribute an error in later bytes to a request whose body is complete", async () => {
     backend.onSubmit = () =>
-      backend.answer(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
+      backend.respond(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
     const put = "PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\n\r\nab";
     const reply = await exchangeRaw(port, `${put}BREW /key/a HTTP/1.1\r\nHost: localhost\r\n\r\n`);
     expect(reply).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 405 /);
@@ -148,7 +148,9 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
   });
 
   it("rejects an announced body instead of requesting it", async () => {
-    const reply = await ask(port, "PUT", "/key/a", { headers: { expect: "100-continue", "content-length": "1001" } });
+    const reply = await sendRequest(port, "PUT", "/key/a", {
+      headers: { expect: "100-continue", "content-length": "1001" },
+    });
     expect(problemOf(reply).code).to.equal("VALUE_TOO_LARGE");
   });
 
@@ -165,12 +167,12 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     waiting.socket.write(put);
     await first;
 
-    const refused = await ask(port, "PUT", "/key/b", { body: "y".repeat(1000) });
-    expect(problemOf(refused)).to.include({ code: "OVERLOADED", status: 503, outcome: "not-applied" });
-    expect(refused.headers["retry-after"]).to.equal("1");
+    const rejected = await sendRequest(port, "PUT", "/key/b", { body: "y".repeat(1000) });
+    expect(problemOf(rejected)).to.include({ code: "OVERLOADED", status: 503, outcome: "not-applied" });
+    expect(rejected.headers["retry-after"]).to.equal("1");
 
     const second = submitted();
-    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
+    backend.respond(1, { kind: "applied", revision: 1, result: { kind: "put", modRevision: 1 } });
     await waiting.until("HTTP/1.1 204");
     waiting.socket.write(put);
     await second;
@@ -199,7 +201,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     });
     connection.socket.write(lastPut + "x".repeat(500));
     await connection.until('"code":"OVERLOADED"');
-    await ask(port, "GET", "/livez");
+    await sendRequest(port, "GET", "/livez");
     expect(connection.socket.readableEnded, "closed with the answer").to.equal(false);
     connection.socket.write("x".repeat(500));
     expect(await closed, "closed by an error").to.equal(false);
@@ -219,16 +221,16 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
   });
 
   it("serves all stale reads of an event-loop iteration together at its end", async () => {
-    const heardBefore: number[] = [];
+    const receivedBefore: number[] = [];
     const { state } = backend;
     state.read = (key) => {
-      heardBefore.push(backend.submitted.length);
+      receivedBefore.push(backend.submitted.length);
       return MemoryView.prototype.read.call(state, key);
     };
     const connection = new RawConnection(port);
     connection.socket.write(`${get}${get}${get.replace("?level=stale", "")}`);
     await connection.until("KEY_NOT_FOUND", 2);
-    expect(heardBefore).to.deep.equal([1, 1]);
+    expect(receivedBefore).to.deep.equal([1, 1]);
     connection.socket.destroy();
   });
 
@@ -244,9 +246,9 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     });
     connection.socket.write("DELETE /key/a HTTP/1.1\r\nHost: localhost\r\n\r\nnonsense\r\n\r\n");
     await submitted;
-    await ask(port, "GET", "/livez");
+    await sendRequest(port, "GET", "/livez");
     expect(connection.received).to.equal("");
-    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
+    backend.respond(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
     expect(await connection.closed()).to.match(/^HTTP\/1\.1 204 [^]*HTTP\/1\.1 400 /);
   });
 
@@ -257,8 +259,8 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     });
     connection.socket.end("DELETE /key/a HTTP/1.1\r\nHost: localhost\r\n\r\n");
     await submitted;
-    await ask(port, "GET", "/livez");
-    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
+    await sendRequest(port, "GET", "/livez");
+    backend.respond(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
     expect(await connection.closed()).to.match(/^HTTP\/1\.1 204 /);
   });
 
@@ -274,13 +276,13 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     });
     // Once another request gets a response, the handshake is done. A reset during the handshake looks like a
     // half-close.
-    await ask(port, "GET", "/livez");
+    await sendRequest(port, "GET", "/livez");
     connection.reset();
     await cancelled;
     expect(backend.cancelled).to.deep.equal([1]);
     expect(backend.submitted[0]?.ticket).to.include({ waiter: undefined });
-    backend.answer(1, { kind: "readable" });
-    expect((await ask(port, "GET", "/livez")).status).to.equal(200);
+    backend.respond(1, { kind: "readable" });
+    expect((await sendRequest(port, "GET", "/livez")).status).to.equal(200);
   });
 
   it("closes connections that stay idle", async () => {
@@ -303,7 +305,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     const stopped = server.stop(2000);
     waiting.socket.write("y");
     expect(await waiting.closed()).to.match(/^HTTP\/1\.1 503 [^]*Connection: close[^]*"code":"SHUTTING_DOWN"/);
-    backend.answer(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
+    backend.respond(1, { kind: "applied", revision: 1, result: { kind: "deleted", deleted: 1 } });
     expect(await busy.closed()).to.match(/^HTTP\/1\.1 204 [^]*Connection: close/);
     await stopped;
   });
@@ -317,7 +319,7 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
     const connection = new RawConnection(port);
     connection.socket.pause();
     connection.socket.write(get);
-    while (server.meter.answersOf("GET", 2) === 0) await ask(port, "HEAD", "/livez");
+    while (server.meter.responsesOf("GET", 2) === 0) await sendRequest(port, "HEAD", "/livez");
     const stopped = server.stop(10_000);
     connection.socket.resume();
     expect((await connection.closed()).split("\r\n\r\n")[1]).to.have.length(value.length);
@@ -325,9 +327,9 @@ describeEachWay("http: bytes on the wire", ({ tls }) => {
   });
 
   it("says why it is not ready", async () => {
-    const reply = await ask(port, "GET", "/readyz");
+    const reply = await sendRequest(port, "GET", "/readyz");
     expect(reply.status).to.equal(503);
     expect(JSON.parse(reply.body.toString())).to.deep.equal({ ready: false, checks: backend.readiness() });
-    expect((await ask(port, "GET", "/livez")).status).to.equal(200);
+    expect((await sendRequest(port, "GET", "/livez")).status).to.equal(200);
   });
 });

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { ask } from "../../../support/server/client.ts";
+import { sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
 const asked: readonly (readonly [method: string, path: string, body?: string])[] = [
   ["GET", "/key/a%2Fb"],
@@ -22,7 +22,7 @@ const asked: readonly (readonly [method: string, path: string, body?: string])[]
   ["POST", "/lease/7/keepalive"],
 ];
 
-describeEachWay("http: a follower that gets a request with ?redirect", ({ isSecure }) => {
+describeEachMode("http: a follower that gets a request with ?redirect", ({ isSecure }) => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -39,21 +39,21 @@ describeEachWay("http: a follower that gets a request with ?redirect", ({ isSecu
   it("redirects every data request to the leader with the same target, and forwards nothing", async () => {
     for (const [method, path, body] of asked) {
       const target = `${path}${path.includes("?") ? "&" : "?"}redirect`;
-      const reply = await ask(node.port, method, target, body === undefined ? {} : { body });
+      const reply = await sendRequest(node.port, method, target, body === undefined ? {} : { body });
       const location = `${isSecure ? "https" : "http"}://127.0.0.1:8092${target}`;
       expect([method, path, reply.status, reply.headers.location]).to.deep.equal([method, path, 307, location]);
     }
-    expect(node.asked).to.deep.equal([]);
+    expect(node.sentToRaft).to.deep.equal([]);
     expect(node.view.revision()).to.equal(0);
   });
 
   it("serves all of them itself when it leads", async () => {
     node.leaderId = "n1";
     node.tellLeadership();
-    await ask(node.port, "GET", "/key/a");
+    await sendRequest(node.port, "GET", "/key/a");
     for (const [method, path, body] of asked) {
       const target = `${path}${path.includes("?") ? "&" : "?"}redirect`;
-      const reply = await ask(node.port, method, target, body === undefined ? {} : { body });
+      const reply = await sendRequest(node.port, method, target, body === undefined ? {} : { body });
       expect([method, path, reply.status]).to.not.include(307);
       expect(reply.headers["balsa-revision"]).to.be.a("string");
     }

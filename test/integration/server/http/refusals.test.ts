@@ -1,13 +1,13 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { StartError, StorageError } from "../../../../src/base/errors/balsa-error.ts";
-import { type Ask, ask, problemOf } from "../../../support/server/client.ts";
+import { problemOf, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
 const soon = { "balsa-timeout": "60ms" };
 
-describeEachWay("http: errors", () => {
+describeEachMode("http: errors", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -18,7 +18,7 @@ describeEachWay("http: errors", () => {
     await node.stop();
   });
 
-  const malformed: readonly (readonly [what: string, method: string, path: string, ask?: Ask])[] = [
+  const malformed: readonly (readonly [what: string, method: string, path: string, ask?: SendOptions])[] = [
     ["an empty key", "GET", "/key/"],
     ["a percent without digits", "GET", "/key/a%2"],
     ["a percent with other letters", "GET", "/key/%zz"],
@@ -68,44 +68,47 @@ describeEachWay("http: errors", () => {
       ['{"a":"b",\n"a":"c"}', /^the body names "a" twice in one object, again at line 2, column 1$/],
     ];
     for (const [body, why] of bodies)
-      expect(problemOf(await ask(node.port, "POST", "/key", { body })).detail).to.match(why);
-    expect((await ask(node.port, "POST", "/key", { body: '\ufeff{"a":"b"}' })).status).to.equal(200);
+      expect(problemOf(await sendRequest(node.port, "POST", "/key", { body })).detail).to.match(why);
+    expect((await sendRequest(node.port, "POST", "/key", { body: '\ufeff{"a":"b"}' })).status).to.equal(200);
   });
 
   it("accepts 10 000 keys in one command, and rejects more with 400 and a reason", async () => {
     const bodyOf = (keys: number): string =>
       JSON.stringify(Object.fromEntries(Array.from({ length: keys }, (_, at) => [`k${at}`, ""])));
-    expect((await ask(node.port, "POST", "/key", { body: bodyOf(10_000) })).status).to.equal(200);
-    node.asked.length = 0;
-    const problem = problemOf(await ask(node.port, "POST", "/key", { body: bodyOf(10_001) }));
+    expect((await sendRequest(node.port, "POST", "/key", { body: bodyOf(10_000) })).status).to.equal(200);
+    node.sentToRaft.length = 0;
+    const problem = problemOf(await sendRequest(node.port, "POST", "/key", { body: bodyOf(10_001) }));
     expect(problem).to.include({ code: "BAD_REQUEST", status: 400, outcome: "not-applied" });
     expect(problem.detail).to.equal("the body names 10001 keys, more than 10000");
-    expect(node.asked).to.deep.equal([]);
+    expect(node.sentToRaft).to.deep.equal([]);
   });
 
   for (const [what, method, path, extra] of malformed) {
     it(`rejects ${what} with 400`, async () => {
-      const reply = await ask(node.port, method, path, extra);
+      const reply = await sendRequest(node.port, method, path, extra);
       expect(problemOf(reply)).to.include({ code: "BAD_REQUEST", status: 400, outcome: "not-applied" });
       expect(reply.status).to.equal(400);
-      expect(node.asked).to.deep.equal([]);
+      expect(node.sentToRaft).to.deep.equal([]);
     });
   }
 
   it("accepts a timeout of a minute, and of a millisecond", async () => {
     for (const timeout of ["60s", "1m", "60000ms"]) {
-      const reply = await ask(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": timeout }, body: "v" });
+      const reply = await sendRequest(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": timeout }, body: "v" });
       expect([timeout, reply.status]).to.deep.equal([timeout, 204]);
     }
     node.leaderId = null;
     node.tellLeadership();
-    const reply = await ask(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": "1ms" }, body: "v" });
+    const reply = await sendRequest(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": "1ms" }, body: "v" });
     expect(problemOf(reply)).to.include({ code: "NO_LEADER", outcome: "not-applied" });
   });
 
   it("responds to unknown paths with 404 and normalises none", async () => {
     for (const path of ["/", "/keys/", "//key/a", "/./status", "/status/", "/key2/a", "/../status"]) {
-      expect([path, problemOf(await ask(node.port, "GET", path)).code]).to.deep.equal([path, "ROUTE_NOT_FOUND"]);
+      expect([path, problemOf(await sendRequest(node.port, "GET", path)).code]).to.deep.equal([
+        path,
+        "ROUTE_NOT_FOUND",
+      ]);
     }
   });
 
@@ -118,7 +121,7 @@ describeEachWay("http: errors", () => {
       ["GET", "/join", "POST"],
     ] as const;
     for (const [method, path, allow] of cases) {
-      const reply = await ask(node.port, method, path);
+      const reply = await sendRequest(node.port, method, path);
       expect(problemOf(reply).code).to.equal("METHOD_NOT_ALLOWED");
       expect(reply.headers.allow).to.equal(allow);
     }
@@ -126,43 +129,47 @@ describeEachWay("http: errors", () => {
 
   it("rejects a value that is too large, announced or not", async () => {
     const value = Buffer.alloc(1024 * 1024 + 1);
-    const announced = await ask(node.port, "PUT", "/key/a", { body: value });
+    const announced = await sendRequest(node.port, "PUT", "/key/a", { body: value });
     expect(problemOf(announced)).to.include({ code: "VALUE_TOO_LARGE", status: 413 });
-    const chunked = await ask(node.port, "PUT", "/key/a", {
+    const chunked = await sendRequest(node.port, "PUT", "/key/a", {
       headers: { "transfer-encoding": "chunked" },
       body: value,
     });
     expect(problemOf(chunked).code).to.equal("VALUE_TOO_LARGE");
-    expect((await ask(node.port, "PUT", "/key/a", { body: value.subarray(1) })).status).to.equal(204);
+    expect((await sendRequest(node.port, "PUT", "/key/a", { body: value.subarray(1) })).status).to.equal(204);
   });
 
   it("serves only loopback names and allowed hosts", async () => {
     for (const host of ["localhost:1", "127.3.2.1", "[::1]:99", "balsa.test:80", "LOCALHOST"]) {
-      expect((await ask(node.port, "GET", "/livez", { headers: { host } })).status).to.equal(200);
+      expect((await sendRequest(node.port, "GET", "/livez", { headers: { host } })).status).to.equal(200);
     }
     for (const host of ["evil.example", "127.0.0.1.evil.example", "localhost.evil:80"]) {
-      expect(problemOf(await ask(node.port, "GET", "/livez", { headers: { host } })).code).to.equal("WRONG_HOST");
+      expect(problemOf(await sendRequest(node.port, "GET", "/livez", { headers: { host } })).code).to.equal(
+        "WRONG_HOST",
+      );
     }
-    expect((await ask(node.port, "GET", "/livez", { headers: { host: "a b" } })).status).to.equal(400);
+    expect((await sendRequest(node.port, "GET", "/livez", { headers: { host: "a b" } })).status).to.equal(400);
   });
 
   it("keeps other sites' pages out unless their origin is named", async () => {
     for (const origin of ["https://evil.example", "null"]) {
-      expect(problemOf(await ask(node.port, "GET", "/status", { headers: { origin } })).code).to.equal("FORBIDDEN");
+      expect(problemOf(await sendRequest(node.port, "GET", "/status", { headers: { origin } })).code).to.equal(
+        "FORBIDDEN",
+      );
     }
     expect(
-      problemOf(await ask(node.port, "GET", "/status", { headers: { "sec-fetch-site": "cross-site" } })).code,
+      problemOf(await sendRequest(node.port, "GET", "/status", { headers: { "sec-fetch-site": "cross-site" } })).code,
     ).to.equal("FORBIDDEN");
     const own = { origin: `http://127.0.0.1:${node.port}` };
-    expect((await ask(node.port, "GET", "/status", { headers: own })).headers["access-control-allow-origin"]).to.equal(
-      undefined,
-    );
+    expect(
+      (await sendRequest(node.port, "GET", "/status", { headers: own })).headers["access-control-allow-origin"],
+    ).to.equal(undefined);
     const named = { origin: "https://app.example" };
-    const reply = await ask(node.port, "GET", "/key/none", { headers: named });
+    const reply = await sendRequest(node.port, "GET", "/key/none", { headers: named });
     expect(reply.status).to.equal(404);
     expect(reply.headers["access-control-allow-origin"]).to.equal("https://app.example");
     expect(reply.headers["access-control-expose-headers"]).to.include("ETag");
-    const preflight = await ask(node.port, "OPTIONS", "/key/a", {
+    const preflight = await sendRequest(node.port, "OPTIONS", "/key/a", {
       headers: { ...named, "access-control-request-method": "PUT" },
     });
     expect(preflight.status).to.equal(204);
@@ -177,7 +184,7 @@ describeEachWay("http: errors", () => {
       ["GET", "/key/a"],
       ["PUT", "/key/a?redirect"],
     ] as const) {
-      const reply = await ask(node.port, method, path, { headers: soon });
+      const reply = await sendRequest(node.port, method, path, { headers: soon });
       expect(problemOf(reply)).to.include({ code: "NO_LEADER", status: 503, outcome: "not-applied" });
     }
   });
@@ -188,7 +195,7 @@ describeEachWay("http: errors", () => {
       node.toIngress({ kind: "proposalAccepted", proposalId: message.proposalId, term: 1 });
       return true;
     };
-    const reply = await ask(node.port, "PUT", "/key/a", { headers: soon, body: "v" });
+    const reply = await sendRequest(node.port, "PUT", "/key/a", { headers: soon, body: "v" });
     expect(problemOf(reply)).to.include({ code: "TIMEOUT", status: 504, outcome: "unknown" });
   });
 
@@ -198,24 +205,24 @@ describeEachWay("http: errors", () => {
       node.toIngressFromStore({ kind: "generationReady", generation: 2, path: "/memory", overtakenTerm: 1 });
       return true;
     };
-    const reply = await ask(node.port, "PUT", "/key/a", { body: "v" });
+    const reply = await sendRequest(node.port, "PUT", "/key/a", { body: "v" });
     expect(problemOf(reply)).to.include({ code: "LEADERSHIP_LOST", status: 503, outcome: "unknown" });
   });
 
   it("reports OVERLOADED, not-applied, with Retry-After, when the leader is at its limit", async () => {
     node.onMessage = (message) => {
       if (message.kind !== "propose") return false;
-      node.toIngress({ kind: "proposalRefused", proposalId: message.proposalId, reason: "overloaded" });
+      node.toIngress({ kind: "proposalRejected", proposalId: message.proposalId, reason: "overloaded" });
       return true;
     };
-    const reply = await ask(node.port, "PUT", "/key/a", { body: "v" });
+    const reply = await sendRequest(node.port, "PUT", "/key/a", { body: "v" });
     expect(problemOf(reply)).to.include({ code: "OVERLOADED", status: 503, outcome: "not-applied" });
     expect(reply.headers["retry-after"]).to.equal("1");
   });
 
   it("never serves a corrupt record, and stops the node", async () => {
     node.view.broken = new StorageError("a record does not verify");
-    const reply = await ask(node.port, "GET", "/key/a?level=stale");
+    const reply = await sendRequest(node.port, "GET", "/key/a?level=stale");
     expect(problemOf(reply)).to.include({ code: "INTERNAL", status: 500, outcome: "unknown" });
     expect(node.failures).to.deep.equal([node.view.broken]);
   });

@@ -5,14 +5,14 @@ import { afterEach, beforeEach, it } from "mocha";
 import type { Propose } from "../../../../src/actors/protocol/ingress-raft.ts";
 import { SlowRequests } from "../../../../src/server/http/exchange/slow-requests.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
-import { ask, RawConnection } from "../../../support/server/client.ts";
+import { RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 
 const slowMs = 40;
 
-describeEachWay("http: slow requests", () => {
+describeEachMode("http: slow requests", () => {
   const useFakeClock = fakeClocks({ withNow: true });
   let node: FakeNode;
 
@@ -26,13 +26,13 @@ describeEachWay("http: slow requests", () => {
       if (message.kind === "propose") held = message;
       return message.kind === "propose";
     };
-    const slow = ask(node.port, "PUT", "/key/a", { body: "1" });
+    const slow = sendRequest(node.port, "PUT", "/key/a", { body: "1" });
     await untilTrue("a request held", () => held !== undefined);
     clock.tick(slowMs);
     if (held === undefined) throw new Error("nothing was proposed");
     node.toIngress({ kind: "proposalAccepted", proposalId: held.proposalId, term: node.term });
     // Raft's messages are processed in order, so the acceptance has arrived when this read completes.
-    await ask(node.port, "GET", "/key/b");
+    await sendRequest(node.port, "GET", "/key/b");
     clock.tick(2 * slowMs);
     node.applyNow(held);
     expect((await slow).status).to.equal(204);
@@ -49,8 +49,8 @@ describeEachWay("http: slow requests", () => {
     node = await FakeNode.start({ slowRequestMs: slowMs }, (fresh) => {
       fresh.leaderId = null;
     });
-    const refused = await ask(node.port, "GET", "/key/a", { headers: { "balsa-timeout": `${2 * slowMs}ms` } });
-    expect(refused.status).to.equal(503);
+    const rejected = await sendRequest(node.port, "GET", "/key/a", { headers: { "balsa-timeout": `${2 * slowMs}ms` } });
+    expect(rejected.status).to.equal(503);
     expect(node.logged[0]?.message).to.match(/^GET \/key\/a was answered 503/);
     expect(node.logged[0]?.fields).to.include.keys("receiveMs", "queueMs");
     expect(node.logged[0]?.fields).not.to.include.keys("raftMs");
@@ -64,7 +64,7 @@ describeEachWay("http: slow requests", () => {
     const client = new RawConnection(node.port);
     client.socket.write("PUT /key/b HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n1");
     await until("the write waits", async () => {
-      const { body } = await ask(node.port, "GET", "/metrics");
+      const { body } = await sendRequest(node.port, "GET", "/metrics");
       return /^balsa_pending_requests 1$/m.exec(body.toString()) ?? undefined;
     });
     clock.tick(3 * slowMs);
@@ -78,12 +78,12 @@ describeEachWay("http: slow requests", () => {
     node = await FakeNode.start({ slowRequestMs: 0 }, (fresh) => {
       fresh.leaderId = null;
     });
-    await ask(node.port, "GET", "/key/a", { headers: { "balsa-timeout": `${2 * slowMs}ms` } });
+    await sendRequest(node.port, "GET", "/key/a", { headers: { "balsa-timeout": `${2 * slowMs}ms` } });
     expect(node.logged).to.deep.equal([]);
   });
 });
 
-describeEachWay("http: very many slow requests", () => {
+describeEachMode("http: very many slow requests", () => {
   let lines: string[];
   let slow: SlowRequests;
 
@@ -104,7 +104,7 @@ describeEachWay("http: very many slow requests", () => {
         ticket: undefined,
         milestones: null,
       };
-      slow.onAnswered(exchange, 200, nowMs);
+      slow.onResponded(exchange, 200, nowMs);
     }
   }
 

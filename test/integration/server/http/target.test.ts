@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { takeAbsoluteForm } from "../../../../src/server/http/connection/target.ts";
-import { type Ask, ask, problemOf, type Reply } from "../../../support/server/client.ts";
+import { normalizeAbsoluteForm } from "../../../../src/server/http/connection/target.ts";
+import { problemOf, type Reply, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
-describeEachWay("http: a request target in absolute form", ({ isSecure }) => {
+describeEachMode("http: a request target in absolute form", ({ isSecure }) => {
   it("is reduced to its path and query, with its authority as the Host", () => {
     const forms: readonly (readonly [target: string, url: string, host: string])[] = [
       ["http://127.0.0.1:8091/key/a", "/key/a", "127.0.0.1:8091"],
@@ -21,7 +21,7 @@ describeEachWay("http: a request target in absolute form", ({ isSecure }) => {
     ];
     for (const [target, url, host] of forms) {
       const request = { url: target, headers: { host: "sent" }, httpVersionMinor: 1 };
-      takeAbsoluteForm(request);
+      normalizeAbsoluteForm(request);
       expect([request.url, request.headers.host]).to.deep.equal([url, host]);
     }
   });
@@ -38,15 +38,15 @@ describeEachWay("http: a request target in absolute form", ({ isSecure }) => {
       expect(node.failures).to.deep.equal([]);
     });
 
-    function askAs(method: string, path: string, asked: Ask = {}): Promise<Reply> {
-      return ask(node.port, method, `http://127.0.0.1:${node.port}${path}`, asked);
+    function askAs(method: string, path: string, asked: SendOptions = {}): Promise<Reply> {
+      return sendRequest(node.port, method, `http://127.0.0.1:${node.port}${path}`, asked);
     }
 
     it("reads and writes as its path does, and is the same request under an Idempotency-Key", async () => {
       const headers = { "idempotency-key": "k1" };
       const first = await askAs("PUT", "/key/a", { headers, body: "1" });
       expect([first.status, first.headers.etag]).to.deep.equal([204, '"1"']);
-      const again = await ask(node.port, "PUT", "/key/a", { headers, body: "1" });
+      const again = await sendRequest(node.port, "PUT", "/key/a", { headers, body: "1" });
       expect([again.status, again.headers.etag]).to.deep.equal([204, '"1"']);
       expect((await askAs("GET", "/key/a")).body.toString()).to.equal("1");
     });
@@ -61,9 +61,9 @@ describeEachWay("http: a request target in absolute form", ({ isSecure }) => {
 
     it("is validated by its authority, whatever the Host header says", async () => {
       const headers = { host: "localhost" };
-      const foreign = await ask(node.port, "GET", "http://evil.example/key/a", { headers });
+      const foreign = await sendRequest(node.port, "GET", "http://evil.example/key/a", { headers });
       expect(problemOf(foreign).code).to.equal("WRONG_HOST");
-      const own = await ask(node.port, "GET", "http://localhost/livez", { headers: { host: "evil.example" } });
+      const own = await sendRequest(node.port, "GET", "http://localhost/livez", { headers: { host: "evil.example" } });
       expect(own.status).to.equal(200);
     });
 

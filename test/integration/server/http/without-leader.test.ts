@@ -1,25 +1,25 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { type Ask, ask, problemOf } from "../../../support/server/client.ts";
+import { problemOf, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 
-const txn: Ask = { body: '{"then":[{"get":{"key":"a"}}]}' };
-const stream: Ask = { headers: { accept: "application/x-ndjson" } };
+const txn: SendOptions = { body: '{"then":[{"get":{"key":"a"}}]}' };
+const stream: SendOptions = { headers: { accept: "application/x-ndjson" } };
 
-describeEachWay("http: a node that knows no leader", () => {
+describeEachMode("http: a node that knows no leader", () => {
   let node: FakeNode;
   let lease = "";
 
   beforeEach(async () => {
     node = await FakeNode.start();
-    await ask(node.port, "PUT", "/key/a", { body: "1" });
-    const put = await ask(node.port, "PUT", "/key/a?ttl=1h", { body: "2" });
+    await sendRequest(node.port, "PUT", "/key/a", { body: "1" });
+    const put = await sendRequest(node.port, "PUT", "/key/a?ttl=1h", { body: "2" });
     lease = String(put.headers["balsa-lease"]);
-    node.hearLeader(50);
+    node.markFresh(50);
     node.leaderId = null;
     node.tellLeadership();
-    node.asked.length = 0;
+    node.sentToRaft.length = 0;
   });
 
   afterEach(async () => {
@@ -29,7 +29,7 @@ describeEachWay("http: a node that knows no leader", () => {
   });
 
   it("serves every stale read locally, with its age", async () => {
-    const reads: readonly (readonly [method: string, target: string, shows: string, ask?: Ask])[] = [
+    const reads: readonly (readonly [method: string, target: string, shows: string, ask?: SendOptions])[] = [
       ["GET", "/key/a?level=stale", "2"],
       ["GET", "/key/a?level=stale&max-age=1m", "2"],
       ["GET", "/key/a?level=stale&revision=1", "1"],
@@ -42,17 +42,17 @@ describeEachWay("http: a node that knows no leader", () => {
       ["GET", "/lease?level=stale", '"keys":["a"]'],
     ];
     for (const [method, target, shows, extra] of reads) {
-      const reply = await ask(node.port, method, target, extra);
+      const reply = await sendRequest(node.port, method, target, extra);
       expect([method, target, reply.status]).to.deep.equal([method, target, 200]);
       expect(reply.body.toString()).to.include(shows);
       expect(Number(reply.headers["balsa-age-ms"]), target).to.be.within(50, 10_000);
     }
-    expect(node.asked).to.deep.equal([]);
+    expect(node.sentToRaft).to.deep.equal([]);
   });
 
   it("rejects every other read at its timeout", async () => {
     const headers = { "balsa-timeout": "30ms" };
-    const reads: readonly (readonly [method: string, target: string, ask?: Ask])[] = [
+    const reads: readonly (readonly [method: string, target: string, ask?: SendOptions])[] = [
       ["GET", "/key/a?revision=1"],
       ["GET", "/keys?level=lease"],
       ["GET", "/keys", stream],
@@ -61,7 +61,10 @@ describeEachWay("http: a node that knows no leader", () => {
       ["GET", "/watch?key=a"],
     ];
     for (const [method, target, extra = {}] of reads) {
-      const reply = await ask(node.port, method, target, { ...extra, headers: { ...extra.headers, ...headers } });
+      const reply = await sendRequest(node.port, method, target, {
+        ...extra,
+        headers: { ...extra.headers, ...headers },
+      });
       const { code, status } = problemOf(reply);
       expect([method, target, code, status]).to.deep.equal([method, target, "NO_LEADER", 503]);
     }

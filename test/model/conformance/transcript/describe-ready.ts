@@ -7,7 +7,7 @@ import type { Message } from "../../../../src/raft/message.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
 import { numberOf } from "../ids.ts";
 import { describeEntries, describeEntry, describeHardState, describeMessage, describeSnapshot } from "./describe.ts";
-import type { OwnAnswer, Ready, TranscriptNode } from "./transcript-node.ts";
+import type { OwnResponse, Ready, TranscriptNode } from "./transcript-node.ts";
 
 /** `messages` are already formatted, and include those for the node's threads. */
 export function describeReady(ready: Ready, messages: readonly string[]): string[] {
@@ -21,14 +21,14 @@ export function describeReady(ready: Ready, messages: readonly string[]): string
   return lines.length === 0 ? ["<empty Ready>"] : [`Ready MustSync=${ready.mustSync}:`, ...lines];
 }
 
-export function describeAnswer(answer: Message | OwnAnswer): string {
-  return answer.kind === "own" ? answer.text : describeMessage(answer);
+export function describeResponse(response: Message | OwnResponse): string {
+  return response.kind === "own" ? response.text : describeMessage(response);
 }
 
 /** The data to write, without the responses that wait for it; null if there is nothing to do. */
 export function describeStorageAppend(node: TranscriptNode, ready: Ready): string | null {
-  const { entries, hardState, snapshot, answers } = ready;
-  if (entries.length === 0 && hardState === null && snapshot === null && answers.length === 0) return null;
+  const { entries, hardState, snapshot, responses } = ready;
+  if (entries.length === 0 && hardState === null && snapshot === null && responses.length === 0) return null;
   const parts = [`${numberOf(node.id)}->AppendThread MsgStorageAppend Term:${hardState?.currentTerm ?? 0} Log:0/0`];
   if (hardState !== null && hardState.commitIndex > 0) parts.push(`Commit:${hardState.commitIndex}`);
   if (hardState !== null && hardState.votedFor !== null) parts.push(`Vote:${numberOf(hardState.votedFor)}`);

@@ -19,7 +19,7 @@ import { textOf } from "../../../support/core-node.ts";
 import { numberOf, numbersOf, tokensOf } from "../ids.ts";
 
 /** Changes that were proposed in the older of etcd's two formats. Balsa has only one. */
-export const olderForm: WeakSet<ConfigurationChange> = new WeakSet<ConfigurationChange>();
+export const legacyChanges: WeakSet<ConfigurationChange> = new WeakSet<ConfigurationChange>();
 
 const roleNames: Record<Role, string> = {
   follower: "StateFollower",
@@ -77,7 +77,7 @@ export function describeProgress(progress: Progress, { learners }: Configuration
 }
 
 /** The fields of a message that the transcripts print. */
-interface Shown {
+interface PrintedMessage {
   readonly name: string;
   readonly term: number;
   /** `term/index`; 0/0 where it has no meaning. */
@@ -86,12 +86,12 @@ interface Shown {
 }
 
 export function describeMessage(message: Message): string {
-  const { name, term, log = "0/0", rest = "" } = shown(message);
+  const { name, term, log = "0/0", rest = "" } = printedFieldsOf(message);
   return `${numberOf(message.from)}->${numberOf(message.to)} ${name} Term:${term} Log:${log}${rest}`;
 }
 
 /** Whether the message responds to a write, so that it is sent only once the write is durable. */
-export function isAnswerToWrite({ kind }: Message): boolean {
+export function isResponseToWrite({ kind }: Message): boolean {
   return ["appendEntriesMatched", "appendEntriesRejected", "requestVoteResponse", "preVoteResponse"].includes(kind);
 }
 
@@ -102,7 +102,7 @@ export function describeEntries(entries: readonly Entry[]): string {
   return ` Entries:[\n${entries.map((entry) => `  ${describeEntry(entry)}\n`).join("")}]`;
 }
 
-function shown(message: Message): Shown {
+function printedFieldsOf(message: Message): PrintedMessage {
   const { term } = message;
   switch (message.kind) {
     case "appendEntriesRequest": {
@@ -136,14 +136,14 @@ function shown(message: Message): Shown {
       return { name: "MsgProp", term: 0, rest: ` Entries:[${proposed(message.proposal)}]` };
     case "transferRequest":
       return { name: "MsgTransferLeader", term: 0 };
-    case "forwardedProposalRefused":
+    case "forwardedProposalRejected":
     case "leaseReadRequest":
     case "readIndexRequest":
     case "readIndexResponse":
     case "removalNotice":
-    case "witnessNotice":
-    case "witnessRequest":
-    case "witnessResponse":
+    case "peerRecordsNotice":
+    case "rollbackCheckRequest":
+    case "rollbackCheckResponse":
       return { name: message.kind, term };
   }
 }
@@ -154,7 +154,7 @@ function proposed(proposal: Proposal): string {
 }
 
 function describeChange(change: ConfigurationChange): string {
-  const name = olderForm.has(change) ? "EntryConfChange" : "EntryConfChangeV2";
+  const name = legacyChanges.has(change) ? "EntryConfChange" : "EntryConfChangeV2";
   return `${name} ${tokensOf(change.steps)}`.trimEnd();
 }
 

@@ -24,5 +24,5 @@ export const divergences = {
 /** Recorded, not thrown: the rest of the transcript can still be compared. */
 export const sentBeforeWrite = "a message leaves when its term is durable; in the transcript it leaves before";
 
-export const refusedChange =
+export const rejectedChange =
   "a refused change is reported to who asked; in the transcript an empty entry stands in its place";

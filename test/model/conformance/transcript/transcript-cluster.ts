@@ -9,21 +9,21 @@ import { lastEntryId } from "../../../../src/raft/log/log.ts";
 import { memberIds } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
 import { numberOf } from "../ids.ts";
-import { describeMessage, isAnswerToWrite } from "./describe.ts";
+import { describeMessage, isResponseToWrite } from "./describe.ts";
 import {
-  describeAnswer,
   describeApplied,
   describeReady,
+  describeResponse,
   describeStorageAppend,
   describeStorageApply,
   indented,
   withResponses,
 } from "./describe-ready.ts";
 import { sentBeforeWrite } from "./divergence.ts";
-import type { OwnAnswer, Ready, TranscriptNode } from "./transcript-node.ts";
+import type { OwnResponse, Ready, TranscriptNode } from "./transcript-node.ts";
 
 /** A message in flight to a node. */
-interface Parcel {
+interface Envelope {
   readonly to: number;
   readonly text: string;
   /** Messages from a node's own threads are never dropped. */
@@ -36,7 +36,7 @@ interface Parcel {
 /** A task that a thread runs on command, and the messages that it sends afterwards. */
 interface Work {
   readonly text: string;
-  readonly parcels: readonly Parcel[];
+  readonly envelopes: readonly Envelope[];
   /** What it writes to the log on disk. */
   readonly write?: Ready;
 }
@@ -54,7 +54,7 @@ export class TranscriptCluster {
   readonly applyThread: Thread = { name: "apply", queues: new Map<TranscriptNode, Work[]>() };
   /** The divergences that did not stop the run. */
   readonly notes: Set<string> = new Set<string>();
-  #network: Parcel[] = [];
+  #network: Envelope[] = [];
 
   /** By its number, from 1. */
   node(number: number): TranscriptNode {
@@ -65,7 +65,7 @@ export class TranscriptCluster {
   processReady(node: TranscriptNode): string[] {
     const ready = node.takeReady();
     if (node.isAsync) return this.#processAsync(node, ready);
-    const answers = ready.answers.filter((answer) => answer.kind !== "own");
+    const answers = ready.responses.filter((answer) => answer.kind !== "own");
     const messages = [...ready.messages, ...answers];
     for (const message of messages) {
       if (!node.isReleased(message)) throw new Error(`${describeMessage(message)} is held though all is durable`);
@@ -76,22 +76,24 @@ export class TranscriptCluster {
   }
 
   send(message: Message): void {
-    this.#network.push(parcelOf(message));
+    this.#network.push(envelopeOf(message));
   }
 
   /** Delivers or drops all messages in flight to the node. `name` selects one kind of message. */
   deliver(number: number, { drop, name }: { readonly drop: boolean; readonly name?: string | undefined }): string[] {
-    const isMeant = (parcel: Parcel): boolean =>
-      parcel.to === number && !(drop && parcel.isLocal) && (name === undefined || parcel.text.split(" ")[1] === name);
-    const parcels = this.#network.filter(isMeant);
-    this.#network = this.#network.filter((parcel) => !isMeant(parcel));
+    const isMeant = (envelope: Envelope): boolean =>
+      envelope.to === number &&
+      !(drop && envelope.isLocal) &&
+      (name === undefined || envelope.text.split(" ")[1] === name);
+    const envelopes = this.#network.filter(isMeant);
+    this.#network = this.#network.filter((envelope) => !isMeant(envelope));
     const lines: string[] = [];
-    for (const parcel of parcels) {
-      lines.push(drop ? `dropped: ${parcel.text}` : parcel.text);
+    for (const envelope of envelopes) {
+      lines.push(drop ? `dropped: ${envelope.text}` : envelope.text);
       if (drop) continue;
       const node = this.node(number);
-      const complaint = parcel.complaint(node);
-      parcel.deliver(node);
+      const complaint = envelope.complaint(node);
+      envelope.deliver(node);
       if (complaint !== null) lines.push(complaint);
     }
     return lines;
@@ -102,8 +104,8 @@ export class TranscriptCluster {
     const work = thread.queues.get(node)?.shift();
     if (work === undefined) return [`no ${thread.name} work to perform`];
     if (work.write !== undefined) node.store(work.write);
-    this.#network.push(...work.parcels);
-    return ["Processing:", work.text, "Responses:", ...work.parcels.map(({ text }) => text)];
+    this.#network.push(...work.envelopes);
+    return ["Processing:", work.text, "Responses:", ...work.envelopes.map(({ text }) => text)];
   }
 
   /** Runs the nodes, all work, and all messages between them, until nothing is left to do. */
@@ -146,12 +148,12 @@ export class TranscriptCluster {
     }
     const append = describeStorageAppend(node, ready);
     if (append !== null) {
-      const parcels = this.#afterAppend(node, ready);
-      this.#queue(this.appendThread, node, { text: append, parcels, write: ready });
+      const envelopes = this.#afterAppend(node, ready);
+      this.#queue(this.appendThread, node, { text: append, envelopes, write: ready });
       lines.push(
         withResponses(
           append,
-          parcels.map(({ text }) => text),
+          envelopes.map(({ text }) => text),
         ),
       );
     }
@@ -161,7 +163,7 @@ export class TranscriptCluster {
       const applied = describeApplied(node, committed);
       this.#queue(this.applyThread, node, {
         text,
-        parcels: [localParcel(node, applied, () => node.apply(committed))],
+        envelopes: [localEnvelope(node, applied, () => node.apply(committed))],
       });
       lines.push(withResponses(text, [applied]));
     }
@@ -169,22 +171,22 @@ export class TranscriptCluster {
   }
 
   /** The first of these messages that is addressed to the node itself tells it that its write is durable. */
-  #afterAppend(node: TranscriptNode, ready: Ready): Parcel[] {
+  #afterAppend(node: TranscriptNode, ready: Ready): Envelope[] {
     const acknowledge = (): void => {
       for (const append of ready.appends.splice(0)) node.acknowledge(append);
     };
-    const parcels = ready.answers.map((answer: Message | OwnAnswer) =>
-      answer.kind === "own" ? localParcel(node, describeAnswer(answer), acknowledge) : parcelOf(answer),
+    const envelopes = ready.responses.map((answer: Message | OwnResponse) =>
+      answer.kind === "own" ? localEnvelope(node, describeResponse(answer), acknowledge) : envelopeOf(answer),
     );
     const { log, currentTerm } = node.state;
     if (log.persistedIndex < log.lastIndex) {
       const { term, index } = lastEntryId(log);
       const text = `AppendThread->${numberOf(node.id)} MsgStorageAppendResp Term:${currentTerm} Log:${term}/${index}`;
-      parcels.push(localParcel(node, text, acknowledge));
+      envelopes.push(localEnvelope(node, text, acknowledge));
     }
     // The transcripts never tell a node that its vote is written; Balsa's core is told at once.
-    if (!parcels.some(({ isLocal }) => isLocal)) acknowledge();
-    return parcels;
+    if (!envelopes.some(({ isLocal }) => isLocal)) acknowledge();
+    return envelopes;
   }
 
   #queue(thread: Thread, node: TranscriptNode, work: Work): void {
@@ -194,8 +196,8 @@ export class TranscriptCluster {
   }
 }
 
-function parcelOf(message: Message): Parcel {
-  const isResponse = isAnswerToWrite(message) || message.kind === "heartbeatResponse";
+function envelopeOf(message: Message): Envelope {
+  const isResponse = isResponseToWrite(message) || message.kind === "heartbeatResponse";
   return {
     to: numberOf(message.to),
     text: describeMessage(message),
@@ -206,6 +208,6 @@ function parcelOf(message: Message): Parcel {
   };
 }
 
-function localParcel(node: TranscriptNode, text: string, deliver: () => void): Parcel {
+function localEnvelope(node: TranscriptNode, text: string, deliver: () => void): Envelope {
   return { to: numberOf(node.id), text, isLocal: true, deliver, complaint: () => null };
 }

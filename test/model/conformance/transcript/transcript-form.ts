@@ -4,13 +4,13 @@
  */
 
 import { type Directive, parseDatadriven } from "../datadriven.ts";
-import { type CaseFile, type CaseResult, type Form, passed } from "../form.ts";
+import { type CaseFile, type CaseFormat, type CaseResult, passed } from "../form.ts";
 import { Divergence } from "./divergence.ts";
 import { TranscriptRun } from "./transcript-run.ts";
 
 const logLine = /^\s*(?:DEBUG|INFO|WARN|ERROR|FATAL|NONE) /;
 
-export const transcriptForm: Form = {
+export const transcriptFormat: CaseFormat = {
   name: "interaction transcripts",
   recognise: ({ text }) => directivesOf(text).length > 0,
   run: (file) => [runTranscript(file)],

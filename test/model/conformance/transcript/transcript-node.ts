@@ -14,7 +14,7 @@ import type { RaftState } from "../../../../src/raft/state.ts";
 import { step } from "../../../../src/raft/step.ts";
 import type { Configuration, Entry, LogIndex, NodeId, SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { noSnapshot } from "../../../support/core-node.ts";
-import { describeHardState, describeRole, type HardStateView, isAnswerToWrite } from "./describe.ts";
+import { describeHardState, describeRole, type HardStateView, isResponseToWrite } from "./describe.ts";
 import { divergences } from "./divergence.ts";
 
 /** The contents of one Ready. */
@@ -28,13 +28,13 @@ export interface Ready {
   /** In the order in which the core made them. */
   readonly messages: readonly Message[];
   /** Responses that wait for the write. At a leader or candidate they include its own, as text. */
-  readonly answers: readonly (Message | OwnAnswer)[];
+  readonly responses: readonly (Message | OwnResponse)[];
   /** To be acknowledged in this order. */
   readonly appends: Append[];
 }
 
 /** The message that a transcript's node sends itself when its write is durable. Balsa needs no such message. */
-export interface OwnAnswer {
+export interface OwnResponse {
   readonly kind: "own";
   readonly text: string;
 }
@@ -50,7 +50,7 @@ export class TranscriptNode {
   #entries: Entry[] = [];
   #committed: Entry[] = [];
   #messages: Message[] = [];
-  #answers: (Message | OwnAnswer)[] = [];
+  #answers: (Message | OwnResponse)[] = [];
   #appends: Append[] = [];
   #installing: SnapshotMetadata | null = null;
   readonly #seen = new WeakSet<Message>();
@@ -108,7 +108,7 @@ export class TranscriptNode {
       entries: this.#entries,
       snapshot: this.#installing,
       messages: this.#messages,
-      answers: this.#answers,
+      responses: this.#answers,
       appends: this.#appends,
     };
     this.#shownRole = role;
@@ -123,8 +123,8 @@ export class TranscriptNode {
     }
     this.store(taken);
     for (const append of taken.appends) this.acknowledge(append);
-    const answers = [...taken.answers, ...this.#install()];
-    return { ...taken, answers, committed: this.#takeCommitted(hardState.commitIndex) };
+    const responses = [...taken.responses, ...this.#install()];
+    return { ...taken, responses, committed: this.#takeCommitted(hardState.commitIndex) };
   }
 
   /** The log on disk. With asynchronous writes it lags behind the core's log. */
@@ -175,7 +175,7 @@ export class TranscriptNode {
     }
   }
 
-  #install(): (Message | OwnAnswer)[] {
+  #install(): (Message | OwnResponse)[] {
     const snapshot = this.#installing;
     if (snapshot === null) return [];
     this.#installing = null;
@@ -199,17 +199,17 @@ export class TranscriptNode {
     this.#takeNew([...effects.messages, ...held, ...sent]);
     if (append !== null) this.#answerItself(append);
     if (this.state.leavingIndex > 0) throw divergences.leaving();
-    return effects.proposalsRefused[0]?.reason ?? null;
+    return effects.proposalsRejected[0]?.reason ?? null;
   }
 
   #takeNew(messages: readonly Message[]): void {
     for (const message of messages) {
       // The notice carries the leader's history, for which etcd has no message. It changes nothing in a healthy
       // cluster.
-      if (message.kind === "witnessNotice") continue;
+      if (message.kind === "peerRecordsNotice") continue;
       if (this.#seen.has(message)) continue;
       this.#seen.add(message);
-      if (isAnswerToWrite(message)) this.#answers.push(message);
+      if (isResponseToWrite(message)) this.#answers.push(message);
       else this.#messages.push(message);
     }
   }

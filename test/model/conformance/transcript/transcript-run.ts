@@ -11,9 +11,9 @@ import { type ConfigurationChange, emptyConfiguration } from "../../../../src/ra
 import { bytesOfText, configurationOf, optionsOf } from "../../../support/core-node.ts";
 import { type Directive, valueOf, valuesOf } from "../datadriven.ts";
 import { idOf, numberOf, stepsOf } from "../ids.ts";
-import { describeEntry, describeMessage, describeProgress, describeRole, olderForm } from "./describe.ts";
+import { describeEntry, describeMessage, describeProgress, describeRole, legacyChanges } from "./describe.ts";
 import { indented } from "./describe-ready.ts";
-import { divergences, refusedChange } from "./divergence.ts";
+import { divergences, rejectedChange } from "./divergence.ts";
 import { type Thread, TranscriptCluster } from "./transcript-cluster.ts";
 import { TranscriptNode } from "./transcript-node.ts";
 
@@ -70,7 +70,7 @@ export class TranscriptRun {
     propose: (directive) => this.#propose(directive),
     "propose-conf-change": (directive) => this.#proposeChange(directive),
     "raft-log": (directive) => this.#showLog(directive),
-    "raft-state": () => this.#cluster.nodes.map((node) => shownState(node)),
+    "raft-state": () => this.#cluster.nodes.map((node) => describeState(node)),
     "report-unreachable": (directive) => this.#reportUnreachable(directive),
     "send-snapshot": (directive) => this.#sendSnapshot(directive),
     "set-randomized-election-timeout": (directive) => this.#setTimeout(directive),
@@ -179,14 +179,14 @@ export class TranscriptRun {
     const wanted = valueOf(directive, "transition") ?? "auto";
     if (wanted !== "auto" && wanted !== "implicit" && wanted !== "explicit") throw new Error(`transition ${wanted}`);
     const change: ConfigurationChange = { steps, transition: transitions[wanted] };
-    if (valueOf(directive, "v1") === "true") olderForm.add(change);
+    if (valueOf(directive, "v1") === "true") legacyChanges.add(change);
     const proposal = { kind: "configuration", change } as const;
     const refusal = this.#node(directive).step({ kind: "propose", proposalId: 1, proposal });
     if (refusal === null) return [];
     if (refusal === "noLeader" || refusal === "transferring") return [dropped];
     if (refusal !== "configurationPending") throw divergences.refusal(refusal);
     // Propose the transcript's replacement entry explicitly, so that the rest can be compared.
-    this.#cluster.notes.add(refusedChange);
+    this.#cluster.notes.add(rejectedChange);
     const commands = [new Uint8Array()];
     this.#node(directive).step({ kind: "propose", proposalId: 1, proposal: { kind: "commands", commands } });
     return [];
@@ -254,7 +254,7 @@ export class TranscriptRun {
   }
 }
 
-function shownState({ id, state }: TranscriptNode): string {
+function describeState({ id, state }: TranscriptNode): string {
   const votes = isVoter(state.configuration, id) ? "Voter" : "Non-Voter";
   const role = describeRole(state.role);
   return `${numberOf(id)}: ${role} (${votes}) Term:${state.currentTerm} Lead:${numberOf(state.leaderId)}`;

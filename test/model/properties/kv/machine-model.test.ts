@@ -9,10 +9,10 @@ import type { MachineEntry } from "../../../../src/kv/machine/machine.ts";
 import { planTrim } from "../../../../src/kv/machine/trim.ts";
 import { resultFromWire, resultToWire } from "../../../../src/kv/result.ts";
 import { dueOfKey, keyOfAttachment, numberOfKey, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
-import { readSettings } from "../../../../src/kv/setting.ts";
+import { readMetadata } from "../../../../src/kv/setting.ts";
 import { decodeCommand, encodeCommand } from "../../../../src/storage/format/command.ts";
-import { cuts, entries, judgeNaively } from "../../../unit/kv/commands.ts";
-import { Model, words } from "../../../unit/kv/model.ts";
+import { authorizeNaively, batchSizes, entries } from "../../../unit/kv/commands.ts";
+import { latin1Of, Model } from "../../../unit/kv/model.ts";
 import { modelRecord, plain } from "../../../unit/kv/plain.ts";
 import { Rows } from "../../../unit/kv/support.ts";
 
@@ -22,7 +22,7 @@ interface Outcome {
   readonly revision: number;
 }
 
-function applyCut(rows: Rows, log: readonly MachineEntry[], sizes: readonly number[]): Outcome[] {
+function applyInBatches(rows: Rows, log: readonly MachineEntry[], sizes: readonly number[]): Outcome[] {
   const outcomes: Outcome[] = [];
   for (let at = 0, turn = 0; at < log.length; turn++) {
     const size = sizes[turn % sizes.length] ?? 1;
@@ -46,18 +46,18 @@ function replicatedRows(rows: Rows): unknown {
   const local: readonly (number | undefined)[] = [rowPrefixes.history, rowPrefixes.batch, rowPrefixes.meta];
   return [...rows.rows.entries()]
     .filter(([, { key }]) => !local.includes(key[0]))
-    .map(([name, { value }]) => [name, words(value)])
+    .map(([name, { value }]) => [name, latin1Of(value)])
     .sort(([one], [other]) => ((one ?? "") < (other ?? "") ? -1 : 1));
 }
 
 describe("the state machine against a naive model", () => {
   it("gives every command the model's result, and holds the same keys, leases and limits", () => {
     fc.assert(
-      fc.property(entries, cuts, (log, sizes) => {
+      fc.property(entries, batchSizes, (log, sizes) => {
         const rows = new Rows();
         const model = new Model();
-        model.judge = judgeNaively;
-        expect(applyCut(rows, log, sizes)).to.deep.equal(applyToModel(model, log));
+        model.authorize = authorizeNaively;
+        expect(applyInBatches(rows, log, sizes)).to.deep.equal(applyToModel(model, log));
         const { revision, compactedRevision, termStartTime, appliedIndex, leases } = rows.meta;
         expect({ revision, compactedRevision, appliedIndex }).to.deep.equal({
           revision: model.revision,
@@ -67,15 +67,15 @@ describe("the state machine against a naive model", () => {
         if (log.length > 0) expect(termStartTime).to.equal(model.termStartTime);
         const current = [...rows.scan({ from: Uint8Array.of(0x6b), to: Uint8Array.of(0x6c), order: "asc" })];
         expect(current.length).to.be.at.least(model.records.size);
-        for (const [key, record] of rows.currentByWords())
+        for (const [key, record] of rows.currentByLatin1())
           expect(modelRecord(record)).to.deep.equal(model.records.get(key) ?? null);
         expect(leases).to.equal(model.leases.size);
         expectLeases(rows, model);
-        const settings = readSettings(rows, crc32).map(({ space, name, value, index }) => {
-          return [`${space} ${words(name)}`, { value: words(value), index }] as const;
+        const settings = readMetadata(rows, crc32).map(({ space, name, value, index }) => {
+          return [`${space} ${latin1Of(name)}`, { value: latin1Of(value), index }] as const;
         });
-        expect(new Map(settings)).to.deep.equal(model.settings);
-        expect(rows.meta.sessionsEnd - rows.meta.sessionsFrom).to.equal(model.sessions.size);
+        expect(new Map(settings)).to.deep.equal(model.metadata);
+        expect(rows.meta.idempotencyEnd - rows.meta.idempotencyFrom).to.equal(model.sessions.size);
       }),
       { numRuns: 400 },
     );
@@ -83,18 +83,18 @@ describe("the state machine against a naive model", () => {
 
   it("has a history whose changes turn each state into the next", () => {
     fc.assert(
-      fc.property(entries, cuts, (log, sizes) => {
+      fc.property(entries, batchSizes, (log, sizes) => {
         const rows = new Rows();
         const model = new Model();
-        model.judge = judgeNaively;
-        applyCut(rows, log, sizes);
+        model.authorize = authorizeNaively;
+        applyInBatches(rows, log, sizes);
         applyToModel(model, log);
         const changes = rows
           .history()
           .flatMap((chunk) => chunk.changes)
           .map(({ revision, ordinal, key, after, before }) => {
             const [record, previous] = [modelRecord(after), modelRecord(before)];
-            return { revision, ordinal, key: words(key), record, previous };
+            return { revision, ordinal, key: latin1Of(key), record, previous };
           });
         expect(changes).to.deep.equal(model.changes);
       }),
@@ -114,7 +114,7 @@ function expectLeases(rows: Rows, model: Model): void {
       found.set(numberOfKey(key), { ttlMs, implicit, renewedTime, renewal, keys });
     }
     if (key[0] === rowPrefixes.due) due.push(dueOfKey(key));
-    if (key[0] === rowPrefixes.attachment) attached.push(`${numberOfKey(key)} ${words(keyOfAttachment(key))}`);
+    if (key[0] === rowPrefixes.attachment) attached.push(`${numberOfKey(key)} ${latin1Of(keyOfAttachment(key))}`);
   }
   const held = [...model.records].filter(([, { leaseId }]) => leaseId !== 0);
   expect(attached.sort()).to.deep.equal(held.map(([key, { leaseId }]) => `${leaseId} ${key}`).sort());
@@ -130,9 +130,9 @@ function expectLeases(rows: Rows, model: Model): void {
 describe("determinism", () => {
   it("gives the same rows, results and hash however the log is split into batches", () => {
     fc.assert(
-      fc.property(entries, cuts, (log, sizes) => {
+      fc.property(entries, batchSizes, (log, sizes) => {
         const [one, other] = [new Rows(), new Rows(machineLimits, 2)];
-        expect(applyCut(one, log, [1])).to.deep.equal(applyCut(other, log, sizes));
+        expect(applyInBatches(one, log, [1])).to.deep.equal(applyInBatches(other, log, sizes));
         expect(replicatedRows(one)).to.deep.equal(replicatedRows(other));
         const { batch, historyBytes, historyFrom, ...replicated } = one.meta;
         expect(other.meta).to.include(replicated);
@@ -144,9 +144,9 @@ describe("determinism", () => {
 
   it("does not depend on batch limits or on trimmed history", () => {
     fc.assert(
-      fc.property(entries, cuts, (log, sizes) => {
+      fc.property(entries, batchSizes, (log, sizes) => {
         const [one, other] = [new Rows(), new Rows()];
-        const outcomes = applyCut(one, log, sizes);
+        const outcomes = applyInBatches(one, log, sizes);
         const trimmed = log.flatMap((entry) => {
           const { trim } = planTrim(other.meta, other.historyRows(), crc32);
           return other.apply([entry], trim).results.map((each) => ({ ...each, result: plain(each.result) }));
@@ -166,7 +166,7 @@ describe("determinism", () => {
         const rows = new Rows();
         rows.apply(log);
         let sum = 0;
-        for (const [, record] of rows.currentByWords())
+        for (const [, record] of rows.currentByLatin1())
           if (record.kind === "value") sum = (sum + record.hash) % 2 ** 48;
         expect(rows.meta.stateHash).to.equal(sum);
       }),

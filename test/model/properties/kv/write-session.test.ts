@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import type { Operation, SessionPlace } from "../../../../src/kv/command.ts";
+import type { Operation, SessionPosition } from "../../../../src/kv/command.ts";
 import { type MachineLimits, machineLimits, sessionNumberMax, sessionNumbersMax } from "../../../../src/kv/limits.ts";
 import type { MachineEntry } from "../../../../src/kv/machine/machine.ts";
 import { rowPrefixes } from "../../../../src/kv/rows/keys.ts";
@@ -32,10 +32,10 @@ interface Write {
   readonly operation?: Operation;
 }
 
-function numbered({ number, awaited }: SessionPlace, write: Write = {}): MachineEntry {
+function numbered({ number, awaited }: SessionPosition, write: Write = {}): MachineEntry {
   const { session = 1, time = 0, hash = 1, operation = putting("a", `${session}/${number}`) } = write;
   const requestHash = new Uint8Array(16).fill(hash);
-  const idempotency = { key: idOf(session), requestHash, place: { number, awaited } };
+  const idempotency = { key: idOf(session), requestHash, position: { number, awaited } };
   return { kind: "command", term: 1, time, command: { origin, sequence: ++sequence, idempotency, operation } };
 }
 
@@ -52,13 +52,13 @@ function rowsOf(rows: Rows, prefix: number): { key: Uint8Array; value: Uint8Arra
 }
 
 /** The bytes of all write session rows except the counter row, and the value of that counter. */
-function counted(rows: Rows): { stored: number; said: number } {
+function counted(rows: Rows): { stored: number; counter: number } {
   const prefixes = [rowPrefixes.writeSession, rowPrefixes.writeOutcome, rowPrefixes.writeSessionQueue];
   const stored = prefixes
     .flatMap((prefix) => rowsOf(rows, prefix))
     .reduce((total, { key, value }) => total + key.byteLength + value.byteLength, 0);
   const [row] = rowsOf(rows, rowPrefixes.writeSessionCounters);
-  return { stored, said: Number(Buffer.from(row?.value ?? new Uint8Array(29)).readBigUInt64BE(21)) };
+  return { stored, counter: Number(Buffer.from(row?.value ?? new Uint8Array(29)).readBigUInt64BE(21)) };
 }
 
 describe("a write in a session", () => {
@@ -157,8 +157,8 @@ describe("the storage that write sessions use", () => {
     for (let number = 1; number <= 2000; number++)
       rows.apply([numbered({ number, awaited: Math.max(1, number - 9) }, { time: number })]);
     expect(rowsOf(rows, rowPrefixes.writeOutcome)).to.have.length(10);
-    expect(counted(rows).said).to.equal(counted(rows).stored);
-    expect(rows.meta.sessionBytes).to.equal(0);
+    expect(counted(rows).counter).to.equal(counted(rows).stored);
+    expect(rows.meta.idempotencyBytes).to.equal(0);
   });
 
   it("is freed when a session expires, however large its window was", () => {
@@ -168,7 +168,7 @@ describe("the storage that write sessions use", () => {
     rows.apply([opening(2, tenMinutes)]);
     expect(rowsOf(rows, rowPrefixes.writeSession)).to.have.length(1);
     expect(rowsOf(rows, rowPrefixes.writeOutcome)).to.have.length(0);
-    expect(counted(rows).said).to.equal(counted(rows).stored);
+    expect(counted(rows).counter).to.equal(counted(rows).stored);
   });
 
   it("is limited: new sessions are rejected at half the limit and writes at the limit, until others expire", () => {
@@ -184,7 +184,7 @@ describe("the storage that write sessions use", () => {
     const moved = numbered({ number: written + 1, awaited: written + 1 });
     expect(kinds(rows, moved)).to.deep.equal(["put"]);
     expect(kinds(rows, opening(100, tenMinutes))).to.deep.equal(["sessionOpened"]);
-    expect(counted(rows).said).to.equal(counted(rows).stored);
+    expect(counted(rows).counter).to.equal(counted(rows).stored);
   });
 });
 
@@ -231,7 +231,7 @@ describe("write sessions against a naive model", () => {
         expect(rowsOf(rows, rowPrefixes.writeSession)).to.have.length(sessions.size);
         expect(rowsOf(rows, rowPrefixes.writeSessionQueue)).to.have.length(sessions.size);
         expect(rowsOf(rows, rowPrefixes.writeOutcome)).to.have.length(kept);
-        expect(counted(rows).said).to.equal(counted(rows).stored);
+        expect(counted(rows).counter).to.equal(counted(rows).stored);
       }),
       { numRuns: 300 },
     );

@@ -40,7 +40,7 @@ function settled(): CoreCluster {
 function routineOf(cluster: CoreCluster, happen: () => void): string[] {
   const found: string[] = [];
   const { state } = cluster.node("a");
-  cluster.loses = (message: Message) => {
+  cluster.shouldDrop = (message: Message) => {
     if (message.to === "a" && isRoutine(state, message)) found.push(`${message.kind} of ${message.from}`);
     return false;
   };
@@ -49,7 +49,7 @@ function routineOf(cluster: CoreCluster, happen: () => void): string[] {
 }
 
 /** The immediate effects that a message would have between two steps; null if it may not be deferred. */
-function followsFrom(state: RaftState, message: Message): Partial<Effects> | null {
+function effectsOf(state: RaftState, message: Message): Partial<Effects> | null {
   const between = cloneOf(state);
   collect(between);
   if (!isRoutine(between, message)) return null;
@@ -59,7 +59,7 @@ function followsFrom(state: RaftState, message: Message): Partial<Effects> | nul
 }
 
 /** Runs a cluster with random events. `onMessage` is called before each message is delivered. */
-function disturb(seed: number, onMessage: (state: RaftState, message: Message) => void): void {
+function runRandomly(seed: number, onMessage: (state: RaftState, message: Message) => void): void {
   const random = createRandom(seed);
   const draw = (below: number): number => drawBelow(random, below);
   const bytes = { inflightBytesMax: 200 + draw(5_000), appendBytesMax: 100 + draw(3_000), tailBytesMax: 500 };
@@ -90,7 +90,7 @@ function disturb(seed: number, onMessage: (state: RaftState, message: Message) =
 }
 
 /** Like `effectsOf`, for the completion of a write to the node's own log. */
-function followsFromWrite(state: RaftState): Partial<Effects> | null {
+function effectsOfWrite(state: RaftState): Partial<Effects> | null {
   const between = cloneOf(state);
   collect(between);
   const write = between.writes.pending[0];
@@ -138,8 +138,8 @@ describe("a response that a leader may defer until its next step", () => {
   it("has no immediate effect, whatever happens in the cluster", () => {
     let routine = 0;
     for (let seed = 1; seed <= 20; seed += 1) {
-      disturb(seed, (state, message) => {
-        const follows = followsFrom(state, message);
+      runRandomly(seed, (state, message) => {
+        const follows = effectsOf(state, message);
         if (follows === null) return;
         routine += 1;
         expect(follows, `seed ${seed}, ${message.kind} of ${message.from}`).to.deep.equal({});
@@ -152,7 +152,7 @@ describe("a response that a leader may defer until its next step", () => {
     const cluster = settled();
     const { state } = cluster.node("a");
     cluster.propose("a", "y");
-    cluster.turn(cluster.node("a"));
+    cluster.endStep(cluster.node("a"));
     expect(isRoutineWrite(state, state.log.lastIndex)).to.equal(true);
     cluster.deliver({ kind: "appendEntriesMatched", from: "b", to: "a", term: 1, matchIndex: state.log.lastIndex });
     expect(isRoutineWrite(state, state.log.lastIndex)).to.equal(false);
@@ -162,7 +162,7 @@ describe("a response that a leader may defer until its next step", () => {
     const alone = new CoreCluster(["a"]);
     alone.elect("a");
     alone.propose("a", "x");
-    alone.turn(alone.node("a"));
+    alone.endStep(alone.node("a"));
     const { state } = alone.node("a");
     expect(isRoutineWrite(state, state.log.lastIndex)).to.equal(false);
   });
@@ -170,8 +170,8 @@ describe("a response that a leader may defer until its next step", () => {
   it("has no immediate effect if it comes from its own disk, whatever happens in the cluster", () => {
     let routine = 0;
     for (let seed = 1; seed <= 20; seed += 1) {
-      disturb(seed, (state) => {
-        const follows = followsFromWrite(state);
+      runRandomly(seed, (state) => {
+        const follows = effectsOfWrite(state);
         if (follows === null) return;
         routine += 1;
         expect(follows, `seed ${seed}`).to.deep.equal({});

@@ -37,7 +37,7 @@ export class SafetyChecker {
   readonly #configurationOf = new Map<string, Configuration>();
   readonly #commitOf = new Map<string, number>();
   /** The highest commit index on any node when a read was requested, by node and read. */
-  readonly #asked = new Map<string, number>();
+  readonly #requestedReads = new Map<string, number>();
   /** How often each event that a run should provoke has occurred. */
   readonly counts: Counts = {
     elections: 0,
@@ -54,7 +54,7 @@ export class SafetyChecker {
   }
 
   onReadAsked(node: CoreNode, readId: number): void {
-    this.#asked.set(`${node.id}/${readId}`, this.#committed);
+    this.#requestedReads.set(`${node.id}/${readId}`, this.#committed);
   }
 
   onRestart(node: CoreNode): void {
@@ -71,7 +71,7 @@ export class SafetyChecker {
     for (const { readId, readIndex } of effects.readsGranted) {
       this.counts.reads += 1;
       require(readIndex >=
-        (this.#asked.get(`${node.id}/${readId}`) ?? 0), "a read reflects what was committed before it");
+        (this.#requestedReads.get(`${node.id}/${readId}`) ?? 0), "a read reflects what was committed before it");
     }
     if (effects.installSnapshot !== null) this.counts.installs += 1;
     if (effects.configurationChanged) {

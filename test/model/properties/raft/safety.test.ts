@@ -37,15 +37,15 @@ class Run {
       // Retaining log for lagging members makes snapshots rare, so most runs retain none.
       ...(this.#draw(4) > 0 ? { laggardBytesMax: 0 } : {}),
       commitNotice: this.#draw(2) === 0 ? ("eager" as const) : ("withEntries" as const),
-      readConfirmation: this.#draw(2) === 0 ? ("round" as const) : ("asker" as const),
+      readConfirmation: this.#draw(2) === 0 ? ("round" as const) : ("requester" as const),
     };
     this.cluster = new CoreCluster(ids, changes, membership ? emptyConfiguration : configurationOf(ids));
     this.checker = new SafetyChecker(this.cluster);
-    if (membership) this.#found();
+    if (membership) this.#bootstrap();
   }
 
   /** The first node bootstraps the cluster; the others join through random changes. */
-  #found(): void {
+  #bootstrap(): void {
     bootstrap(this.cluster.node("a").state, memberOf("a"));
     this.#settle();
     for (const nodeId of ["b", "c"]) {
@@ -135,7 +135,7 @@ class Run {
   }
 
   #turn(node: CoreNode): void {
-    this.checker.onTurn(node, this.cluster.turn(node));
+    this.checker.onTurn(node, this.cluster.endStep(node));
   }
 
   #restart(node: CoreNode): void {

@@ -39,7 +39,7 @@ describe("the node with the longest log", () => {
         [["b"], ["c"]],
       ]) {
         const cluster = ledByA(["a", "b", "c"], seed);
-        cluster.loses = ({ to, kind }) => to === "b" && kind === "appendEntriesRequest";
+        cluster.shouldDrop = ({ to, kind }) => to === "b" && kind === "appendEntriesRequest";
         cluster.propose("a", "x");
         cluster.settle();
         cluster.isolate("a");
@@ -72,9 +72,9 @@ describe("two candidates that split the vote", () => {
     for (let seed = 0; seed < seeds; seed += 1) {
       const cluster = ledByA(["a", "b", "c", "d", "e"], seed);
       cluster.isolate("a");
-      const isCut = cluster.loses;
+      const isCut = cluster.shouldDrop;
       // Neither knows of the other before the term starts, and each reaches one of the other nodes first.
-      cluster.loses = (message) => {
+      cluster.shouldDrop = (message) => {
         const { kind, from, to } = message;
         if (kind === "preVoteRequest") return isCut(message) || to === "b" || to === "c";
         return isCut(message) || (kind === "requestVoteRequest" && `${from}${to}` in { be: 0, cd: 0 });

@@ -22,13 +22,13 @@ const sizes = { firstBytes: 740, bytesMax: 740 };
 const first = "0000000000000001.segment";
 const second = "0000000000000002.segment";
 
-interface Held {
+interface Contents {
   readonly contents: LogContents;
   readonly entries: readonly string[];
 }
 
 /** Reads the whole log from these files. Rejects if the log does not open. */
-async function contentsOf(files: MemoryLogFiles): Promise<Held> {
+async function contentsOf(files: MemoryLogFiles): Promise<Contents> {
   const log = new SegmentLog(files, sizes);
   const contents = await log.open();
   const { logStart, last } = contents;
@@ -45,7 +45,7 @@ describe("a damaged segment of the log", () => {
   let files: MemoryLogFiles;
   let marks: MemorySlotFile;
   /** The contents before the last write, and that write's range in the last file. */
-  let before: Held;
+  let before: Contents;
   let lastWrite: { readonly name: string; readonly from: number; readonly to: number };
 
   /** Entries, a replaced tail, a snapshot and votes, over three files; the last write is a vote and an entry. */

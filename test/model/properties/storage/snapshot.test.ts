@@ -26,7 +26,7 @@ import {
   temporaryDirectory,
 } from "../../../unit/storage/state/support.ts";
 
-interface Made {
+interface SnapshotFixture {
   readonly directory: SnapshotDirectory;
   readonly storage: MemoryStateStorage;
   readonly meta: StateMeta;
@@ -44,14 +44,14 @@ async function makeState(keys: number): Promise<{ storage: MemoryStateStorage; m
   return { storage, meta };
 }
 
-async function makeSnapshot(keys = 100): Promise<Made> {
+async function makeSnapshot(keys = 100): Promise<SnapshotFixture> {
   const directory = await SnapshotDirectory.open(await temporaryDirectory());
   const { storage, meta } = await makeState(keys);
   const metadata = metadataOf(meta);
   const id = { index: meta.appliedIndex, term: meta.appliedTerm };
   const rows = storage.snapshot();
-  const bytes = await writeSnapshot(directory.makingPath(id), { metadata, meta }, rows, inlineJobs, () => false);
-  await directory.adopt(directory.makingPath(id), id);
+  const bytes = await writeSnapshot(directory.temporaryPath(id), { metadata, meta }, rows, inlineJobs, () => false);
+  await directory.adopt(directory.temporaryPath(id), id);
   expect((await stat(directory.pathOf(id))).size).to.equal(bytes);
   return { directory, storage, meta, metadata, path: directory.pathOf(id) };
 }
@@ -117,7 +117,7 @@ describe("a snapshot", () => {
 
   it("of an empty state can be restored", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
-    const path = directory.makingPath({ index: 0, term: 0 });
+    const path = directory.temporaryPath({ index: 0, term: 0 });
     const rows = new MemoryStateStorage().snapshot();
     await writeSnapshot(path, { metadata: metadataOf(emptyMeta), meta: emptyMeta }, rows, inlineJobs, () => false);
     expect(inspectSnapshot(path).reason).to.equal(null);
@@ -154,7 +154,7 @@ describe("a snapshot", () => {
     const { storage, meta } = await makeState(3000);
     let asked = 0;
     const header = { metadata: metadataOf(meta), meta };
-    const path = directory.makingPath({ index: 1, term: 1 });
+    const path = directory.temporaryPath({ index: 1, term: 1 });
     const failure = await writeSnapshot(path, header, storage.snapshot(), inlineJobs, () => ++asked > 2).catch(
       (error: unknown) => error,
     );
@@ -166,7 +166,7 @@ describe("an incoming snapshot", () => {
   cleansUp();
 
   async function receive(
-    made: Made,
+    made: SnapshotFixture,
     incoming: IncomingSnapshot,
     mangle: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes,
   ): Promise<boolean> {

@@ -4,17 +4,17 @@ import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { afterRevision, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
-import { MomentClosedError } from "../../../../src/kv/state-view.ts";
+import { ReadViewClosedError } from "../../../../src/kv/state-view.ts";
 import { isReadOnly } from "../../../../src/kv/transaction.ts";
-import { LevelRowMoment } from "../../../../src/storage/state/level-row-view.ts";
+import { LevelRowView } from "../../../../src/storage/state/level-row-view.ts";
 import { LevelStateStorage, openStateDatabase } from "../../../../src/storage/state/level-state-storage.ts";
-import { RowStateMoment } from "../../../../src/storage/state/read/row-read-view.ts";
-import { cuts, entries, range, reading } from "../../../unit/kv/commands.ts";
-import { within, words } from "../../../unit/kv/model.ts";
+import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts";
+import { batchSizes, entries, range, readOnlyTransaction } from "../../../unit/kv/commands.ts";
+import { latin1Of, within } from "../../../unit/kv/model.ts";
 import { plain } from "../../../unit/kv/plain.ts";
 import {
   allChanges,
-  CountedMoment,
+  CountingRowView,
   changeOf,
   fill,
   itemsOf,
@@ -38,11 +38,11 @@ for (const [name, open] of [
     it("returns every key at every readable revision", async () => {
       const fresh = await open();
       await fc.assert(
-        fc.asyncProperty(entries, cuts, range, fc.boolean(), async (log, sizes, asked, values) => {
+        fc.asyncProperty(entries, batchSizes, range, fc.boolean(), async (log, sizes, asked, values) => {
           const { storage, moment: openMoment } = await fresh();
           await fill(storage, log, sizes);
           const model = modelOf(log);
-          const moment = new RowStateMoment(openMoment());
+          const moment = new RowReadView(openMoment());
           expect(moment.revision).to.equal(model.revision);
           for (const [revision, state] of model.states.entries()) {
             const isReadable = revision >= model.compactedRevision;
@@ -71,25 +71,30 @@ for (const [name, open] of [
     it("returns every change after a position, once and in order", async () => {
       const fresh = await open();
       await fc.assert(
-        fc.asyncProperty(entries, cuts, fc.option(fc.array(range, { maxLength: 2 })), async (log, sizes, ranges) => {
-          const { storage, moment: openMoment } = await fresh();
-          await fill(storage, log, sizes);
-          const model = modelOf(log);
-          const moment = new RowStateMoment(openMoment());
-          const positions = [
-            ...model.states.map((_, revision) => afterRevision(revision)),
-            ...model.changes.map(({ revision, ordinal }) => ({ revision, ordinal })),
-          ].filter(({ revision }) => revision >= model.compactedRevision);
-          for (const after of positions) {
-            const expected = model.changes.filter(
-              ({ revision, ordinal, key }) =>
-                (revision > after.revision || (revision === after.revision && ordinal > after.ordinal)) &&
-                (ranges === null || ranges.some((each) => within(new Map([[key, {} as never]]), each).length > 0)),
-            );
-            expect((await allChanges(moment, after, ranges)).map(changeOf)).to.deep.equal(expected);
-          }
-          await moment.close();
-        }),
+        fc.asyncProperty(
+          entries,
+          batchSizes,
+          fc.option(fc.array(range, { maxLength: 2 })),
+          async (log, sizes, ranges) => {
+            const { storage, moment: openMoment } = await fresh();
+            await fill(storage, log, sizes);
+            const model = modelOf(log);
+            const moment = new RowReadView(openMoment());
+            const positions = [
+              ...model.states.map((_, revision) => afterRevision(revision)),
+              ...model.changes.map(({ revision, ordinal }) => ({ revision, ordinal })),
+            ].filter(({ revision }) => revision >= model.compactedRevision);
+            for (const after of positions) {
+              const expected = model.changes.filter(
+                ({ revision, ordinal, key }) =>
+                  (revision > after.revision || (revision === after.revision && ordinal > after.ordinal)) &&
+                  (ranges === null || ranges.some((each) => within(new Map([[key, {} as never]]), each).length > 0)),
+              );
+              expect((await allChanges(moment, after, ranges)).map(changeOf)).to.deep.equal(expected);
+            }
+            await moment.close();
+          },
+        ),
         { numRuns },
       );
     });
@@ -97,11 +102,11 @@ for (const [name, open] of [
     it("runs read-only transactions, and returns leases with their keys", async () => {
       const fresh = await open();
       await fc.assert(
-        fc.asyncProperty(entries, cuts, reading, async (log, sizes, transaction) => {
+        fc.asyncProperty(entries, batchSizes, readOnlyTransaction, async (log, sizes, transaction) => {
           const { storage, moment: openMoment } = await fresh();
           await fill(storage, log, sizes);
           const model = modelOf(log);
-          const moment = new RowStateMoment(openMoment());
+          const moment = new RowReadView(openMoment());
           expect(isReadOnly(transaction)).to.equal(true);
           const command = { origin: 1, sequence: 1, operation: { kind: "txn", transaction } } as const;
           const answered = model.apply({ kind: "command", term: model.term, time: model.time, command });
@@ -122,11 +127,11 @@ for (const [name, open] of [
           for (const [id] of leases) {
             const keys = [...model.records].filter(([, { leaseId }]) => leaseId === id).map(([key]) => key);
             const attached = await moment.leaseKeys({ leaseId: id, after: null, limit: 100 });
-            expect(attached.map(words)).to.deep.equal(keys.sort());
+            expect(attached.map(latin1Of)).to.deep.equal(keys.sort());
             const first = attached[0];
             if (first !== undefined) {
               const behind = await moment.leaseKeys({ leaseId: id, after: first, limit: 1 });
-              expect(behind.map(words)).to.deep.equal(keys.slice(1, 2));
+              expect(behind.map(latin1Of)).to.deep.equal(keys.slice(1, 2));
             }
             expect(moment.lease(id)?.keys).to.equal(keys.length);
           }
@@ -140,13 +145,13 @@ for (const [name, open] of [
     it("stays as it is whatever is written, compacted and trimmed meanwhile", async () => {
       const { storage, moment: openMoment } = await (await open())();
       const { meta } = await apply(storage, emptyMeta, [put("a", "1"), put("a", "2"), put("b", "1")]);
-      const moment = new RowStateMoment(openMoment());
+      const moment = new RowReadView(openMoment());
       const rows = await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 10, bytesMax: 1e9 });
       await storage.write(rows.map(({ key }) => ({ key, value: null })));
       await apply(storage, meta, [put("a", "3"), put("c", "1")]);
       expect(moment.revision).to.equal(3);
-      expect(words(moment.get(bytes("a"))?.value ?? bytes(""))).to.equal("2");
-      expect(words((await moment.getAt(bytes("a"), 1, wanted))?.value ?? bytes(""))).to.equal("1");
+      expect(latin1Of(moment.get(bytes("a"))?.value ?? bytes(""))).to.equal("2");
+      expect(latin1Of((await moment.getAt(bytes("a"), 1, wanted))?.value ?? bytes(""))).to.equal("1");
       expect(moment.get(bytes("c"))).to.equal(undefined);
       expect(await moment.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 })).to.have.deep.property(
         "through",
@@ -162,9 +167,9 @@ for (const [name, open] of [
         const puts = Array.from({ length: 250 }, (_, place) => put("hot", `${batch * 250 + place + 1}`));
         meta = (await apply(storage, meta, puts)).meta;
       }
-      const moment = new RowStateMoment(openMoment());
+      const moment = new RowReadView(openMoment());
       for (const revision of [1, 2, 5_000, 9_999, 10_000])
-        expect(words((await moment.getAt(bytes("hot"), revision, wanted))?.value ?? bytes(""))).to.equal(
+        expect(latin1Of((await moment.getAt(bytes("hot"), revision, wanted))?.value ?? bytes(""))).to.equal(
           String(revision),
         );
       await moment.close();
@@ -184,15 +189,16 @@ for (const [name, open] of [
         meta,
         names.map((key) => put(key, "new")),
       ));
-      const counted = new CountedMoment(openMoment());
-      const moment = new RowStateMoment(counted);
+      const counted = new CountingRowView(openMoment());
+      const moment = new RowReadView(counted);
       const range = { from: bytes("k"), to: null };
       const cursor = moment.range({ range, order: "asc", revision, values: true });
       const found: string[] = [];
       let steps = 0;
       for (let isDone = false; !isDone; steps += 1) {
         const step = await cursor.next({ rowsMax: 1000, bytesMax: 1e9 });
-        for (const { key, value } of step.items) found.push(`${words(key)} ${value === null ? "" : words(value)}`);
+        for (const { key, value } of step.items)
+          found.push(`${latin1Of(key)} ${value === null ? "" : latin1Of(value)}`);
         isDone = step.done;
       }
       expect(found).to.deep.equal(names.map((key) => `${key} old`));
@@ -214,10 +220,10 @@ for (const [name, open] of [
       expect(
         await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 100, bytesMax: 1e9 }),
       ).to.have.lengthOf.above(2);
-      const moment = new RowStateMoment(openMoment());
+      const moment = new RowReadView(openMoment());
       const first = await moment.changes({ after: afterRevision(0), ranges: null, bytesMax: 1 });
       expect(first).to.deep.include({ through: afterRevision(1), more: true });
-      expect(first.changes.map(({ key }) => words(key))).to.deep.equal(["before"]);
+      expect(first.changes.map(({ key }) => latin1Of(key))).to.deep.equal(["before"]);
       const places = (await allChanges(moment, afterRevision(0), null)).map(
         ({ revision, ordinal }) => revision * 1000 + ordinal,
       );
@@ -233,7 +239,7 @@ for (const [name, open] of [
         ({ meta } = await apply(storage, meta, [put("a", "2")]));
         const rows = await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 10, bytesMax: 1e9 });
         await storage.write(rows.slice(kept).map(({ key }) => ({ key, value: null })));
-        const moment = new RowStateMoment(openMoment());
+        const moment = new RowReadView(openMoment());
         const error = await moment.getAt(bytes("a"), 2, wanted).catch((reason: unknown) => reason);
         expect(error, `${kept} chunks kept`).to.be.instanceOf(StorageError);
         expect(String((error as StorageError).cause)).to.contain("has lost what was changed at revision 3");
@@ -250,7 +256,7 @@ for (const [name, open] of [
       const damaged = Uint8Array.from(row.value);
       damaged[40] = (damaged[40] ?? 0) ^ 1;
       await storage.write([{ key: row.key, value: damaged }]);
-      const moment = new RowStateMoment(openMoment());
+      const moment = new RowReadView(openMoment());
       const reads = [
         moment.getAt(bytes("a"), 1, wanted),
         moment.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 }),
@@ -271,14 +277,14 @@ describe("a read view whose database is closed during use", () => {
     cleanUp(() => storage.close());
     await apply(storage, emptyMeta, [put("a", "1"), put("a", "2")]);
     const reader = await openStateDatabase(path);
-    const moment = new RowStateMoment(new LevelRowMoment(reader));
+    const moment = new RowReadView(new LevelRowView(reader));
     const everything = { range: { from: bytes("a"), to: null }, order: "asc", revision: 2, values: true } as const;
     const cursor = moment.range(everything);
     await reader.close();
-    expect(() => moment.get(bytes("a"))).to.throw(MomentClosedError);
-    expect(() => moment.range(everything)).to.throw(MomentClosedError);
+    expect(() => moment.get(bytes("a"))).to.throw(ReadViewClosedError);
+    expect(() => moment.range(everything)).to.throw(ReadViewClosedError);
     const reads = [cursor.next({ rowsMax: 9, bytesMax: 9 }), moment.getAt(bytes("a"), 1, wanted)];
-    for (const read of reads) expect(await read.catch((error: unknown) => error)).to.be.instanceOf(MomentClosedError);
+    for (const read of reads) expect(await read.catch((error: unknown) => error)).to.be.instanceOf(ReadViewClosedError);
     await cursor.close();
     await moment.close();
   });

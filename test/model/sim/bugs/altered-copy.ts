@@ -25,13 +25,13 @@ const root = fileURLToPath(new URL("../../../../../", import.meta.url));
 /** Copied along with the files in the root. Some tests compare the sources with the docs. */
 const folders = ["dist", "scripts", "src", "test", "workers"];
 
-export interface Ended {
+export interface ScriptResult {
   /** Null if the script was killed for taking too long. */
   readonly code: number | null;
   readonly output: string;
 }
 
-export class AlteredCopy {
+export class ProjectCopy {
   readonly directory: string;
 
   constructor() {
@@ -63,7 +63,7 @@ export class AlteredCopy {
   }
 
   /** Runs a script of the copy in a child process that has its own temporary directory. */
-  async run(script: string, options: readonly string[], wallMsMax: number): Promise<Ended> {
+  async run(script: string, options: readonly string[], wallMsMax: number): Promise<ScriptResult> {
     const settings = {
       cwd: this.directory,
       env: { ...process.env, TMPDIR: this.#temporary },

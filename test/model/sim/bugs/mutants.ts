@@ -7,7 +7,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { Random } from "../random.ts";
-import { AlteredCopy, type Ended } from "./altered-copy.ts";
+import { ProjectCopy, type ScriptResult } from "./altered-copy.ts";
 import { knownSurvivors } from "./survivors.ts";
 
 export interface MutantOptions {
@@ -41,7 +41,7 @@ const targets = [
   { folder: "storage", specs: ["unit/storage", "unit/actors/store"] },
 ] as const;
 
-const exchanges: readonly (readonly [pattern: RegExp, replacement: string])[] = [
+const mutations: readonly (readonly [pattern: RegExp, replacement: string])[] = [
   [/ <= /g, " < "],
   [/ < /g, " <= "],
   [/ >= /g, " > "],
@@ -64,7 +64,7 @@ const untouched = /^\s*(\/\/|\*|\/\*|import |export \{|case |assert\()/;
 /** Milliseconds that the tests, and after them the simulator, may take for one mutant. */
 const oneWallMsMax = 90_000;
 
-type Verdict = "tests" | "simulator" | "too long" | "SURVIVES";
+type MutantResult = "tests" | "simulator" | "too long" | "SURVIVES";
 
 /**
  * Returns the fraction of the tried mutants that were killed. A timeout counts as a kill, and is reported as a timeout.
@@ -72,42 +72,42 @@ type Verdict = "tests" | "simulator" | "too long" | "SURVIVES";
  */
 export async function tryMutants(options: MutantOptions): Promise<number> {
   const { out, sample, sampleSeed, from, wallMsMax } = options;
-  const copy = new AlteredCopy();
-  const verdicts: Verdict[] = [];
+  const copy = new ProjectCopy();
+  const results: MutantResult[] = [];
   let unexplained = 0;
   try {
     const all = ["raft", "storage"].flatMap((folder) => mutantsOf(copy, folder));
     const chosen = new Random(sampleSeed, "mutants").some(all, sample);
     out(`${chosen.length} of ${all.length} mutants, drawn with --first ${sampleSeed}`);
-    await refuseUnsound(copy, options);
+    await checkBaseline(copy, options);
     const endsAt = performance.now() + wallMsMax;
     for (const mutant of chosen.slice(from)) {
       if (performance.now() >= endsAt) break;
-      const verdict = await verdictOn(copy, mutant, options);
-      verdicts.push(verdict);
-      const why = verdict === "SURVIVES" ? reasonFor(mutant) : undefined;
-      if (verdict === "SURVIVES" && why === undefined) unexplained += 1;
-      const number = `${from + verdicts.length}`.padStart(4);
-      out(`${number} ${verdict.padEnd(10)} ${described(mutant)}${why === undefined ? "" : `  (${why})`}`);
+      const result = await testMutant(copy, mutant, options);
+      results.push(result);
+      const why = result === "SURVIVES" ? reasonFor(mutant) : undefined;
+      if (result === "SURVIVES" && why === undefined) unexplained += 1;
+      const number = `${from + results.length}`.padStart(4);
+      out(`${number} ${result.padEnd(10)} ${describeMutant(mutant)}${why === undefined ? "" : `  (${why})`}`);
     }
-    if (from + verdicts.length < chosen.length) out(`continue with --from ${from + verdicts.length}`);
-    return report(verdicts, unexplained, out);
+    if (from + results.length < chosen.length) out(`continue with --from ${from + results.length}`);
+    return report(results, unexplained, out);
   } finally {
     copy.remove();
   }
 }
 
-function report(verdicts: readonly Verdict[], unexplained: number, out: MutantOptions["out"]): number {
-  const survivors = verdicts.filter((verdict) => verdict === "SURVIVES").length;
-  const share = verdicts.length === 0 ? 1 : (verdicts.length - survivors) / verdicts.length;
+function report(results: readonly MutantResult[], unexplained: number, out: MutantOptions["out"]): number {
+  const survivors = results.filter((result) => result === "SURVIVES").length;
+  const share = results.length === 0 ? 1 : (results.length - survivors) / results.length;
   out(
-    `${verdicts.length - survivors} of ${verdicts.length} mutants were killed: ${(100 * share).toFixed(1)} %; ` +
+    `${results.length - survivors} of ${results.length} mutants were killed: ${(100 * share).toFixed(1)} %; ` +
       `${unexplained} of ${survivors} survivors are unexplained`,
   );
   return share;
 }
 
-function mutantsOf(copy: AlteredCopy, folder: string): Mutant[] {
+function mutantsOf(copy: ProjectCopy, folder: string): Mutant[] {
   const directory = join("dist/src", folder);
   const files = readdirSync(join(copy.directory, directory), { encoding: "utf8", recursive: true }).filter((name) =>
     name.endsWith(".js"),
@@ -117,15 +117,15 @@ function mutantsOf(copy: AlteredCopy, folder: string): Mutant[] {
     return copy
       .read(file)
       .split("\n")
-      .flatMap((text, at) => changesOf(text).map((after) => ({ file, line: at + 1, before: text, after })));
+      .flatMap((text, at) => mutationsOf(text).map((after) => ({ file, line: at + 1, before: text, after })));
   });
 }
 
 /** The mutations of one line. */
-export function changesOf(line: string): string[] {
+export function mutationsOf(line: string): string[] {
   if (untouched.test(line)) return [];
   const changes: string[] = [];
-  for (const [pattern, replacement] of exchanges) {
+  for (const [pattern, replacement] of mutations) {
     for (const { index, 0: found } of line.matchAll(pattern)) {
       changes.push(line.slice(0, index) + replacement + line.slice(index + found.length));
     }
@@ -134,40 +134,40 @@ export function changesOf(line: string): string[] {
   return changes;
 }
 
-async function refuseUnsound(copy: AlteredCopy, options: MutantOptions): Promise<void> {
+async function checkBaseline(copy: ProjectCopy, options: MutantOptions): Promise<void> {
   for (const { folder, specs } of targets)
-    if (isNoticed(await runTests(copy, specs))) throw new Error(`the tests of src/${folder} fail without any change`);
-  if (isNoticed(await simulate(copy, options)))
+    if (hasFailed(await runTests(copy, specs))) throw new Error(`the tests of src/${folder} fail without any change`);
+  if (hasFailed(await simulate(copy, options)))
     throw new Error(
       `a seed of the simulator fails without any change: take another --first than ${options.sampleSeed}`,
     );
 }
 
-function runTests(copy: AlteredCopy, specs: readonly string[]): Promise<Ended> {
+function runTests(copy: ProjectCopy, specs: readonly string[]): Promise<ScriptResult> {
   const patterns = specs.flatMap((spec) => ["--spec", `dist/test/${spec}/**/*.test.js`]);
   const mocha = ["--no-config", "--timeout", "10000", "--bail", ...patterns];
   return copy.run("node_modules/mocha/bin/mocha.js", mocha, oneWallMsMax);
 }
 
-function simulate(copy: AlteredCopy, { seeds, sampleSeed }: MutantOptions): Promise<Ended> {
+function simulate(copy: ProjectCopy, { seeds, sampleSeed }: MutantOptions): Promise<ScriptResult> {
   const simulation = ["--seeds", `${seeds}`, "--first", `${sampleSeed}`, "--once", "--brief"];
   return copy.run("dist/test/model/sim/main.js", simulation, oneWallMsMax);
 }
 
-async function verdictOn(copy: AlteredCopy, mutant: Mutant, options: MutantOptions): Promise<Verdict> {
+async function testMutant(copy: ProjectCopy, mutant: Mutant, options: MutantOptions): Promise<MutantResult> {
   const lines = copy.read(mutant.file).split("\n");
   lines[mutant.line - 1] = mutant.after;
   const target = targets.find(({ folder }) => mutant.file.startsWith(join("dist/src", folder)));
   return copy.with(mutant.file, lines.join("\n"), async () => {
     const tested = await runTests(copy, target?.specs ?? []);
-    if (isNoticed(tested)) return tested.code === null ? "too long" : "tests";
+    if (hasFailed(tested)) return tested.code === null ? "too long" : "tests";
     const simulated = await simulate(copy, options);
-    if (isNoticed(simulated)) return simulated.code === null ? "too long" : "simulator";
+    if (hasFailed(simulated)) return simulated.code === null ? "too long" : "simulator";
     return "SURVIVES";
   });
 }
 
-function isNoticed({ code }: Ended): boolean {
+function hasFailed({ code }: ScriptResult): boolean {
   return code !== 0;
 }
 
@@ -179,7 +179,7 @@ function reasonFor({ file, before, after }: Mutant): string | undefined {
   )?.why;
 }
 
-function described({ file, line, before, after }: Mutant): string {
-  const place = `${file.replace(/^dist\/src\//, "")}:${line}`;
-  return after === "" ? `${place}  without  ${before.trim()}` : `${place}  ${after.trim()}`;
+function describeMutant({ file, line, before, after }: Mutant): string {
+  const location = `${file.replace(/^dist\/src\//, "")}:${line}`;
+  return after === "" ? `${location}  without  ${before.trim()}` : `${location}  ${after.trim()}`;
 }

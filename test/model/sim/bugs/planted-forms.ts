@@ -125,4 +125,4 @@ const actors: readonly PlantedBug[] = [
   },
 ];
 
-export const plantedForms: readonly PlantedBug[] = [...core, ...members, ...actors];
+export const plantedVariants: readonly PlantedBug[] = [...core, ...members, ...actors];

@@ -5,9 +5,9 @@
 
 import { availableParallelism } from "node:os";
 import { Random } from "../random.ts";
-import { AlteredCopy } from "./altered-copy.ts";
+import { ProjectCopy } from "./altered-copy.ts";
 import { type PlantedBug, plantedBugs } from "./planted-bugs.ts";
-import { plantedForms } from "./planted-forms.ts";
+import { plantedVariants } from "./planted-forms.ts";
 import { plantedTokens } from "./planted-tokens.ts";
 
 export interface PlantedOptions {
@@ -33,7 +33,7 @@ const othersWallMsMax = 10 * 60_000;
 /** Folders of tests that need no processes: they are quick, and whom they find need not be held against all others. */
 const quickTests = "dist/test/{unit,model/paper,model/scenarios,model/conformance}/**/*.test.js";
 
-export const allPlanted: readonly PlantedBug[] = [...plantedBugs, ...plantedForms, ...plantedTokens];
+export const allPlanted: readonly PlantedBug[] = [...plantedBugs, ...plantedVariants, ...plantedTokens];
 
 interface Found {
   readonly bug: PlantedBug;
@@ -45,11 +45,11 @@ interface Found {
 
 interface Search extends Pick<PlantedOptions, "firstSeed" | "seedsMax"> {
   readonly endsAt: number;
-  readonly isSound: Soundness;
+  readonly passesBaseline: BaselineCheck;
 }
 
 /** Whether a seed passes without a planted bug. */
-type Soundness = (copy: AlteredCopy, seed: number) => Promise<boolean>;
+type BaselineCheck = (copy: ProjectCopy, seed: number) => Promise<boolean>;
 
 interface Tried extends Found {
   /** Whether it passes all other tests; null when they were not run. */
@@ -70,11 +70,11 @@ export async function findPlanted(options: PlantedOptions): Promise<boolean> {
 /** Searches concurrently, each in its own copy, since the simulator uses one core. */
 async function findAll(chosen: readonly PlantedBug[], options: PlantedOptions): Promise<Found[]> {
   const endsAt = performance.now() + findAllWallMsMax;
-  const search: Search = { ...options, endsAt, isSound: soundness(options.out) };
+  const search: Search = { ...options, endsAt, passesBaseline: createBaselineCheck(options.out) };
   const left = chosen.toReversed();
   const found: Found[] = [];
   const work = async (): Promise<void> => {
-    const copy = new AlteredCopy();
+    const copy = new ProjectCopy();
     try {
       for (let bug = left.pop(); bug !== undefined; bug = left.pop()) {
         options.onProgress(`${found.length} of ${chosen.length}: ${bug.name}`);
@@ -94,7 +94,7 @@ async function tryOthers(
   sample: ReadonlySet<PlantedBug>,
   { onProgress }: PlantedOptions,
 ): Promise<Tried[]> {
-  const copy = new AlteredCopy();
+  const copy = new ProjectCopy();
   const tried: Tried[] = [];
   try {
     if (sample.size > 0 && !(await passOthers(copy))) {
@@ -103,7 +103,7 @@ async function tryOthers(
     for (const one of found) {
       const isDrawn = sample.has(one.bug);
       if (isDrawn) onProgress(`all other tests: ${one.bug.name}`);
-      const passes = isDrawn ? await planted(copy, one.bug, () => passOthers(copy)) : null;
+      const passes = isDrawn ? await withBug(copy, one.bug, () => passOthers(copy)) : null;
       tried.push({ ...one, passesOthers: passes });
     }
   } finally {
@@ -138,46 +138,46 @@ export function medianOf(numbers: readonly number[]): number {
 }
 
 /** Throws unless the text occurs exactly once; the bug's definition then needs an update. */
-export function altered(contents: string, { name, file, text, replacement }: PlantedBug): string {
+export function plantIn(contents: string, { name, file, text, replacement }: PlantedBug): string {
   const parts = contents.split(text);
   if (parts.length !== 2) throw new RangeError(`"${name}": its line is in ${file} ${parts.length - 1} times`);
   return parts.join(replacement);
 }
 
 async function find(
-  copy: AlteredCopy,
+  copy: ProjectCopy,
   bug: PlantedBug,
-  { firstSeed, seedsMax, endsAt: allEndAt, isSound }: Search,
+  { firstSeed, seedsMax, endsAt: allEndAt, passesBaseline }: Search,
 ): Promise<Pick<Found, "seeds" | "invariant">> {
   const endsAt = Math.min(allEndAt, performance.now() + findWallMsMax);
   for (let tried = 0; ; ) {
     const options = ["--seeds", `${seedsMax - tried}`, "--first", `${firstSeed + tried}`, "--once", "--brief"];
     const wallMsMax = Math.max(1, endsAt - performance.now());
-    const { output } = await planted(copy, bug, () => copy.run("dist/test/model/sim/main.js", options, wallMsMax));
+    const { output } = await withBug(copy, bug, () => copy.run("dist/test/model/sim/main.js", options, wallMsMax));
     const match = /^seed (\d+) fails: ([^:\n]*)/m.exec(output);
     if (match === null) return { seeds: null, invariant: "" };
     const seed = Number(match[1]);
     tried = seed - firstSeed + 1;
-    if (await isSound(copy, seed)) return { seeds: tried, invariant: match[2] ?? "" };
+    if (await passesBaseline(copy, seed)) return { seeds: tried, invariant: match[2] ?? "" };
   }
 }
 
 /** Reports once each seed that fails without a planted bug. Such a seed counts for no bug. */
-function soundness(out: PlantedOptions["out"]): Soundness {
+function createBaselineCheck(out: PlantedOptions["out"]): BaselineCheck {
   const known = new Map<number, Promise<boolean>>();
-  const judge = async (copy: AlteredCopy, seed: number): Promise<boolean> => {
+  const check = async (copy: ProjectCopy, seed: number): Promise<boolean> => {
     const { code } = await copy.run("dist/test/model/sim/main.js", ["--seed", `${seed}`, "--quiet"], findWallMsMax);
     if (code !== 0) out(`seed ${seed} fails without any of the bugs, and counts for none`);
     return code === 0;
   };
   return (copy, seed) => {
-    const judged = known.get(seed) ?? judge(copy, seed);
-    known.set(seed, judged);
-    return judged;
+    const result = known.get(seed) ?? check(copy, seed);
+    known.set(seed, result);
+    return result;
   };
 }
 
-async function passOthers(copy: AlteredCopy): Promise<boolean> {
+async function passOthers(copy: ProjectCopy): Promise<boolean> {
   const mocha = "node_modules/mocha/bin/mocha.js";
   const quick = ["--no-config", "--timeout", "20000", "--bail", "--spec", quickTests];
   if ((await copy.run(mocha, quick, othersWallMsMax)).code !== 0) return false;
@@ -194,7 +194,7 @@ async function passOthers(copy: AlteredCopy): Promise<boolean> {
 }
 
 /** Runs `work` while the bug is in the copy. */
-function planted<Result>(copy: AlteredCopy, bug: PlantedBug, work: () => Promise<Result>): Promise<Result> {
+function withBug<Result>(copy: ProjectCopy, bug: PlantedBug, work: () => Promise<Result>): Promise<Result> {
   const file = `dist/src/${bug.file}.js`;
-  return copy.with(file, altered(copy.read(file), bug), work);
+  return copy.with(file, plantIn(copy.read(file), bug), work);
 }

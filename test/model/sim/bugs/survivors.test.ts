@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { changesOf } from "./mutants.ts";
+import { mutationsOf } from "./mutants.ts";
 import { knownSurvivors } from "./survivors.ts";
 
 describe("the list of known surviving mutants", () => {
@@ -11,7 +11,7 @@ describe("the list of known surviving mutants", () => {
     for (const { file, before, after, why } of knownSurvivors) {
       const built = new URL(`../../../../src/${file}.js`, import.meta.url);
       const lines = readFileSync(built, "utf8").split("\n");
-      const changes = lines.filter((line) => line.trim() === before).flatMap(changesOf);
+      const changes = lines.filter((line) => line.trim() === before).flatMap(mutationsOf);
       expect(
         changes.map((change) => change.trim()),
         `${file}: ${before}`,

@@ -7,23 +7,23 @@
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import type { Cluster } from "../cluster.ts";
-import { Draws } from "../draws.ts";
+import { Workload } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
-import { type AskOnce, KeyedWrite, keyOf } from "./keyed-clients.ts";
-import { type Ask, LeaseHolder } from "./lease-clients.ts";
-import { Look } from "./look-clients.ts";
+import { IdempotentWrite, keyOf, type SendOnce } from "./keyed-clients.ts";
+import { LeaseHolder, type SendRequest } from "./lease-clients.ts";
+import { MultiKeyRead } from "./look-clients.ts";
 import type { Requests } from "./requests.ts";
 import { grantAt, type Secret, SimulatedTokens, unauthenticated, withGrant } from "./token-clients.ts";
 import { Watch } from "./watch-clients.ts";
-import { type NumberedName, SimulatedSessions } from "./write-sessions.ts";
+import { type SessionRequestId, SimulatedSessions } from "./write-sessions.ts";
 
 export class Clients {
   readonly #cluster: Cluster;
   readonly #world: World;
   readonly #requests: Requests;
-  readonly #draws: Draws;
+  readonly #workload: Workload;
   readonly #watches: Watch[] = [];
   readonly #sessions = new SimulatedSessions();
   #tokens: SimulatedTokens | null = null;
@@ -33,29 +33,31 @@ export class Clients {
     this.#cluster = cluster;
     this.#world = cluster.world;
     this.#requests = requests;
-    this.#draws = new Draws(cluster);
+    this.#workload = new Workload(cluster);
   }
 
   start(): void {
-    const { clients, holders, watches, tokens } = this.#world.swarm;
+    const { clients, leaseHolders, watches, tokens } = this.#world.swarm;
     if (tokens) {
       const random = this.#world.random("tokens");
-      const ask: Ask = (request, last, onSettled) => this.#ask(random, request, null, last, onSettled);
-      this.#tokens = new SimulatedTokens(this.#world, random, ask);
-      this.#tokens.begin();
+      const send: SendRequest = (request, last, onSettled) => this.#sendToAny(random, request, null, last, onSettled);
+      this.#tokens = new SimulatedTokens(this.#world, random, send);
+      this.#tokens.start();
     }
     for (let client = 1; client <= clients; client += 1) {
       const random = this.#world.random(`client ${client}`);
-      this.#later(random, () => this.#askNext(random, null));
+      this.#later(random, () => this.#sendNext(random, null));
     }
-    for (let holder = 1; holder <= holders; holder += 1) {
+    for (let holder = 1; holder <= leaseHolders; holder += 1) {
       const random = this.#world.random(`holder ${holder}`);
-      const ask: Ask = (request, last, onSettled) => this.#ask(random, request, null, last, onSettled);
-      new LeaseHolder(this.#world, this.#draws, random, ask).begin();
+      const send: SendRequest = (request, last, onSettled) => this.#sendToAny(random, request, null, last, onSettled);
+      new LeaseHolder(this.#world, this.#workload, random, send).start();
     }
     for (let watch = 1; watch <= watches; watch += 1) {
       const random = this.#world.random(`watch ${watch}`);
-      this.#watches.push(new Watch({ cluster: this.#cluster, draws: this.#draws, requests: this.#requests, random }));
+      this.#watches.push(
+        new Watch({ cluster: this.#cluster, workload: this.#workload, requests: this.#requests, random }),
+      );
     }
     for (const watch of this.#watches) watch.start();
   }
@@ -74,57 +76,63 @@ export class Clients {
     this.#world.schedule.after(1 + random.waitUs(1e6 / this.#world.swarm.thinkUs), work);
   }
 
-  #askNext(random: Random, last: SimulatedProcess | null): void {
+  #sendNext(random: Random, last: SimulatedProcess | null): void {
     if (this.#requests.isClosed) return;
-    const key = this.#draws.key(random);
+    const key = this.#workload.key(random);
     const next = (_: Outcome | null, process: SimulatedProcess | null): void =>
-      this.#later(random, () => this.#askNext(random, process));
+      this.#later(random, () => this.#sendNext(random, process));
     if (random.chance(this.#world.swarm.readShare)) {
-      if (random.chance(0.2)) return this.#look(random, last, next);
-      return this.#ask(random, this.#draws.read(random), key, last, next);
+      if (random.chance(0.2)) return this.#readMany(random, last, next);
+      return this.#sendToAny(random, this.#workload.read(random), key, last, next);
     }
-    const operation = this.#draws.write(random, key);
-    if (random.chance(this.#world.swarm.keyedShare)) return this.#askKeyed(random, operation, last, next);
+    const operation = this.#workload.write(random, key);
+    if (random.chance(this.#world.swarm.idempotentShare)) return this.#sendIdempotent(random, operation, last, next);
     const redirect = random.chance(0.02);
-    this.#ask(random, { kind: "write", operation, redirect }, null, last, next);
+    this.#sendToAny(random, { kind: "write", operation, redirect }, null, last, next);
   }
 
-  #look(random: Random, last: SimulatedProcess | null, next: OnSettled): void {
-    const look = new Look({ cluster: this.#cluster, draws: this.#draws, random });
-    this.#ask(random, look.request, null, last, (outcome, process) => {
-      if (process !== null) look.onSettled(outcome, process);
+  #readMany(random: Random, last: SimulatedProcess | null, next: OnSettled): void {
+    const read = new MultiKeyRead({ cluster: this.#cluster, workload: this.#workload, random });
+    this.#sendToAny(random, read.request, null, last, (outcome, process) => {
+      if (process !== null) read.onSettled(outcome, process);
       next(outcome, process);
     });
   }
 
-  #askKeyed(random: Random, operation: Operation, last: SimulatedProcess | null, next: OnSettled): void {
+  #sendIdempotent(random: Random, operation: Operation, last: SimulatedProcess | null, next: OnSettled): void {
     const process = this.#process(random, last);
     if (process === undefined) return this.#later(random, () => next(null, null));
     const secret = this.#tokens?.draw(random, null) ?? null;
-    const askOnce: AskOnce = (process, { floor, ...write }, onSettled) => {
+    const sendOnce: SendOnce = (process, { revisionFloor, ...write }, onSettled) => {
       const request = { kind: "write", ...write, redirect: false } as const;
-      this.#askOf(random, process, request, { key: null, floor, secret }, onSettled);
+      this.#sendWithToken(random, process, request, { key: null, revisionFloor, secret }, onSettled);
     };
-    const parts = { cluster: this.#cluster, draws: this.#draws, requests: this.#requests, random, askOnce };
+    const dependencies = {
+      cluster: this.#cluster,
+      workload: this.#workload,
+      requests: this.#requests,
+      random,
+      sendOnce,
+    };
     this.#keys += 1;
-    const numbered = random.chance(0.6) ? this.#numbered(random, process) : null;
+    const numbered = random.chance(0.6) ? this.#nextInSession(random, process) : null;
     const name = numbered ?? keyOf(`write ${this.#keys}`);
-    new KeyedWrite(parts, name, operation, () => next(null, process)).send(process);
+    new IdempotentWrite(dependencies, name, operation, () => next(null, process)).send(process);
   }
 
   /** While no session is open, requests one and returns null. */
-  #numbered(random: Random, process: SimulatedProcess): NumberedName | null {
+  #nextInSession(random: Random, process: SimulatedProcess): SessionRequestId | null {
     const opening = this.#sessions.opening();
-    if (opening === null) return this.#sessions.name();
+    if (opening === null) return this.#sessions.nextRequestId();
     const { operation, onSettled } = opening;
-    const floor = this.#cluster.clientWatch.acknowledged;
+    const revisionFloor = this.#cluster.clientChecker.acknowledged;
     const request = { kind: "write", operation, redirect: false } as const;
-    this.#askOf(random, process, request, { key: null, floor, secret: null }, onSettled);
+    this.#sendWithToken(random, process, request, { key: null, revisionFloor, secret: null }, onSettled);
     return null;
   }
 
   /** Sends the request to some node, as soon as one is running. */
-  #ask(
+  #sendToAny(
     random: Random,
     request: IngressRequest,
     key: Uint8Array | null,
@@ -133,21 +141,23 @@ export class Clients {
   ): void {
     const process = this.#process(random, last);
     if (process === undefined) {
-      if (!this.#requests.isClosed) this.#later(random, () => this.#ask(random, request, key, null, onSettled));
+      if (!this.#requests.isClosed) this.#later(random, () => this.#sendToAny(random, request, key, null, onSettled));
       return;
     }
-    const floor = this.#cluster.clientWatch.acknowledged;
+    const revisionFloor = this.#cluster.clientChecker.acknowledged;
     const secret = this.#tokens?.draw(random, request) ?? null;
-    this.#askOf(random, process, request, { key, floor, secret }, (outcome) => onSettled(outcome, process));
+    this.#sendWithToken(random, process, request, { key, revisionFloor, secret }, (outcome) =>
+      onSettled(outcome, process),
+    );
   }
 
   /** Undefined if no process is running, or if no more requests are sent. */
   #process(random: Random, last: SimulatedProcess | null): SimulatedProcess | undefined {
-    return this.#requests.isClosed ? undefined : this.#draws.process(random, last);
+    return this.#requests.isClosed ? undefined : this.#workload.process(random, last);
   }
 
   /** With a token, the node authenticates first, and submits the write once its body has arrived. */
-  #askOf(
+  #sendWithToken(
     random: Random,
     process: SimulatedProcess,
     request: IngressRequest,
@@ -169,16 +179,16 @@ export class Clients {
     random: Random,
     process: SimulatedProcess,
     request: IngressRequest,
-    { key, floor }: Expected,
+    { key, revisionFloor }: Expected,
     onSettled: (outcome: Outcome | null) => void,
   ): void {
-    const timeoutMs = this.#draws.timeoutMs(random);
+    const timeoutMs = this.#workload.timeoutMs(random);
     let isSettled = false;
-    const requestId = this.#requests.ask(process, request, { key, timeoutMs, floor }, (outcome) => {
+    const requestId = this.#requests.send(process, request, { key, timeoutMs, revisionFloor }, (outcome) => {
       isSettled = true;
       onSettled(outcome);
     });
-    if (this.#world.hits("impatience")) {
+    if (this.#world.hits("clientCancel")) {
       this.#world.schedule.after(random.below(timeoutMs * 1000), () => {
         if (!isSettled && process.isAlive) this.#requests.cancel(process, requestId);
       });
@@ -193,7 +203,7 @@ const bodyUs = [1_000, 1_000_000] as const;
 /** The key to read, and the lowest revision that the response may have. */
 interface Expected {
   readonly key: Uint8Array | null;
-  readonly floor: number;
+  readonly revisionFloor: number;
 }
 
 type OnSettled = (outcome: Outcome | null, process: SimulatedProcess | null) => void;

@@ -6,19 +6,19 @@
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
-import type { Draws } from "../draws.ts";
+import type { Workload } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 
 /** Sends one request to some node. The outcome is null if no response will come. */
-export type Ask = (
+export type SendRequest = (
   request: IngressRequest,
   last: SimulatedProcess | null,
   onSettled: (outcome: Outcome | null, process: SimulatedProcess | null) => void,
 ) => void;
 
-interface Held {
+interface HeldLease {
   readonly leaseId: number;
   readonly ttlMs: number;
 }
@@ -28,55 +28,55 @@ const togetherShare = 0.2;
 
 export class LeaseHolder {
   readonly #world: World;
-  readonly #draws: Draws;
+  readonly #workload: Workload;
   readonly #random: Random;
-  readonly #ask: Ask;
+  readonly #send: SendRequest;
   #last: SimulatedProcess | null = null;
 
-  constructor(world: World, draws: Draws, random: Random, ask: Ask) {
+  constructor(world: World, workload: Workload, random: Random, send: SendRequest) {
     this.#world = world;
-    this.#draws = draws;
+    this.#workload = workload;
     this.#random = random;
-    this.#ask = ask;
+    this.#send = send;
   }
 
-  begin(): void {
-    const ttlMs = this.#draws.ttlMs(this.#random);
-    if (this.#random.chance(togetherShare)) return this.#leaveTogether(ttlMs, this.#random.between(2, 8));
+  start(): void {
+    const ttlMs = this.#workload.ttlMs(this.#random);
+    if (this.#random.chance(togetherShare)) return this.#expireTogether(ttlMs, this.#random.between(2, 8));
     this.#write({ kind: "leaseGrant", ttlMs }, (outcome) => {
       const granted = outcome?.kind === "applied" && outcome.result.kind === "leaseGranted" ? outcome.result : null;
-      if (granted === null) return this.#after(this.#world.swarm.thinkUs, () => this.begin());
+      if (granted === null) return this.#after(this.#world.swarm.thinkUs, () => this.start());
       this.#hold(granted, this.#random.below(8));
     });
   }
 
   /** Grants `count` leases at once and renews none, so they expire together. */
-  #leaveTogether(ttlMs: number, count: number): void {
-    let left = count;
+  #expireTogether(ttlMs: number, count: number): void {
+    let remaining = count;
     const onSettled = (): void => {
-      left -= 1;
-      if (left === 0) this.#after(this.#world.swarm.thinkUs, () => this.begin());
+      remaining -= 1;
+      if (remaining === 0) this.#after(this.#world.swarm.thinkUs, () => this.start());
     };
     for (let granted = 0; granted < count; granted++) this.#write({ kind: "leaseGrant", ttlMs }, onSettled);
   }
 
   /** Sends a few requests under the lease. */
-  #hold(held: Held, turns: number): void {
-    if (turns === 0) return this.#end(held);
+  #hold(held: HeldLease, requests: number): void {
+    if (requests === 0) return this.#end(held);
     const next = (): void =>
-      this.#after(held.ttlMs * 1000 * this.#random.logUniform(0.02, 0.6), () => this.#hold(held, turns - 1));
+      this.#after(held.ttlMs * 1000 * this.#random.logUniform(0.02, 0.6), () => this.#hold(held, requests - 1));
     if (this.#random.chance(0.6))
       return this.#request({ kind: "keepAlive", leaseId: held.leaseId, redirect: false }, next);
-    const [random, draws] = [this.#random, this.#draws];
-    const key = random.chance(0.7) ? Buffer.from(`held${random.between(1, 3)}`) : draws.key(random);
+    const [random, workload] = [this.#random, this.#workload];
+    const key = random.chance(0.7) ? Buffer.from(`held${random.between(1, 3)}`) : workload.key(random);
     const condition = { kind: "none" } as const;
-    this.#write({ kind: "put", key, value: draws.value(random), leaseId: held.leaseId, condition }, next);
+    this.#write({ kind: "put", key, value: workload.value(random), leaseId: held.leaseId, condition }, next);
   }
 
-  #end(held: Held): void {
+  #end(held: HeldLease): void {
     const { leaseId, ttlMs } = held;
-    if (this.#random.chance(0.4)) return this.#write({ kind: "leaseRevoke", leaseId }, () => this.begin());
-    this.#after(ttlMs * 1000 * this.#random.next(), () => this.begin());
+    if (this.#random.chance(0.4)) return this.#write({ kind: "leaseRevoke", leaseId }, () => this.start());
+    this.#after(ttlMs * 1000 * this.#random.next(), () => this.start());
   }
 
   #write(operation: Operation, onSettled: (outcome: Outcome | null) => void): void {
@@ -84,7 +84,7 @@ export class LeaseHolder {
   }
 
   #request(request: IngressRequest, onSettled: (outcome: Outcome | null) => void): void {
-    this.#ask(request, this.#last, (outcome, process) => {
+    this.#send(request, this.#last, (outcome, process) => {
       this.#last = process;
       onSettled(outcome);
     });

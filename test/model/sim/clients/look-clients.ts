@@ -6,52 +6,52 @@
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import type { KeyItem } from "../../../../src/kv/rows/record.ts";
-import type { RangeQuery, StateMoment } from "../../../../src/kv/state-view.ts";
+import type { RangeQuery, ReadView } from "../../../../src/kv/state-view.ts";
 import { within } from "../../../unit/kv/model.ts";
 import { plain } from "../../../unit/kv/plain.ts";
 import type { Cluster } from "../cluster.ts";
-import type { Draws } from "../draws.ts";
+import type { Workload } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
 import { isSame } from "../watch/same.ts";
 
 const stepBounds = { rowsMax: 3, bytesMax: 1_000 };
 
-export interface LookParts {
+export interface MultiKeyReadDependencies {
   readonly cluster: Cluster;
-  readonly draws: Draws;
+  readonly workload: Workload;
   readonly random: Random;
 }
 
-export class Look {
+export class MultiKeyRead {
   readonly request: Extract<IngressRequest, { kind: "read" }>;
-  readonly #parts: LookParts;
+  readonly #dependencies: MultiKeyReadDependencies;
   /** The highest revision acknowledged before this read started. */
-  readonly #floor: number;
+  readonly #revisionFloor: number;
 
-  constructor(parts: LookParts) {
-    this.#parts = parts;
-    this.#floor = parts.cluster.clientWatch.acknowledged;
-    this.request = { kind: "read", stale: parts.random.chance(0.3), minRevision: 0, redirect: false };
+  constructor(dependencies: MultiKeyReadDependencies) {
+    this.#dependencies = dependencies;
+    this.#revisionFloor = dependencies.cluster.clientChecker.acknowledged;
+    this.request = { kind: "read", stale: dependencies.random.chance(0.3), minRevision: 0, redirect: false };
   }
 
   /** Reads and checks the result, if the node has granted the read. */
   onSettled(outcome: Outcome | null, process: SimulatedProcess): void {
     if (outcome?.kind !== "readable" || process.view === null) return;
-    const { world, clientWatch } = this.#parts.cluster;
-    const moment = process.view.moment();
+    const { world, clientChecker } = this.#dependencies.cluster;
+    const moment = process.view.readView();
     if (!this.request.stale) {
-      world.check(moment.revision >= this.#floor, "Read safety", () => {
-        return `${process.id} serves revision ${moment.revision}, after ${this.#floor} had been acknowledged`;
+      world.check(moment.revision >= this.#revisionFloor, "Read safety", () => {
+        return `${process.id} serves revision ${moment.revision}, after ${this.#revisionFloor} had been acknowledged`;
       });
-      clientWatch.acknowledge(moment.revision);
+      clientChecker.acknowledge(moment.revision);
     }
-    world.touch();
-    const looking = this.#parts.random.chance(0.5) ? this.#transact(moment) : this.#list(moment);
-    looking.then(
+    world.requestDrain();
+    const reading = this.#dependencies.random.chance(0.5) ? this.#transact(moment) : this.#list(moment);
+    reading.then(
       (difference) => {
         if (difference === null) return world.coverage.sometimes("several keys were read as of one revision");
-        const fail = (): void => world.check(false, "An answer's revision is the one of its value", () => difference);
+        const fail = (): void => world.check(false, "A response's value matches its revision", () => difference);
         world.schedule.after(0, fail);
       },
       (cause: unknown) => process.fail(cause),
@@ -59,18 +59,18 @@ export class Look {
   }
 
   /** Describes how the result differs from the model's; null if it does not. */
-  async #transact(moment: StateMoment): Promise<string | null> {
-    const { cluster, draws, random } = this.#parts;
-    const transaction = draws.lookingTransaction(random);
+  async #transact(moment: ReadView): Promise<string | null> {
+    const { cluster, workload, random } = this.#dependencies;
+    const transaction = workload.readOnlyTransaction(random);
     const found = await moment.transact(transaction);
-    return differenceOf(found, cluster.ledger.model.looked(transaction, moment.revision), moment.revision);
+    return differenceOf(found, cluster.ledger.model.readOnlyResult(transaction, moment.revision), moment.revision);
   }
 
-  async #list(moment: StateMoment): Promise<string | null> {
-    const { cluster, draws, random } = this.#parts;
+  async #list(moment: ReadView): Promise<string | null> {
+    const { cluster, workload, random } = this.#dependencies;
     const revision = random.between(0, moment.revision + 1);
     if (moment.availabilityOf(revision) !== "readable") return null;
-    const query: RangeQuery = { range: draws.range(random), order: "asc", revision, values: true };
+    const query: RangeQuery = { range: workload.range(random), order: "asc", revision, values: true };
     const cursor = moment.range(query);
     const items: KeyItem[] = [];
     for (let done = false; !done; ) {

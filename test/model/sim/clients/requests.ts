@@ -7,12 +7,12 @@ import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/req
 import { NumberedTicket } from "../../../support/numbered-tickets.ts";
 import { type Cluster, originOf } from "../cluster.ts";
 import type { SimulatedProcess } from "../node/process.ts";
-import type { Asked } from "../watch/client-watch.ts";
+import type { SentRequest } from "../watch/client-watch.ts";
 import type { World } from "../world.ts";
 
 interface Pending {
   readonly ticket: NumberedTicket;
-  readonly asked: Asked;
+  readonly sent: SentRequest;
   /** Called with null if the process has exited or the client has disconnected. */
   readonly onSettled: (outcome: Outcome | null) => void;
   /** On the clock of the machine that received the request, since that machine enforces the deadline. */
@@ -32,7 +32,7 @@ export class Requests {
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
     this.#world = cluster.world;
-    cluster.onAnswer = (process, requestId, outcome) => this.#onAnswer(process, requestId, outcome);
+    cluster.onResponse = (process, requestId, outcome) => this.#onResponse(process, requestId, outcome);
     cluster.onEnded = (process) => this.#onEnded(process);
   }
 
@@ -46,40 +46,44 @@ export class Requests {
   overdue(byMs: number): string[] {
     const overdue: string[] = [];
     for (const [{ id, machine }, requests] of this.#pending) {
-      for (const { asked, deadlineMs } of requests.values()) {
-        if (deadlineMs + byMs < machine.nowMs()) overdue.push(`${asked.request.kind} at ${id}`);
+      for (const { sent, deadlineMs } of requests.values()) {
+        if (deadlineMs + byMs < machine.nowMs()) overdue.push(`${sent.request.kind} at ${id}`);
       }
     }
     return overdue;
   }
 
-  ask(
+  send(
     process: SimulatedProcess,
     request: IngressRequest,
-    { key, timeoutMs, floor }: { readonly key: Uint8Array | null; readonly timeoutMs: number; readonly floor?: number },
+    {
+      key,
+      timeoutMs,
+      revisionFloor,
+    }: { readonly key: Uint8Array | null; readonly timeoutMs: number; readonly revisionFloor?: number },
     onSettled: (outcome: Outcome | null) => void,
   ): number {
     this.#lastId += 1;
     const requestId = this.#lastId;
     const { machine, id } = process;
     const isLeader = process.raft.core?.role === "leader";
-    const { clientWatch, ledger } = this.#cluster;
-    const asked: Asked = {
+    const { clientChecker, ledger } = this.#cluster;
+    const sent: SentRequest = {
       request,
       key,
       node: id,
       origin: originOf(machine),
-      floor: floor ?? clientWatch.acknowledged,
+      revisionFloor: revisionFloor ?? clientChecker.acknowledged,
       configurations: ledger.configurations.length,
       isLeader,
-      settings: process.ingress.settings,
+      metadata: process.ingress.metadata,
     };
     this.#world.trace.note(`request ${request.kind}`, id, "request", requestId);
     const requests = this.#pending.get(process) ?? new Map<number, Pending>();
     this.#pending.set(process, requests);
     const deadlineMs = machine.nowMs() + timeoutMs;
     const ticket = new NumberedTicket(requestId);
-    requests.set(requestId, { ticket, asked, onSettled, deadlineMs });
+    requests.set(requestId, { ticket, sent, onSettled, deadlineMs });
     process.ingressMailbox.push({ kind: "request", ticket, request, deadlineMs });
     return requestId;
   }
@@ -96,22 +100,22 @@ export class Requests {
     pending.onSettled(null);
   }
 
-  #onAnswer(process: SimulatedProcess, requestId: number, outcome: Outcome): void {
+  #onResponse(process: SimulatedProcess, requestId: number, outcome: Outcome): void {
     const pending = this.#pending.get(process)?.get(requestId);
     if (pending === undefined) {
       const wasCancelled = this.#cancelled.get(process)?.delete(requestId) ?? false;
       this.#world.check(
         wasCancelled,
-        "Every request is answered once",
+        "Every request gets exactly one response",
         () => `${process.id} responds to ${requestId} again`,
       );
       return;
     }
     this.#pending.get(process)?.delete(requestId);
-    const { asked } = pending;
-    this.#cluster.clientWatch.onAnswer(asked, outcome, () => {
-      if (process.view === null || asked.key === null) throw new Error("a readable outcome requires an open state");
-      return process.view.read(asked.key);
+    const { sent } = pending;
+    this.#cluster.clientChecker.onResponse(sent, outcome, () => {
+      if (process.view === null || sent.key === null) throw new Error("a readable outcome requires an open state");
+      return process.view.read(sent.key);
     });
     pending.onSettled(outcome);
   }

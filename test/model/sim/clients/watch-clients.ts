@@ -8,103 +8,109 @@ import { afterRevision, type ChangePosition, type KeyRange } from "../../../../s
 import type { ChangesRead, KeyChange } from "../../../../src/kv/state-view.ts";
 import { isInRange, rangeOfPrefix } from "../../../../src/kv/transaction.ts";
 import { readAfter } from "../../../../src/server/service/watch/step.ts";
-import { isAbove, isEnd } from "../../../../src/server/service/watch/watcher.ts";
+import { isAbove, isRevisionEnd } from "../../../../src/server/service/watch/watcher.ts";
 import type { ModelChange } from "../../../unit/kv/model.ts";
 import { plain } from "../../../unit/kv/plain.ts";
 import type { Cluster } from "../cluster.ts";
-import type { Draws } from "../draws.ts";
+import type { Workload } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
-import { isSame, toldOf } from "../watch/same.ts";
+import { isSame, visibleFieldsOf } from "../watch/same.ts";
 import type { Requests } from "./requests.ts";
 
 const invariant = "A watch misses nothing and repeats nothing";
 const prefixes = ["", "key", "key0", "held"] as const;
 const readBytesMax = 1_000;
-const beginTimeoutMs = 2_000;
+const startTimeoutMs = 2_000;
 
-export interface WatchParts {
+export interface WatchDependencies {
   readonly cluster: Cluster;
-  readonly draws: Draws;
+  readonly workload: Workload;
   readonly requests: Requests;
   readonly random: Random;
 }
 
 export class Watch {
-  readonly #parts: WatchParts;
+  readonly #dependencies: WatchDependencies;
   readonly #range: KeyRange;
   /** The client has seen all changes up to here. Null: it has seen none, and starts at the current revision. */
-  #place: ChangePosition | null = null;
+  #position: ChangePosition | null = null;
   /** The first of the model's changes that the client has not passed. */
   #next = 0;
 
-  constructor(parts: WatchParts) {
-    this.#parts = parts;
-    const prefix = parts.random.pick(prefixes);
+  constructor(dependencies: WatchDependencies) {
+    this.#dependencies = dependencies;
+    const prefix = dependencies.random.pick(prefixes);
     this.#range = prefix === "" ? { from: new Uint8Array(0), to: null } : rangeOfPrefix(Buffer.from(prefix));
   }
 
   get hasSeenAll(): boolean {
     return (
-      this.#place !== null && this.#place.revision >= this.#parts.cluster.ledger.model.revision && isEnd(this.#place)
+      this.#position !== null &&
+      this.#position.revision >= this.#dependencies.cluster.ledger.model.revision &&
+      isRevisionEnd(this.#position)
     );
   }
 
   start(): void {
-    this.#after(1_000, 100_000, () => this.#begin(null));
+    this.#after(1_000, 100_000, () => this.#connect(null));
   }
 
   /** Starts the watch on some node, as the route does. A watch with a start position needs no leader. */
-  #begin(last: SimulatedProcess | null): void {
-    const { cluster, draws, requests, random } = this.#parts;
-    const process = draws.process(random, last);
-    if (process === undefined) return this.#after(10_000, 100_000, () => this.#begin(null));
-    const place = this.#place;
-    const floor = cluster.clientWatch.acknowledged;
-    const request = { kind: "read", stale: place !== null, minRevision: 0, redirect: false } as const;
-    requests.ask(process, request, { key: null, timeoutMs: beginTimeoutMs }, (outcome) => {
-      if (outcome?.kind !== "readable") return this.#after(1_000, 200_000, () => this.#begin(null));
-      if (place === null) this.#beginAnew(process, floor);
+  #connect(last: SimulatedProcess | null): void {
+    const { cluster, workload, requests, random } = this.#dependencies;
+    const process = workload.process(random, last);
+    if (process === undefined) return this.#after(10_000, 100_000, () => this.#connect(null));
+    const position = this.#position;
+    const revisionFloor = cluster.clientChecker.acknowledged;
+    const request = { kind: "read", stale: position !== null, minRevision: 0, redirect: false } as const;
+    requests.send(process, request, { key: null, timeoutMs: startTimeoutMs }, (outcome) => {
+      if (outcome?.kind !== "readable") return this.#after(1_000, 200_000, () => this.#connect(null));
+      if (position === null) this.#startAtCurrent(process, revisionFloor);
       else
         cluster.world.coverage.sometimes(
-          isEnd(place) ? "a watch went on" : "a watch went on in the middle of a command",
+          isRevisionEnd(position) ? "a watch resumed" : "a watch resumed in the middle of a command",
         );
       this.#follow(process);
     });
   }
 
   /** Starts at the current revision, which must be at least the highest acknowledged one. */
-  #beginAnew(process: SimulatedProcess, floor: number): void {
-    const moment = process.view?.moment();
+  #startAtCurrent(process: SimulatedProcess, revisionFloor: number): void {
+    const moment = process.view?.readView();
     const revision = moment?.revision ?? 0;
     void moment?.close();
-    this.#parts.cluster.world.check(revision >= floor, "Read safety", () => {
-      return `${process.id} starts a watch at revision ${revision}, after ${floor} had been acknowledged`;
+    this.#dependencies.cluster.world.check(revision >= revisionFloor, "Read safety", () => {
+      return `${process.id} starts a watch at revision ${revision}, after ${revisionFloor} had been acknowledged`;
     });
-    this.#pass(afterRevision(revision));
+    this.#advance(afterRevision(revision));
   }
 
   #follow(process: SimulatedProcess): void {
-    const { random } = this.#parts;
+    const { random } = this.#dependencies;
     this.#after(500, 200_000, () => {
-      if (!process.isAlive || random.chance(0.05)) return this.#begin(null);
-      const place = this.#place;
+      if (!process.isAlive || random.chance(0.05)) return this.#connect(null);
+      const position = this.#position;
       const view = process.view;
-      if (place === null || view === null || view.revision() <= place.revision - (isEnd(place) ? 0 : 1))
+      if (
+        position === null ||
+        view === null ||
+        view.revision() <= position.revision - (isRevisionEnd(position) ? 0 : 1)
+      )
         return this.#follow(process);
-      this.#read(process, place);
+      this.#read(process, position);
     });
   }
 
-  #read(process: SimulatedProcess, place: ChangePosition): void {
-    const { world } = this.#parts.cluster;
-    world.touch();
-    const ask = { after: place, ranges: [this.#range], bytesMax: readBytesMax };
-    readAfter({ view: () => process.view ?? undefined }, ask, "compacted").then(
+  #read(process: SimulatedProcess, position: ChangePosition): void {
+    const { world } = this.#dependencies.cluster;
+    world.requestDrain();
+    const query = { after: position, ranges: [this.#range], bytesMax: readBytesMax };
+    readAfter({ view: () => process.view ?? undefined }, query, "compacted").then(
       (read) => {
-        if (!process.isAlive) return this.#begin(null);
-        if (read.kind === "compacted") return this.#onCompacted(process, place);
-        if (read.kind === "changes" && !this.#onChanges(process, read)) return this.#begin(null);
+        if (!process.isAlive) return this.#connect(null);
+        if (read.kind === "compacted") return this.#onCompacted(process, position);
+        if (read.kind === "changes" && !this.#onChanges(process, read)) return this.#connect(null);
         this.#follow(process);
       },
       (cause: unknown) => process.fail(cause),
@@ -112,39 +118,39 @@ export class Watch {
   }
 
   /** The next changes were compacted, so the client lists the keys again. */
-  #onCompacted(process: SimulatedProcess, place: ChangePosition): void {
-    const { world, ledger } = this.#parts.cluster;
+  #onCompacted(process: SimulatedProcess, position: ChangePosition): void {
+    const { world, ledger } = this.#dependencies.cluster;
     world.coverage.sometimes("a watch was compacted");
     const { compactedRevision } = ledger.model;
-    const needed = isEnd(place) ? place.revision : place.revision - 1;
+    const needed = isRevisionEnd(position) ? position.revision : position.revision - 1;
     world.check(compactedRevision > needed, invariant, () => {
       return `${process.id} has compacted what follows revision ${needed}, and is to keep it from ${compactedRevision} on`;
     });
-    this.#place = null;
-    this.#begin(process);
+    this.#position = null;
+    this.#connect(process);
   }
 
   /** Returns false if the connection broke, possibly before the client had read all changes. */
   #onChanges(process: SimulatedProcess, { changes, through }: ChangesRead): boolean {
-    const { random } = this.#parts;
+    const { random } = this.#dependencies;
     const breaks = random.chance(0.15);
-    const taken = breaks ? changes.slice(0, random.below(changes.length + 1)) : changes;
-    for (const change of taken) this.#onChange(process, change);
-    const last = taken.at(-1);
-    if (taken.length === changes.length) this.#pass(through, process);
-    else if (last !== undefined) this.#place = { revision: last.revision, ordinal: last.ordinal };
+    const delivered = breaks ? changes.slice(0, random.below(changes.length + 1)) : changes;
+    for (const change of delivered) this.#onChange(process, change);
+    const last = delivered.at(-1);
+    if (delivered.length === changes.length) this.#advance(through, process);
+    else if (last !== undefined) this.#position = { revision: last.revision, ordinal: last.ordinal };
     return !breaks;
   }
 
   #onChange({ id }: SimulatedProcess, change: KeyChange): void {
-    const { world } = this.#parts.cluster;
+    const { world } = this.#dependencies.cluster;
     const expected = this.#take();
     const { revision, ordinal, key, record, previous } = change;
-    const given = { revision, ordinal, key, record: toldOf(record), previous: toldOf(previous) };
-    world.check(isSame(given, expected ?? null), invariant, () => {
-      return `${id} delivers ${JSON.stringify(plain(given))}, expected ${JSON.stringify(expected)}`;
+    const received = { revision, ordinal, key, record: visibleFieldsOf(record), previous: visibleFieldsOf(previous) };
+    world.check(isSame(received, expected ?? null), invariant, () => {
+      return `${id} delivers ${JSON.stringify(plain(received))}, expected ${JSON.stringify(expected)}`;
     });
-    world.coverage.sometimes("a watch was given a change");
+    world.coverage.sometimes("a watch received a change");
   }
 
   /** Consumes the model's next change in the watched range. */
@@ -155,7 +161,7 @@ export class Watch {
   }
 
   #peek(): ModelChange | undefined {
-    const { changes } = this.#parts.cluster.ledger.model;
+    const { changes } = this.#dependencies.cluster.ledger.model;
     for (; this.#next < changes.length; this.#next += 1) {
       const change = changes[this.#next];
       if (change !== undefined && isInRange(Buffer.from(change.key, "latin1"), this.#range)) return change;
@@ -167,10 +173,10 @@ export class Watch {
    * Advances to `through`. With a process, every change up to there must have been delivered; without one, the watch
    * starts there.
    */
-  #pass(through: ChangePosition, process: SimulatedProcess | null = null): void {
-    this.#place = through;
+  #advance(through: ChangePosition, process: SimulatedProcess | null = null): void {
+    this.#position = through;
     for (let change = this.#peek(); change !== undefined && !isAbove(change, through); change = this.#peek()) {
-      this.#parts.cluster.world.check(process === null, invariant, () => {
+      this.#dependencies.cluster.world.check(process === null, invariant, () => {
         return `${process?.id ?? ""} reports progress to ${through.revision}/${through.ordinal}, but has not delivered ${JSON.stringify(change)}`;
       });
       this.#next += 1;
@@ -178,6 +184,6 @@ export class Watch {
   }
 
   #after(fromUs: number, toUs: number, work: () => void): void {
-    this.#parts.cluster.world.schedule.after(this.#parts.random.logUniform(fromUs, toUs), work);
+    this.#dependencies.cluster.world.schedule.after(this.#dependencies.random.logUniform(fromUs, toUs), work);
   }
 }

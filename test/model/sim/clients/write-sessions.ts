@@ -5,7 +5,7 @@
  */
 
 import type { Outcome } from "../../../../src/actors/ingress/request.ts";
-import type { Idempotency, Operation, SessionPlace } from "../../../../src/kv/command.ts";
+import type { Idempotency, Operation, SessionPosition } from "../../../../src/kv/command.ts";
 import { requestHashBytes, sessionIdBytes } from "../../../../src/kv/limits.ts";
 
 /** Small, so that a run has several sessions. */
@@ -18,8 +18,8 @@ interface Session {
 }
 
 /** A write's request id, which is awaited until `settle` is called. */
-export interface NumberedName {
-  readonly idempotency: Idempotency & { readonly place: SessionPlace };
+export interface SessionRequestId {
+  readonly idempotency: Idempotency & { readonly position: SessionPosition };
   /** Called when the write will not be sent again. */
   readonly settle: () => void;
 }
@@ -44,15 +44,15 @@ export class SimulatedSessions {
   }
 
   /** The next request id; null without a session. */
-  name(): NumberedName | null {
+  nextRequestId(): SessionRequestId | null {
     const session = this.#session;
     if (session === null) return null;
     const number = ++session.last;
     session.awaited.add(number);
     if (number === writesPerSession) this.#session = null;
-    const place = { number, awaited: Math.min(...session.awaited) };
+    const position = { number, awaited: Math.min(...session.awaited) };
     return {
-      idempotency: { key: session.id, requestHash: new Uint8Array(requestHashBytes).fill(1), place },
+      idempotency: { key: session.id, requestHash: new Uint8Array(requestHashBytes).fill(1), position },
       settle: () => void session.awaited.delete(number),
     };
   }

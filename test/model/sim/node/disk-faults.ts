@@ -3,7 +3,7 @@
  * Disk faults: hangs, I/O errors, full disks, bit flips and rollbacks.
  */
 
-import { isJoint, levelOf } from "../../../../src/raft/members/configuration.ts";
+import { clusterVersionOf, isJoint } from "../../../../src/raft/members/configuration.ts";
 import { isBehind } from "../../../../src/raft/rollback/witness.ts";
 import type { Configuration } from "../../../../src/raft/types.ts";
 import type { Cluster } from "../cluster.ts";
@@ -26,13 +26,13 @@ export class DiskFaults {
     this.#after = after;
   }
 
-  inflictions(): Partial<Record<FaultClass, (random: Random) => void>> {
+  injectors(): Partial<Record<FaultClass, (random: Random) => void>> {
     return {
       hungDisk: (random) => this.#hang(random),
       failingDisk: (random) => this.#fail(random),
       fullDisk: (random) => this.#fill(random),
       bitFlip: (random) => this.#flipBit(random),
-      oldImage: (random) => this.#setBack(random),
+      oldImage: (random) => this.#rollBack(random),
     };
   }
 
@@ -46,7 +46,7 @@ export class DiskFaults {
     this.#world.fault("hungDisk", machine.id, "forMs", [Math.round(lengthUs / 1000)], () => {
       const untilUs = this.#world.now + lengthUs;
       machine.disk.hang(untilUs);
-      this.#world.restlessUntil = Math.max(this.#world.restlessUntil, untilUs);
+      this.#world.disruptedUntil = Math.max(this.#world.disruptedUntil, untilUs);
     });
   }
 
@@ -65,10 +65,10 @@ export class DiskFaults {
   #fill(random: Random): void {
     const machine = this.#machine(random);
     const fullUs = random.logUniform(50_000, 4_000_000);
-    const impatientUs = fullUs * random.next();
+    const earlyRestartUs = fullUs * random.next();
     this.#world.fault("fullDisk", machine.id, "forMs", [Math.round(fullUs / 1000)], () => {
       machine.disk.isFull = true;
-      this.#after(impatientUs, () => this.#cluster.start(machine));
+      this.#after(earlyRestartUs, () => this.#cluster.start(machine));
       this.#after(fullUs, () => {
         machine.disk.isFull = false;
         this.#cluster.start(machine);
@@ -77,60 +77,70 @@ export class DiskFaults {
   }
 
   /** Restores an old disk image, but only if the other nodes can detect that, and only one at a time. */
-  #setBack(random: Random): void {
+  #rollBack(random: Random): void {
     const machine = this.#machine(random);
     const laterUs = random.logUniform(300_000, 5_000_000);
     if (machine.log.isDamaged) return;
     this.#world.fault("oldImage", machine.id, "afterMs", [Math.round(laterUs / 1000)], () => {
-      this.#cluster.end(machine, { withPower: false });
+      this.#cluster.stop(machine, { withPower: false });
       const image = machine.takeImage();
       this.#cluster.start(machine);
       // The worst case: one voter lags, and the leader, which has the newest peer records, is down.
       const isWorst = random.chance(0.6);
       const behindFromUs = Math.min(laterUs / 2, 600_000);
-      if (isWorst) this.#after(behindFromUs, () => this.#leaveBehind(machine, random, laterUs - behindFromUs));
+      if (isWorst) this.#after(behindFromUs, () => this.#isolateFollower(machine, random, laterUs - behindFromUs));
       this.#after(laterUs, () => {
-        if (!this.#isNoticed(machine, image)) return;
-        this.#cluster.end(machine, { withPower: false });
-        this.#world.coverage.sometimes("a disk was set back");
-        this.#world.trace.note("rollback", machine.id, "to term index", image.reach.term, image.reach.index);
-        image.putBack();
-        if (isWorst) this.#endLeader(random);
+        if (!this.#isDetectable(machine, image)) return;
+        this.#cluster.stop(machine, { withPower: false });
+        this.#world.coverage.sometimes("a disk was rolled back");
+        this.#world.trace.note(
+          "rollback",
+          machine.id,
+          "to term index",
+          image.durablePosition.term,
+          image.durablePosition.index,
+        );
+        image.restore();
+        if (isWorst) this.#crashLeader(random);
         this.#cluster.start(machine);
       });
     });
   }
 
   /** Isolates a follower other than `machine`. */
-  #leaveBehind(machine: Machine, random: Random, lengthUs: number): void {
+  #isolateFollower(machine: Machine, random: Random, lengthUs: number): void {
     const { processes, machines, network } = this.#cluster;
     const others = processes.filter(({ id, raft }) => id !== machine.id && raft.core?.role === "follower");
     if (others.length === 0) return;
     const { id } = random.pick(others);
-    const ways = [...machines.keys()].flatMap((other): (readonly [string, string])[] => {
+    const directions = [...machines.keys()].flatMap((other): (readonly [string, string])[] => {
       return other === id ? [] : [[id, other] as const, [other, id] as const];
     });
-    this.#after(lengthUs, network.cut(ways));
+    this.#after(lengthUs, network.cut(directions));
   }
 
-  #endLeader(random: Random): void {
+  #crashLeader(random: Random): void {
     const leader = this.#cluster.processes.find(({ raft }) => raft.core?.role === "leader")?.machine;
     if (leader === undefined) return;
-    this.#cluster.end(leader, { withPower: false });
+    this.#cluster.stop(leader, { withPower: false });
     this.#after(random.logUniform(500_000, 6_000_000), () => this.#cluster.start(leader));
   }
 
   /** Whether every quorum with this node includes another voter whose stored peer record is newer than the image. */
-  #isNoticed(machine: Machine, { start, reach, configuration }: DiskImage): boolean {
+  #isDetectable(machine: Machine, { start, durablePosition, configuration }: DiskImage): boolean {
     const { ledger } = this.#cluster;
     const { configuration: now } = ledger;
-    if (machine.log.isDamaged || !areSameVoters(configuration, now) || levelOf(configuration) < 2) return false;
-    if (this.#cluster.isAnySetBack || this.#cluster.isChanging) return false;
+    if (machine.log.isDamaged || !areSameVoters(configuration, now) || clusterVersionOf(configuration) < 2)
+      return false;
+    if (this.#cluster.isAnyRolledBack || this.#cluster.isChanging) return false;
     const others = now.voters.filter((nodeId) => nodeId !== machine.nodeId);
     const unaware = others.filter((nodeId) => {
-      const { record } = this.#cluster.machineOf(now, nodeId)?.witness ?? { record: null };
-      const known = record?.witnessed.find(({ incarnation }) => incarnation === machine.identity.incarnation);
-      return known === undefined || ((known.start?.number ?? 0) <= start && !isBehind(reach, known.reach));
+      const { record } = this.#cluster.machineOf(now, nodeId)?.peerRecords ?? { record: null };
+      const known = record?.peers.find(({ incarnation }) => incarnation === machine.identity.incarnation);
+      return (
+        known === undefined ||
+        ((known.start?.number ?? 0) <= start && !isBehind(durablePosition, known.durablePosition))
+      );
     });
     return !isQuorum(now, [machine.nodeId, ...unaware]);
   }
@@ -138,14 +148,14 @@ export class DiskFaults {
   /** Flips one bit in the log of a stopped node. The node must not start until the disk is repaired. */
   #flipBit(random: Random): void {
     const machine = this.#machine(random);
-    const wrongUs = random.logUniform(50_000, 4_000_000);
+    const damagedUs = random.logUniform(50_000, 4_000_000);
     if (machine.log.isDamaged) return;
-    this.#world.fault("bitFlip", machine.id, "forMs", [Math.round(wrongUs / 1000)], () => {
-      this.#cluster.end(machine, { withPower: false });
+    this.#world.fault("bitFlip", machine.id, "forMs", [Math.round(damagedUs / 1000)], () => {
+      this.#cluster.stop(machine, { withPower: false });
       machine.log.flipBit(random);
       this.#cluster.start(machine);
-      this.#after(wrongUs, () => {
-        this.#cluster.mend(machine);
+      this.#after(damagedUs, () => {
+        this.#cluster.repair(machine);
         this.#cluster.start(machine);
       });
     });

@@ -8,7 +8,7 @@ import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 
 /** Data on a disk that can lose its unsynced part. */
-export interface Surface {
+export interface DiskContents {
   /** The process was killed. Writes that had not completed may or may not be on disk. */
   onKill(): void;
   /** The power was cut. Unsynced writes may be complete, partial or missing. */
@@ -22,7 +22,7 @@ export class SimulatedDisk {
   readonly node: string;
   readonly #world: World;
   readonly #random: Random;
-  readonly #surfaces: Surface[] = [];
+  readonly #contents: DiskContents[] = [];
   /** The number of the current process. Operations of earlier processes never complete. */
   #process = 0;
   #hungUntil = 0;
@@ -43,8 +43,8 @@ export class SimulatedDisk {
     return this.#random;
   }
 
-  add(surface: Surface): void {
-    this.#surfaces.push(surface);
+  add(contents: DiskContents): void {
+    this.#contents.push(contents);
   }
 
   hang(untilUs: number): void {
@@ -61,14 +61,14 @@ export class SimulatedDisk {
     this.#hungUntil = 0;
     this.#failures = 0;
     this.hasFailed = false;
-    for (const surface of this.#surfaces) {
-      if (withPower) surface.onKill();
-      else surface.onPowerCut();
+    for (const contents of this.#contents) {
+      if (withPower) contents.onKill();
+      else contents.onPowerCut();
     }
   }
 
   /** Clears all faults. */
-  mend(): void {
+  repair(): void {
     this.#hungUntil = Math.min(this.#hungUntil, this.#world.now);
     this.#failures = 0;
     this.isFull = false;
@@ -80,12 +80,12 @@ export class SimulatedDisk {
       this.run(
         use,
         () => {
-          this.#world.touch();
+          this.#world.requestDrain();
           finish();
           resolve();
         },
         (cause) => {
-          this.#world.touch();
+          this.#world.requestDrain();
           onFailed?.();
           reject(cause);
         },
@@ -106,11 +106,11 @@ export class SimulatedDisk {
         world.schedule.at(this.#hungUntil + usual, complete);
         return;
       }
-      const isRefused = this.isFull && use === "writes";
-      if (this.#failures === 0 && !isRefused) return finish();
+      const isRejected = this.isFull && use === "writes";
+      if (this.#failures === 0 && !isRejected) return finish();
       if (this.#failures > 0) this.#failures -= 1;
       this.hasFailed = true;
-      if (isRefused) world.coverage.sometimes("a full disk failed a node");
+      if (isRejected) world.coverage.sometimes("a full disk failed a node");
       // The bytes of a failed write may still be on disk.
       world.coverage.sometimes("a disk failed a node");
       fail(new StorageError(`the simulated disk of ${this.node} has failed`));

@@ -3,7 +3,7 @@
  * The durable contents of a log, tracked write by write for the invariant checkers.
  */
 
-import type { Reach } from "../../../../src/raft/rollback/record.ts";
+import type { DurablePosition } from "../../../../src/raft/rollback/record.ts";
 import type { HardState } from "../../../../src/raft/types.ts";
 import { openRecord } from "../../../../src/storage/log/record.ts";
 import {
@@ -24,9 +24,9 @@ export class DurableContents {
   #lastIndex = 0;
   /** The terms of the entries above the start, by index. */
   readonly #terms: Map<number, number> = new Map();
-  #mark: Buffer = Buffer.alloc(0);
+  #marker: Buffer = Buffer.alloc(0);
 
-  get reach(): Reach {
+  get durablePosition(): DurablePosition {
     return { term: this.hardState.currentTerm, index: Math.max(this.#lastIndex, this.startIndex) };
   }
 
@@ -38,7 +38,7 @@ export class DurableContents {
     copy.#startTerm = this.#startTerm;
     copy.#lastIndex = this.#lastIndex;
     for (const [index, term] of this.#terms) copy.#terms.set(index, term);
-    copy.#mark = this.#mark;
+    copy.#marker = this.#marker;
     return copy;
   }
 
@@ -50,16 +50,16 @@ export class DurableContents {
   /** Records that the data at `position` in a segment file is synced: a write, or the header and the write after it. */
   note(name: string, position: number, file: Buffer): void {
     let at = position;
-    if (position === 0) at = this.#takeHead(file);
+    if (position === 0) at = this.#readHeader(file);
     this.lastWrite = { name, position };
-    const bytes = measureWrite(this.#mark, at, file.subarray(at));
+    const bytes = measureWrite(this.#marker, at, file.subarray(at));
     if (bytes === null) return;
     const write = openWrite(file.subarray(at, at + bytes));
     // A header is rewritten at startup, and a torn write may follow it.
     if (write === null && position === 0) return;
     if (write === null) throw new Error(`${name} holds no write at ${at}`);
     this.lastWrite = { name, position: at };
-    const { hardState, start, after } = write.facts ?? { hardState: null, start: null, after: null };
+    const { hardState, start, after } = write.metadata ?? { hardState: null, start: null, after: null };
     this.hardState = hardState ?? this.hardState;
     if (after !== null) this.#truncate(after.index);
     for (const { record } of write.records) {
@@ -72,11 +72,11 @@ export class DurableContents {
   }
 
   /** Reads the segment header and returns its end offset. */
-  #takeHead(file: Buffer): number {
+  #readHeader(file: Buffer): number {
     const bytes = measureSegmentHead(file);
     const head = typeof bytes === "number" ? decodeSegmentHead(file.subarray(0, bytes)) : null;
     if (typeof bytes !== "number" || head === null) throw new Error("a segment with its final name has a header");
-    this.#mark = head.mark;
+    this.#marker = head.marker;
     this.hardState = head.hardState;
     this.#truncate(head.after.index);
     this.#startAt(head.start);

@@ -10,7 +10,7 @@ import type { SlotFile } from "../../../../src/storage/log/watermark/slot-file.t
 import { MemoryLogFiles } from "../../../unit/storage/log/memory-log-files.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
-import type { SimulatedDisk, Surface } from "./disk.ts";
+import type { DiskContents, SimulatedDisk } from "./disk.ts";
 import { DurableContents } from "./durable-contents.ts";
 
 interface Write {
@@ -33,25 +33,25 @@ interface Unsynced {
   readonly replaced: Buffer;
 }
 
-export class LogDisk implements LogFiles, Surface {
-  readonly place: string;
+export class LogDisk implements LogFiles, DiskContents {
+  readonly location: string;
   /** The contents that survive any crash. */
   durable: DurableContents = new DurableContents();
   /** The contents before a rollback; null if there is no unresolved rollback. */
-  forgotten: DurableContents | null = null;
+  beforeRollback: DurableContents | null = null;
   readonly #world: World;
   readonly #disk: SimulatedDisk;
   #files = new MemoryLogFiles();
   #unsynced: Unsynced[] = [];
   /** Changes in flight. A crash decides at random whether they happen. */
-  readonly #underWay = new Set<Change>();
+  readonly #inFlight = new Set<Change>();
   /** The corrupted byte. */
   #flipped: { readonly file: Buffer; readonly position: number; readonly mask: number } | null = null;
 
   constructor(world: World, disk: SimulatedDisk) {
     this.#world = world;
     this.#disk = disk;
-    this.place = `${disk.node}/log`;
+    this.location = `${disk.node}/log`;
     disk.add(this);
   }
 
@@ -86,18 +86,18 @@ export class LogDisk implements LogFiles, Surface {
   }
 
   onKill(): void {
-    for (const change of this.#takeUnderWay()) {
+    for (const change of this.#takeInFlight()) {
       if (this.#disk.random.chance(0.5)) this.#apply(change);
-      else this.#world.coverage.sometimes("a write under way was lost");
+      else this.#world.coverage.sometimes("an in-flight write was lost");
     }
   }
 
   onPowerCut(): void {
     const finished = this.#unsynced.splice(0);
     for (const { write, replaced } of finished.toReversed()) this.#put({ ...write, bytes: replaced });
-    for (const change of [...finished.map(({ write }) => write), ...this.#takeUnderWay()]) {
+    for (const change of [...finished.map(({ write }) => write), ...this.#takeInFlight()]) {
       const fate = this.#disk.random.below(3);
-      if (fate === 0) this.#world.coverage.sometimes("a write under way was lost");
+      if (fate === 0) this.#world.coverage.sometimes("an in-flight write was lost");
       else if (change.kind !== "write") this.#apply(change);
       else if (fate === 1) this.#put(change);
       else this.#tear(change);
@@ -117,7 +117,7 @@ export class LogDisk implements LogFiles, Surface {
     return this.#flipped !== null;
   }
 
-  mend(): void {
+  repair(): void {
     this.#flip();
     this.#flipped = null;
   }
@@ -128,7 +128,7 @@ export class LogDisk implements LogFiles, Surface {
   takeImage(): () => void {
     const [files, durable] = [this.#files.copy(), this.durable.copy()];
     return () => {
-      this.forgotten = this.durable;
+      this.beforeRollback = this.durable;
       this.#files = files;
       this.durable = durable;
     };
@@ -141,24 +141,24 @@ export class LogDisk implements LogFiles, Surface {
   }
 
   #run(change: Change): Promise<void> {
-    this.#underWay.add(change);
+    this.#inFlight.add(change);
     return this.#disk.done(
       "writes",
       () => {
-        this.#underWay.delete(change);
+        this.#inFlight.delete(change);
         this.#apply(change);
         if (change.kind === "write") this.#sync(change.name);
       },
       () => {
-        this.#underWay.delete(change);
+        this.#inFlight.delete(change);
         if (this.#disk.random.chance(0.5)) this.#apply(change);
       },
     );
   }
 
-  #takeUnderWay(): readonly Change[] {
-    const changes = [...this.#underWay];
-    this.#underWay.clear();
+  #takeInFlight(): readonly Change[] {
+    const changes = [...this.#inFlight];
+    this.#inFlight.clear();
     return changes;
   }
 
@@ -217,8 +217,8 @@ interface SlotWrite {
   readonly replaced: Buffer;
 }
 
-export class SimulatedSlotFile implements SlotFile, Surface {
-  readonly place: string;
+export class SimulatedSlotFile implements SlotFile, DiskContents {
+  readonly location: string;
   readonly #world: World;
   readonly #disk: SimulatedDisk;
   #bytes: Buffer | null = null;
@@ -227,7 +227,7 @@ export class SimulatedSlotFile implements SlotFile, Surface {
   constructor(world: World, disk: SimulatedDisk) {
     this.#world = world;
     this.#disk = disk;
-    this.place = `${disk.node}/watermark`;
+    this.location = `${disk.node}/watermark`;
     disk.add(this);
   }
 
@@ -242,9 +242,9 @@ export class SimulatedSlotFile implements SlotFile, Surface {
   }
 
   write(bytes: Buffer, position: number): void {
-    const own = this.#own();
-    const replaced = Buffer.from(own.subarray(position, position + bytes.byteLength));
-    own.set(bytes, position);
+    const contents = this.#contents();
+    const replaced = Buffer.from(contents.subarray(position, position + bytes.byteLength));
+    contents.set(bytes, position);
     this.#unsynced.push({ position, bytes, replaced });
   }
 
@@ -269,17 +269,17 @@ export class SimulatedSlotFile implements SlotFile, Surface {
   onPowerCut(): void {
     const writes = this.#unsynced.splice(0);
     if (writes.length === 0) return;
-    const own = this.#own();
-    for (const { position, replaced } of writes.toReversed()) own.set(replaced, position);
+    const contents = this.#contents();
+    for (const { position, replaced } of writes.toReversed()) contents.set(replaced, position);
     for (const { position, bytes } of writes) {
       const fate = this.#disk.random.below(3);
       if (fate === 0) continue;
       if (fate === 2) this.#world.coverage.sometimes("a write was torn");
-      own.set(fate === 1 ? bytes : bytes.subarray(0, this.#disk.random.below(bytes.byteLength)), position);
+      contents.set(fate === 1 ? bytes : bytes.subarray(0, this.#disk.random.below(bytes.byteLength)), position);
     }
   }
 
-  #own(): Buffer {
+  #contents(): Buffer {
     if (this.#bytes === null) throw new Error("a watermark is created before it is written to");
     return this.#bytes;
   }

@@ -8,7 +8,7 @@ import {
   type LogActor,
   type LogEffects,
   type LogInput,
-  turn,
+  step,
 } from "../../../../src/actors/log/log-actor.ts";
 import type { Identity } from "../../../../src/actors/protocol/config.ts";
 import type { LogToRaft } from "../../../../src/actors/protocol/raft-log.ts";
@@ -18,9 +18,9 @@ import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts"
 import { Watermark } from "../../../../src/storage/log/watermark/watermark.ts";
 import type { World } from "../world.ts";
 import type { LogDisk, SimulatedSlotFile } from "./log-disk.ts";
-import type { Life } from "./mailbox.ts";
-import { Mailbox } from "./mailbox.ts";
-import type { WitnessDisk } from "./witness-disk.ts";
+import type { Lifecycle } from "./mailbox.ts";
+import { SimulatedMailbox } from "./mailbox.ts";
+import type { PeerRecordDisk } from "./witness-disk.ts";
 
 const sweepIntervalUs = 10_000;
 const watermarkSyncIntervalMs = 100;
@@ -30,26 +30,26 @@ const writeBytesMax = 20_000;
 /** Small, so that a log has several segments. */
 const segmentSizes = { firstBytes: 500, bytesMax: 8_000 };
 
-export interface LogPartOptions {
+export interface SimulatedLogActorOptions {
   readonly world: World;
-  readonly life: Life;
+  readonly lifecycle: Lifecycle;
   readonly identity: Identity;
   readonly files: LogDisk;
   readonly slots: SimulatedSlotFile;
-  readonly witness: WitnessDisk;
+  readonly peerRecords: PeerRecordDisk;
   readonly reply: (messages: readonly LogToRaft[]) => void;
   /** Called when the disk fails. */
   readonly fail: (cause: unknown) => void;
 }
 
-export class LogPart {
-  readonly mailbox: Mailbox<LogInput>;
-  readonly #options: LogPartOptions;
+export class SimulatedLogActor {
+  readonly mailbox: SimulatedMailbox<LogInput>;
+  readonly #options: SimulatedLogActorOptions;
   readonly #log: DurableLog;
   #actor: LogActor | null = null;
 
-  constructor(options: LogPartOptions) {
-    const { world, life, identity, files, slots, fail } = options;
+  constructor(options: SimulatedLogActorOptions) {
+    const { world, lifecycle, identity, files, slots, fail } = options;
     this.#options = options;
     const watermark = new Watermark(slots, {
       identity,
@@ -58,8 +58,8 @@ export class LogPart {
       startTimer: (callback, milliseconds) => {
         let isCancelled = false;
         world.schedule.after(milliseconds * 1000, () => {
-          if (isCancelled || !life.isAlive) return;
-          world.touch();
+          if (isCancelled || !lifecycle.isAlive) return;
+          world.requestDrain();
           callback();
         });
         return () => {
@@ -67,29 +67,29 @@ export class LogPart {
         };
       },
     });
-    this.#log = new DurableLog(new SegmentLog(files, segmentSizes), watermark, files.place);
+    this.#log = new DurableLog(new SegmentLog(files, segmentSizes), watermark, files.location);
     const random = world.random(`log of ${identity.nodeId}`);
-    this.mailbox = new Mailbox(world, random, life, (inputs) => this.#turn(inputs));
+    this.mailbox = new SimulatedMailbox(world, random, lifecycle, (inputs) => this.#step(inputs));
   }
 
   async start(): Promise<void> {
     const contents = await this.#log.open();
-    if (!this.#options.life.isAlive) return;
-    const { world, witness: disk } = this.#options;
-    const witness = nextStart(await disk.read(), world.random("starts").below(2 ** 31));
-    await disk.write(witness);
-    if (!this.#options.life.isAlive) return;
-    const { actor, effects } = createLogActor(contents, { writeBytesMax, sizeStepBytes }, witness);
+    if (!this.#options.lifecycle.isAlive) return;
+    const { world, peerRecords: disk } = this.#options;
+    const peerRecords = nextStart(await disk.read(), world.random("starts").below(2 ** 31));
+    await disk.write(peerRecords);
+    if (!this.#options.lifecycle.isAlive) return;
+    const { actor, effects } = createLogActor(contents, { writeBytesMax, sizeStepBytes }, peerRecords);
     this.#actor = actor;
-    this.#carryOut(effects);
+    this.#runEffects(effects);
   }
 
-  #turn(inputs: readonly LogInput[]): void {
+  #step(inputs: readonly LogInput[]): void {
     if (this.#actor === null) throw new Error("the log is opened before its first input");
-    this.#carryOut(turn(this.#actor, inputs));
+    this.#runEffects(step(this.#actor, inputs));
   }
 
-  #carryOut({ reads, write, replies, sweep, remember, failure }: LogEffects): void {
+  #runEffects({ reads, write, replies, sweep, savePeerRecords, failure }: LogEffects): void {
     if (failure !== null) return this.#options.fail(failure.cause);
     this.#options.reply(replies);
     for (const range of reads) {
@@ -97,31 +97,31 @@ export class LogPart {
       this.#run(async () => ({ kind: "entriesRead", from: range.from, entries: await this.#log.read(range) }));
     }
     if (write !== null) this.#run(async () => ({ kind: "written", bytes: (await this.#log.write(write)).bytes }));
-    if (remember !== null) {
+    if (savePeerRecords !== null) {
       this.#run(async () => {
-        await this.#options.witness.write(remember.record);
-        return { kind: "remembered", id: remember.id };
+        await this.#options.peerRecords.write(savePeerRecords.record);
+        return { kind: "peerRecordsSaved", id: savePeerRecords.id };
       });
     }
     if (sweep) this.#sweepLater();
   }
 
   #sweepLater(): void {
-    const { world, life } = this.#options;
+    const { world, lifecycle } = this.#options;
     world.schedule.after(sweepIntervalUs, () => {
-      if (life.isAlive) this.#run(async () => ({ kind: "swept", more: await this.#log.sweep() }));
+      if (lifecycle.isAlive) this.#run(async () => ({ kind: "swept", more: await this.#log.sweep() }));
     });
   }
 
   #run(work: () => Promise<LogInput>): void {
-    const { world, life, fail } = this.#options;
-    world.touch();
+    const { world, lifecycle, fail } = this.#options;
+    world.requestDrain();
     work().then(
       (input) => {
-        if (life.isAlive) this.mailbox.push(input);
+        if (lifecycle.isAlive) this.mailbox.push(input);
       },
       (cause: unknown) => {
-        if (life.isAlive) fail(cause);
+        if (lifecycle.isAlive) fail(cause);
       },
     );
   }

@@ -4,27 +4,27 @@
  */
 
 import type { Identity } from "../../../../src/actors/protocol/config.ts";
-import type { Reach } from "../../../../src/raft/rollback/record.ts";
+import type { DurablePosition } from "../../../../src/raft/rollback/record.ts";
 import type { Configuration } from "../../../../src/raft/types.ts";
-import { levelMax } from "../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/level.ts";
 import type { World } from "../world.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { LogDisk, SimulatedSlotFile } from "./log-disk.ts";
 import { StateDisk } from "./state-disk.ts";
-import { WitnessDisk } from "./witness-disk.ts";
+import { PeerRecordDisk } from "./witness-disk.ts";
 
 /** The highest cluster version that the release under test supports. */
-export const newestLevel: number = levelMax;
+export const newestClusterVersion: number = clusterVersionMax;
 
 const clusterId = "simulated";
 
 export interface DiskImage {
   /** The number of the last start before the image was taken. */
   readonly start: number;
-  readonly reach: Reach;
+  readonly durablePosition: DurablePosition;
   /** The applied configuration. */
   readonly configuration: Configuration;
-  readonly putBack: () => void;
+  readonly restore: () => void;
 }
 
 export class Hardware {
@@ -36,38 +36,38 @@ export class Hardware {
   readonly log: LogDisk;
   readonly slots: SimulatedSlotFile;
   readonly states: StateDisk;
-  readonly witness: WitnessDisk;
+  readonly peerRecords: PeerRecordDisk;
   /** Whether it bootstraps a cluster when its log is empty. */
-  readonly founds: boolean;
+  readonly bootstraps: boolean;
   /** The highest cluster version that its next process supports. */
-  levelMax: number;
+  clusterVersionMax: number;
   /** Whether its log has raised the cluster version, which rules out a downgrade. */
-  isRaised = false;
+  isVersionRaised = false;
   /** The number of processes started so far. */
   starts = 0;
   /** Whether it stays down after its next stop. */
   isRetired = false;
   /** Whether its disk was ever rolled back. */
-  wasSetBack = false;
+  wasRolledBack = false;
   /** Whether a resync has replaced this data directory. The machine never starts again. */
-  isGivenUp = false;
+  isAbandoned = false;
   readonly #world: World;
   #rate = 1;
   #sinceUs = 0;
   #sinceMs = 0;
 
-  constructor(world: World, id: string, founds: boolean) {
+  constructor(world: World, id: string, bootstraps: boolean) {
     this.#world = world;
     this.id = id;
     this.nodeId = nodeIdOf(id);
-    this.founds = founds;
+    this.bootstraps = bootstraps;
     this.identity = { nodeId: this.nodeId, clusterId, incarnation: incarnationOf(id) };
     this.disk = new SimulatedDisk(world, id);
     this.log = new LogDisk(world, this.disk);
     this.slots = new SimulatedSlotFile(world, this.disk);
     this.states = new StateDisk(world, this.disk);
-    this.witness = new WitnessDisk(this.disk);
-    this.levelMax = world.swarm.isUpgraded ? 1 : newestLevel;
+    this.peerRecords = new PeerRecordDisk(this.disk);
+    this.clusterVersionMax = world.swarm.isUpgraded ? 1 : newestClusterVersion;
   }
 
   /** Milliseconds on the machine's monotonic clock. */
@@ -81,24 +81,24 @@ export class Hardware {
    */
   takeImage(): DiskImage {
     this.disk.end(false);
-    const { record } = this.witness;
-    const putBack = [this.log.takeImage(), this.slots.takeImage(), this.states.takeImage()];
+    const { record } = this.peerRecords;
+    const restore = [this.log.takeImage(), this.slots.takeImage(), this.states.takeImage()];
     return {
       start: record?.start.number ?? 0,
-      reach: this.log.durable.reach,
+      durablePosition: this.log.durable.durablePosition,
       configuration: this.states.configuration,
-      putBack: () => {
+      restore: () => {
         this.disk.end(false);
-        for (const each of putBack) each();
-        this.wasSetBack = true;
-        this.witness.record = record;
+        for (const each of restore) each();
+        this.wasRolledBack = true;
+        this.peerRecords.record = record;
       },
     };
   }
 
   /** Whether it still lacks data that it lost in a rollback. */
-  get isSetBack(): boolean {
-    return this.log.forgotten !== null;
+  get isRolledBack(): boolean {
+    return this.log.beforeRollback !== null;
   }
 
   /** The speed of its clock relative to true time. */

@@ -9,7 +9,7 @@ import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 
 /** The lifecycle that all actors of one process share. */
-export interface Life {
+export interface Lifecycle {
   readonly isAlive: boolean;
   /** The process is paused until this time. */
   readonly pausedUntil: number;
@@ -17,22 +17,22 @@ export interface Life {
   fail(cause: unknown): void;
 }
 
-const inputsPerTurnMax = 256;
+const inputsPerStepMax = 256;
 
-export class Mailbox<Input> {
+export class SimulatedMailbox<Input> {
   readonly #world: World;
   readonly #random: Random;
-  readonly #life: Life;
-  readonly #turn: (inputs: readonly Input[]) => void;
+  readonly #lifecycle: Lifecycle;
+  readonly #step: (inputs: readonly Input[]) => void;
   #inputs: Input[] = [];
   #isScheduled = false;
   #stalledUntil = 0;
 
-  constructor(world: World, random: Random, life: Life, turn: (inputs: readonly Input[]) => void) {
+  constructor(world: World, random: Random, lifecycle: Lifecycle, step: (inputs: readonly Input[]) => void) {
     this.#world = world;
     this.#random = random;
-    this.#life = life;
-    this.#turn = turn;
+    this.#lifecycle = lifecycle;
+    this.#step = step;
   }
 
   get waiting(): number {
@@ -40,9 +40,9 @@ export class Mailbox<Input> {
   }
 
   /** A deferred input is handled with the next step, but does not schedule one. */
-  push(input: Input, patient = false): void {
+  push(input: Input, isDeferred = false): void {
     this.#inputs.push(input);
-    if (!patient) this.#schedule();
+    if (!isDeferred) this.#schedule();
   }
 
   stall(untilUs: number): void {
@@ -53,47 +53,47 @@ export class Mailbox<Input> {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
     const { schedule, now } = this.#world;
-    schedule.at(Math.max(now + 1 + this.#random.below(40), this.freeFrom), this.#run);
+    schedule.at(Math.max(now + 1 + this.#random.below(40), this.blockedUntil), this.#run);
   }
 
   readonly #run = (): void => {
-    if (!this.#life.isAlive) return;
-    const freeFrom = this.freeFrom;
-    if (freeFrom > this.#world.now) return this.#world.schedule.at(freeFrom, this.#run);
+    if (!this.#lifecycle.isAlive) return;
+    const blockedUntil = this.blockedUntil;
+    if (blockedUntil > this.#world.now) return this.#world.schedule.at(blockedUntil, this.#run);
     this.#isScheduled = false;
     try {
-      this.#turn(this.#take());
+      this.#step(this.#take());
     } catch (cause) {
-      this.#life.fail(cause);
+      this.#lifecycle.fail(cause);
     }
-    if (this.#inputs.length > 0 && this.#life.isAlive) this.#schedule();
+    if (this.#inputs.length > 0 && this.#lifecycle.isAlive) this.#schedule();
   };
 
   /** Removes the inputs for one step. */
   #take(): readonly Input[] {
-    if (this.#inputs.length > inputsPerTurnMax) return this.#inputs.splice(0, inputsPerTurnMax);
+    if (this.#inputs.length > inputsPerStepMax) return this.#inputs.splice(0, inputsPerStepMax);
     const inputs = this.#inputs;
     this.#inputs = [];
     return inputs;
   }
 
   /** The thread is blocked until this time. */
-  get freeFrom(): number {
-    return Math.max(this.#stalledUntil, this.#life.pausedUntil);
+  get blockedUntil(): number {
+    return Math.max(this.#stalledUntil, this.#lifecycle.pausedUntil);
   }
 }
 
-export class SimulatedEdge<Message> {
+export class SimulatedChannel<Message> {
   readonly #world: World;
   readonly #random: Random;
-  readonly #life: Life;
+  readonly #lifecycle: Lifecycle;
   readonly #deliver: (messages: readonly Message[]) => void;
   #lastArrival = 0;
 
-  constructor(world: World, random: Random, life: Life, deliver: (messages: readonly Message[]) => void) {
+  constructor(world: World, random: Random, lifecycle: Lifecycle, deliver: (messages: readonly Message[]) => void) {
     this.#world = world;
     this.#random = random;
-    this.#life = life;
+    this.#lifecycle = lifecycle;
     this.#deliver = deliver;
   }
 
@@ -101,10 +101,10 @@ export class SimulatedEdge<Message> {
   send(messages: readonly Message[]): void {
     const frame = encodePooled(messages);
     const usual = 10 + this.#random.below(40);
-    const delay = this.#world.hits("slowEdges") ? this.#random.logUniform(100, 300_000) : usual;
+    const delay = this.#world.hits("slowChannels") ? this.#random.logUniform(100, 300_000) : usual;
     this.#lastArrival = Math.max(this.#lastArrival, this.#world.now + Math.round(delay));
     this.#world.schedule.at(this.#lastArrival, () => {
-      if (this.#life.isAlive) this.#deliver(decode(frame) as readonly Message[]);
+      if (this.#lifecycle.isAlive) this.#deliver(decode(frame) as readonly Message[]);
     });
   }
 }

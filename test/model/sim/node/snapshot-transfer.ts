@@ -26,10 +26,10 @@ export class SnapshotTransfers {
     this.#network = network;
   }
 
-  begin(from: SimulatedProcess, send: SendSnapshot): void {
+  start(from: SimulatedProcess, send: SendSnapshot): void {
     const name = `${from.id}>${send.to}`;
     this.#running.get(name)?.end(false);
-    const reached = this.#network.reached(from, send.to)?.process ?? null;
+    const reached = this.#network.resolve(from, send.to)?.process ?? null;
     const target = reached !== null && canRead(reached, from) ? reached : null;
     const transfer = new Transfer(this.#world, this.#network, from, target, send);
     this.#running.set(name, transfer);
@@ -70,7 +70,7 @@ class Transfer {
   end(delivered: boolean): void {
     if (this.#hasEnded) return;
     this.#hasEnded = true;
-    if (!delivered) this.#world.coverage.sometimes("a snapshot transfer was given up");
+    if (!delivered) this.#world.coverage.sometimes("a snapshot transfer was aborted");
     const { to, transfer } = this.#send;
     this.#world.schedule.after(50, () => {
       if (this.#from.isAlive) this.#from.raftMailbox.push({ kind: "snapshotSent", to, transfer, delivered });
@@ -78,7 +78,7 @@ class Transfer {
   }
 
   #read(to: SimulatedProcess, offset: number): void {
-    this.#watch();
+    this.#armStallTimer();
     const readPart = this.#from.snapshots.reader(this.#send.to, this.#send.snapshot);
     readPart(offset).then(
       (part) => this.#travel(this.#from.id, to.id, () => this.#store(to, { offset, ...part })),
@@ -88,7 +88,7 @@ class Transfer {
 
   #store(to: SimulatedProcess, part: { offset: number; bytes: Uint8Array; last: boolean }): void {
     const { snapshot } = this.#send;
-    this.#watch();
+    this.#armStallTimer();
     to.snapshots.store({ from: this.#from.machine.nodeId, snapshot, ...part }).then(
       ({ accepted, offset }) => {
         if (accepted && part.last) this.#announce(to);
@@ -115,8 +115,14 @@ class Transfer {
     const parsed = parsePeerMessage(wire, { from: nodeId, to: this.#send.to }, defaultLinkLimits);
     assert(parsed.kind === "core", "a snapshot's message is one of the core");
     this.#world.trace.note(message.kind, `${this.#from.id}>${to.id}`, "term", message.term);
-    const { levelMax } = this.#from.raft.config.options;
-    to.raftMailbox.push({ kind: "fromPeer", message: parsed.message, entries: undefined, incarnation, levelMax });
+    const { clusterVersionMax } = this.#from.raft.config.options;
+    to.raftMailbox.push({
+      kind: "fromPeer",
+      message: parsed.message,
+      entries: undefined,
+      incarnation,
+      clusterVersionMax,
+    });
   }
 
   #travel(from: string, to: string, arrive: () => void): void {
@@ -133,7 +139,7 @@ class Transfer {
   }
 
   /** Aborts the transfer unless it makes progress within `stallUs`. */
-  #watch(): void {
+  #armStallTimer(): void {
     this.#progress += 1;
     const seen = this.#progress;
     this.#world.schedule.after(stallUs, () => {

@@ -24,7 +24,7 @@ import {
   encodeHead,
   fixedHeadBytes,
   headerBytesOf,
-  isCarried,
+  isSnapshotRow,
   type SnapshotHeader,
   unpackRows,
 } from "../../../../src/storage/snapshot/format.ts";
@@ -33,14 +33,14 @@ import type { Row, RowRange, StateSnapshot, StateStorage } from "../../../../src
 import { verifyAndRedo } from "../../../../src/storage/state/verify/verify.ts";
 import { packRows } from "../../../unit/storage/snapshot/pack-rows.ts";
 import type { World } from "../world.ts";
-import type { SimulatedDisk, Surface } from "./disk.ts";
+import type { DiskContents, SimulatedDisk } from "./disk.ts";
 import { SortedRows } from "./sorted-rows.ts";
 
 const digestBytes = 32;
-const filesKept = 3;
+const retainedFilesMax = 3;
 /** The key prefixes of the rows that a snapshot includes, ascending. */
-const carriedKinds = Object.values(rowPrefixes)
-  .filter((kind) => isCarried(Uint8Array.of(kind)))
+const snapshotRowKinds = Object.values(rowPrefixes)
+  .filter((kind) => isSnapshotRow(Uint8Array.of(kind)))
   .sort((one, other) => one - other);
 
 /** The rows of one generation. */
@@ -53,7 +53,7 @@ export class StateRows implements StateStorage {
   redo: RedoBatch | null = null;
   #olderRedo: RedoBatch | null = null;
   /** The applied index last published in the shared counters since the last power cut. */
-  shownIndex = 0;
+  publishedIndex = 0;
 
   saveRedo(batch: RedoBatch<RowChanges>): void {
     this.#olderRedo = this.redo;
@@ -98,7 +98,7 @@ export class StateRows implements StateStorage {
     for (const { replaced } of batches.toReversed()) this.#apply(replaced);
     for (const { rows } of batches) if (keeps()) this.#apply(rows);
     if (this.redo !== null && !keeps()) this.redo = this.#olderRedo;
-    this.shownIndex = 0;
+    this.publishedIndex = 0;
   }
 
   read({ from, to, rowsMax, bytesMax, order }: RowRange): Promise<readonly Row[]> {
@@ -165,7 +165,7 @@ interface SnapshotFile {
   readonly index: number;
 }
 
-export class StateDisk implements Surface {
+export class StateDisk implements DiskContents {
   readonly #world: World;
   readonly #disk: SimulatedDisk;
   readonly #generations = new Map<number, StateRows>();
@@ -226,15 +226,15 @@ export class StateDisk implements Surface {
       if (current.get(metaKey) !== written) this.#world.coverage.sometimes("a pending batch was redone");
       if (verification.kind === "prefix") {
         const { appliedIndex } = verification.meta;
-        this.#world.check(appliedIndex >= current.shownIndex, "Applied entries survive a restart", () => {
-          return `${this.#disk.node} had applied entry ${current.shownIndex}, and opens its state at ${appliedIndex}`;
+        this.#world.check(appliedIndex >= current.publishedIndex, "Applied entries survive a restart", () => {
+          return `${this.#disk.node} had applied entry ${current.publishedIndex}, and opens its state at ${appliedIndex}`;
         });
         return openedState(this.#current, current);
       }
       this.#world.coverage.sometimes("a state was rebuilt");
     }
     const newest = this.#filesByIndex().at(-1);
-    return newest === undefined ? this.#make([]) : this.#restore(newest.bytes);
+    return newest === undefined ? this.#createGeneration([]) : this.#restore(newest.bytes);
   }
 
   newestIndex(): number {
@@ -257,7 +257,7 @@ export class StateDisk implements Surface {
       configuration: configurationIn(rows),
     };
     const taken: Row[] = [];
-    for (const kind of carriedKinds) {
+    for (const kind of snapshotRowKinds) {
       for (const row of rows.rows(Uint8Array.of(kind), Uint8Array.of(kind + 1))) taken.push(row);
     }
     const [head, packed] = [encodeHead({ metadata, meta }), packRows(taken)];
@@ -297,9 +297,9 @@ export class StateDisk implements Surface {
     incoming.bytes += chunk.bytes.byteLength;
     if (!chunk.last) return { offset: incoming.bytes, accepted: true };
     this.#incoming = null;
-    const whole = new Uint8Array(Buffer.concat(incoming.parts));
-    if (!isWhole(whole, id)) return { offset: 0, accepted: false };
-    this.#received.set(id, { bytes: whole, index: chunk.snapshot.lastIncludedIndex });
+    const file = new Uint8Array(Buffer.concat(incoming.parts));
+    if (!isIntact(file, id)) return { offset: 0, accepted: false };
+    this.#received.set(id, { bytes: file, index: chunk.snapshot.lastIncludedIndex });
     return { offset: incoming.bytes, accepted: true };
   }
 
@@ -320,7 +320,7 @@ export class StateDisk implements Surface {
   #keep(id: string, file: SnapshotFile): void {
     this.#files.set(id, file);
     for (const [old, { index }] of this.#received) if (index <= file.index) this.#received.delete(old);
-    for (const old of this.#filesByIndex().slice(0, -filesKept)) this.#files.delete(old.id);
+    for (const old of this.#filesByIndex().slice(0, -retainedFilesMax)) this.#files.delete(old.id);
   }
 
   #filesByIndex(): (SnapshotFile & { readonly id: string })[] {
@@ -331,20 +331,20 @@ export class StateDisk implements Surface {
   #restore(file: Uint8Array): OpenedState {
     const { meta } = headerOf(file);
     const rows = unpackRows(file.subarray(headBytesOf(file), file.byteLength - digestBytes));
-    return this.#make([
+    return this.#createGeneration([
       ...rows,
       { key: metaKey, value: encodeMeta({ ...meta, batch: 1 }, crc32) },
       { key: batchKey(1), value: encodeBatchRow(1, meta.appliedIndex, crc32) },
     ]);
   }
 
-  #make(rows: readonly RowChange[]): OpenedState {
+  #createGeneration(rows: readonly RowChange[]): OpenedState {
     const generation = Math.max(this.#current, ...this.#generations.keys()) + 1;
-    const made = new StateRows();
-    made.put(rows, true);
-    this.#generations.set(generation, made);
+    const created = new StateRows();
+    created.put(rows, true);
+    this.#generations.set(generation, created);
     this.#current = generation;
-    return openedState(generation, made);
+    return openedState(generation, created);
   }
 }
 
@@ -387,7 +387,7 @@ function digestOf(bytes: Uint8Array): Buffer {
   return createHash("sha256").update(bytes).digest();
 }
 
-function isWhole(file: Uint8Array, id: string): boolean {
+function isIntact(file: Uint8Array, id: string): boolean {
   const body = file.subarray(0, file.byteLength - digestBytes);
   return digestOf(body).equals(file.subarray(body.byteLength)) && idOf(headerOf(file).metadata) === id;
 }

@@ -5,11 +5,11 @@
 
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
 import type { StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
-import { carryOut, type StoreHands } from "../../../../src/actors/store/carry-out.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
+import { executeEffects, type StoreDependencies } from "../../../../src/actors/store/carry-out.ts";
 import type { Generation, StoreInput, StoreTask } from "../../../../src/actors/store/input.ts";
 import { createStore, type StoreState } from "../../../../src/actors/store/state.ts";
-import { turn } from "../../../../src/actors/store/step.ts";
+import { stepStore } from "../../../../src/actors/store/step.ts";
 import type { AppliedBatch } from "../../../../src/kv/machine/machine.ts";
 import { dueOfKey, historyKey, leaseScan, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import type { StateMeta } from "../../../../src/kv/rows/meta.ts";
@@ -18,7 +18,7 @@ import { decodeCommand } from "../../../../src/storage/format/command.ts";
 import type { Random } from "../random.ts";
 import type { World } from "../world.ts";
 import type { DiskUse, SimulatedDisk } from "./disk.ts";
-import { type Life, Mailbox } from "./mailbox.ts";
+import { type Lifecycle, SimulatedMailbox } from "./mailbox.ts";
 import type { OpenedState, StateDisk, StateRows } from "./state-disk.ts";
 
 const historyAgeMax = 3_600_000;
@@ -31,9 +31,9 @@ const slowNode = "n2";
 /** The minimum and maximum time to build a state from a snapshot. */
 const buildUs = [50, 300_000] as const;
 
-export interface StorePartOptions {
+export interface SimulatedStoreActorOptions {
   readonly world: World;
-  readonly life: Life;
+  readonly lifecycle: Lifecycle;
   readonly nodeId: string;
   readonly origin: number;
   readonly disk: SimulatedDisk;
@@ -46,45 +46,45 @@ export interface StorePartOptions {
   readonly fail: (cause: unknown) => void;
 }
 
-export class StorePart {
-  readonly mailbox: Mailbox<StoreInput>;
-  readonly #options: StorePartOptions;
+export class SimulatedStoreActor {
+  readonly mailbox: SimulatedMailbox<StoreInput>;
+  readonly #options: SimulatedStoreActorOptions;
   readonly #random: Random;
   #state: StoreState | null = null;
   #rows: StateRows | null = null;
-  readonly #hands: StoreHands;
-  readonly board: Board = new Board(createBoardMemory());
+  readonly #dependencies: StoreDependencies;
+  readonly counters: SharedCounters = new SharedCounters(createCounterMemory());
 
-  constructor(options: StorePartOptions) {
+  constructor(options: SimulatedStoreActorOptions) {
     this.#options = options;
     this.#random = options.world.random(`store of ${options.nodeId}`);
-    this.mailbox = new Mailbox(options.world, this.#random, options.life, (inputs) => this.#turn(inputs));
-    this.#hands = {
-      board: this.board,
+    this.mailbox = new SimulatedMailbox(options.world, this.#random, options.lifecycle, (inputs) => this.#step(inputs));
+    this.#dependencies = {
+      counters: this.counters,
       nowMs: options.nowMs,
       saveRedo: (batch) => this.current().saveRedo(batch),
       write: (batch) => this.#write(batch),
       toRaft: (messages) => {
-        if (messages.some((message) => message.kind === "storeProposal" && endedBy(message.commands) > 1))
-          options.world.coverage.sometimes("leases ended together");
+        if (messages.some((message) => message.kind === "storeProposal" && countExpiries(message.commands) > 1))
+          options.world.coverage.sometimes("leases expired together");
         options.toRaft(messages);
       },
       toIngress: options.toIngress,
-      begin: (task) => this.#begin(task),
+      startTask: (task) => this.#startTask(task),
     };
   }
 
   async start(): Promise<void> {
-    const { states, life, world, origin } = this.#options;
+    const { states, lifecycle, world, origin } = this.#options;
     const opened = await states.open();
-    if (!life.isAlive) return;
+    if (!lifecycle.isAlive) return;
     const { swarm } = world;
     const limits = { bytesMax: swarm.historyBytesMax, ageMax: historyAgeMax, revisionsMin: historyRevisionsMin };
     const { batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax } = swarm;
     const options = { origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
     this.#rows = opened.rows;
     this.#state = createStore(options, generationOf(opened), states.newestIndex());
-    this.#turn([]);
+    this.#step([]);
   }
 
   get meta(): StateMeta | null {
@@ -95,12 +95,12 @@ export class StorePart {
     return this.#options.states.rows(generation);
   }
 
-  #turn(inputs: readonly StoreInput[]): void {
+  #step(inputs: readonly StoreInput[]): void {
     if (this.#state === null) throw new Error("the state is opened before it is used");
-    const effects = turn(this.#state, inputs);
-    carryOut(effects, this.#hands);
+    const effects = stepStore(this.#state, inputs);
+    executeEffects(effects, this.#dependencies);
     if (effects.applied === null) return;
-    this.current().shownIndex = effects.applied.appliedIndex;
+    this.current().publishedIndex = effects.applied.appliedIndex;
     this.#options.onApplied(effects.applied);
   }
 
@@ -115,15 +115,15 @@ export class StorePart {
         if (this.#random.chance(flushShare)) rows.flush();
         return { kind: "written" };
       });
-    const { world, life, nodeId } = this.#options;
-    const slowUs = world.stormy && nodeId === slowNode ? world.swarm.slowStateUs : 0;
+    const { world, lifecycle, nodeId } = this.#options;
+    const slowUs = world.isFaultPhase && nodeId === slowNode ? world.swarm.slowStateUs : 0;
     if (slowUs === 0) return write();
     world.schedule.after(slowUs, () => {
-      if (life.isAlive) write();
+      if (lifecycle.isAlive) write();
     });
   }
 
-  #begin(task: StoreTask): void {
+  #startTask(task: StoreTask): void {
     const { states, world } = this.#options;
     switch (task.kind) {
       case "readHistory": {
@@ -133,7 +133,7 @@ export class StorePart {
         return this.#later("reads", () => ({ kind: "historyRead", chunks }));
       }
       case "rest":
-        world.coverage.sometimes("a command took several turns");
+        world.coverage.sometimes("a command took several steps");
         return this.mailbox.push({ kind: "rested" });
       case "readRows":
         return this.#readRows(task.wanted);
@@ -180,9 +180,9 @@ export class StorePart {
 
   /** Building a large state takes long. Meanwhile the node keeps running, or crashes. */
   #build(snapshot: SnapshotMetadata): void {
-    const { states, life, world, onInstalled } = this.#options;
+    const { states, lifecycle, world, onInstalled } = this.#options;
     world.schedule.after(this.#random.logUniform(...buildUs), () => {
-      if (!life.isAlive) return;
+      if (!lifecycle.isAlive) return;
       this.#later("writes", () => {
         const opened = states.build(snapshot);
         this.#rows = opened.rows;
@@ -245,7 +245,7 @@ function generationOf({ generation, rows, meta, configuration }: OpenedState): G
 }
 
 /** The number of leases that these commands expire. */
-function endedBy(commands: readonly Uint8Array[]): number {
+function countExpiries(commands: readonly Uint8Array[]): number {
   return commands.reduce((sum, command) => {
     const { operation } = decodeCommand(command);
     if (operation.kind === "leasesExpire") return sum + operation.leases.length;

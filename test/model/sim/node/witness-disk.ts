@@ -3,24 +3,24 @@
  * A simulated node's peer records on its disk, replaced atomically.
  */
 
-import type { WitnessRecord } from "../../../../src/raft/rollback/record.ts";
-import type { WitnessStorage } from "../../../../src/storage/directory/witness-file.ts";
+import type { PeerRecords } from "../../../../src/raft/rollback/record.ts";
+import type { PeerRecordStorage } from "../../../../src/storage/directory/witness-file.ts";
 import type { SimulatedDisk } from "./disk.ts";
 
-export class WitnessDisk implements WitnessStorage {
+export class PeerRecordDisk implements PeerRecordStorage {
   readonly #disk: SimulatedDisk;
   /** The durable contents. */
-  record: WitnessRecord | null = null;
+  record: PeerRecords | null = null;
 
   constructor(disk: SimulatedDisk) {
     this.#disk = disk;
   }
 
-  read(): Promise<WitnessRecord | null> {
+  read(): Promise<PeerRecords | null> {
     return Promise.resolve(this.record);
   }
 
-  write(record: WitnessRecord): Promise<void> {
+  write(record: PeerRecords): Promise<void> {
     return this.#disk.done("writes", () => {
       this.record = record;
     });

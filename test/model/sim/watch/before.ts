@@ -7,7 +7,7 @@ import { lastTermOf } from "../../../../src/raft/log/term-runs.ts";
 import type { RaftState } from "../../../../src/raft/state.ts";
 import type { Configuration, EntryId } from "../../../../src/raft/types.ts";
 
-export interface Before {
+export interface CoreBeforeStep {
   readonly role: RaftState["role"];
   readonly term: number;
   readonly votedFor: string | null;
@@ -20,7 +20,7 @@ export interface Before {
 }
 
 /** The values for a core that has just started, before its first step. */
-export function bootOf(core: RaftState): Before {
+export function bootOf(core: RaftState): CoreBeforeStep {
   const { log } = core;
   return {
     role: "follower",

@@ -13,7 +13,7 @@ import type { World } from "../world.ts";
 import type { Ledger } from "./ledger.ts";
 
 /** Leaders only estimate the size of the retained log, as if all entries of a short log had the same size. */
-const roughly = 4;
+const sizeEstimateFactor = 4;
 
 /** How often the same entries may be sent to a member within `repeatsUs`: connections break, and responses get lost. */
 const repeatsMax = 10;
@@ -30,11 +30,11 @@ interface SentSnapshot {
   readonly lastIncludedIndex: number;
 }
 
-export class LagWatch {
+export class LagChecker {
   readonly #world: World;
   readonly #ledger: Ledger;
   /** The last index of each process at startup. Its state may have restarted further behind than the limit allows. */
-  readonly #begunWith = new Map<SimulatedProcess, number>();
+  readonly #initialLastIndex = new Map<SimulatedProcess, number>();
   /** The bytes that each process held but could not apply yet, when it was last within its limit. */
   readonly #uncommitted = new Map<SimulatedProcess, number>();
   /** Each process's estimate of its log size at startup: the file sizes, including overhead. */
@@ -97,18 +97,18 @@ export class LagWatch {
    * appended as leader of this term, for which the limit is `uncommittedBytesMax`.
    */
   #checkUnapplied(process: SimulatedProcess, { currentTerm, log, options }: RaftState): void {
-    const begunWith = this.#begunWith.get(process) ?? log.lastIndex;
-    this.#begunWith.set(process, begunWith);
+    const initialLastIndex = this.#initialLastIndex.get(process) ?? log.lastIndex;
+    this.#initialLastIndex.set(process, initialLastIndex);
     if (this.#ledTerm.get(process) === currentTerm) return;
     const run = log.runs.at(-1);
     const ofTerm = run?.term === currentTerm ? run.firstIndex : log.lastIndex;
-    const from = Math.max(log.appliedIndex, begunWith, ofTerm);
+    const from = Math.max(log.appliedIndex, initialLastIndex, ofTerm);
     const unapplied = bytesBetween(log.weight, from, appliableIndex(log));
     const windowBytes = (options.inflightMessagesMax + 1) * (options.appendBytesMax + this.#ledger.largestEntryBytes);
     if (unapplied > options.unappliedBytesMax) this.#world.coverage.sometimes("a state lagged behind its log");
     else this.#uncommitted.set(process, bytesBetween(log.weight, Math.max(from, appliableIndex(log)), log.lastIndex));
-    const underWay = 2 * windowBytes + (this.#uncommitted.get(process) ?? 0);
-    this.#world.check(unapplied <= options.unappliedBytesMax + underWay, "Bounds are kept", () => {
+    const inFlight = 2 * windowBytes + (this.#uncommitted.get(process) ?? 0);
+    this.#world.check(unapplied <= options.unappliedBytesMax + inFlight, "Limits hold", () => {
       return `${process.id} has ${Math.round(unapplied)} committed bytes that its state lacks`;
     });
   }
@@ -122,9 +122,9 @@ export class LagWatch {
     const sent = this.#sent.get(process);
     for (const { id, kind, installing, matchIndex, nextIndex } of sent === undefined ? [] : progress) {
       const lastIncludedIndex = sent?.get(id)?.lastIncludedIndex ?? 0;
-      const mayHearOld = matchIndex === 0 && this.#world.swarm.faults.has("replay");
-      const isBegunAnew = kind === "probe" && !installing && (nextIndex === matchIndex + 1 || mayHearOld);
-      if (isBegunAnew && matchIndex < lastIncludedIndex) sent?.delete(id);
+      const mayReceiveReplay = matchIndex === 0 && this.#world.swarm.faults.has("replay");
+      const isReset = kind === "probe" && !installing && (nextIndex === matchIndex + 1 || mayReceiveReplay);
+      if (isReset && matchIndex < lastIncludedIndex) sent?.delete(id);
     }
   }
 
@@ -139,7 +139,7 @@ export class LagWatch {
    */
   #checkSnapshots(process: SimulatedProcess, core: RaftState, { sendSnapshots }: RaftActorEffects): void {
     // No log is retained when disk space is low.
-    if (core.room !== "ample") this.#sent.delete(process);
+    if (core.freeSpace !== "ample") this.#sent.delete(process);
     this.#forgetFailed(process, core);
     this.#forgetRemoved(process, core);
     if (sendSnapshots.length === 0) return;
@@ -153,8 +153,8 @@ export class LagWatch {
       const matchIndex = progress.find(({ id }) => id === to)?.matchIndex ?? 0;
       if (before?.term !== term || matchIndex < before.lastIncludedIndex) continue;
       const missing = this.#ledger.bytesBetween(matchIndex, lastIncludedIndex);
-      const weighedMax = roughly * missing + (this.#bytesAtStart.get(process) ?? 0);
-      this.#world.check(weighedMax > options.laggardBytesMax, "Members catch up with the log", () => {
+      const estimateMax = sizeEstimateFactor * missing + (this.#bytesAtStart.get(process) ?? 0);
+      this.#world.check(estimateMax > options.laggardBytesMax, "Members catch up with the log", () => {
         return `${process.id} sends ${to} the snapshot up to ${lastIncludedIndex} after that up to ${before.lastIncludedIndex}, for ${missing} bytes`;
       });
     }

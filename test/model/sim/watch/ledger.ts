@@ -6,7 +6,7 @@
 
 import { entryBytes, type RaftLog } from "../../../../src/raft/log/log.ts";
 import { termAt } from "../../../../src/raft/log/term-runs.ts";
-import { changed, levelOf } from "../../../../src/raft/members/configuration.ts";
+import { applyChange, clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
 import { type Configuration, type Entry, emptyConfiguration } from "../../../../src/raft/types.ts";
 import type { World } from "../world.ts";
 import { Model } from "./model.ts";
@@ -92,7 +92,7 @@ export class Ledger {
       matches,
       "Log Matching",
       () =>
-        `${node} holds another entry (${entry.index}, ${entry.term}): ${described(entry)} after term ${previousTerm}, not ${described(known.entry)} after term ${known.previousTerm}`,
+        `${node} holds another entry (${entry.index}, ${entry.term}): ${describeEntry(entry)} after term ${previousTerm}, not ${describeEntry(known.entry)} after term ${known.previousTerm}`,
     );
   }
 
@@ -131,9 +131,9 @@ export class Ledger {
     if (known === undefined || term === null) return;
     this.#committed.push({ term, committedIn });
     if (known.entry.kind === "configuration") {
-      const configuration = changed(this.configuration, known.entry.change);
+      const configuration = applyChange(this.configuration, known.entry.change);
       this.#world.check(doQuorumsOverlap(this.configuration, configuration), "Quorums overlap", () => {
-        return `entry ${index} goes from ${listed(this.configuration)} to ${listed(configuration)}`;
+        return `entry ${index} goes from ${describeVoters(this.configuration)} to ${describeVoters(configuration)}`;
       });
       this.#note(configuration);
       this.configurations.push({ index, configuration });
@@ -145,8 +145,8 @@ export class Ledger {
     const wasJoint = this.configuration.votersOutgoing.length > 0;
     const isJoint = configuration.votersOutgoing.length > 0;
     if (isJoint && !wasJoint) this.#world.coverage.sometimes("a joint configuration was entered");
-    if (levelOf(configuration) > levelOf(this.configuration)) {
-      this.#world.coverage.sometimes("the cluster's level was raised");
+    if (clusterVersionOf(configuration) > clusterVersionOf(this.configuration)) {
+      this.#world.coverage.sometimes("the cluster version was raised");
     }
     if (wasJoint && !isJoint) this.#world.coverage.sometimes("a joint configuration was left");
   }
@@ -161,7 +161,7 @@ function isSameEntry(one: Entry, other: Entry): boolean {
   return true;
 }
 
-function described(entry: Entry): string {
+function describeEntry(entry: Entry): string {
   const what = entry.kind === "configuration" ? JSON.stringify(entry.change) : entry.kind;
   return `${what} of ${entry.time} ms`;
 }
@@ -193,6 +193,6 @@ function isSameList(one: readonly string[], other: readonly string[]): boolean {
   return one.length === other.length && one.every((id) => other.includes(id));
 }
 
-function listed({ voters, votersOutgoing }: Configuration): string {
+function describeVoters({ voters, votersOutgoing }: Configuration): string {
   return votersOutgoing.length === 0 ? `[${voters.join()}]` : `[${voters.join()}]&[${votersOutgoing.join()}]`;
 }

@@ -14,11 +14,14 @@ interface Match {
   readonly start: number;
 }
 
-export class MatchWatch {
+export class MatchChecker {
   readonly #world: World;
   readonly #machines: ReadonlyMap<string, Machine>;
   /** The matches of one term, by leader. */
-  readonly #knownTo = new Map<SimulatedProcess, { readonly term: number; readonly known: Map<string, Match> }>();
+  readonly #matchesByLeader = new Map<
+    SimulatedProcess,
+    { readonly term: number; readonly known: Map<string, Match> }
+  >();
 
   constructor(world: World, machines: ReadonlyMap<string, Machine>) {
     this.#world = world;
@@ -31,10 +34,10 @@ export class MatchWatch {
    */
   check(process: SimulatedProcess, core: RaftState): void {
     const { id } = process;
-    const remembered = this.#knownTo.get(process);
-    const isOfTerm = remembered?.term === core.currentTerm;
-    const known = isOfTerm ? remembered.known : new Map<string, Match>();
-    if (!isOfTerm) this.#knownTo.set(process, { term: core.currentTerm, known });
+    const remembered = this.#matchesByLeader.get(process);
+    const isSameTerm = remembered?.term === core.currentTerm;
+    const known = isSameTerm ? remembered.known : new Map<string, Match>();
+    if (!isSameTerm) this.#matchesByLeader.set(process, { term: core.currentTerm, known });
     const nameOf = ({ id: member, incarnation }: Progress): string => `${member} ${incarnation}`;
     for (const progress of core.progress) {
       const { matchIndex } = progress;
@@ -43,11 +46,11 @@ export class MatchWatch {
       const isLess = matchIndex < before.matchIndex;
       const machines = this.#machinesOf(progress);
       const start = isLess
-        ? Math.max(...machines.map(({ witness }) => witness.record?.start.number ?? 0))
+        ? Math.max(...machines.map(({ peerRecords }) => peerRecords.record?.start.number ?? 0))
         : before.start;
-      const isAnew = start > before.start;
+      const hasRestarted = start > before.start;
       this.#world.check(
-        !isLess || isAnew || machines.some((one) => one.wasSetBack),
+        !isLess || hasRestarted || machines.some((one) => one.wasRolledBack),
         "matchIndex never goes back",
         () => {
           const entries = `${before.matchIndex} entries of ${member}`;

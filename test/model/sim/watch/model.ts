@@ -12,19 +12,19 @@ import type { Transaction } from "../../../../src/kv/transaction.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
 import { decodeCommand, encodeCommand } from "../../../../src/storage/format/command.ts";
 import {
+  latin1Of,
   type ModelChange,
   type ModelLease,
+  type ModelMetadataItem,
   type ModelRecord,
-  type ModelSetting,
   Model as NaiveMachine,
-  words,
 } from "../../../unit/kv/model.ts";
 import type { WriteSessionModel } from "../../../unit/kv/write-session-model.ts";
 import { tickMs } from "../swarm.ts";
 import type { World } from "../world.ts";
 import { putsOf } from "./puts.ts";
 import { isSame } from "./same.ts";
-import { judgeToken } from "./token-judge.ts";
+import { authorizeInModel } from "./token-judge.ts";
 
 /** The outcome of one command in the log. */
 export interface Executed {
@@ -41,7 +41,7 @@ export interface Executed {
 }
 
 /** An idempotency record that the state holds from `index` on. */
-export interface RememberedKey {
+export interface ExpectedRecord {
   readonly index: number;
   readonly idempotency: NonNullable<Command["idempotency"]>;
   readonly executed: Executed;
@@ -51,7 +51,7 @@ export interface RememberedKey {
 const slackMs = 2;
 const withoutLeases = { records: new Map(), leases: new Map(), owners: new Map() };
 /** A saved result above this size may lack its operations' results. Lower than the production limit. */
-const wholeResultBytes = 2000;
+const completeResultBytes = 2000;
 
 export class Model {
   readonly #world: World;
@@ -62,20 +62,20 @@ export class Model {
   readonly #sequences = new Set<string>();
   /** Outcomes not yet matched to a response, by `nameOf` their command. */
   readonly #executed = new Map<string, Executed[]>();
-  readonly #remembered = new Map<string, RememberedKey>();
+  readonly #records = new Map<string, ExpectedRecord>();
   /** When the leader appended the first entry of the current term, and the last renewal of each lease. */
-  #termBeganUs = 0;
+  #termStartUs = 0;
   readonly #renewedUs = new Map<number, { readonly renewal: number; readonly us: number }>();
   /** Values whose writes were reported as not applied. */
-  readonly #disowned = new Set<string>();
+  readonly #notApplied = new Set<string>();
   readonly #values = new Set<string>();
   #changesSeen = 0;
-  #level = 1;
+  #clusterVersion = 1;
   readonly #owners = new Map<number, readonly Uint8Array[]>();
 
   constructor(world: World) {
     this.#world = world;
-    this.#machine.judge = (operation, token) => this.#judge(operation, token);
+    this.#machine.authorize = (operation, token) => this.#authorize(operation, token);
   }
 
   get index(): number {
@@ -105,8 +105,8 @@ export class Model {
   }
 
   /** The idempotency records, without those of write sessions. */
-  get remembered(): readonly RememberedKey[] {
-    return [...this.#remembered.values()].filter(({ idempotency }) => idempotency.place === undefined);
+  get idempotencyRecords(): readonly ExpectedRecord[] {
+    return [...this.#records.values()].filter(({ idempotency }) => idempotency.position === undefined);
   }
 
   /** The write sessions after the last entry. */
@@ -115,8 +115,8 @@ export class Model {
   }
 
   /** The metadata after the last entry. */
-  get settings(): ReadonlyMap<string, ModelSetting> {
-    return this.#machine.settings;
+  get metadata(): ReadonlyMap<string, ModelMetadataItem> {
+    return this.#machine.metadata;
   }
 
   revisionAt(index: number): number | undefined {
@@ -129,38 +129,38 @@ export class Model {
   }
 
   /** The result of a read-only transaction at a revision. */
-  looked(transaction: Transaction, revision: number): object {
-    return this.#machine.looked(transaction, revision);
+  readOnlyResult(transaction: Transaction, revision: number): object {
+    return this.#machine.readOnlyResult(transaction, revision);
   }
 
   at(key: Uint8Array, revision: number): ModelRecord | null {
-    return this.stateAt(revision).get(words(key)) ?? null;
+    return this.stateAt(revision).get(latin1Of(key)) ?? null;
   }
 
   /** `appendedUs` is when the leader appended the entry. */
   apply(entry: Entry, appendedUs: number): void {
     this.#checkTime(entry, appendedUs);
     const { kind, term, time } = entry;
-    if (term !== this.#machine.term) this.#termBeganUs = appendedUs;
-    if (kind === "configuration") this.#level = Math.max(this.#level, entry.change.level ?? 1);
+    if (term !== this.#machine.term) this.#termStartUs = appendedUs;
+    if (kind === "configuration") this.#clusterVersion = Math.max(this.#clusterVersion, entry.change.level ?? 1);
     if (kind === "command") this.#execute(entry, decodeCommand(entry.command), appendedUs);
     else this.#machine.apply({ kind: "noop", term, time });
     this.#revisions.push(this.revision);
   }
 
-  #judge(operation: Operation, token: string): ReturnType<typeof judgeToken> {
+  #authorize(operation: Operation, token: string): ReturnType<typeof authorizeInModel> {
     const { records, leases } = this.#machine;
-    const refusal = judgeToken(operation, token, { records, leases, owners: this.#owners });
-    const isForLease = refusal === "forbidden" && judgeToken(operation, token, withoutLeases) === null;
-    if (isForLease) this.#world.coverage.sometimes("a lease held keys beyond a token's rights");
-    return refusal;
+    const rejection = authorizeInModel(operation, token, { records, leases, owners: this.#owners });
+    const isForLease = rejection === "forbidden" && authorizeInModel(operation, token, withoutLeases) === null;
+    if (isForLease) this.#world.coverage.sometimes("a lease held keys outside a token's permissions");
+    return rejection;
   }
 
   /** From cluster version 5 on, a lease granted with a token belongs to that token's write prefixes. */
   #noteOwners({ principal }: Command, before: ReadonlyMap<number, ModelLease>): void {
-    if (principal === undefined || this.#level < 5) return;
-    const document = this.settings.get(`tokens ${words(principal.token)}`)?.value ?? "";
-    const rights = decodeToken(Buffer.from(document, "latin1"), { decode })?.rights;
+    if (principal === undefined || this.#clusterVersion < 5) return;
+    const document = this.metadata.get(`tokens ${latin1Of(principal.token)}`)?.value ?? "";
+    const rights = decodeToken(Buffer.from(document, "latin1"), { decode })?.permissions;
     if (rights === undefined || rights.admin) return;
     for (const leaseId of this.leases.keys()) if (!before.has(leaseId)) this.#owners.set(leaseId, rights.write);
   }
@@ -168,20 +168,24 @@ export class Model {
   /** Finds and removes the outcome that matches a response. Each outcome serves one request. */
   claim(name: string, revision: number, result: Result): Executed | null {
     const executed = this.#executed.get(name) ?? [];
-    const at = executed.findIndex((each) => each.revision === revision && isAnswer(each, result));
+    const at = executed.findIndex((each) => each.revision === revision && matchesOutcome(each, result));
     return executed.splice(at, at === -1 ? 0 : 1)[0] ?? null;
   }
 
   /** Like `claim`, for an outcome that may serve several requests. */
   find(name: string, revision: number, result: Result): Executed | null {
-    return this.#executed.get(name)?.find((each) => each.revision === revision && isAnswer(each, result)) ?? null;
+    return this.#executed.get(name)?.find((each) => each.revision === revision && matchesOutcome(each, result)) ?? null;
   }
 
   /** Records that the write was reported as not applied: it must never be committed. */
-  disown(operation: Operation): void {
-    for (const value of putsOf(operation).map(words)) {
-      this.#disowned.add(value);
-      this.#world.check(!this.#values.has(value), "Outcomes are true", () => `${value} was applied, then reported as not applied`);
+  expectNotApplied(operation: Operation): void {
+    for (const value of putsOf(operation).map(latin1Of)) {
+      this.#notApplied.add(value);
+      this.#world.check(
+        !this.#values.has(value),
+        "Outcomes are true",
+        () => `${value} was applied, then reported as not applied`,
+      );
     }
   }
 
@@ -216,14 +220,14 @@ export class Model {
     const outcome = this.#machine.apply({ kind: "command", term, time, command });
     if (outcome === null) throw new Error("a command has an outcome");
     this.#noteOwners(command, before.leases);
-    const isRefused = refusalsByName.includes(outcome.result["kind"]);
-    const first = idempotency === undefined ? undefined : this.#remembered.get(writeNameOf(idempotency));
-    const repeated = first !== undefined && !isRefused;
+    const isRejected = unsavedRejections.includes(outcome.result["kind"]);
+    const first = idempotency === undefined ? undefined : this.#records.get(requestIdOf(idempotency));
+    const repeated = first !== undefined && !isRejected;
     const changed = repeated ? first.executed.changed : this.revision > before.revision;
     const index = repeated ? first.executed.index : this.index;
     const executed = { index, result: outcome.result, revision: outcome.revision, changed, repeated };
-    if (idempotency !== undefined && first === undefined && !isRefused)
-      this.#remembered.set(writeNameOf(idempotency), { index: this.index, idempotency, executed });
+    if (idempotency !== undefined && first === undefined && !isRejected)
+      this.#records.set(requestIdOf(idempotency), { index: this.index, idempotency, executed });
     if (outcome.result["kind"] === "sessionForgotten")
       this.#world.coverage.sometimes("a write came too late for its session");
     for (const each of sharesOf(command, executed)) {
@@ -249,7 +253,7 @@ export class Model {
     if (lease === undefined) return;
     if (this.leases.has(leaseId)) return;
     coverage.sometimes("a lease expired");
-    const sinceUs = Math.max(this.#renewedUs.get(leaseId)?.us ?? 0, this.#termBeganUs);
+    const sinceUs = Math.max(this.#renewedUs.get(leaseId)?.us ?? 0, this.#termStartUs);
     const lastedMs = this.#ticked(appendedUs - sinceUs);
     this.#world.check(lastedMs >= lease.ttlMs, "No lease ends early", () => {
       return `lease ${leaseId} of ${lease.ttlMs} ms has lasted ${lastedMs.toFixed(1)} ms at most when it ends`;
@@ -262,7 +266,11 @@ export class Model {
       if (record === null) continue;
       const { value } = record;
       this.#world.check(!this.#values.has(value), "Exactly once", () => `${value} is put twice`);
-      this.#world.check(!this.#disowned.has(value), "Outcomes are true", () => `${value} was reported as not applied, then applied`);
+      this.#world.check(
+        !this.#notApplied.has(value),
+        "Outcomes are true",
+        () => `${value} was reported as not applied, then applied`,
+      );
       this.#values.add(value);
     }
     this.#changesSeen = this.changes.length;
@@ -270,10 +278,10 @@ export class Model {
 }
 
 /** Rejections of an idempotent command that save no result, and can occur although another attempt was executed. */
-const refusalsByName: readonly unknown[] = ["idempotencyMismatch", "sessionForgotten", "tokenRevoked", "forbidden"];
+const unsavedRejections: readonly unknown[] = ["idempotencyMismatch", "sessionForgotten", "tokenRevoked", "forbidden"];
 
-function writeNameOf({ key, place }: Idempotency): string {
-  return place === undefined ? words(key) : `${words(key)} ${place.number}`;
+function requestIdOf({ key, position }: Idempotency): string {
+  return position === undefined ? latin1Of(key) : `${latin1Of(key)} ${position.number}`;
 }
 
 /** A string that distinguishes a process's command from all commands with other contents or origins. */
@@ -283,7 +291,7 @@ export function nameOf(
 ): string {
   const named = idempotency === undefined ? { operation } : { operation, idempotency };
   const command = principal === undefined ? named : { ...named, principal };
-  return words(encodeCommand({ origin, sequence: 1, ...command }));
+  return latin1Of(encodeCommand({ origin, sequence: 1, ...command }));
 }
 
 /** The outcome for each request that shares the command. Only keep-alives without a token share one. */
@@ -294,18 +302,18 @@ function sharesOf(command: Command, executed: Executed): { readonly name: string
   return operation.leaseIds.map((leaseId, at) => {
     const leases = (executed.result["leases"] as readonly unknown[]).slice(at, at + 1);
     const name = nameOf(origin, { operation: { kind: "leaseKeepAlive", leaseIds: [leaseId] } });
-    return { name, executed: { ...executed, result: { kind: "leasesKept", leases } } };
+    return { name, executed: { ...executed, result: { kind: "leasesRenewed", leases } } };
   });
 }
 
 /** Whether `result`, from a response or a state, matches the command's outcome. */
-export function isAnswer(
+export function matchesOutcome(
   { result: expected, repeated }: Pick<Executed, "result" | "repeated">,
   result: Result,
-  remembered: boolean = repeated,
+  isSaved: boolean = repeated,
 ): boolean {
-  if (remembered && result.kind === "txn" && result.results === null) {
-    const isLarge = JSON.stringify(expected).length >= wholeResultBytes;
+  if (isSaved && result.kind === "txn" && result.results === null) {
+    const isLarge = JSON.stringify(expected).length >= completeResultBytes;
     return isLarge && expected["succeeded"] === result.succeeded;
   }
   return isSame(result, expected);

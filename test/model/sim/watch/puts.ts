@@ -23,7 +23,7 @@ export function putsOf(operation: Operation): Uint8Array[] {
     case "leaseRevoke":
     case "leasesExpire":
     case "sessionOpen":
-    case "setting":
+    case "metadata":
       return [];
   }
 }

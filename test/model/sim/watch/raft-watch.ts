@@ -9,57 +9,57 @@ import { entryBytes, type RaftLog } from "../../../../src/raft/log/log.ts";
 import { lastTermOf, termAt } from "../../../../src/raft/log/term-runs.ts";
 import { isJoint } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
-import { isVoteBound } from "../../../../src/raft/reads/lease.ts";
+import { isVoteHeld } from "../../../../src/raft/reads/lease.ts";
 import { inflightMessages } from "../../../../src/raft/replication/inflights.ts";
 import { lacksRound } from "../../../../src/raft/replication/thrift.ts";
 import type { RaftState } from "../../../../src/raft/state.ts";
 import type { Configuration, EntryId } from "../../../../src/raft/types.ts";
 import type { Machine, SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
-import { type Before, bootOf } from "./before.ts";
-import { LagWatch } from "./lag-watch.ts";
+import { bootOf, type CoreBeforeStep } from "./before.ts";
+import { LagChecker } from "./lag-watch.ts";
 import type { Ledger } from "./ledger.ts";
-import { MatchWatch } from "./match-watch.ts";
+import { MatchChecker } from "./match-watch.ts";
 import { isBehind, isQuorum } from "./quorum.ts";
 
 /** The messages that only the leader of a term sends. */
 const leadersKinds: readonly string[] = ["appendEntriesRequest", "heartbeatRequest", "installSnapshotRequest"];
 
-export class RaftWatch {
+export class RaftChecker {
   readonly #world: World;
   readonly #ledger: Ledger;
   readonly #machines: ReadonlyMap<string, Machine>;
-  #before: Before | null = null;
-  readonly #matches: MatchWatch;
-  readonly #lags: LagWatch;
+  #before: CoreBeforeStep | null = null;
+  readonly #matches: MatchChecker;
+  readonly #lags: LagChecker;
   /** Each candidate's last entry, by node and term; null if two machines campaigned under one id. */
   readonly #candidates = new Map<string, (EntryId & { readonly machine: string }) | null>();
   /** The vote of each node, by node and term. */
   readonly #votes = new Map<string, string>();
   /** The vote requests received, as `voter/candidate/term`. */
-  readonly #asked = new Set<string>();
+  readonly #voteRequests = new Set<string>();
   /** The newest term in which each node knew a leader, by process. */
-  readonly #ledIn = new Map<SimulatedProcess, number>();
+  readonly #leaderKnownIn = new Map<SimulatedProcess, number>();
   /** The highest term of a leader's message among this step's inputs; 0 if there is none. */
-  #leaderTermHeard = 0;
+  #leaderTermReceived = 0;
 
   constructor(world: World, ledger: Ledger, machines: ReadonlyMap<string, Machine>) {
     this.#world = world;
     this.#ledger = ledger;
     this.#machines = machines;
-    this.#matches = new MatchWatch(world, machines);
-    this.#lags = new LagWatch(world, ledger);
+    this.#matches = new MatchChecker(world, machines);
+    this.#lags = new LagChecker(world, ledger);
   }
 
   before({ id, raft: { core } }: SimulatedProcess, inputs: readonly RaftActorInput[]): void {
-    this.#leaderTermHeard = 0;
-    const isBound = core !== null && isVoteBound(core);
+    this.#leaderTermReceived = 0;
+    const isHeld = core !== null && isVoteHeld(core);
     for (const input of inputs) {
       if (input.kind !== "fromPeer") continue;
       const { kind, from, term } = input.message;
-      const isDisregarded = kind === "requestVoteRequest" && isBound && !input.message.leadershipTransfer;
-      if (kind === "requestVoteRequest" && !isDisregarded) this.#asked.add(`${id}/${from}/${term}`);
-      else if (leadersKinds.includes(kind)) this.#leaderTermHeard = Math.max(this.#leaderTermHeard, term);
+      const isDisregarded = kind === "requestVoteRequest" && isHeld && !input.message.leadershipTransfer;
+      if (kind === "requestVoteRequest" && !isDisregarded) this.#voteRequests.add(`${id}/${from}/${term}`);
+      else if (leadersKinds.includes(kind)) this.#leaderTermReceived = Math.max(this.#leaderTermReceived, term);
     }
     if (core === null) {
       this.#before = null;
@@ -85,8 +85,8 @@ export class RaftWatch {
     if (this.#before === null) this.#checkOpened(process);
     const before = this.#before ?? bootOf(core);
     // A connection reset may clear the leader again within the same step.
-    const knewLeader = core.leaderId !== null || this.#leaderTermHeard === core.currentTerm;
-    if (knewLeader) this.#ledIn.set(process, core.currentTerm);
+    const knewLeader = core.leaderId !== null || this.#leaderTermReceived === core.currentTerm;
+    if (knewLeader) this.#leaderKnownIn.set(process, core.currentTerm);
     this.#trace(process, core, before);
     this.#checkTerms(process, core, before);
     this.#checkAppends(process, core, before, effects);
@@ -101,7 +101,7 @@ export class RaftWatch {
     this.#cover(core, before, effects);
     for (const { message } of effects.toPeers) {
       this.#checkMessage(process, core, message);
-      if (message.kind === "requestVoteResponse" && !message.voteGranted) this.#checkRefusal(process, core, message);
+      if (message.kind === "requestVoteResponse" && !message.voteGranted) this.#checkVoteDenial(process, core, message);
     }
   }
 
@@ -109,7 +109,7 @@ export class RaftWatch {
     this.#world.check(holds, invariant, message);
   }
 
-  #trace({ id }: SimulatedProcess, core: RaftState, before: Before): void {
+  #trace({ id }: SimulatedProcess, core: RaftState, before: CoreBeforeStep): void {
     const { trace } = this.#world;
     const { role, currentTerm, log } = core;
     if (role !== before.role || currentTerm !== before.term) {
@@ -120,18 +120,19 @@ export class RaftWatch {
     if (log.appliedIndex !== before.appliedIndex) trace.note("apply", id, "index", log.appliedIndex);
   }
 
-  #cover(core: RaftState, before: Before, effects: RaftActorEffects): void {
+  #cover(core: RaftState, before: CoreBeforeStep, effects: RaftActorEffects): void {
     const { role, leavingIndex, progress } = core;
     const { coverage } = this.#world;
     if (effects.toLog.some(({ kind }) => kind === "compact")) coverage.sometimes("a log was compacted");
-    if (effects.toIngress.some(({ kind }) => kind === "proposalRefused")) coverage.sometimes("a proposal was refused");
-    if (progress.some(({ due }) => due !== "no")) coverage.sometimes("entries gathered for a spare");
-    if (progress.some((each) => lacksRound(core, each))) coverage.sometimes("a round for reads left out a spare");
+    if (effects.toIngress.some(({ kind }) => kind === "proposalRejected"))
+      coverage.sometimes("a proposal was rejected");
+    if (progress.some(({ due }) => due !== "no")) coverage.sometimes("entries were batched for a spare");
+    if (progress.some((each) => lacksRound(core, each))) coverage.sometimes("a read round skipped a spare");
     if (role === "leader" && leavingIndex > 0) coverage.sometimes("a leader was removed");
     if (before.transferee !== null && role !== "leader") coverage.sometimes("leadership was transferred");
   }
 
-  #checkTerms({ id, machine }: SimulatedProcess, core: RaftState, before: Before): void {
+  #checkTerms({ id, machine }: SimulatedProcess, core: RaftState, before: CoreBeforeStep): void {
     const { currentTerm, votedFor, role } = core;
     this.#check(
       currentTerm >= before.term,
@@ -139,7 +140,7 @@ export class RaftWatch {
       () => `${id} goes from ${before.term} to ${currentTerm}`,
     );
     if (before.role === "leader" && role !== "leader" && currentTerm === before.term) {
-      this.#world.coverage.sometimes("a leader stepped down for want of a quorum");
+      this.#world.coverage.sometimes("a leader stepped down without a quorum");
     }
     if (
       this.#before === null ||
@@ -161,7 +162,7 @@ export class RaftWatch {
   }
 
   /** Records new entries, and checks that a leader's log only grows (Leader Append-Only). */
-  #checkAppends({ id }: SimulatedProcess, core: RaftState, before: Before, effects: RaftActorEffects): void {
+  #checkAppends({ id }: SimulatedProcess, core: RaftState, before: CoreBeforeStep, effects: RaftActorEffects): void {
     const { log } = core;
     for (const append of effects.toLog) {
       if (append.kind !== "append" || append.firstIndex > log.lastIndex || append.entries.byteLength === 0) continue;
@@ -200,7 +201,7 @@ export class RaftWatch {
     this.#check(!machine.log.isDamaged, "Damage is detected", () => `${id} starts with a corrupted log`);
   }
 
-  #onElected({ id, machine }: SimulatedProcess, core: RaftState, before: Before): void {
+  #onElected({ id, machine }: SimulatedProcess, core: RaftState, before: CoreBeforeStep): void {
     const { coverage } = this.#world;
     const { currentTerm } = core;
     const voters = [...this.#machines.keys()].filter((voter) => this.#hasVotedFor(voter, currentTerm, machine));
@@ -217,7 +218,7 @@ export class RaftWatch {
     }
   }
 
-  #onCommit({ id }: SimulatedProcess, core: RaftState, before: Before): void {
+  #onCommit({ id }: SimulatedProcess, core: RaftState, before: CoreBeforeStep): void {
     const { log, currentTerm } = core;
     const { commitIndex } = log;
     const leads = core.role === "leader" && before.role === "leader" && before.term === currentTerm;
@@ -256,16 +257,16 @@ export class RaftWatch {
     const log = this.#machines.get(nodeId)?.log;
     if (log === undefined) return false;
     // Entries lost in a rollback still count: until it has them again, the node votes for no log without them.
-    const kept = log.forgotten === null ? [log.durable] : [log.durable, log.forgotten];
+    const kept = log.beforeRollback === null ? [log.durable] : [log.durable, log.beforeRollback];
     return kept.some((contents) => contents.startIndex > index || contents.termAt(index) === term);
   }
 
-  #checkPointers({ id, machine }: SimulatedProcess, core: RaftState, before: Before): void {
+  #checkPointers({ id, machine }: SimulatedProcess, core: RaftState, before: CoreBeforeStep): void {
     const { log, installing } = core;
     const { commitIndex, appliedIndex, persistedIndex } = log;
     const inOrder = appliedIndex <= Math.min(commitIndex, persistedIndex) && commitIndex <= log.lastIndex;
-    const goesOn = commitIndex >= before.commitIndex && appliedIndex >= before.appliedIndex;
-    this.#check(inOrder && goesOn, "Order of pointers", () => {
+    const isMonotonic = commitIndex >= before.commitIndex && appliedIndex >= before.appliedIndex;
+    this.#check(inOrder && isMonotonic, "Order of pointers", () => {
       return `${id} stands at applied ${appliedIndex}, commit ${commitIndex}, persisted ${persistedIndex}, last ${log.lastIndex}`;
     });
     if (installing !== null || persistedIndex === before.persistedIndex || persistedIndex <= log.startIndex) return;
@@ -280,18 +281,18 @@ export class RaftWatch {
     const { options, applying, uncommittedBytes, log } = core;
     // Entries are read back from disk one append at a time, counted without the core's per-entry overhead.
     const atOnce = 4 * options.appendBytesMax + 2 * this.#ledger.largestEntryBytes + 5_000;
-    this.#check(applying.bytes <= options.applyingBytesMax + atOnce, "Bounds are kept", () => {
+    this.#check(applying.bytes <= options.applyingBytesMax + atOnce, "Limits hold", () => {
       return `${id} has handed ${applying.bytes} bytes to its state`;
     });
     if (core.role !== "leader") return;
     if (log.tailBase <= log.appliedIndex + 1) {
       const unapplied = unappliedBytes(log);
-      this.#check(uncommittedBytes >= 0 && uncommittedBytes <= unapplied + applying.bytes, "Bounds are kept", () => {
+      this.#check(uncommittedBytes >= 0 && uncommittedBytes <= unapplied + applying.bytes, "Limits hold", () => {
         return `${id} counts ${uncommittedBytes} uncommitted bytes, and holds ${unapplied}`;
       });
     }
     for (const { id: member, inflights } of core.progress) {
-      this.#check(inflightMessages(inflights) <= options.inflightMessagesMax, "Bounds are kept", () => {
+      this.#check(inflightMessages(inflights) <= options.inflightMessagesMax, "Limits hold", () => {
         return `${id} has ${inflightMessages(inflights)} appends in flight to ${member}`;
       });
     }
@@ -299,12 +300,12 @@ export class RaftWatch {
 
   /** An outgoing message may depend only on durable state. */
   #checkMessage({ id, machine }: SimulatedProcess, core: RaftState, message: Message): void {
-    const isOfCampaign = message.kind === "preVoteRequest" || message.kind === "preVoteResponse";
+    const isPreVote = message.kind === "preVoteRequest" || message.kind === "preVoteResponse";
     if (message.kind === "preVoteResponse" && !message.voteGranted) {
-      this.#world.coverage.sometimes("a pre-vote was refused");
+      this.#world.coverage.sometimes("a pre-vote was denied");
     }
-    if (message.kind === "forwardedProposal") this.#world.coverage.sometimes("a proposal was handed on");
-    if (isOfCampaign) return;
+    if (message.kind === "forwardedProposal") this.#world.coverage.sometimes("a proposal was forwarded");
+    if (isPreVote) return;
     const held = machine.log.durable.hardState;
     this.#check((held?.currentTerm ?? 0) >= message.term, "Durable term and vote", () => {
       return `${id} sends ${message.kind} of term ${message.term}, and the disk has term ${held?.currentTerm ?? 0}`;
@@ -334,24 +335,24 @@ export class RaftWatch {
       return `${id} votes for ${candidate} in term ${term}, and the disk has a vote for ${held?.votedFor ?? "nobody"}`;
     });
     const name = `${id}/${term}`;
-    const given = this.#votes.get(name);
+    const earlierVote = this.#votes.get(name);
     // A self-vote lost in a rollback is harmless: the process that campaigned is gone, and did not win.
-    const { nodeId = "", wasSetBack = false } = this.#machines.get(id) ?? {};
-    const isForgotten = wasSetBack && given === nodeId;
-    this.#check(given === undefined || given === candidate || isForgotten, "One vote a term", () => {
-      return `${id} votes for ${given ?? ""} and ${candidate} in term ${term}`;
+    const { nodeId = "", wasRolledBack = false } = this.#machines.get(id) ?? {};
+    const isForgotten = wasRolledBack && earlierVote === nodeId;
+    this.#check(earlierVote === undefined || earlierVote === candidate || isForgotten, "One vote a term", () => {
+      return `${id} votes for ${earlierVote ?? ""} and ${candidate} in term ${term}`;
     });
     this.#votes.set(name, candidate);
   }
 
   /** A node without a vote or a leader votes for an up-to-date log (Figure 2, RequestVote RPC, receiver 2). */
-  #checkRefusal(process: SimulatedProcess, core: RaftState, { to, term }: Message): void {
-    const mayVote = core.currentTerm === term && core.votedFor === null && this.#ledIn.get(process) !== term;
+  #checkVoteDenial(process: SimulatedProcess, core: RaftState, { to, term }: Message): void {
+    const mayVote = core.currentTerm === term && core.votedFor === null && this.#leaderKnownIn.get(process) !== term;
     const candidate = this.#candidates.get(`${to}/${term}`) ?? null;
     // A request from an earlier term is denied in the current one.
-    if (!mayVote || candidate === null || !this.#asked.has(`${process.id}/${to}/${term}`)) return;
+    if (!mayVote || candidate === null || !this.#voteRequests.has(`${process.id}/${to}/${term}`)) return;
     const last = { index: core.log.lastIndex, term: lastTermOf(core.log) };
-    const own = core.floor !== null && isBehind(last, core.floor) ? core.floor : last;
+    const own = core.voteFloor !== null && isBehind(last, core.voteFloor) ? core.voteFloor : last;
     this.#check(isBehind(candidate, own), "A vote is denied for a reason", () => {
       return `${process.id} denies ${to} its vote in term ${term}, and its log ends at (${own.index}, ${own.term})`;
     });
@@ -364,8 +365,8 @@ export class RaftWatch {
   #checkAcknowledgement(id: string, core: RaftState, to: string, term: number, matchIndex: number): void {
     if ((termAt(core.log, Math.min(matchIndex, core.log.lastIndex)) ?? 0) > term) return;
     const leader = [...this.#machines.values()].find(({ nodeId, process }) => {
-      const asked = process?.raft.core;
-      return nodeId === to && asked?.currentTerm === term && asked.role === "leader";
+      const candidateCore = process?.raft.core;
+      return nodeId === to && candidateCore?.currentTerm === term && candidateCore.role === "leader";
     })?.process?.raft.core?.log;
     const held = leader === undefined ? null : termAt(leader, matchIndex);
     const expected = held ?? (term === core.currentTerm ? termAt(core.log, matchIndex) : null);

@@ -9,11 +9,11 @@ import type { World } from "../world.ts";
 import type { Ledger } from "./ledger.ts";
 
 /** Detects a read that is granted too early, even if no client has written in the meantime. */
-export class ReadWatch {
+export class ReadChecker {
   readonly #world: World;
   readonly #ledger: Ledger;
   /** The commit index at the time of each request, by process and read id. */
-  readonly #asked = new WeakMap<SimulatedProcess, Map<number, number>>();
+  readonly #requested = new WeakMap<SimulatedProcess, Map<number, number>>();
 
   constructor(world: World, ledger: Ledger) {
     this.#world = world;
@@ -25,28 +25,28 @@ export class ReadWatch {
       if (input.kind !== "fromIngress") continue;
       const { message } = input;
       if (message.kind !== "readIndex" && message.kind !== "leaseRead") continue;
-      this.#askedOf(process).set(message.readId, this.#ledger.commitIndex);
+      this.#requestsOf(process).set(message.readId, this.#ledger.commitIndex);
     }
   }
 
   after(process: SimulatedProcess, { toIngress }: RaftActorEffects): void {
     for (const message of toIngress) {
-      if (message.kind === "readRefused") this.#askedOf(process).delete(message.readId);
+      if (message.kind === "readRejected") this.#requestsOf(process).delete(message.readId);
       if (message.kind !== "readGranted") continue;
       const { readId, readIndex } = message;
-      const committed = this.#askedOf(process).get(readId) ?? 0;
-      this.#askedOf(process).delete(readId);
+      const committed = this.#requestsOf(process).get(readId) ?? 0;
+      this.#requestsOf(process).delete(readId);
       this.#world.check(readIndex >= committed, "Read safety", () => {
         return `${process.id} may read at ${readIndex}, and ${committed} was committed when it asked`;
       });
     }
   }
 
-  #askedOf(process: SimulatedProcess): Map<number, number> {
-    const known = this.#asked.get(process);
+  #requestsOf(process: SimulatedProcess): Map<number, number> {
+    const known = this.#requested.get(process);
     if (known !== undefined) return known;
-    const made = new Map<number, number>();
-    this.#asked.set(process, made);
-    return made;
+    const created = new Map<number, number>();
+    this.#requested.set(process, created);
+    return created;
   }
 }

@@ -5,35 +5,35 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { crc32 } from "node:zlib";
-import type { SettingsView } from "../../../../src/actors/ingress/settings.ts";
+import type { MetadataView } from "../../../../src/actors/ingress/settings.ts";
 import { decode, encode } from "../../../../src/base/cbor/codec.ts";
 import { machineLimits } from "../../../../src/kv/limits.ts";
-import { SessionTable } from "../../../../src/kv/machine/idempotency.ts";
+import { IdempotencyTable } from "../../../../src/kv/machine/idempotency.ts";
 import { decodeLease } from "../../../../src/kv/machine/lease.ts";
 import { WriteSessions } from "../../../../src/kv/machine/write-session.ts";
-import { keyOfCurrent, numberOfKey, rangeOf, rowPrefixes, settingSpaces } from "../../../../src/kv/rows/keys.ts";
+import { keyOfCurrent, metadataSpaces, numberOfKey, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import type { StateMeta } from "../../../../src/kv/rows/meta.ts";
 import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
 import { decodeRecord } from "../../../../src/kv/rows/record.ts";
 import { StagedRows } from "../../../../src/kv/rows/staged-rows.ts";
-import { readSettings } from "../../../../src/kv/setting.ts";
-import { words } from "../../../unit/kv/model.ts";
+import { readMetadata } from "../../../../src/kv/setting.ts";
+import { latin1Of } from "../../../unit/kv/model.ts";
 import { modelRecord } from "../../../unit/kv/plain.ts";
 import type { StateRows } from "../node/state-disk.ts";
 import type { World } from "../world.ts";
-import { isAnswer, type Model } from "./model.ts";
+import { type Model, matchesOutcome } from "./model.ts";
 
 const invariant = "A state equals its replay";
 
 /** No row is missing, extra or different. */
 export function checkReplay(world: World, model: Model, node: string, rows: StateRows, meta: StateMeta): void {
   checkRecords(world, model, node, rows, meta.revision);
-  checkSessions(world, model, node, rows, meta);
+  checkIdempotencyRecords(world, model, node, rows, meta);
   // The model has leases and write sessions only as of its last entry.
   if (meta.appliedIndex !== model.index) return;
   checkLeases(world, model, node, rows);
   checkWriteSessions(world, model, node, rows);
-  checkSettings(world, model, node, rows);
+  checkMetadata(world, model, node, rows);
 }
 
 function checkRecords(world: World, model: Model, node: string, rows: StateRows, revision: number): void {
@@ -43,7 +43,7 @@ function checkRecords(world: World, model: Model, node: string, rows: StateRows,
   for (const { key: rowKey, value } of rows.rows(from, to)) {
     const key = keyOfCurrent(rowKey);
     const record = modelRecord(decodeRecord(key, value, crc32));
-    const name = words(key);
+    const name = latin1Of(key);
     const wanted = expected.get(name) ?? null;
     if (record !== null) present += 1;
     world.check(isDeepStrictEqual(record, wanted), invariant, () => {
@@ -59,20 +59,20 @@ function checkRecords(world: World, model: Model, node: string, rows: StateRows,
 /**
  * Exactly once per idempotency key, across restarts and snapshots: every state has a record of what it has executed.
  */
-function checkSessions(world: World, model: Model, node: string, rows: StateRows, meta: StateMeta): void {
+function checkIdempotencyRecords(world: World, model: Model, node: string, rows: StateRows, meta: StateMeta): void {
   const options = { crc32, codec: { encode, decode }, limits: machineLimits };
-  const sessions = new SessionTable(new StagedRows(rows, new ReadAhead()), meta, options);
-  for (const { index, idempotency, executed } of model.remembered) {
+  const sessions = new IdempotencyTable(new StagedRows(rows, new ReadAhead()), meta, options);
+  for (const { index, idempotency, executed } of model.idempotencyRecords) {
     if (index > meta.appliedIndex) continue;
     const known = sessions.find(idempotency);
-    const isIt =
+    const matches =
       known !== undefined &&
       known !== "mismatch" &&
       known.revision === executed.revision &&
-      isAnswer(executed, known.result, true);
-    world.check(isIt, "Exactly once", () => {
-      const said = typeof known === "object" ? JSON.stringify(known) : (known ?? "nothing");
-      return `${node} remembers ${said} of ${words(idempotency.key)}, which entry ${index} has executed`;
+      matchesOutcome(executed, known.result, true);
+    world.check(matches, "Exactly once", () => {
+      const description = typeof known === "object" ? JSON.stringify(known) : (known ?? "nothing");
+      return `${node} remembers ${description} of ${latin1Of(idempotency.key)}, which entry ${index} has executed`;
     });
   }
 }
@@ -88,23 +88,23 @@ function checkLeases(world: World, model: Model, node: string, rows: StateRows):
   });
 }
 
-function checkSettings(world: World, model: Model, node: string, rows: StateRows): void {
-  const found = readSettings(rows, crc32).map(({ space, name, value, index }) => {
-    return [`${space} ${words(name)}`, { value: words(value), index }] as const;
+function checkMetadata(world: World, model: Model, node: string, rows: StateRows): void {
+  const found = readMetadata(rows, crc32).map(({ space, name, value, index }) => {
+    return [`${space} ${latin1Of(name)}`, { value: latin1Of(value), index }] as const;
   });
-  world.check(isDeepStrictEqual(new Map(found), model.settings), invariant, () => {
-    return `${node} has metadata ${JSON.stringify(found)} instead of ${JSON.stringify([...model.settings])}`;
+  world.check(isDeepStrictEqual(new Map(found), model.metadata), invariant, () => {
+    return `${node} has metadata ${JSON.stringify(found)} instead of ${JSON.stringify([...model.metadata])}`;
   });
 }
 
 /** Whether the tokens and cache groups that ingress holds in memory match the log. */
-export function areSettingsKnown({ settings }: Model, known: SettingsView): boolean {
-  const found = settingSpaces.flatMap((space) =>
+export function isMetadataCurrent({ metadata }: Model, known: MetadataView): boolean {
+  const found = metadataSpaces.flatMap((space) =>
     [...known.list(space)].map(
-      ([name, { value, index }]) => [`${space} ${name}`, { value: words(value), index }] as const,
+      ([name, { value, index }]) => [`${space} ${name}`, { value: latin1Of(value), index }] as const,
     ),
   );
-  return isDeepStrictEqual(new Map(found), settings);
+  return isDeepStrictEqual(new Map(found), metadata);
 }
 
 /** Every awaited outcome is stored, and no other. */
@@ -115,10 +115,11 @@ function checkWriteSessions(world: World, model: Model, node: string, rows: Stat
   for (const [id, { outcomes }] of model.writeSessions) {
     for (const [number, { hash, result, revision }] of outcomes) {
       const [key, requestHash] = [Buffer.from(id, "latin1"), Buffer.from(hash, "latin1")];
-      const known = sessions.find({ key, requestHash, place: { number, awaited: 1 } }, 0);
+      const known = sessions.find({ key, requestHash, position: { number, awaited: 1 } }, 0);
       const executed = { result, revision, changed: false, repeated: true };
-      const isIt = typeof known === "object" && known.revision === revision && isAnswer(executed, known.result);
-      world.check(isIt, "Exactly once", () => {
+      const matches =
+        typeof known === "object" && known.revision === revision && matchesOutcome(executed, known.result);
+      world.check(matches, "Exactly once", () => {
         return `${node} remembers ${JSON.stringify(known)} of write ${number} in session ${id}, not ${JSON.stringify(result)}`;
       });
       wanted += 1;

@@ -3,10 +3,10 @@ import { describe, it } from "mocha";
 import { isSame } from "./same.ts";
 
 describe("comparing a node's value with the model's", () => {
-  const given = { kind: "txn", results: [{ kind: "get", item: { key: Buffer.from("a\xff", "latin1"), version: 1 } }] };
+  const actual = { kind: "txn", results: [{ kind: "get", item: { key: Buffer.from("a\xff", "latin1"), version: 1 } }] };
 
   it("matches bytes with strings, in any property order", () => {
-    expect(isSame(given, { results: [{ item: { version: 1, key: "a\xff" }, kind: "get" }], kind: "txn" })).to.equal(
+    expect(isSame(actual, { results: [{ item: { version: 1, key: "a\xff" }, kind: "get" }], kind: "txn" })).to.equal(
       true,
     );
     expect(isSame(null, null)).to.equal(true);
@@ -18,11 +18,11 @@ describe("comparing a node's value with the model's", () => {
       { kind: "txn", results: [{ kind: "get", item: { key: "a\xff" } }] },
       { kind: "txn", results: [{ kind: "get", item: null }] },
       { kind: "txn", results: [] },
-      { kind: "txn", results: { 0: given.results[0] } },
+      { kind: "txn", results: { 0: actual.results[0] } },
       { kind: "txn" },
       null,
     ];
-    for (const other of others) expect(isSame(given, other)).to.equal(false);
+    for (const other of others) expect(isSame(actual, other)).to.equal(false);
     expect(isSame({}, null)).to.equal(false);
     expect(isSame(null, {})).to.equal(false);
   });

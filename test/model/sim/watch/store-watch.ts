@@ -11,7 +11,7 @@ import type { World } from "../world.ts";
 import type { Ledger } from "./ledger.ts";
 import { checkReplay } from "./replay.ts";
 
-export class StoreWatch {
+export class StoreChecker {
   readonly #world: World;
   readonly #ledger: Ledger;
   /** By index, from the first node that applied it. */
@@ -55,7 +55,7 @@ export class StoreWatch {
   }
 
   /** Checks the node's complete state, record by record. */
-  checkWhole(id: string, meta: StateMeta, rows: StateRows): void {
+  checkAllRows(id: string, meta: StateMeta, rows: StateRows): void {
     this.#checkState(id, meta);
     checkReplay(this.#world, this.#ledger.model, id, rows, meta);
   }

@@ -8,9 +8,9 @@ import type { Operation } from "../../../../src/kv/command.ts";
 import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
 import { decodeToken } from "../../../../src/kv/token.ts";
 import { rangeOfPrefix, type TransactionOperation } from "../../../../src/kv/transaction.ts";
-import { type ModelLease, type ModelRecord, words } from "../../../unit/kv/model.ts";
+import { latin1Of, type ModelLease, type ModelRecord } from "../../../unit/kv/model.ts";
 
-export interface JudgedState {
+export interface AuthorizationState {
   readonly records: ReadonlyMap<string, ModelRecord>;
   readonly leases: ReadonlyMap<number, ModelLease>;
   /** The write prefixes of the token that created a lease, by the lease's id. */
@@ -28,14 +28,14 @@ interface Touched {
 }
 
 /** `document` is the encoded token; empty if no token has that name and index. */
-export function judgeToken(
+export function authorizeInModel(
   operation: Operation,
   document: string,
-  { records, leases, owners }: JudgedState,
+  { records, leases, owners }: AuthorizationState,
 ): "tokenRevoked" | "forbidden" | null {
   const token = decodeToken(Buffer.from(document, "latin1"), { decode });
   if (token === undefined) return "tokenRevoked";
-  const { admin, read, write } = token.rights;
+  const { admin, read, write } = token.permissions;
   if (admin) return null;
   const touched = touchedBy(operation);
   if (touched === "cluster" || (touched === "nothing" && write.length === 0)) return "forbidden";
@@ -86,7 +86,7 @@ function touchedBy(operation: Operation): Touched | "nothing" | "cluster" {
       return "nothing";
     case "leaseExpire":
     case "leasesExpire":
-    case "setting":
+    case "metadata":
     case "compact":
       return "cluster";
   }
@@ -121,10 +121,10 @@ function touch(touched: Touched, operation: TransactionOperation): void {
  * the range or the end of a prefix.
  */
 function isWithin({ from, to }: KeyRange, prefixes: readonly Uint8Array[]): boolean {
-  const starts = prefixes.map(words);
-  const ends = prefixes.flatMap((prefix) => rangeOfPrefix(prefix).to ?? []).map(words);
-  const first = words(from);
-  const inRange = ends.filter((key) => key >= first && (to === null || key < words(to)));
+  const starts = prefixes.map(latin1Of);
+  const ends = prefixes.flatMap((prefix) => rangeOfPrefix(prefix).to ?? []).map(latin1Of);
+  const first = latin1Of(from);
+  const inRange = ends.filter((key) => key >= first && (to === null || key < latin1Of(to)));
   return [first, ...inRange].every((key) => starts.some((start) => key.startsWith(start)));
 }
 

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { array, assert as assertThat, constantFrom, nat, property, tuple } from "fast-check";
 import { describe, it } from "mocha";
-import { ById } from "../../../../src/actors/ingress/by-id.ts";
+import { IdMap } from "../../../../src/actors/ingress/by-id.ts";
 
 describe("IdMap", () => {
   it("behaves as a Map of the same entries", () => {
@@ -9,7 +9,7 @@ describe("IdMap", () => {
     assertThat(
       property(array(step, { maxLength: 200 }), (steps) => {
         const model = new Map<number, string>();
-        const byId = new ById<string>();
+        const byId = new IdMap<string>();
         for (const [kind, id] of steps) {
           if (kind === "delete") expect(byId.delete(id)).to.equal(model.delete(id));
           if (kind === "add" && !model.has(id)) {
@@ -26,7 +26,7 @@ describe("IdMap", () => {
   });
 
   it("allows deletion during iteration", () => {
-    const byId = new ById<number>();
+    const byId = new IdMap<number>();
     for (const id of [1, 2, 3]) byId.add(id, id);
     const seen: number[] = [];
     for (const value of byId.values()) {

@@ -8,12 +8,12 @@ import { runLog } from "../../../../src/actors/log/run-log.ts";
 import { startLog } from "../../../../src/actors/log/start.ts";
 import type { LogConfig } from "../../../../src/actors/protocol/config.ts";
 import type { LogToRaft, RaftToLog } from "../../../../src/actors/protocol/raft-log.ts";
-import { Edge } from "../../../../src/actors/runtime/channel.ts";
+import { Channel } from "../../../../src/actors/runtime/channel.ts";
 import type { ActorContext, RunningActor } from "../../../../src/actors/runtime/context.ts";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
-import { WitnessFile } from "../../../../src/storage/directory/witness-file.ts";
+import { PeerRecordFile } from "../../../../src/storage/directory/witness-file.ts";
 import { decodeEntries, encodeEntries } from "../../../../src/storage/format/entries.ts";
 import { DurableLog } from "../../../../src/storage/log/durable-log.ts";
 import type { LogStorage } from "../../../../src/storage/log/log-storage.ts";
@@ -36,16 +36,16 @@ function append(writeId: number): RaftToLog {
 
 /** Raft's end of the channel, and what the main thread would see. */
 class Raft {
-  readonly board: Board = new Board(createBoardMemory());
+  readonly board: SharedCounters = new SharedCounters(createCounterMemory());
   readonly heard: LogToRaft[] = [];
   readonly failed: Promise<unknown>;
   readonly context: ActorContext<LogConfig>;
-  readonly #edge: Edge<LogToRaft, RaftToLog>;
+  readonly #edge: Channel<LogToRaft, RaftToLog>;
   #waiting: { readonly until: (heard: readonly LogToRaft[]) => boolean; readonly resolve: () => void }[] = [];
 
   constructor(directory: string) {
     const { port1, port2 } = new MessageChannel();
-    this.#edge = new Edge(port1, this.board, { own: "raft", peer: "log" });
+    this.#edge = new Channel(port1, this.board, { own: "raft", peer: "log" });
     this.#edge.onMessages((messages) => {
       this.heard.push(...messages);
       for (const { until, resolve } of this.#waiting) if (until(this.heard)) resolve();
@@ -63,10 +63,10 @@ class Raft {
         directory: join(directory, "log"),
         watermarkFile: join(directory, "watermark"),
       },
-      board: this.board,
-      edge: <Received, Sent>() => new Edge<Received, Sent>(port2, this.board, { own: "log", peer: "raft" }),
+      counters: this.board,
+      channel: <Received, Sent>() => new Channel<Received, Sent>(port2, this.board, { own: "log", peer: "raft" }),
       supervisor: {
-        keep: () => Promise.resolve(),
+        acquire: () => Promise.resolve(),
         release: () => Promise.resolve(),
         listening: () => {},
         log: () => {},
@@ -116,8 +116,8 @@ describe("the log actor on a disk", () => {
     return new Watermark(file, { identity, syncIntervalMs: 1000, onFailure: () => {}, startTimer: startProcessTimer });
   }
 
-  function witness(): WitnessFile {
-    return new WitnessFile(join(directory, "witness.json"), identity.incarnation);
+  function witness(): PeerRecordFile {
+    return new PeerRecordFile(join(directory, "witness.json"), identity.incarnation);
   }
 
   function run(storage: LogStorage): Promise<RunningActor> {

@@ -13,15 +13,15 @@ describe("the raft actor reports accepted proposals to ingress", () => {
   beforeEach(async () => {
     raft = await SteppedRaft.start(snapshotAt(5));
     await raft.elect();
-    await raft.turn({ kind: "tick" }); // A new leader publishes the health of its members.
+    await raft.step({ kind: "tick" }); // A new leader publishes the health of its members.
     raft.toIngress.length = 0;
   });
 
   it("at the next tick, since their results usually arrive sooner and imply acceptance", async () => {
-    await raft.turn(propose(1));
-    await raft.turn(propose(2));
+    await raft.step(propose(1));
+    await raft.step(propose(2));
     expect(raft.toIngress).to.deep.equal([]);
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "tick" });
     const { currentTerm: term } = raft.core;
     expect(raft.toIngress).to.deep.equal([
       [
@@ -33,7 +33,7 @@ describe("the raft actor reports accepted proposals to ingress", () => {
 
   it("before any other message, so that they arrive before a later term is announced", async () => {
     const { currentTerm: term } = raft.core;
-    await raft.turn(propose(1));
+    await raft.step(propose(1));
     await raft.hear({ kind: "heartbeatRequest", from: "n3", to: "n1", term: term + 1, readRound: 0, leaderCommit: 0 });
     const [first, ...others] = raft.toIngress.flat();
     expect(first).to.deep.equal({ kind: "proposalAccepted", proposalId: 1, term });

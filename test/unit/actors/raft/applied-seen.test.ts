@@ -30,7 +30,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
     ]);
     expect(raft.core.log.appliedIndex).to.equal(5);
     raft.appliedIndex = 7;
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "tick" });
     expect(raft.core.log.appliedIndex).to.equal(7);
     expect(raft.core.applying.bytes).to.equal(0);
   });
@@ -40,7 +40,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
     const change = { steps: [{ kind: "remove", nodeId: "n3" } as const], transition: "auto" } as const;
     await raft.hear(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
     expect(appliesOf(raft).map(({ awaited }) => awaited)).to.deep.equal([true]);
-    await raft.turn({ kind: "fromStore", message: { kind: "applied", index: 6 } });
+    await raft.step({ kind: "fromStore", message: { kind: "applied", index: 6 } });
     expect(raft.core.configuration.voters).to.deep.equal(["n1", "n2"]);
   });
 
@@ -49,14 +49,14 @@ describe("a raft actor and the applied index in the shared counters", () => {
     const change = { steps: [{ kind: "remove", nodeId: "n3" } as const], transition: "auto" } as const;
     await raft.hear(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
     raft.toIngress.length = 0;
-    await raft.turn({ kind: "fromIngress", message: { kind: "showConfiguration", appliedIndex: 6 } });
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "fromIngress", message: { kind: "publishConfiguration", appliedIndex: 6 } });
+    await raft.step({ kind: "tick" });
     expect(raft.toIngress).to.deep.equal([]);
-    await raft.turn({ kind: "fromStore", message: { kind: "applied", index: 6 } });
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "fromStore", message: { kind: "applied", index: 6 } });
+    await raft.step({ kind: "tick" });
     const [changed, ...rest] = raft.toIngress.flat();
     expect(changed).to.have.deep.nested.property("configuration.voters", ["n1", "n2"]);
-    expect(rest).to.deep.equal([{ kind: "configurationShown", appliedIndex: 6 }]);
+    expect(rest).to.deep.equal([{ kind: "configurationPublished", appliedIndex: 6 }]);
   });
 
   it("requests a notification at half of the in-flight limit", async () => {
@@ -77,7 +77,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
     expect(appliesOf(raft).map(({ firstIndex, awaited }) => ({ firstIndex, awaited }))).to.deep.equal([
       { firstIndex: 6, awaited: true },
     ]);
-    await raft.turn({ kind: "fromStore", message: { kind: "applied", index: 6 } });
+    await raft.step({ kind: "fromStore", message: { kind: "applied", index: 6 } });
     expect(raft.core.applying.awaitedFrom, "it is read back").to.equal(7);
   });
 
@@ -86,9 +86,9 @@ describe("a raft actor and the applied index in the shared counters", () => {
     const snapshot = snapshotAt(9);
     await raft.hear({ kind: "installSnapshotRequest", from: "n2", to: "n1", term: 1, snapshot });
     raft.appliedIndex = 9;
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "tick" });
     expect(raft.core.log.appliedIndex).to.equal(5);
-    await raft.turn({ kind: "fromStore", message: { kind: "snapshotInstalled", snapshot } });
+    await raft.step({ kind: "fromStore", message: { kind: "snapshotInstalled", snapshot } });
     expect(raft.core.log.appliedIndex).to.equal(9);
   });
 
@@ -96,7 +96,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     await raft.hear(appendOf([command(6), command(7), command(8)], 6));
     expect(appliesOf(raft)).to.have.length(0);
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "tick" });
     expect(appliesOf(raft).map(({ firstIndex }) => firstIndex)).to.deep.equal([6]);
     raft.stateAwaited = true;
     await raft.hear(appendOf([command(9)], 8));

@@ -4,7 +4,7 @@ import type { LogOpened } from "../../../../src/actors/protocol/raft-log.ts";
 import type { StoreOpened } from "../../../../src/actors/protocol/raft-store.ts";
 import { bootFrom } from "../../../../src/actors/raft/boot.ts";
 import { createRaftActor } from "../../../../src/actors/raft/state.ts";
-import { turn } from "../../../../src/actors/raft/step/step.ts";
+import { stepRaftActor } from "../../../../src/actors/raft/step/step.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
 import { configOf } from "../../../support/actors/stepped-cluster.ts";
@@ -62,9 +62,9 @@ describe("booting from the log and state on disk", () => {
       { kind: "fromLog", message: { ...empty, hardState: { currentTerm: 0, votedFor: null } } },
       { kind: "fromStore", message: state(0, 0) },
     ] as const;
-    expect(turn(actor, opened, seen).toLog).to.deep.equal([]);
+    expect(stepRaftActor(actor, opened, seen).toLog).to.deep.equal([]);
     const advertised = { httpAdvertise: "127.0.0.1:8", raftAdvertise: "127.0.0.1:9" };
-    const [append] = turn(actor, [{ kind: "addressed", advertised }], seen).toLog;
+    const [append] = stepRaftActor(actor, [{ kind: "addressed", advertised }], seen).toLog;
     const entries = append?.kind === "append" ? Buffer.from(append.entries).toString("latin1") : "";
     expect(entries).to.contain("127.0.0.1:8").and.to.contain("127.0.0.1:9");
   });
@@ -75,10 +75,10 @@ describe("booting from the log and state on disk", () => {
       { kind: "fromLog", message: log },
       { kind: "fromStore", message: state(9, 1) },
     ] as const;
-    expect(turn(actor, opened, seen).toStore).to.deep.equal([{ kind: "installSnapshot", snapshot }]);
+    expect(stepRaftActor(actor, opened, seen).toStore).to.deep.equal([{ kind: "installSnapshot", snapshot }]);
     expect(actor.core).to.equal(null);
     const installed = { kind: "fromStore", message: { kind: "snapshotInstalled", snapshot } } as const;
-    expect(turn(actor, [installed], seen).toStore).to.deep.include({
+    expect(stepRaftActor(actor, [installed], seen).toStore).to.deep.include({
       kind: "keepSnapshot",
       snapshot,
     });
@@ -87,7 +87,7 @@ describe("booting from the log and state on disk", () => {
     // A snapshot that started before the install and finished after it.
     const older = { ...snapshot, lastIncludedIndex: 9, lastIncludedTerm: 1 };
     const taken = { kind: "fromStore", message: { kind: "snapshotTaken", snapshot: older, bytes: 7 } } as const;
-    expect(turn(actor, [taken], seen).toLog).to.deep.equal([]);
+    expect(stepRaftActor(actor, [taken], seen).toLog).to.deep.equal([]);
     expect(actor.newestSnapshot).to.deep.equal(snapshot);
   });
 

@@ -3,15 +3,15 @@ import { describe, it } from "mocha";
 import {
   createFreshness,
   onAppliedTo,
-  onReadAsked,
-  onReadGivenUp,
   onReadGranted,
+  onReadRejected,
+  onReadRequested,
 } from "../../../../src/actors/raft/freshness.ts";
 
 describe("a node's freshness", () => {
   it("is the time of the request, once its read index is applied", () => {
     const freshness = createFreshness();
-    onReadAsked(freshness, 1, 100);
+    onReadRequested(freshness, 1, 100);
     onReadGranted(freshness, { readId: 1, readIndex: 7 });
     onAppliedTo(freshness, 6);
     expect(freshness.freshAtMs).to.equal(0);
@@ -26,7 +26,7 @@ describe("a node's freshness", () => {
       [2, 110, 5],
       [3, 120, 9],
     ] as const) {
-      onReadAsked(freshness, readId, askedAtMs);
+      onReadRequested(freshness, readId, askedAtMs);
       onReadGranted(freshness, { readId, readIndex });
     }
     onAppliedTo(freshness, 8);
@@ -37,8 +37,8 @@ describe("a node's freshness", () => {
 
   it("never decreases when an older request is granted later", () => {
     const freshness = createFreshness();
-    onReadAsked(freshness, 1, 100);
-    onReadAsked(freshness, 2, 200);
+    onReadRequested(freshness, 1, 100);
+    onReadRequested(freshness, 2, 200);
     onReadGranted(freshness, { readId: 2, readIndex: 3 });
     onReadGranted(freshness, { readId: 1, readIndex: 3 });
     onAppliedTo(freshness, 3);
@@ -47,8 +47,8 @@ describe("a node's freshness", () => {
 
   it("is not changed by an abandoned request", () => {
     const freshness = createFreshness();
-    onReadAsked(freshness, 1, 100);
-    onReadGivenUp(freshness, 1);
+    onReadRequested(freshness, 1, 100);
+    onReadRejected(freshness, 1);
     onReadGranted(freshness, { readId: 1, readIndex: 1 });
     onAppliedTo(freshness, 10);
     expect(freshness.freshAtMs).to.equal(0);

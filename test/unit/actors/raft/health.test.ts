@@ -1,16 +1,16 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
-import { levelOf } from "../../../../src/raft/members/configuration.ts";
+import { clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
 import { configOf, SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
 import { SteppedNode } from "../../../support/actors/stepped-node.ts";
-import { answered, joining, put, threeVoters } from "../../../support/actors/three-voters.ts";
+import { joining, outcomeOf, put, threeVoters } from "../../../support/actors/three-voters.ts";
 import { MemoryLogFiles } from "../../storage/log/memory-log-files.ts";
 
 const removal = (nodeId: string): IngressRequest => ({
   kind: "changeMembers",
   change: { kind: "remove", nodeId },
-  reachMsMax: 60_000,
+  unreachableMsMax: 60_000,
 });
 
 describe("the health of members, as the leader sees it", () => {
@@ -36,7 +36,7 @@ describe("the health of members, as the leader sees it", () => {
   }
 
   it("has no fault and no lag in an idle cluster", async () => {
-    await answered(cluster, leader, put("a", "1"));
+    await outcomeOf(cluster, leader, put("a", "1"));
     await passWithoutFault(120);
     const sound = { isVoter: true, fault: null, lagEntries: 0, lagBytes: 0 };
     expect(leader.health).to.deep.equal(["n1", "n2", "n3"].map((id) => ({ id, ...sound })));
@@ -45,7 +45,7 @@ describe("the health of members, as the leader sees it", () => {
 
   it("has no fault when a voter is down for a few seconds under writes", async () => {
     cluster.setDown("n2", true);
-    await answered(cluster, leader, put("a", "1"));
+    await outcomeOf(cluster, leader, put("a", "1"));
     await passWithoutFault(45);
     cluster.setDown("n2", false);
     await passWithoutFault(100);
@@ -53,7 +53,7 @@ describe("the health of members, as the leader sees it", () => {
 
   it("names a dead voter and its lag until it is back", async () => {
     cluster.setDown("n2", true);
-    await answered(cluster, leader, put("a", "x".repeat(10_000)));
+    await outcomeOf(cluster, leader, put("a", "x".repeat(10_000)));
     await cluster.until("fault", () => faults().length > 0);
     expect(leader.health[1]).to.include({ id: "n2", fault: "unreachable", lagEntries: 1 });
     expect(leader.health[1]?.lagBytes).to.be.above(0);
@@ -65,28 +65,28 @@ describe("the health of members, as the leader sees it", () => {
   it("forgets a dead voter that is removed", async () => {
     cluster.setDown("n2", true);
     await cluster.until("fault", () => faults().length > 0);
-    expect(await answered(cluster, leader, removal("n2"))).to.include({ kind: "done" });
+    expect(await outcomeOf(cluster, leader, removal("n2"))).to.include({ kind: "done" });
     await cluster.until("two members", () => leader.health.length === 2);
     expect(faults()).to.deep.equal([]);
   });
 
   it("counts a voter as lagging that stores entries and does not apply them", async () => {
     follower.isStoreHung = true;
-    await answered(cluster, leader, put("a", "1"));
+    await outcomeOf(cluster, leader, put("a", "1"));
     await cluster.until("fault", () => faults().length > 0);
     expect(faults()).to.deep.equal(["n2 lagging"]);
-    expect(await answered(cluster, leader, removal("n3"))).to.include({ code: "QUORUM_AT_RISK" });
+    expect(await outcomeOf(cluster, leader, removal("n3"))).to.include({ code: "QUORUM_AT_RISK" });
     follower.isStoreHung = false;
     await cluster.until("recovery", () => faults().length === 0);
-    expect(await answered(cluster, leader, removal("n3"))).to.include({ kind: "done" });
+    expect(await outcomeOf(cluster, leader, removal("n3"))).to.include({ kind: "done" });
   });
 
   it("does not let the healthy follower be removed while the other is stalled, even without writes", async () => {
     follower.setStalled(true);
     await cluster.until("fault", () => faults().length > 0);
     expect(faults()).to.deep.equal(["n2 stalled"]);
-    expect(await answered(cluster, leader, removal("n3"))).to.include({ code: "QUORUM_AT_RISK" });
-    expect(await answered(cluster, leader, removal("n2"))).to.include({ kind: "done" });
+    expect(await outcomeOf(cluster, leader, removal("n3"))).to.include({ code: "QUORUM_AT_RISK" });
+    expect(await outcomeOf(cluster, leader, removal("n2"))).to.include({ kind: "done" });
   });
 
   it("moves to the next leader", async () => {
@@ -101,15 +101,15 @@ describe("the health of members below cluster version 5", () => {
   it("is not reported, because an older leader cannot parse the report", async () => {
     const cluster = new SteppedCluster();
     const config = configOf("n1", true);
-    const older = { ...config, options: { ...config.options, levelMax: 4 } };
+    const older = { ...config, options: { ...config.options, clusterVersionMax: 4 } };
     const leader = await SteppedNode.start(older, { log: new MemoryLogFiles() });
     cluster.nodes.set("n1", leader);
     const follower = await cluster.start("n2", false);
     await cluster.until("leader", () => cluster.leader() !== undefined);
-    await answered(cluster, leader, joining("n2"));
+    await outcomeOf(cluster, leader, joining("n2"));
     follower.setStalled(true);
     await cluster.pass(50);
-    expect(levelOf(follower.members)).to.equal(4);
+    expect(clusterVersionOf(follower.members)).to.equal(4);
     expect(leader.health.map(({ fault }) => fault)).to.deep.equal([null, null]);
   });
 });

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { RaftConfig } from "../../../../src/actors/protocol/config.ts";
 import type { ServiceMessage } from "../../../../src/actors/transport/wire/service-message.ts";
-import { revocationLevel } from "../../../../src/raft/members/configuration.ts";
+import { revocationClusterVersion } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
 import { configuration, SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 
@@ -10,7 +10,10 @@ const withTls: Partial<RaftConfig> = { peerTls: { mode: "required", credentials:
 
 /** n1, which has applied up to index 5. By then, n4 was removed. */
 function start(config = withTls): Promise<SteppedRaft> {
-  const snapshot = { ...snapshotAt(5), configuration: { ...configuration, level: revocationLevel, revoked: ["n4"] } };
+  const snapshot = {
+    ...snapshotAt(5),
+    configuration: { ...configuration, level: revocationClusterVersion, revoked: ["n4"] },
+  };
   return SteppedRaft.start(snapshot, config);
 }
 
@@ -19,7 +22,7 @@ function heartbeat(from: string, term: number): Message {
 }
 
 function send(raft: SteppedRaft, from: string, message: ServiceMessage): Promise<void> {
-  return raft.turn({ kind: "serviceFromPeer", from, incarnation: "another", message });
+  return raft.step({ kind: "serviceFromPeer", from, incarnation: "another", message });
 }
 
 function members(appliedIndex: number, ...ids: readonly string[]): ServiceMessage {

@@ -7,44 +7,44 @@ import type { RaftConfig } from "../../../../src/actors/protocol/config.ts";
 import type { LogToRaft, RaftToLog } from "../../../../src/actors/protocol/raft-log.ts";
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
 import { RaftRunner } from "../../../../src/actors/raft/run-raft.ts";
-import { Edge } from "../../../../src/actors/runtime/channel.ts";
+import { Channel } from "../../../../src/actors/runtime/channel.ts";
 import { monotonicMs } from "../../../../src/actors/runtime/clock.ts";
 import type { ActorContext } from "../../../../src/actors/runtime/context.ts";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { emptyConfiguration } from "../../../../src/raft/types.ts";
 import { decodePacked } from "../../../../src/storage/format/entries.ts";
 import { configOf } from "../../../support/actors/stepped-cluster.ts";
 import { untilTrue } from "../../../support/until.ts";
 
 /** A mock log and store for the raft actor of a new node. Both complete every request at once. */
-class Surroundings {
-  readonly board: Board = new Board(createBoardMemory());
+class MockActors {
+  readonly board: SharedCounters = new SharedCounters(createCounterMemory());
   readonly lines: string[] = [];
   readonly context: ActorContext<RaftConfig>;
-  readonly log: Edge<RaftToLog, LogToRaft>;
-  readonly store: Edge<RaftToStore, StoreToRaft>;
-  readonly #ingress: Edge<unknown, unknown>;
+  readonly log: Channel<RaftToLog, LogToRaft>;
+  readonly store: Channel<RaftToStore, StoreToRaft>;
+  readonly #ingress: Channel<unknown, unknown>;
   /** Resolves once the second batch, the new leader's own entry, has come to the store. */
-  readonly handedOn: Promise<void>;
+  readonly secondBatchSent: Promise<void>;
   #onHandedOn: () => void = () => undefined;
 
   constructor(port: number) {
-    this.handedOn = new Promise((resolve) => {
+    this.secondBatchSent = new Promise((resolve) => {
       this.#onHandedOn = resolve;
     });
     const [log, store, ingress] = [new MessageChannel(), new MessageChannel(), new MessageChannel()];
     const ports = { log: log.port2, store: store.port2, ingress: ingress.port2 };
-    this.log = new Edge(log.port1, this.board, { own: "log", peer: "raft" });
-    this.store = new Edge(store.port1, this.board, { own: "store", peer: "raft" });
-    this.#ingress = new Edge(ingress.port1, this.board, { own: "ingress", peer: "raft" });
+    this.log = new Channel(log.port1, this.board, { own: "log", peer: "raft" });
+    this.store = new Channel(store.port1, this.board, { own: "store", peer: "raft" });
+    this.#ingress = new Channel(ingress.port1, this.board, { own: "ingress", peer: "raft" });
     const config = configOf("n1", true);
     this.context = {
       name: "raft",
       config: { ...config, addresses: { ...config.addresses, raftListen: `127.0.0.1:${port}` } },
-      board: this.board,
-      edge: (peer) => new Edge(ports[peer as keyof typeof ports], this.board, { own: "raft", peer }),
+      counters: this.board,
+      channel: (peer) => new Channel(ports[peer as keyof typeof ports], this.board, { own: "raft", peer }),
       supervisor: {
-        keep: async () => undefined,
+        acquire: async () => undefined,
         release: async () => undefined,
         listening: () => undefined,
         log: (level, message) => this.lines.push(`${level} ${message}`),
@@ -53,7 +53,7 @@ class Surroundings {
         throw cause;
       },
     };
-    this.log.onMessages((messages) => this.log.send(messages.flatMap(answerOfLog)));
+    this.log.onMessages((messages) => this.log.send(messages.flatMap(logResponse)));
     this.store.onMessages((messages) => this.#onStore(messages));
   }
 
@@ -88,7 +88,7 @@ async function freePort(): Promise<number> {
   return port;
 }
 
-function answerOfLog(message: RaftToLog): LogToRaft[] {
+function logResponse(message: RaftToLog): LogToRaft[] {
   if (message.kind !== "append") return [];
   const { writeId, term, lastIndex } = message;
   return [{ kind: "persisted", writeId, term, lastIndex }];
@@ -100,13 +100,13 @@ function sumOf(counts: readonly number[]): number {
 
 describe("the raft actor on its thread", () => {
   it("publishes that it has started, the leader, and the store's latency", async () => {
-    const around = new Surroundings(await freePort());
+    const around = new MockActors(await freePort());
     const runner = new RaftRunner(around.context, monotonicMs);
     try {
       await runner.start();
       expect(around.board.get("raftStarted")).to.equal(0);
       around.open();
-      await around.handedOn;
+      await around.secondBatchSent;
       expect(around.board.get("raftStarted")).to.equal(1);
       expect(around.lines).to.include("info n1 leads in term 2");
       await untilTrue("how long the store took", () => sumOf(around.board.histogram("applyLag").counts) > 0);

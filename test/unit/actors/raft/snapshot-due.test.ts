@@ -3,9 +3,9 @@ import { describe, it } from "mocha";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 
 /** Whether raft requests a snapshot at this log size. */
-async function asksAt(raft: SteppedRaft, bytes: number): Promise<boolean> {
+async function requestsSnapshotAt(raft: SteppedRaft, bytes: number): Promise<boolean> {
   const before = raft.toStore.length;
-  await raft.turn({ kind: "fromLog", message: { kind: "size", bytes } });
+  await raft.step({ kind: "fromLog", message: { kind: "size", bytes } });
   return raft.toStore.slice(before).some(({ kind }) => kind === "takeSnapshot");
 }
 
@@ -24,9 +24,9 @@ describe("the next snapshot", () => {
     await raft.hear({ ...request, entries, leaderCommit: 7 });
     raft.appliedIndex = 7;
     const bound = raft.state.config.snapshotLogBytes;
-    const isAsked = (bytes: number): Promise<boolean> => asksAt(raft, bytes);
+    const isAsked = (bytes: number): Promise<boolean> => requestsSnapshotAt(raft, bytes);
     const made = (index: number): Promise<void> =>
-      raft.turn({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: snapshotAt(index), bytes: 1 } });
+      raft.step({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: snapshotAt(index), bytes: 1 } });
     expect(await isAsked(bound)).to.equal(false);
     expect(await isAsked(bound + 1)).to.equal(true);
     expect(await isAsked(2 * bound), "one is under way").to.equal(false);
@@ -46,9 +46,9 @@ describe("the next snapshot", () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const bound = raft.state.config.snapshotLogBytes;
     raft.logAllowanceBytes = 3 * bound;
-    expect(await asksAt(raft, 2 * bound)).to.equal(false);
+    expect(await requestsSnapshotAt(raft, 2 * bound)).to.equal(false);
     raft.logAllowanceBytes = bound;
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "tick" });
     expect(raft.toStore).to.deep.include({ kind: "takeSnapshot" });
   });
 
@@ -56,17 +56,17 @@ describe("the next snapshot", () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const requestsAfter = async (lastIncludedIndex: number): Promise<unknown[]> => {
       const before = raft.toStore.length;
-      await raft.turn({ kind: "fromStore", message: { kind: "snapshotUnusable", lastIncludedIndex } });
+      await raft.step({ kind: "fromStore", message: { kind: "snapshotUnusable", lastIncludedIndex } });
       return raft.toStore.slice(before);
     };
     const replacement = [{ kind: "takeSnapshot", replace: true }];
     expect(await requestsAfter(4), "an older one").to.deep.equal([]);
     expect(await requestsAfter(5)).to.deep.equal(replacement);
     expect(await requestsAfter(5), "one is being made").to.deep.equal([]);
-    await raft.turn({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: null, bytes: 0 } });
-    await raft.turn({ kind: "fromStore", message: { kind: "roomChanged", room: "none" } });
+    await raft.step({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: null, bytes: 0 } });
+    await raft.step({ kind: "fromStore", message: { kind: "freeSpaceChanged", freeSpace: "none" } });
     expect(await requestsAfter(5), "the disk is full").to.deep.equal([]);
-    await raft.turn({ kind: "fromStore", message: { kind: "roomChanged", room: "ample" } });
+    await raft.step({ kind: "fromStore", message: { kind: "freeSpaceChanged", freeSpace: "ample" } });
     expect(await requestsAfter(5)).to.deep.equal(replacement);
   });
 
@@ -75,8 +75,8 @@ describe("the next snapshot", () => {
       const raft = await SteppedRaft.start(snapshotAt(5));
       Object.assign(raft.state.config, { usesLogAllowance });
       raft.logAllowanceBytes = 3 * raft.state.config.snapshotLogBytes;
-      expect(await asksAt(raft, raft.logAllowanceBytes)).to.equal(!usesLogAllowance);
-      expect(await asksAt(raft, raft.logAllowanceBytes + 1)).to.equal(usesLogAllowance);
+      expect(await requestsSnapshotAt(raft, raft.logAllowanceBytes)).to.equal(!usesLogAllowance);
+      expect(await requestsSnapshotAt(raft, raft.logAllowanceBytes + 1)).to.equal(usesLogAllowance);
     }
   });
 });

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { progressOf } from "../../../../src/raft/status.ts";
-import { levelMax } from "../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/level.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 import { noneCommitted } from "../../../support/core-node.ts";
@@ -14,15 +14,15 @@ describe("a raft actor that installs a snapshot", () => {
   it("goes through changes of term and vote meanwhile, and its log ends where the snapshot does", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const snapshot = snapshotAt(9);
-    await raft.turn(
+    await raft.step(
       {
         kind: "fromPeer",
         message: { kind: "installSnapshotRequest", from: "n2", to: "n1", term: 2, snapshot },
         entries: undefined,
         incarnation: "",
-        levelMax,
+        clusterVersionMax,
       },
-      { kind: "fromPeer", message: heartbeatOf(3), entries: undefined, incarnation: "", levelMax },
+      { kind: "fromPeer", message: heartbeatOf(3), entries: undefined, incarnation: "", clusterVersionMax },
     );
     expect(raft.toStore.at(-1)).to.deep.equal({ kind: "installSnapshot", snapshot });
     await raft.hear(heartbeatOf(4));
@@ -37,7 +37,7 @@ describe("a raft actor that installs a snapshot", () => {
     await raft.hear({ ...asked, term: 5, leadershipTransfer: true });
     expect(raft.core.installing).to.deep.equal(snapshot);
 
-    await raft.turn({ kind: "fromStore", message: { kind: "snapshotInstalled", snapshot } });
+    await raft.step({ kind: "fromStore", message: { kind: "snapshotInstalled", snapshot } });
     expect(raft.core.log).to.include({ lastIndex: 9, persistedIndex: 9, appliedIndex: 9 });
     const { currentTerm, votedFor } = raft.core;
     expect({ currentTerm, votedFor }).to.deep.equal({ currentTerm: 5, votedFor: "n3" });
@@ -70,13 +70,13 @@ describe("a raft actor that sends snapshots", () => {
       const second = await sending(raft);
       expect(raft.sendSnapshots).to.have.length(2);
 
-      await raft.turn({ kind: "snapshotSent", to: "n3", transfer: first, delivered });
+      await raft.step({ kind: "snapshotSent", to: "n3", transfer: first, delivered });
       expect(kindOfN3(raft)).to.equal("snapshot");
       const term = raft.core.currentTerm;
       await raft.hear({ kind: "heartbeatResponse", from: "n3", to: "n1", term, readRound: 0 });
       expect(raft.sendSnapshots).to.have.length(2);
 
-      await raft.turn({ kind: "snapshotSent", to: "n3", transfer: second, delivered: true });
+      await raft.step({ kind: "snapshotSent", to: "n3", transfer: second, delivered: true });
       expect(kindOfN3(raft)).to.equal("probe");
     });
   }

@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import type { SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
 import type { SteppedNode } from "../../../support/actors/stepped-node.ts";
-import { answered, put, threeVoters } from "../../../support/actors/three-voters.ts";
+import { outcomeOf, put, threeVoters } from "../../../support/actors/three-voters.ts";
 
 describe("disks that fill up", () => {
   let cluster: SteppedCluster;
@@ -15,7 +15,7 @@ describe("disks that fill up", () => {
   const codes = async (): Promise<unknown[]> => {
     const found: unknown[] = [];
     for (const node of nodes) {
-      const outcome = (await answered(cluster, node, put("a", "1"))) as { kind: string; code?: string };
+      const outcome = (await outcomeOf(cluster, node, put("a", "1"))) as { kind: string; code?: string };
       found.push(outcome.code ?? outcome.kind);
     }
     return found;
@@ -23,35 +23,35 @@ describe("disks that fill up", () => {
   const everywhere = (code: string): string[] => nodes.map(() => code);
 
   it("reject new data on every node when the leader's disk is full, and accept it again when space is freed", async () => {
-    nodes[0]?.haveRoom("scarce");
+    nodes[0]?.setFreeSpace("scarce");
     await cluster.settle();
     expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
-    for (const { space } of nodes) expect(space.short).to.deep.equal([{ id: "n1", room: "scarce" }]);
-    nodes[0]?.haveRoom("ample");
+    for (const { space } of nodes) expect(space.short).to.deep.equal([{ id: "n1", freeSpace: "scarce" }]);
+    nodes[0]?.setFreeSpace("ample");
     await cluster.settle();
     expect(await codes()).to.deep.equal(everywhere("applied"));
     for (const { space } of nodes) expect(space.short).to.deep.equal([]);
   });
 
   it("reject nothing when the other nodes form a quorum, and report the node that is low on space", async () => {
-    nodes[2]?.haveRoom("none");
+    nodes[2]?.setFreeSpace("none");
     await cluster.settle();
     const [first, second] = nodes;
     if (first === undefined || second === undefined) throw new RangeError("there are three nodes");
-    expect(await answered(cluster, first, put("a", "1"))).to.include({ kind: "applied" });
-    expect(await answered(cluster, second, put("a", "1"))).to.include({ kind: "applied" });
+    expect(await outcomeOf(cluster, first, put("a", "1"))).to.include({ kind: "applied" });
+    expect(await outcomeOf(cluster, second, put("a", "1"))).to.include({ kind: "applied" });
     for (const { space } of nodes)
-      expect(space).to.deep.include({ refusing: false, short: [{ id: "n3", room: "none" }] });
+      expect(space).to.deep.include({ refusing: false, short: [{ id: "n3", freeSpace: "none" }] });
   });
 
   it("reject new data when the nodes with free space are no quorum", async () => {
-    for (const node of nodes.slice(1)) node.haveRoom("scarce");
+    for (const node of nodes.slice(1)) node.setFreeSpace("scarce");
     await cluster.settle();
     expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
   });
 
   it("are known to a newly elected leader, and forgotten when the member is gone", async () => {
-    for (const node of nodes.slice(1)) node.haveRoom("scarce");
+    for (const node of nodes.slice(1)) node.setFreeSpace("scarce");
     await cluster.settle();
     cluster.setDown("n1", true);
     await cluster.until("another leader", () => cluster.leader() !== undefined);
@@ -59,7 +59,7 @@ describe("disks that fill up", () => {
     expect(cluster.leader()?.space).to.deep.include({ refusing: true });
     cluster.setDown("n1", false);
     cluster.setDown("n3", true);
-    for (const node of nodes) node.haveRoom("ample");
+    for (const node of nodes) node.setFreeSpace("ample");
     await cluster.until("an end of it", () => cluster.leader()?.space.short.length === 0);
     expect(cluster.leader()?.space.refusing).to.equal(false);
   });

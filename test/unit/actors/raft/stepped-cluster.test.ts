@@ -1,13 +1,13 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { SteppedCluster, tickMs } from "../../../support/actors/stepped-cluster.ts";
-import { answered, put, read, threeVoters } from "../../../support/actors/three-voters.ts";
+import { outcomeOf, put, read, threeVoters } from "../../../support/actors/three-voters.ts";
 
 describe("nodes stepped without threads, sockets or time", () => {
   it("form a cluster of one node, which others join", async () => {
     const { cluster, nodes } = await threeVoters();
     for (const node of nodes) {
-      expect(await answered(cluster, node, put(`by-${node.id}`, "hello"))).to.deep.include({ kind: "applied" });
+      expect(await outcomeOf(cluster, node, put(`by-${node.id}`, "hello"))).to.deep.include({ kind: "applied" });
     }
     await cluster.until("agreement", () => nodes.every((node) => node.read("by-n3") === "hello"));
   });
@@ -16,8 +16,8 @@ describe("nodes stepped without threads, sockets or time", () => {
     const { cluster, nodes } = await threeVoters();
     const [leader, follower] = nodes;
     if (leader === undefined || follower === undefined) throw new RangeError("three nodes");
-    await answered(cluster, leader, put("a", "1"));
-    expect(await answered(cluster, follower, read)).to.deep.equal({ kind: "readable" });
+    await outcomeOf(cluster, leader, put("a", "1"));
+    expect(await outcomeOf(cluster, follower, read)).to.deep.equal({ kind: "readable" });
     expect(follower.read("a")).to.equal("1");
   });
 
@@ -28,7 +28,7 @@ describe("nodes stepped without threads, sockets or time", () => {
     cluster.setDown(leader.id, true);
     const lost = leader.ask(put("lost", "by the first"));
     await cluster.until("new leader", () => cluster.leader() !== undefined && cluster.leader() !== leader);
-    expect(await answered(cluster, other, put("kept", "by the second"))).to.deep.include({ kind: "applied" });
+    expect(await outcomeOf(cluster, other, put("kept", "by the second"))).to.deep.include({ kind: "applied" });
     expect(leader.answers.has(lost)).to.equal(false);
 
     cluster.setDown(leader.id, false);
@@ -42,26 +42,30 @@ describe("nodes stepped without threads, sockets or time", () => {
     const node = await cluster.start("n1", true);
     await cluster.until("leader", () => cluster.leader() !== undefined);
     // Without a lease, the store gets the time only once a second.
-    await answered(cluster, node, { kind: "write", redirect: false, operation: { kind: "leaseGrant", ttlMs: 60_000 } });
+    await outcomeOf(cluster, node, {
+      kind: "write",
+      redirect: false,
+      operation: { kind: "leaseGrant", ttlMs: 60_000 },
+    });
     await cluster.pass(3);
     await cluster.settle();
-    await answered(cluster, node, put("a", "1"));
+    await outcomeOf(cluster, node, put("a", "1"));
     const stamp = node.meta.time;
-    expect(node.timeTold).to.equal(stamp - tickMs);
+    expect(node.storeTime).to.equal(stamp - tickMs);
     await cluster.pass(1);
     await cluster.settle();
-    expect(node.timeTold).to.equal(stamp);
+    expect(node.storeTime).to.equal(stamp);
   });
 
   it("recover all acknowledged writes after a crash", async () => {
     const { cluster, nodes } = await threeVoters();
     const [first] = nodes;
     if (first === undefined) throw new RangeError("three nodes");
-    for (let count = 0; count < 20; count++) await answered(cluster, first, put(`key-${count}`, `${count}`));
+    for (let count = 0; count < 20; count++) await outcomeOf(cluster, first, put(`key-${count}`, `${count}`));
     for (const { id } of nodes) cluster.crash(id);
     const again = [await cluster.start("n1", true), await cluster.start("n2", false), await cluster.start("n3", false)];
     for (const node of again) {
-      await answered(cluster, node, read);
+      await outcomeOf(cluster, node, read);
       for (let count = 0; count < 20; count++) expect(node.read(`key-${count}`)).to.equal(`${count}`);
     }
   });

@@ -10,7 +10,7 @@ describe("a busy leader whose commits need only n2", () => {
   const answer = (from: string) =>
     raft.hear({ kind: "appendEntriesMatched", ...envelope(from), matchIndex: raft.core.log.lastIndex });
   const propose = (bytes = 2) =>
-    raft.turn({
+    raft.step({
       kind: "fromIngress",
       message: { kind: "propose", proposalId: ++proposalId, slab: new Uint8Array(bytes), ends: [bytes] },
     });
@@ -35,7 +35,7 @@ describe("a busy leader whose commits need only n2", () => {
     await answer("n3");
     await commit(4);
     await answer("n3");
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "tick" });
     sent();
   });
 
@@ -43,7 +43,7 @@ describe("a busy leader whose commits need only n2", () => {
     for (const deferrals of [1, 2]) {
       await commit(3);
       expect(sent()).to.equal("n2:1 n2:1 n2:1");
-      await raft.turn({ kind: "deferralOver" });
+      await raft.step({ kind: "deferralOver" });
       expect(sent()).to.equal("n3:3");
       expect(raft.deferralsBegun).to.equal(deferrals);
     }
@@ -51,7 +51,7 @@ describe("a busy leader whose commits need only n2", () => {
 
   it("commits with n3 after one deferral when n2 falls silent, and waits for no other", async () => {
     await propose();
-    await raft.turn({ kind: "deferralOver" });
+    await raft.step({ kind: "deferralOver" });
     expect(sent()).to.equal("n2:1 n3:1");
     await answer("n3");
     expect(raft.core.log.commitIndex).to.equal(raft.core.log.lastIndex);
@@ -61,7 +61,7 @@ describe("a busy leader whose commits need only n2", () => {
 
   it("sends deferred entries at a tick, and defers nothing once writes are rare", async () => {
     await commit(2);
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "tick" });
     await commit(1);
     expect(sent()).to.equal("n2:1 n2:1 n3:2 n2:1 n3:1");
   });
@@ -77,13 +77,13 @@ describe("a busy leader whose commits need only n2", () => {
 
   it("sends at once when n3 is to lead", async () => {
     await commit(1);
-    await raft.turn({ kind: "fromIngress", message: { kind: "transferLeadership", transferee: "n3" } });
+    await raft.step({ kind: "fromIngress", message: { kind: "transferLeadership", transferee: "n3" } });
     expect(sent()).to.equal("n2:1 n3:1");
   });
 
   it("sends at once when the connection of n2 is reset", async () => {
     await propose();
-    await raft.turn({ kind: "peerDisconnected", peer: "n2" });
+    await raft.step({ kind: "peerDisconnected", peer: "n2" });
     expect(sent()).to.equal("n2:1 n3:1");
   });
 
@@ -98,7 +98,7 @@ describe("a leader with many reads that only n2 has to confirm", () => {
   let readId = 0;
 
   const envelope = (from: string) => ({ from, to: "n1", term: raft.core.currentTerm });
-  const ask = () => raft.turn({ kind: "fromIngress", message: { kind: "readIndex", readId: ++readId } });
+  const ask = () => raft.step({ kind: "fromIngress", message: { kind: "readIndex", readId: ++readId } });
   const confirm = (from: string, readRound = raft.core.reads.round) =>
     raft.hear({ kind: "heartbeatResponse", ...envelope(from), readRound });
   const isGranted = () => raft.toIngress.flat().some((each) => each.kind === "readGranted" && each.readId === readId);
@@ -121,13 +121,13 @@ describe("a leader with many reads that only n2 has to confirm", () => {
     expect(isGranted()).to.equal(false);
     await confirm("n2");
     expect(isGranted()).to.equal(true);
-    await raft.turn({ kind: "deferralOver" });
+    await raft.step({ kind: "deferralOver" });
     expect(asked()).to.deep.equal(["n2"]);
   });
 
   it("contacts n3 after one deferral when n2 falls silent, and at once from then on", async () => {
     expect(raft.state.isDeferring).to.equal(true);
-    await raft.turn({ kind: "deferralOver" });
+    await raft.step({ kind: "deferralOver" });
     expect(asked()).to.deep.equal(["n2", "n3"]);
     await confirm("n3");
     expect(isGranted()).to.equal(true);
@@ -141,13 +141,13 @@ describe("a leader with many reads that only n2 has to confirm", () => {
   });
 
   it("contacts n3 at once when the connection of n2 is reset", async () => {
-    await raft.turn({ kind: "peerDisconnected", peer: "n2" });
+    await raft.step({ kind: "peerDisconnected", peer: "n2" });
     expect(asked()).to.deep.equal(["n2", "n3"]);
   });
 
   it("sends both the heartbeat of a tick, and the next round", async () => {
     asked();
-    await raft.turn({ kind: "tick" });
+    await raft.step({ kind: "tick" });
     await confirm("n2");
     await ask();
     expect(asked()).to.deep.equal(["n2", "n3", "n2", "n3"]);

@@ -1,22 +1,22 @@
 import { MessageChannel } from "node:worker_threads";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Edge } from "../../../../src/actors/runtime/channel.ts";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { Channel } from "../../../../src/actors/runtime/channel.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 
-function edgePair(): { board: Board; raft: Edge<unknown, unknown>; log: Edge<unknown, unknown> } {
-  const board = new Board(createBoardMemory());
+function channelPair(): { board: SharedCounters; raft: Channel<unknown, unknown>; log: Channel<unknown, unknown> } {
+  const board = new SharedCounters(createCounterMemory());
   const { port1, port2 } = new MessageChannel();
   return {
     board,
-    raft: new Edge(port1, board, { own: "raft", peer: "log" }),
-    log: new Edge(port2, board, { own: "log", peer: "raft" }),
+    raft: new Channel(port1, board, { own: "raft", peer: "log" }),
+    log: new Channel(port2, board, { own: "log", peer: "raft" }),
   };
 }
 
 describe("a channel", () => {
   it("carries frames of messages in order, bytes included", async () => {
-    const { raft, log } = edgePair();
+    const { raft, log } = channelPair();
     const seen: unknown[] = [];
     await new Promise<void>((resolve) => {
       log.onMessages((messages) => {
@@ -31,7 +31,7 @@ describe("a channel", () => {
   });
 
   it("carries every byte unchanged and in order, in small frames and in large ones", async () => {
-    const { raft, log } = edgePair();
+    const { raft, log } = channelPair();
     const lengths = [0, 256, 100_000, ...Array.from({ length: 20 }, (_, more) => 2035 + more), 1];
     const sent = lengths.map((length) => Uint8Array.from({ length }, (_, at) => at + length));
     const seen: unknown[] = [];
@@ -46,7 +46,7 @@ describe("a channel", () => {
   });
 
   it("counts frames sent and frames received", async () => {
-    const { board, raft, log } = edgePair();
+    const { board, raft, log } = channelPair();
     raft.send([1]);
     raft.send([2]);
     expect([board.get("raft>log:sent"), board.get("raft>log:received")]).to.deep.equal([2, 0]);
@@ -60,7 +60,7 @@ describe("a channel", () => {
   });
 
   it("sends no frame for no messages", () => {
-    const { board, raft } = edgePair();
+    const { board, raft } = channelPair();
     raft.send([]);
     expect(board.get("raft>log:sent")).to.equal(0);
     raft.close();

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Crew } from "../../../../src/actors/runtime/threads.ts";
+import { Threads } from "../../../../src/actors/runtime/threads.ts";
 import { untilTrue } from "../../../support/until.ts";
 
 describe("actor threads that are terminated during startup", () => {
@@ -8,7 +8,7 @@ describe("actor threads that are terminated during startup", () => {
     const exits = new Int32Array(new SharedArrayBuffer(4));
     const actor = { entry: new URL("./support/starting-worker.js", import.meta.url), config: exits };
     const begun: string[] = [];
-    const crew = new Crew({
+    const crew = new Threads({
       actors: { ingress: actor, raft: actor, log: actor, store: actor },
       handlers: {
         keep: async () => undefined,

@@ -1,26 +1,26 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Pump } from "../../../../src/actors/runtime/mailbox.ts";
+import { Mailbox } from "../../../../src/actors/runtime/mailbox.ts";
 import { untilTrue } from "../../../support/until.ts";
 
-function turnsOf(inputsPerTurnMax: number, inputs: readonly number[], turnsWanted: number): Promise<number[][]> {
+function stepsOf(inputsPerStepMax: number, inputs: readonly number[], turnsWanted: number): Promise<number[][]> {
   return new Promise((resolve) => {
     const turns: number[][] = [];
-    const pump = new Pump<number>(
+    const pump = new Mailbox<number>(
       (turn) => {
         turns.push([...turn]);
         if (turns.length === turnsWanted) resolve(turns);
       },
-      { inputsPerTurnMax },
+      { inputsPerStepMax },
     );
     for (const input of inputs) pump.push(input);
   });
 }
 
 /** A mailbox whose thread has slept since the mailbox was created. */
-async function wokenPump() {
+async function wokenMailbox() {
   const turns: (readonly string[])[] = [];
-  const pump = new Pump<string>((inputs) => turns.push(inputs), { inputsPerTurnMax: 10 });
+  const pump = new Mailbox<string>((inputs) => turns.push(inputs), { inputsPerStepMax: 10 });
   const before = performance.nodeTiming.idleTime;
   await untilTrue("an idle event loop", () => performance.nodeTiming.idleTime > before);
   return { pump, turns };
@@ -28,23 +28,23 @@ async function wokenPump() {
 
 describe("the mailbox", () => {
   it("runs one immediate step after a sleep, and batches from then on", async () => {
-    const { pump, turns } = await wokenPump();
-    pump.push("a", "prompt");
-    pump.push("b", "prompt");
+    const { pump, turns } = await wokenMailbox();
+    pump.push("a", "immediate");
+    pump.push("b", "immediate");
     expect(turns).to.deep.equal([]);
     await Promise.resolve();
-    pump.push("c", "prompt");
+    pump.push("c", "immediate");
     await Promise.resolve();
     expect(turns).to.deep.equal([["a", "b"]]);
-    pump.push("d", "prompt");
+    pump.push("d", "immediate");
     await new Promise(setImmediate);
     expect(turns.slice(1)).to.deep.equal([["c", "d"]]);
   });
 
   it("does not let an immediate input process a tick before the sockets are read", async () => {
-    const { pump, turns } = await wokenPump();
+    const { pump, turns } = await wokenMailbox();
     pump.push("tick");
-    pump.push("proposal", "prompt");
+    pump.push("proposal", "immediate");
     await Promise.resolve();
     expect(turns).to.deep.equal([]);
     await new Promise(setImmediate);
@@ -52,20 +52,20 @@ describe("the mailbox", () => {
   });
 
   it("processes all inputs of one event-loop iteration in one step, in order", async () => {
-    expect(await turnsOf(100, [1, 2, 3], 1)).to.deep.equal([[1, 2, 3]]);
+    expect(await stepsOf(100, [1, 2, 3], 1)).to.deep.equal([[1, 2, 3]]);
   });
 
   it("leaves inputs beyond a step's limit for later steps", async () => {
-    expect(await turnsOf(2, [1, 2, 3, 4, 5], 3)).to.deep.equal([[1, 2], [3, 4], [5]]);
+    expect(await stepsOf(2, [1, 2, 3, 4, 5], 3)).to.deep.equal([[1, 2], [3, 4], [5]]);
   });
 
   it("never runs a step inside the caller's event", () => {
     let stepped = false;
-    const pump = new Pump<number>(
+    const pump = new Mailbox<number>(
       () => {
         stepped = true;
       },
-      { inputsPerTurnMax: 1 },
+      { inputsPerStepMax: 1 },
     );
     pump.push(1);
     expect(stepped).to.equal(false);
@@ -74,19 +74,19 @@ describe("the mailbox", () => {
 
   it("runs a step at once for a completion, together with all queued inputs", async () => {
     const turns: (readonly number[])[] = [];
-    const pump = new Pump<number>((inputs) => turns.push(inputs), { inputsPerTurnMax: 3 });
+    const pump = new Mailbox<number>((inputs) => turns.push(inputs), { inputsPerStepMax: 3 });
     pump.push(1);
-    pump.finish(2);
+    pump.pushAndStep(2);
     expect(turns).to.deep.equal([[1, 2]]);
     await new Promise(setImmediate);
     expect(turns).to.deep.equal([[1, 2]]);
     pump.stop();
-    pump.finish(3);
+    pump.pushAndStep(3);
     expect(turns).to.have.length(1);
   });
 
   it("drops queued inputs when stopped, and accepts no more", async () => {
-    const pump = new Pump<number>(() => expect.fail("a stopped pump steps"), { inputsPerTurnMax: 1 });
+    const pump = new Mailbox<number>(() => expect.fail("a stopped pump steps"), { inputsPerStepMax: 1 });
     pump.push(1);
     pump.stop();
     pump.push(2);
@@ -97,14 +97,14 @@ describe("the mailbox", () => {
   it("starts no step for a deferred input, and includes it in the next step", async () => {
     const turns: (readonly string[])[] = [];
     let onTurn: () => void = () => undefined;
-    const pump = new Pump<string>(
+    const pump = new Mailbox<string>(
       (inputs) => {
         turns.push(inputs);
         onTurn();
       },
-      { inputsPerTurnMax: 10 },
+      { inputsPerStepMax: 10 },
     );
-    pump.push("answer", "patient");
+    pump.push("answer", "deferred");
     await new Promise((resolve) => setImmediate(resolve));
     expect(turns).to.deep.equal([]);
     const turned = new Promise<void>((resolve) => {

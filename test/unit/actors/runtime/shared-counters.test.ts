@@ -1,18 +1,18 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import {
-  Board,
-  boardCells,
-  boardHistograms,
   bucketOf,
-  createBoardMemory,
+  counterCells,
+  createCounterMemory,
   histogramBounds,
+  histogramNames,
+  SharedCounters,
 } from "../../../../src/actors/runtime/shared-counters.ts";
 
 describe("shared counters", () => {
   it("make a writer's values visible to every reader of the memory", () => {
-    const writer = new Board(createBoardMemory());
-    const reader = new Board(writer.memory);
+    const writer = new SharedCounters(createCounterMemory());
+    const reader = new SharedCounters(writer.memory);
     writer.set("commitIndex", 2 ** 53 - 1);
     writer.add("logSyncs", 2);
     writer.add("logSyncs", 3);
@@ -21,13 +21,13 @@ describe("shared counters", () => {
   });
 
   it("keep cells and histograms separate", () => {
-    const board = new Board(createBoardMemory());
-    for (const [position, cell] of boardCells.entries()) board.set(cell, position + 1);
-    for (const [position, histogram] of boardHistograms.entries()) {
+    const board = new SharedCounters(createCounterMemory());
+    for (const [position, cell] of counterCells.entries()) board.set(cell, position + 1);
+    for (const [position, histogram] of histogramNames.entries()) {
       for (let times = 0; times <= position; times++) board.record(histogram, 100);
     }
-    for (const [position, cell] of boardCells.entries()) expect(board.get(cell)).to.equal(position + 1);
-    for (const [position, histogram] of boardHistograms.entries()) {
+    for (const [position, cell] of counterCells.entries()) expect(board.get(cell)).to.equal(position + 1);
+    for (const [position, histogram] of histogramNames.entries()) {
       const { counts, sum } = board.histogram(histogram);
       expect(counts[bucketOf(100)]).to.equal(position + 1);
       expect(sum).to.equal((position + 1) * 100);
@@ -35,7 +35,7 @@ describe("shared counters", () => {
   });
 
   it("reject an unknown name", () => {
-    const board = new Board(createBoardMemory());
+    const board = new SharedCounters(createCounterMemory());
     expect(() => board.get("nonsense" as "term")).to.throw(RangeError, "nonsense");
   });
 });

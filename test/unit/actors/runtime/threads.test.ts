@@ -1,16 +1,16 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { type ActorName, actorNames } from "../../../../src/actors/runtime/context.ts";
-import { ActorEndedError, Crew } from "../../../../src/actors/runtime/threads.ts";
+import { ActorEndedError, Threads } from "../../../../src/actors/runtime/threads.ts";
 
 const entry = new URL("./support/echo-worker.js", import.meta.url);
 
-function crewWith(failures: Partial<Record<ActorName, "start" | "message">>, heard: ActorName[] = []): Crew {
+function threadsWith(failures: Partial<Record<ActorName, "start" | "message">>, heard: ActorName[] = []): Threads {
   const actor = (name: ActorName): { entry: URL; config: unknown } => ({
     entry,
     config: { failure: failures[name] ?? "none" },
   });
-  return new Crew({
+  return new Threads({
     actors: { log: actor("log"), store: actor("store"), raft: actor("raft"), ingress: actor("ingress") },
     handlers: {
       keep: async () => undefined,
@@ -24,14 +24,14 @@ function crewWith(failures: Partial<Record<ActorName, "start" | "message">>, hea
 describe("the actor threads of a node", () => {
   it("start, reach the main thread over the control plane, and stop in order", async () => {
     const heard: ActorName[] = [];
-    const crew = crewWith({}, heard);
+    const crew = threadsWith({}, heard);
     await crew.started();
     expect([...heard].sort()).to.deep.equal([...actorNames].sort());
     await crew.stop(["ingress", "raft", "store", "log"], 1_000);
   });
 
   it("report which actor could not start, and why", async () => {
-    const crew = crewWith({ store: "start" });
+    const crew = threadsWith({ store: "start" });
     const failure: unknown = await crew.started().then(
       () => null,
       (cause: unknown) => cause,
@@ -42,7 +42,7 @@ describe("the actor threads of a node", () => {
   });
 
   it("report which actor failed later", async () => {
-    const crew = crewWith({ log: "message" });
+    const crew = threadsWith({ log: "message" });
     const end = await crew.firstEnd;
     expect(end.actor).to.equal("log");
     expect(end.message).to.equal("the log actor ended: log broke");
@@ -50,7 +50,7 @@ describe("the actor threads of a node", () => {
   });
 
   it("report which actor's thread was terminated from outside", async () => {
-    const crew = crewWith({});
+    const crew = threadsWith({});
     await crew.started();
     crew.crash("raft");
     expect((await crew.firstEnd).actor).to.equal("raft");

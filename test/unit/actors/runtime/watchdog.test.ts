@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { Watchdog, type WatchedActor } from "../../../../src/actors/runtime/watchdog.ts";
 import { type FakeClock, fakeClocks } from "../../../support/fake-clock.ts";
 
@@ -9,13 +9,13 @@ const actors: readonly WatchedActor[] = ["raft", "log", "store"];
 describe("the watchdog", () => {
   const fakeClock = fakeClocks();
   let clock: FakeClock;
-  let board: Board;
+  let board: SharedCounters;
   let watchdog: Watchdog;
   let changes: (readonly WatchedActor[])[];
 
   beforeEach(() => {
     clock = fakeClock();
-    board = new Board(createBoardMemory());
+    board = new SharedCounters(createCounterMemory());
     board.set("raftStarted", 1);
     changes = [];
     watchdog = new Watchdog(board, { blockedSeconds: 3, waitingSeconds: 10 }, (hung) => changes.push(hung));

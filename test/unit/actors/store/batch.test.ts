@@ -6,13 +6,13 @@ import { resultFromWire } from "../../../../src/kv/result.ts";
 import { tokenToWire } from "../../../../src/kv/token.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
 import { encodeCommand } from "../../../../src/storage/format/command.ts";
-import { applyMessage, bytes, command, metadata, origin, put, putAll, Stepped } from "./support.ts";
+import { applyMessage, bytes, command, metadata, origin, put, putAll, SteppedStore } from "./support.ts";
 
 const all: Operation = { kind: "deleteRange", range: { from: new Uint8Array(0), to: null } };
 
 describe("commands that need rows in order", () => {
   it("wait for the rows, keep their order, and see the effects of earlier commands", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([putAll(1, 20)]));
     await store.settle();
     store.raft(
@@ -32,7 +32,7 @@ describe("commands that need rows in order", () => {
   });
 
   it("block writes while their rows are read", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const { tasks, write } = store.raft(applyMessage([command(all, 1)]));
     expect(tasks.map(({ kind }) => kind)).to.deep.equal(["readRows"]);
     expect(write).to.equal(null);
@@ -42,7 +42,7 @@ describe("commands that need rows in order", () => {
   });
 
   it("hold up the installation of a snapshot until their rows are read, and are overtaken by it", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const asked = store.raft(applyMessage([command(all, 1)]));
     const task = asked.tasks[0];
     if (task?.kind !== "readRows") throw new Error("rows are wanted");
@@ -54,7 +54,7 @@ describe("commands that need rows in order", () => {
   });
 
   it("read the rows of leases that expire together in one task", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const grant: Operation = { kind: "leaseGrant", ttlMs: 1000 };
     const leased: Operation = {
       kind: "put",
@@ -87,11 +87,11 @@ describe("commands with a token", () => {
   }
 
   /** A store with a token that may write the prefix `a`, after applying `operations`. */
-  async function prepared(...operations: Operation[]): Promise<Stepped> {
-    const store = new Stepped();
-    const rights = { read: [], write: [bytes("a")], observe: false, admin: false };
-    const value = encode(tokenToWire({ hash: new Uint8Array(32), endsAtMs: 0, rights }));
-    const token: Operation = { kind: "setting", space: "tokens", name: bytes("t"), value, expected: "any" };
+  async function prepared(...operations: Operation[]): Promise<SteppedStore> {
+    const store = new SteppedStore();
+    const permissions = { read: [], write: [bytes("a")], observe: false, admin: false };
+    const value = encode(tokenToWire({ hash: new Uint8Array(32), endsAtMs: 0, permissions }));
+    const token: Operation = { kind: "metadata", space: "tokens", name: bytes("t"), value, expected: "any" };
     store.raft(applyMessage([token, ...operations].map((operation, at) => command(operation, at + 1))));
     await store.settle();
     return store;
@@ -106,7 +106,7 @@ describe("commands with a token", () => {
     const kinds = told.flatMap((message) =>
       message.kind === "batchApplied" ? message.results.map(([, , result]) => resultFromWire(result).kind) : [],
     );
-    expect(kinds).to.deep.equal(["leasesKept", "forbidden", "leasesKept"]);
+    expect(kinds).to.deep.equal(["leasesRenewed", "forbidden", "leasesRenewed"]);
   });
 
   it("read none of a lease's keys that the token may write, however many there are", async () => {
@@ -129,7 +129,7 @@ describe("a large command", () => {
   const many = 5000;
 
   it("is executed over many steps that also serve others, and is written and published as one batch", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const begun = store.raft(applyMessage([putAll(1, many)]));
     expect(begun).to.deep.include({ tasks: [{ kind: "rest" }], working: true, write: null });
     const message = {
@@ -143,14 +143,14 @@ describe("a large command", () => {
     expect(store.raft(message)).to.deep.include({ tasks: [{ kind: "readChunk", message }], write: null });
     store.step({ kind: "rested" });
     expect(store.effects).to.deep.include({ tasks: [{ kind: "rest" }], write: null, applied: null });
-    const made = store.make();
+    const made = store.finishBatch();
     expect(made.write?.meta).to.include({ appliedIndex: 1, revision: 1 });
     expect(made.applied).to.equal(null);
     expect((await store.finishWrite()).applied).to.include({ appliedIndex: 1, revision: 1 });
   });
 
   it("deletes each key of a range in one revision, however often it waits for rows", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([putAll(1, many), command(all, 2), put(3, "a", "1"), command(all, 4)]));
     const told = await store.settle();
     const results = told.flatMap((message) =>
@@ -164,7 +164,7 @@ describe("a large command", () => {
   });
 
   it("is abandoned for a snapshot that includes it", () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([putAll(1, many)]));
     const snapshot = metadata(9);
     expect(store.raft({ kind: "installSnapshot", snapshot }).tasks).to.deep.equal([]);
@@ -172,7 +172,7 @@ describe("a large command", () => {
   });
 
   it("postpones history drops that were planned meanwhile to the next batch", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([put(1, "a", "1"), put(2, "a", "2")]));
     await store.finishWrite();
     store.raft(applyMessage([command({ kind: "compact", revision: 2 }, 3)]));
@@ -180,7 +180,7 @@ describe("a large command", () => {
     store.raft(applyMessage([putAll(4, many)]));
     await store.readHistory();
     store.step({ kind: "rested" });
-    expect(store.make().write?.meta).to.include({ appliedIndex: 4, historyFrom: 0 });
+    expect(store.finishBatch().write?.meta).to.include({ appliedIndex: 4, historyFrom: 0 });
     expect((await store.finishWrite()).write?.meta).to.include({ appliedIndex: 4, historyFrom: 2 });
   });
 });

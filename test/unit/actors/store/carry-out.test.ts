@@ -1,18 +1,18 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
-import { carryOut } from "../../../../src/actors/store/carry-out.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
+import { executeEffects } from "../../../../src/actors/store/carry-out.ts";
 import type { StoreEffects } from "../../../../src/actors/store/input.ts";
 import { redoBytesMax } from "../../../../src/storage/state/redo-file.ts";
-import { applyMessage, command, origin, put, Stepped } from "./support.ts";
+import { applyMessage, command, origin, put, SteppedStore } from "./support.ts";
 
 /** The actions in order, each with the shared counters at that time: pending batch / applied index. */
-function carriedOut(board: Board, effects: StoreEffects): string[] {
+function executed(counters: SharedCounters, effects: StoreEffects): string[] {
   const done: string[] = [];
   const note = (what: string): void =>
-    void done.push(`${what} ${board.get("pendingBatch")}/${board.get("appliedIndex")}`);
-  carryOut(effects, {
-    board,
+    void done.push(`${what} ${counters.get("pendingBatch")}/${counters.get("appliedIndex")}`);
+  executeEffects(effects, {
+    counters,
     nowMs: () => 0,
     saveRedo: ({ number, afterIndex }) => note(`save ${number} after ${afterIndex}`),
     write: () => note("write"),
@@ -20,32 +20,32 @@ function carriedOut(board: Board, effects: StoreEffects): string[] {
     toIngress: (messages) => {
       for (const message of messages) if (message.kind === "batchApplied") note(`tell ${message.appliedIndex}`);
     },
-    begin: () => undefined,
+    startTask: () => undefined,
   });
   return done;
 }
 
 function started() {
-  const board = new Board(createBoardMemory());
+  const board = new SharedCounters(createCounterMemory());
   board.set("stateAwaited", 1);
-  return { board, store: new Stepped(1e9, redoBytesMax) };
+  return { board, store: new SteppedStore(1e9, redoBytesMax) };
 }
 
 describe("a batch of the store", () => {
   it("that a client waits for is saved, published, reported and then written", async () => {
     const { board, store } = started();
     const begun = store.raft(applyMessage([put(1, "a", "1")]));
-    expect(carriedOut(board, begun)).to.deep.equal(["save 1 after 0 0/0", "tell 1 1/1", "write 1/1"]);
-    expect(carriedOut(board, await store.finishWrite())).to.deep.equal([]);
+    expect(executed(board, begun)).to.deep.equal(["save 1 after 0 0/0", "tell 1 1/1", "write 1/1"]);
+    expect(executed(board, await store.finishWrite())).to.deep.equal([]);
     expect(board.get("pendingBatch")).to.equal(0);
   });
 
   it("replaces the pending batch only once that is written and the shared counters show it", async () => {
     const { board, store } = started();
-    carriedOut(board, store.raft(applyMessage([put(1, "a", "1")])));
-    expect(carriedOut(board, store.raft(applyMessage([put(2, "a", "2")])))).to.deep.equal([]);
+    executed(board, store.raft(applyMessage([put(1, "a", "1")])));
+    expect(executed(board, store.raft(applyMessage([put(2, "a", "2")])))).to.deep.equal([]);
     const next = await store.finishWrite();
-    expect(carriedOut(board, next)).to.deep.equal(["save 2 after 1 0/1", "tell 2 2/2", "write 2/2"]);
+    expect(executed(board, next)).to.deep.equal(["save 2 after 1 0/1", "tell 2 2/2", "write 2/2"]);
   });
 
   for (const [what, entry] of [
@@ -54,8 +54,8 @@ describe("a batch of the store", () => {
   ] as const) {
     it(`${what} is reported once it is written`, async () => {
       const { board, store } = started();
-      expect(carriedOut(board, store.raft(applyMessage([entry])))).to.deep.equal(["write 0/0"]);
-      expect(carriedOut(board, await store.finishWrite())).to.deep.equal(["tell 1 0/1"]);
+      expect(executed(board, store.raft(applyMessage([entry])))).to.deep.equal(["write 0/0"]);
+      expect(executed(board, await store.finishWrite())).to.deep.equal(["tell 1 0/1"]);
     });
   }
 
@@ -71,7 +71,7 @@ describe("a batch of the store", () => {
       { kind: "raft", message: applyMessage([put(3, "b", "1")]) },
     );
     expect(both.write?.meta).to.include({ appliedIndex: 3, historyFrom: 1 });
-    expect(carriedOut(board, both)).to.deep.equal(["write 0/0"]);
+    expect(executed(board, both)).to.deep.equal(["write 0/0"]);
   });
 
   it("is never reported after a later one", async () => {
@@ -82,6 +82,6 @@ describe("a batch of the store", () => {
     store.raft(applyMessage([put(2, "a", "2", foreign)]));
     store.raft(applyMessage([put(3, "a", "3")]));
     const next = await store.finishWrite();
-    expect(carriedOut(board, next)).to.deep.equal(["save 3 after 2 0/0", "tell 3 3/3", "write 3/3"]);
+    expect(executed(board, next)).to.deep.equal(["save 3 after 2 0/0", "tell 3 3/3", "write 3/3"]);
   });
 });

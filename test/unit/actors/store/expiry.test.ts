@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { machineLimits, operationsMax } from "../../../../src/kv/limits.ts";
 import { currentKey, leaseKey } from "../../../../src/kv/rows/keys.ts";
-import { applyMessage, bytes, command, configuration, configurationAt, dueRowsMax, Stepped } from "./support.ts";
+import { applyMessage, bytes, command, configuration, configurationAt, dueRowsMax, SteppedStore } from "./support.ts";
 
 const grant: Operation = { kind: "leaseGrant", ttlMs: 10_000 };
 
@@ -12,27 +12,27 @@ function leased(key: string, leaseId: number): Operation {
 }
 
 /** A store with a lease of 10 s, granted at 0 in term 1 as the first entry, with two keys. */
-async function withLease(): Promise<Stepped> {
-  const store = new Stepped();
+async function withLease(): Promise<SteppedStore> {
+  const store = new SteppedStore();
   store.raft(applyMessage([command(grant, 1, 0), command(leased("a", 128), 2, 0), command(leased("b", 128), 3, 0)]));
   await store.settle();
   return store;
 }
 
 /** Sends the leader's cluster time to the store, and commits the store's proposals at once. */
-async function at(store: Stepped, time: number, term = 1): Promise<void> {
+async function at(store: SteppedStore, time: number, term = 1): Promise<void> {
   store.raft({ kind: "time", term, time });
   await store.settle({ time, term });
 }
 
 /** The number of leases that the store proposes to expire after its pending lease read. 0 if it reads none. */
-async function proposals(store: Stepped): Promise<number> {
+async function proposals(store: SteppedStore): Promise<number> {
   if (!store.effects.tasks.some(({ kind }) => kind === "readDue")) return 0;
   const { toRaft } = await store.readDue();
   return toRaft.reduce((sum, message) => sum + (message.kind === "storeProposal" ? message.commands.length : 0), 0);
 }
 
-function holds(store: Stepped): boolean {
+function holds(store: SteppedStore): boolean {
   return store.storage.get(leaseKey(128)) !== undefined;
 }
 
@@ -108,7 +108,7 @@ describe("the leader's store expires leases", () => {
       store.raft({ kind: "time", term: 1, time });
       expect(store.effects.tasks).to.deep.equal([]);
       // Raft's acceptance changes nothing until the proposal is applied.
-      store.raft({ kind: "storeProposalTaken", term: 1, lastIndex: 4 });
+      store.raft({ kind: "storeProposalResponse", term: 1, lastIndex: 4 });
     }
     store.raft(applyMessage([command({ kind: "leaseExpire", leaseId: 128, renewal: 0 }, 4, 30_000)]));
     await store.settle();
@@ -119,7 +119,7 @@ describe("the leader's store expires leases", () => {
     const store = await withLease();
     store.lead(10_000);
     expect(await proposals(store)).to.equal(1);
-    store.raft({ kind: "storeProposalTaken", term: 1, lastIndex: null });
+    store.raft({ kind: "storeProposalResponse", term: 1, lastIndex: null });
     expect(await proposals(store)).to.equal(0);
     store.raft({ kind: "time", term: 1, time: 10_100 });
     expect(await proposals(store)).to.equal(1);
@@ -129,7 +129,7 @@ describe("the leader's store expires leases", () => {
   });
 
   it("however many there are, some with each proposal, so that others can write in between", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const count = dueRowsMax * 2 + 5;
     store.raft(applyMessage(Array.from({ length: count }, (_, place) => command(grant, place + 1, 0))));
     await store.settle();
@@ -140,7 +140,7 @@ describe("the leader's store expires leases", () => {
   });
 
   it("as many at once as hold a bounded number of keys", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const [leases, keys] = [3, Math.ceil(machineLimits.expiredKeysMax / 2) - 1];
     const grants = Array.from({ length: leases }, (_, place) => command(grant, place + 1, 0));
     const puts = Array.from({ length: leases * keys }, (_, at) => {
@@ -161,7 +161,7 @@ describe("the leader's store expires leases", () => {
   });
 
   it("with one command for all, once every member supports it", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const raised = { ...configuration, level: 3 };
     const grants = Array.from({ length: 3 }, (_, place) => command(grant, place + 2, 0));
     store.raft(applyMessage([configurationAt(1), ...grants, command(leased("a", 512), 5, 0)], [raised]));

@@ -1,12 +1,12 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
-import { applyMessage, command, put, Stepped } from "./support.ts";
+import { applyMessage, command, put, SteppedStore } from "./support.ts";
 
 describe("the store's history", () => {
   it("is compacted by commands of the leader's store, and cut a few chunks with each batch", async () => {
     const bound = 2000;
-    const store = new Stepped(bound);
+    const store = new SteppedStore(bound);
     store.lead(1);
     for (let count = 1; count <= 30; count++) {
       store.raft(applyMessage([put(store.state.receivedIndex + 1, `key ${count % 3}`, "x".repeat(50))]));
@@ -23,7 +23,7 @@ describe("the store's history", () => {
   });
 
   it("is unchanged without a command: on a follower, and without a leader", async () => {
-    const store = new Stepped(1);
+    const store = new SteppedStore(1);
     for (let index = 1; index <= 5; index++) store.raft(applyMessage([put(index, "a", "1")]));
     await store.settle();
     expect(store.proposed).to.deep.equal([]);
@@ -35,7 +35,7 @@ describe("the store's history", () => {
   });
 
   it("is dropped only after the compacting batch was published, and no further than the compaction", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const first = store.raft(applyMessage([put(1, "a", "1"), command({ kind: "compact", revision: 1 }, 2)]));
     expect(first.write?.meta).to.include({ compactedRevision: 1, historyFrom: 0 });
     expect(first.applied).to.equal(null);
@@ -46,7 +46,7 @@ describe("the store's history", () => {
   });
 
   it("is cut by age also when nothing is written", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     for (let index = 1; index <= 20; index++) {
       store.raft(applyMessage([put(index, "a", "1")]));
       await store.settle();
@@ -57,7 +57,7 @@ describe("the store's history", () => {
   });
 
   it("gets another compaction proposal when the first has failed, and not before", async () => {
-    const store = new Stepped(1);
+    const store = new SteppedStore(1);
     store.lead(1);
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();
@@ -73,7 +73,7 @@ describe("the store's history", () => {
   });
 
   it("counts as a disk failure when its chunks are missing", async () => {
-    const store = new Stepped(1);
+    const store = new SteppedStore(1);
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();
     expect(() => store.step({ kind: "historyRead", chunks: [] })).to.throw(StorageError);

@@ -1,14 +1,14 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { Reclaim } from "../../../../src/actors/store/reclaim.ts";
-import { DroppedSpace, type SpacedRows } from "../../../../src/storage/state/dropped-space.ts";
+import { type ReclaimableRows, SpaceReclaimer } from "../../../../src/storage/state/dropped-space.ts";
 import { untilTrue } from "../../../support/until.ts";
-import { applyMessage, command, put, Stepped } from "./support.ts";
+import { applyMessage, command, put, SteppedStore } from "./support.ts";
 
 const bounds = { bytesMin: 10, stepBytesMax: 100, busyBytesMin: 1000 };
 
 /** Files with a given number of bytes of dropped rows, in any range. Each reclaim call frees a part. */
-class FilesDouble implements SpacedRows {
+class FilesDouble implements ReclaimableRows {
   filed = 0;
   writtenBytes = 0;
   pieces = 0;
@@ -16,7 +16,7 @@ class FilesDouble implements SpacedRows {
   /** Called after a scan has read the size, before it returns. */
   onLook: () => void = () => undefined;
 
-  async filedBytes(from: Uint8Array): Promise<number> {
+  async diskBytes(from: Uint8Array): Promise<number> {
     const { filed } = this;
     this.onLook();
     return from[0] === "h".charCodeAt(0) ? filed : 0;
@@ -38,7 +38,7 @@ describe("the disk space of dropped rows", () => {
   const failures: unknown[] = [];
 
   function reclaimOf(files: FilesDouble): Reclaim {
-    const reclaim = new Reclaim(new DroppedSpace(files, 1, bounds), (cause) => failures.push(cause), 1);
+    const reclaim = new Reclaim(new SpaceReclaimer(files, 1, bounds), (cause) => failures.push(cause), 1);
     open.push(reclaim);
     return reclaim;
   }
@@ -86,7 +86,7 @@ describe("the disk space of dropped rows", () => {
   });
 
   it("is scheduled for reclaiming by the batch that drops, with the size of the deleted keys", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const key = new TextEncoder().encode("a");
     const removal = command({ kind: "delete", key, condition: { kind: "none" } }, 2);
     store.raft(applyMessage([put(1, "a", "x".repeat(1000)), removal, command({ kind: "compact", revision: 2 }, 3)]));

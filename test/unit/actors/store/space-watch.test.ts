@@ -1,23 +1,23 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { SpaceWatch } from "../../../../src/actors/store/space-watch.ts";
-import type { Room } from "../../../../src/raft/types.ts";
+import type { FreeSpace } from "../../../../src/raft/types.ts";
 
 const mebibyte = 1024 * 1024;
 const totalBytes = 1000 * mebibyte;
 
 describe("the disk space monitor", () => {
   const free = new Map<string, number | null>();
-  const board = new Board(createBoardMemory());
-  const rooms: Room[] = [];
+  const counters = new SharedCounters(createCounterMemory());
+  const rooms: FreeSpace[] = [];
   const lines: string[] = [];
   let stateBytes = 0;
   let watch: SpaceWatch | undefined;
 
   async function start(): Promise<SpaceWatch> {
     const context = {
-      board,
+      counters,
       supervisor: { log: (level: string, message: string) => void lines.push(`${level} ${message}`) },
       fail: (cause: unknown) => {
         throw cause;
@@ -28,8 +28,8 @@ describe("the disk space monitor", () => {
       return availableBytes === null ? null : { availableBytes, totalBytes };
     });
     watch = made;
-    made.start({ sizeOf: async () => ({ stateBytes, snapshotBytes: 0 }), onRoom: (room) => rooms.push(room) });
-    await made.look();
+    made.start({ sizeOf: async () => ({ stateBytes, snapshotBytes: 0 }), onFreeSpace: (room) => rooms.push(room) });
+    await made.check();
     return made;
   }
 
@@ -38,53 +38,53 @@ describe("the disk space monitor", () => {
     for (const list of [rooms, lines]) list.length = 0;
     free.clear();
     stateBytes = 0;
-    board.set("historyBytes", 0);
-    board.set("logBytes", 0);
+    counters.set("historyBytes", 0);
+    counters.set("logBytes", 0);
   });
 
   it("uses the fullest disk, and reports each change once", async () => {
     free.set("log", 900 * mebibyte).set("state", 500 * mebibyte);
     const made = await start();
     expect(rooms).to.deep.equal([]);
-    expect(board.get("diskAvailableBytes")).to.equal(500 * mebibyte);
-    expect(board.get("diskReserveBytes")).to.equal(64 * mebibyte);
+    expect(counters.get("diskAvailableBytes")).to.equal(500 * mebibyte);
+    expect(counters.get("diskReserveBytes")).to.equal(64 * mebibyte);
     for (const left of [50, 50, 10, 300]) {
       free.set("log", left * mebibyte);
-      await made.look();
+      await made.check();
     }
     expect(rooms).to.deep.equal(["scarce", "none", "ample"]);
     expect(lines.map((line) => line.split(" ")[0])).to.deep.equal(["warn", "error", "info"]);
   });
 
   it("allows a log as large as the history, but only a third of the space beyond the reserve", async () => {
-    board.set("historyBytes", 200 * mebibyte);
+    counters.set("historyBytes", 200 * mebibyte);
     free.set("data", 900 * mebibyte);
     const made = await start();
-    const allowed = [board.get("logAllowanceBytes") / mebibyte];
+    const allowed = [counters.get("logAllowanceBytes") / mebibyte];
     for (const left of [364, 64, 10]) {
       free.set("data", left * mebibyte);
-      await made.look();
-      allowed.push(board.get("logAllowanceBytes") / mebibyte);
+      await made.check();
+      allowed.push(counters.get("logAllowanceBytes") / mebibyte);
     }
     expect(allowed).to.deep.equal([200, 100, 0, 0]);
   });
 
   it("keeps more free while a long log waits for its snapshot", async () => {
-    board.set("historyBytes", 200 * mebibyte);
-    board.set("logBytes", 100 * mebibyte);
+    counters.set("historyBytes", 200 * mebibyte);
+    counters.set("logBytes", 100 * mebibyte);
     free.set("data", 900 * mebibyte);
     await start();
-    expect(board.get("diskReserveBytes")).to.equal((64 + 3 * 36) * mebibyte);
+    expect(counters.get("diskReserveBytes")).to.equal((64 + 3 * 36) * mebibyte);
   });
 
   it("measures the state again when something was written", async () => {
     free.set("data", 300 * mebibyte);
     const made = await start();
     stateBytes = 100 * mebibyte;
-    await made.look();
+    await made.check();
     expect(rooms).to.deep.equal([]);
     made.onWritten(1);
-    await made.look();
+    await made.check();
     expect(rooms).to.deep.equal(["scarce"]);
   });
 
@@ -94,21 +94,21 @@ describe("the disk space monitor", () => {
     const made = await start();
     expect(rooms).to.deep.equal(["scarce"]);
     stateBytes = 0;
-    await made.look();
+    await made.check();
     expect(rooms).to.deep.equal(["scarce", "ample"]);
   });
 
   it("allows everything when the file system reports no sizes", async () => {
     free.set("data", null);
     const made = await start();
-    expect(await made.hasRoom()).to.equal(true);
+    expect(await made.hasFreeSpace()).to.equal(true);
     expect(rooms).to.deep.equal([]);
   });
 
   it("reports a full disk only after checking again", async () => {
     free.set("data", 1);
     const made = await start();
-    const answer = made.hasRoom();
+    const answer = made.hasFreeSpace();
     free.set("data", 900 * mebibyte);
     expect(await answer).to.equal(true);
   });

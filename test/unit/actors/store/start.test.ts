@@ -6,23 +6,23 @@ import { describe, it } from "mocha";
 import type { StoreConfig } from "../../../../src/actors/protocol/config.ts";
 import type { RaftToStore, StoreToRaft } from "../../../../src/actors/protocol/raft-store.ts";
 import type { IngressToStore, StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
-import { Edge } from "../../../../src/actors/runtime/channel.ts";
+import { Channel } from "../../../../src/actors/runtime/channel.ts";
 import type { ActorContext, ActorName, RunningActor } from "../../../../src/actors/runtime/context.ts";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { startStore } from "../../../../src/actors/store/start.ts";
 import type { SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
-import { cleansUp, cleanUp, TestKeeper, temporaryDirectory } from "../../storage/state/support.ts";
+import { cleansUp, cleanUp, TestLevelHandles, temporaryDirectory } from "../../storage/state/support.ts";
 import { applyMessage, bytes, configuration, configurationAt, origin, put } from "./support.ts";
 
 /** The other end of a channel: records messages, and waits for new ones. */
 class Peer<Received extends { readonly kind: string }, Sent> {
-  readonly edge: Edge<Received, Sent>;
+  readonly edge: Channel<Received, Sent>;
   readonly #received: Received[] = [];
   #changed: () => void = () => undefined;
 
-  constructor(edge: Edge<Received, Sent>) {
+  constructor(edge: Channel<Received, Sent>) {
     this.edge = edge;
     edge.onMessages((messages) => {
       this.#received.push(...messages);
@@ -49,15 +49,15 @@ class Peer<Received extends { readonly kind: string }, Sent> {
 interface Harness {
   readonly raft: Peer<StoreToRaft, RaftToStore>;
   readonly ingress: Peer<StoreToIngress, IngressToStore>;
-  readonly board: Board;
-  readonly keeper: TestKeeper;
+  readonly board: SharedCounters;
+  readonly keeper: TestLevelHandles;
   readonly failures: unknown[];
   readonly stop: () => Promise<void>;
 }
 
 async function start(directory: string, historyBytesMax = 1e9): Promise<Harness> {
-  const board = new Board(createBoardMemory());
-  const keeper = new TestKeeper();
+  const counters = new SharedCounters(createCounterMemory());
+  const keeper = new TestLevelHandles();
   const failures: unknown[] = [];
   const toRaft = new MessageChannel();
   const toIngress = new MessageChannel();
@@ -74,23 +74,23 @@ async function start(directory: string, historyBytesMax = 1e9): Promise<Harness>
   const context: ActorContext<StoreConfig> = {
     name: "store",
     config,
-    board,
-    edge: <Received, Sent>(peer: ActorName) => {
+    counters,
+    channel: <Received, Sent>(peer: ActorName) => {
       const port = own[peer]?.port1;
       if (port === undefined) throw new Error(`no edge to ${peer}`);
-      return new Edge<Received, Sent>(port, board, { own: "store", peer });
+      return new Channel<Received, Sent>(port, counters, { own: "store", peer });
     },
     supervisor: {
-      keep: (path) => keeper.keep(path),
+      acquire: (path) => keeper.acquire(path),
       release: (path) => keeper.release(path),
       listening: () => undefined,
       log: () => undefined,
     },
     fail: (cause) => failures.push(cause),
   };
-  const raft = new Peer<StoreToRaft, RaftToStore>(new Edge(toRaft.port2, board, { own: "raft", peer: "store" }));
+  const raft = new Peer<StoreToRaft, RaftToStore>(new Channel(toRaft.port2, counters, { own: "raft", peer: "store" }));
   const ingress = new Peer<StoreToIngress, IngressToStore>(
-    new Edge(toIngress.port2, board, { own: "ingress", peer: "store" }),
+    new Channel(toIngress.port2, counters, { own: "ingress", peer: "store" }),
   );
   const running: RunningActor = await startStore(context);
   let isStopped = false;
@@ -102,7 +102,7 @@ async function start(directory: string, historyBytesMax = 1e9): Promise<Harness>
     ingress.edge.close();
   };
   cleanUp(stop);
-  return { raft, ingress, board, keeper, failures, stop };
+  return { raft, ingress, board: counters, keeper, failures, stop };
 }
 
 function puts(from: number, to: number): RaftToStore {

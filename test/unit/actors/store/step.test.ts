@@ -19,24 +19,24 @@ import {
   origin,
   put,
   putAll,
-  Stepped,
+  SteppedStore,
 } from "./support.ts";
 
 describe("the store's step", () => {
   it("first reports its position, and which state ingress should read", () => {
-    const { effects } = new Stepped();
+    const { effects } = new SteppedStore();
     expect(effects.toRaft).to.deep.equal([
       { kind: "opened", appliedIndex: 0, appliedTerm: 0, configuration: emptyConfiguration },
     ]);
     expect(effects.toIngress).to.deep.equal([
       { kind: "generationReady", generation: 1, path: "/state/1", overtakenTerm: 0 },
-      { kind: "settingsChanged", isComplete: true, items: [], appliedIndex: 0 },
+      { kind: "metadataChanged", isComplete: true, items: [], appliedIndex: 0 },
     ]);
     expect(effects.applied?.revision).to.equal(0);
   });
 
   it("responds to raft and ingress only after its batch is written and published", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const begun = store.raft(applyMessage([put(1, "a", "1"), put(2, "b", "2", { term: 3 })]));
     expect(begun.toRaft).to.deep.equal([]);
     expect(begun.toIngress).to.deep.equal([]);
@@ -59,7 +59,7 @@ describe("the store's step", () => {
   });
 
   it("ends a batch after the command that brings it to its bound, and never splits one", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const many = Math.ceil(batchChangesMax * 0.6);
     store.raft(
       applyMessage([
@@ -70,17 +70,17 @@ describe("the store's step", () => {
         put(5, "b", "1"),
       ]),
     );
-    const ends = [store.make().write?.meta.appliedIndex];
+    const ends = [store.finishBatch().write?.meta.appliedIndex];
     for (let batch = 0; batch < 2; batch++) {
       await store.finishWrite();
-      ends.push(store.make().write?.meta.appliedIndex);
+      ends.push(store.finishBatch().write?.meta.appliedIndex);
     }
     expect(ends).to.deep.equal([3, 4, 5]);
     expect((await store.finishWrite()).write).to.equal(null);
   });
 
   it("writes one batch at a time, and collects later entries into the next, up to its limit", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([put(1, "a", "1")]));
     for (const index of [2, 3, 4, 5, 6]) {
       const step = store.raft(applyMessage([put(index, "a", String(index))]));
@@ -97,7 +97,7 @@ describe("the store's step", () => {
   });
 
   it("also reports batches without results to ingress: from another process, or without a command", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(
       applyMessage(
         [{ kind: "noop", index: 1, term: 4, time: 1 }, configurationAt(2), put(3, "a", "1", { origin: origin + 1 })],
@@ -111,7 +111,7 @@ describe("the store's step", () => {
   });
 
   it("only updates the shared counters when no notification is requested and nothing is to settle", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([put(1, "a", "1", { origin: origin + 1 })], [], false));
     expect((await store.finishWrite()).toIngress, "a new term").to.have.length(1);
     store.raft(applyMessage([put(2, "a", "2", { origin: origin + 1 })], [], false));
@@ -127,7 +127,7 @@ describe("the store's step", () => {
   });
 
   it("sends raft one notification for all awaited entries that are applied", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([put(1, "a", "1")]));
     store.raft(applyMessage([put(2, "a", "2")]));
     store.raft(applyMessage([put(3, "a", "3")], [], false));
@@ -138,17 +138,17 @@ describe("the store's step", () => {
   });
 
   it("asserts that entries come in order, each once", () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     expect(() => store.raft(applyMessage([put(2, "a", "1")]))).to.throw(AssertionError);
-    const other = new Stepped();
+    const other = new SteppedStore();
     other.raft(applyMessage([put(1, "a", "1")]));
     expect(() => other.raft(applyMessage([put(1, "a", "1")]))).to.throw(AssertionError);
   });
 
   it("applies a well-formed command beyond a limit as a no-op, warns, and goes on", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const name = new Uint8Array(258);
-    const beyond = command({ kind: "setting", space: "tokens", name, value: bytes("v"), expected: "any" }, 2);
+    const beyond = command({ kind: "metadata", space: "tokens", name, value: bytes("v"), expected: "any" }, 2);
     const { warnings } = store.raft(applyMessage([put(1, "a", "1"), beyond, put(3, "b", "2")]));
     expect(warnings).to.deep.equal([
       "log entry 2 is rejected and changes nothing (UTF-8 bytes in the name: 258, and the limit is 256)",
@@ -159,10 +159,10 @@ describe("the store's step", () => {
   });
 
   it("stops at an unknown command or a damaged record", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const foreign = { ...put(1, "a", "1"), command: encode([99, 1, 1]) };
     expect(() => store.raft(applyMessage([foreign]))).to.throw(CommandFormatError);
-    const other = new Stepped();
+    const other = new SteppedStore();
     await other.storage.write([{ key: currentKey(bytes("a")), value: new Uint8Array(50) }]);
     expect(() => other.raft(applyMessage([put(1, "a", "1")]))).to.throw(RecordFormatError);
   });
@@ -170,15 +170,15 @@ describe("the store's step", () => {
 
 describe("the store's snapshots", () => {
   it("are made of what is applied, one at a time, and not when there is nothing new", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     const none = { kind: "snapshotTaken", snapshot: null, bytes: 0 };
     expect(store.raft({ kind: "takeSnapshot" }).toRaft).to.deep.equal([none]);
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();
     expect(store.raft({ kind: "takeSnapshot" }).tasks).to.deep.equal([{ kind: "makeSnapshot" }]);
-    const refused = store.raft({ kind: "takeSnapshot" });
-    expect(refused.toRaft).to.deep.equal([none]);
-    expect(refused.tasks).to.deep.equal([]);
+    const rejected = store.raft({ kind: "takeSnapshot" });
+    expect(rejected.toRaft).to.deep.equal([none]);
+    expect(rejected.tasks).to.deep.equal([]);
     const snapshot = metadata(1);
     const made = store.step({ kind: "snapshotMade", snapshot, bytes: 10 });
     expect(made.toRaft).to.deep.equal([{ kind: "snapshotTaken", snapshot, bytes: 10 }]);
@@ -186,14 +186,14 @@ describe("the store's snapshots", () => {
   });
 
   it("wait for a pending batch that was reported as applied", async () => {
-    const store = new Stepped(1e9, redoBytesMax);
+    const store = new SteppedStore(1e9, redoBytesMax);
     store.raft(applyMessage([put(1, "a", "1")]));
     expect(store.raft({ kind: "takeSnapshot" })).to.deep.include({ tasks: [], toRaft: [] });
     expect((await store.finishWrite()).tasks).to.deep.equal([{ kind: "makeSnapshot" }]);
   });
 
   it("do not stop it from applying while they are made", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();
     store.raft({ kind: "takeSnapshot" });
@@ -201,7 +201,7 @@ describe("the store's snapshots", () => {
   });
 
   it("are installed only after the write in flight, and announced only after ingress has switched to them", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([put(1, "a", "1")]));
     const snapshot = metadata(9, 5);
     const asked = store.raft({ kind: "installSnapshot", snapshot });
@@ -230,7 +230,7 @@ describe("the store's snapshots", () => {
     expect(entered.applied).to.include({ appliedIndex: 9, revision: 6 });
     expect(entered.toRaft).to.deep.equal([{ kind: "snapshotInstalled", snapshot }]);
     expect(entered.toIngress).to.deep.equal([
-      { kind: "settingsChanged", isComplete: true, items: [], appliedIndex: 9 },
+      { kind: "metadataChanged", isComplete: true, items: [], appliedIndex: 9 },
       { kind: "batchApplied", appliedIndex: 9, appliedTerm: 5, revision: 6, results: [] },
     ]);
     expect(entered.tasks).to.deep.equal([{ kind: "retire", kept: 2 }]);
@@ -238,7 +238,7 @@ describe("the store's snapshots", () => {
   });
 
   it("overtake queued entries when they are installed", async () => {
-    const store = new Stepped();
+    const store = new SteppedStore();
     store.raft(applyMessage([put(1, "a", "1")]));
     store.raft(applyMessage([put(2, "a", "2")]), { kind: "installSnapshot", snapshot: metadata(9) });
     const building = await store.finishWrite();

@@ -7,7 +7,7 @@ import type { RaftToStore } from "../../../../src/actors/protocol/raft-store.ts"
 import type { StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
 import type { Generation, ReadPiece, StoreEffects, StoreInput, StoreTask } from "../../../../src/actors/store/input.ts";
 import { createStore, type StoreState } from "../../../../src/actors/store/state.ts";
-import { turn } from "../../../../src/actors/store/step.ts";
+import { stepStore } from "../../../../src/actors/store/step.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import { dueOfKey, leaseScan, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
@@ -78,7 +78,7 @@ export function metadata(index: number, term = 1): SnapshotMetadata {
   return { lastIncludedIndex: index, lastIncludedTerm: term, lastIncludedTime: index, configuration };
 }
 
-export class Stepped {
+export class SteppedStore {
   readonly storage: MemoryStateStorage = new MemoryStateStorage();
   readonly state: StoreState;
   /** The effects of the last step. */
@@ -105,11 +105,11 @@ export class Stepped {
       generation,
       0,
     );
-    this.effects = turn(this.state, []);
+    this.effects = stepStore(this.state, []);
   }
 
   step(...inputs: StoreInput[]): StoreEffects {
-    this.effects = turn(this.state, inputs);
+    this.effects = stepStore(this.state, inputs);
     this.#unsettled.push(this.effects);
     return this.effects;
   }
@@ -119,7 +119,7 @@ export class Stepped {
   }
 
   /** Steps a large batch until it is complete or needs rows. */
-  make(): StoreEffects {
+  finishBatch(): StoreEffects {
     while (this.effects.tasks.some(({ kind }) => kind === "rest")) this.step({ kind: "rested" });
     return this.effects;
   }
@@ -161,7 +161,7 @@ export class Stepped {
       const last = entries.at(-1);
       if (last === undefined) continue;
       this.proposedAtOnce.push(entries.length);
-      this.raft({ kind: "storeProposalTaken", term, lastIndex: last.index }, applyMessage(entries));
+      this.raft({ kind: "storeProposalResponse", term, lastIndex: last.index }, applyMessage(entries));
     }
     return told;
   }

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
-import { showCompacting, showWriting } from "../../../../src/actors/store/write-signs.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
+import { reportCompactionProgress, reportWriteProgress } from "../../../../src/actors/store/write-signs.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
 describe("progress reports during the write of a large batch", () => {
@@ -12,8 +12,8 @@ describe("progress reports during the write of a large batch", () => {
 
   it("are limited by its size, so that a hung disk is noticed", () => {
     const clock = fakeClock();
-    const board = new Board(createBoardMemory());
-    showWriting(board, 50_000);
+    const board = new SharedCounters(createCounterMemory());
+    reportWriteProgress(board, 50_000);
     for (const signs of [1, 2, 3, 3]) {
       clock.tick(1_000);
       expect(board.get("applySteps")).to.equal(signs);
@@ -23,9 +23,9 @@ describe("progress reports during the write of a large batch", () => {
 
   it("also come while a compaction changes the directory, and only then", () => {
     const clock = fakeClock();
-    const board = new Board(createBoardMemory());
+    const board = new SharedCounters(createCounterMemory());
     const directory = mkdtempSync(join(tmpdir(), "balsa-signs-"));
-    const stop = showCompacting(board, directory);
+    const stop = reportCompactionProgress(board, directory);
     clock.tick(5_000);
     expect(board.get("applySteps")).to.equal(0);
     for (const changes of [1, 2]) {
@@ -42,11 +42,11 @@ describe("progress reports during the write of a large batch", () => {
 
   it("end with the write, and a small one has none", () => {
     const clock = fakeClock();
-    const board = new Board(createBoardMemory());
-    const stop = showWriting(board, 1e9);
+    const board = new SharedCounters(createCounterMemory());
+    const stop = reportWriteProgress(board, 1e9);
     clock.tick(1_000);
     stop();
-    showWriting(board, 100);
+    reportWriteProgress(board, 100);
     clock.tick(60_000);
     expect(board.get("applySteps")).to.equal(1);
     expect(clock.countTimers()).to.equal(0);

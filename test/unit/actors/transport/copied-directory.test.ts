@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { closeNodes, startNode } from "./harness.ts";
-import { ways } from "./ways.ts";
+import { connectionModes } from "./ways.ts";
 
 const quick = { limits: { backoffMinMs: 5, backoffMaxMs: 20 } } as const;
 
-for (const way of ways) {
+for (const way of connectionModes) {
   describe(`a process on a copy of a data directory, ${way.words}`, () => {
     way.use();
     afterEach(closeNodes);

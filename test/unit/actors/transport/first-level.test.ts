@@ -8,11 +8,11 @@ import { crc32 } from "node:zlib";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { encodeFrame } from "../../../../src/actors/transport/wire/frame.ts";
-import { encodeHello } from "../../../../src/actors/transport/wire/handshake.ts";
+import { encodeHandshake } from "../../../../src/actors/transport/wire/handshake.ts";
 import { peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
 import { encode } from "../../../../src/base/cbor/codec.ts";
 import { configurationRow } from "../../../../src/kv/machine/machine.ts";
-import { changed } from "../../../../src/raft/members/configuration.ts";
+import { applyChange } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
 import { type Configuration, emptyConfiguration, type SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { packEntry } from "../../../../src/storage/format/entries.ts";
@@ -20,7 +20,7 @@ import { firstLink, sealRecord } from "../../../../src/storage/log/record.ts";
 import { encodeHead } from "../../../../src/storage/snapshot/format.ts";
 import { member, sampleEntries, sampleMessages, sampleServices } from "./sample.ts";
 
-const ofFifthLevel = ["membersRequest", "membersResponse", "applyReport"];
+const kindsOfVersion5 = ["membersRequest", "membersResponse", "applyReport"];
 
 /** Three voters and a learner, after the core has applied one removal and one address change. */
 function configurationAfterChanges(): Configuration {
@@ -31,7 +31,7 @@ function configurationAfterChanges(): Configuration {
     { kind: "remove", nodeId: "n1" },
     { kind: "update", nodeId: "n2", member: member(22) },
   ] as const) {
-    configuration = changed(configuration, { steps: [step], transition: "auto" });
+    configuration = applyChange(configuration, { steps: [step], transition: "auto" });
   }
   return configuration;
 }
@@ -51,9 +51,9 @@ const meta = {
   compactedRevision: 2,
   termStartTime: 9,
   leases: 1,
-  sessionsFrom: 1,
-  sessionsEnd: 3,
-  sessionBytes: 200,
+  idempotencyFrom: 1,
+  idempotencyEnd: 3,
+  idempotencyBytes: 200,
 };
 const hello = {
   clusterId: "c1",
@@ -63,8 +63,8 @@ const hello = {
   purpose: "messages",
   raftAddr: "127.0.0.1:9092",
   voteHoldMs: 1000,
-  levelMax: 1,
-  level: 1,
+  clusterVersionMax: 1,
+  clusterVersion: 1,
 } as const;
 
 /** What is written, and the SHA-256 of what 2e3d62e writes there. */
@@ -87,11 +87,11 @@ const formats: readonly (readonly [what: string, written: Uint8Array, sha256: st
   [
     "messages to peers",
     encodeFrame([
-      ...ofFirstLevel(sampleMessages("n1", "n2")).map((message) =>
+      ...messagesOfVersion1(sampleMessages("n1", "n2")).map((message) =>
         peerMessageToWire({ kind: "core", message, entries: undefined }),
       ),
       ...sampleServices
-        .filter(({ kind }) => !ofFifthLevel.includes(kind))
+        .filter(({ kind }) => !kindsOfVersion5.includes(kind))
         .map((message) => peerMessageToWire({ kind: "service", message })),
     ]),
     "cca3ab4956f0b110a6258914ffd5fe1d0ef523cbf2aac5ae5820b5858a99c290",
@@ -103,13 +103,13 @@ const formats: readonly (readonly [what: string, written: Uint8Array, sha256: st
   ],
   [
     "the handshake to an older node",
-    encodeHello(hello, 2),
+    encodeHandshake(hello, 2),
     "06a89e207891eb4b9636c8e2cbb8e253b51670c8e6aae5553e4f5d2d7c8d776f",
   ],
 ];
 
 /** Omits the messages about peer records, which exist from cluster version 2 on. */
-function ofFirstLevel(messages: readonly Message[]): readonly Message[] {
+function messagesOfVersion1(messages: readonly Message[]): readonly Message[] {
   return messages.filter(({ kind }) => !kind.startsWith("witness"));
 }
 

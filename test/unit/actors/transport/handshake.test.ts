@@ -3,19 +3,19 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { encodeFrame, FrameReader } from "../../../../src/actors/transport/wire/frame.ts";
 import {
-  encodeHello,
-  encodeHelloAnswer,
-  type HelloAnswer,
-  type HelloRefusal,
-  parseHello,
-  parseHelloAnswer,
+  encodeHandshake,
+  encodeHandshakeResponse,
+  type HandshakeResponse,
+  parseHandshake,
+  parseHandshakeResponse,
+  type RejectionCode,
 } from "../../../../src/actors/transport/wire/handshake.ts";
 import { peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
 import { decodeUntrusted } from "../../../../src/base/cbor/codec.ts";
 import { defaultCodecLimits } from "../../../../src/base/cbor/well-formed.ts";
 import { closeNodes, heartbeat, startNode, type TestNodeOptions } from "./harness.ts";
-import { acceptedPeer, closeRawPeers, goodHello, RawPeer } from "./raw-peer.ts";
-import { ways } from "./ways.ts";
+import { acceptedPeer, closeRawPeers, RawPeer, validHandshake } from "./raw-peer.ts";
+import { connectionModes } from "./ways.ts";
 
 const servers: Server[] = [];
 
@@ -43,11 +43,11 @@ async function olderNode() {
 }
 
 const dialler: TestNodeOptions = {};
-const refused: readonly (readonly [
+const rejected: readonly (readonly [
   name: string,
   listener: TestNodeOptions & { readonly id?: string },
   dialer: TestNodeOptions & { readonly id?: string },
-  code: HelloRefusal,
+  code: RejectionCode,
   words: string,
 ])[] = [
   ["of another cluster", { clusterId: "c9" }, dialler, "wrongCluster", "n2 belongs to cluster c1, n1 to c9"],
@@ -69,7 +69,7 @@ const refused: readonly (readonly [
   ],
   [
     "from a node that cannot read what the cluster writes",
-    { levelMax: 2, clusterLevel: () => 2 },
+    { clusterVersionMax: 2, clusterLevel: () => 2 },
     dialler,
     "wrongProtocol",
     "n2 reads formats up to cluster version 1, and the cluster writes those of version 2: start n2 with a release that reads them",
@@ -77,7 +77,7 @@ const refused: readonly (readonly [
   [
     "by a node that cannot read what the dialer's cluster writes",
     dialler,
-    { levelMax: 2, clusterLevel: () => 2 },
+    { clusterVersionMax: 2, clusterLevel: () => 2 },
     "wrongProtocol",
     "n1 reads formats up to cluster version 1, and the cluster writes those of version 2: start n1 with a release that reads them",
   ],
@@ -89,12 +89,12 @@ const refused: readonly (readonly [
     "this node accepts at most 0 connections",
   ],
 ];
-for (const way of ways) {
+for (const way of connectionModes) {
   describe(`the handshake, ${way.words}`, () => {
     way.use();
     afterEach(closeNodes);
 
-    for (const [name, listener, dialer, code, words] of refused) {
+    for (const [name, listener, dialer, code, words] of rejected) {
       // Over TLS, the certificate has already identified the listener.
       if (way.words === "over TLS" && listener.id !== undefined) continue;
       it(`is rejected ${name}, with one line on both sides`, async () => {
@@ -117,7 +117,7 @@ describe("the handshake", () => {
   });
 
   it("is repeated in the older protocol version for a node of an older release", async () => {
-    const dialing = await startNode("n2", { levelMax: 5 });
+    const dialing = await startNode("n2", { clusterVersionMax: 5 });
     const { hellos, address } = await olderNode();
     dialing.links.setPeers(new Map([["n1", address]]));
     await dialing.line("connected to peer n1");
@@ -127,7 +127,7 @@ describe("the handshake", () => {
   });
 
   it("is not repeated for a node of an older release that cannot read the cluster's formats", async () => {
-    const dialing = await startNode("n2", { levelMax: 5, clusterLevel: () => 2 });
+    const dialing = await startNode("n2", { clusterVersionMax: 5, clusterLevel: () => 2 });
     const { hellos, address } = await olderNode();
     dialing.links.setPeers(new Map([["n1", address]]));
     expect((await dialing.refused()).detail).to.include("start n1 with a release that reads them");
@@ -135,22 +135,25 @@ describe("the handshake", () => {
   });
 
   it("from a node of an older release gets a response in its protocol version", async () => {
-    const accepting = await startNode("n1", { levelMax: 5 });
+    const accepting = await startNode("n1", { clusterVersionMax: 5 });
     const peer = new RawPeer(accepting.address);
-    peer.socket.write(encodeHello(goodHello, 2));
+    peer.socket.write(encodeHandshake(validHandshake, 2));
     const answer = decodeUntrusted((await peer.frame()) ?? new Uint8Array(0), defaultCodecLimits);
     expect(answer).to.deep.equal(["balsa-peer", 2, true, "n1", "inc-n1"]);
-    peer.socket.write(encodeFrame([peerMessageToWire(heartbeat(goodHello.from, "n1", 1))]));
+    peer.socket.write(encodeFrame([peerMessageToWire(heartbeat(validHandshake.from, "n1", 1))]));
     await accepting.messages(1);
-    expect(accepting.events.at(-1)).to.include({ kind: "messages", levelMax: 1 });
+    expect(accepting.events.at(-1)).to.include({ kind: "messages", clusterVersionMax: 1 });
   });
 
   it("announces the node's highest cluster version, which accompanies all its messages", async () => {
-    const [one, other] = [await startNode("n1", { levelMax: 5 }), await startNode("n2", { levelMax: 4 })];
+    const [one, other] = [
+      await startNode("n1", { clusterVersionMax: 5 }),
+      await startNode("n2", { clusterVersionMax: 4 }),
+    ];
     other.connectTo(one);
     other.links.sendMessages("n1", [heartbeat("n2", "n1", 1)]);
     await one.messages(1);
-    expect(one.events.at(-1)).to.include({ kind: "messages", from: "n2", levelMax: 4 });
+    expect(one.events.at(-1)).to.include({ kind: "messages", from: "n2", clusterVersionMax: 4 });
   });
 
   it("is not logged again on every attempt", async () => {
@@ -210,9 +213,9 @@ describe("the handshake", () => {
     const accepting = await startNode("n1");
     const dialing = await startNode("n2", { expectedIncarnation: () => "inc-old" });
     dialing.connectTo(accepting);
-    const refused = await dialing.refused();
-    expect(refused).to.have.property("code", "wrongIncarnation");
-    expect(JSON.stringify(refused)).to.include("balsa member replace");
+    const rejected = await dialing.refused();
+    expect(rejected).to.have.property("code", "wrongIncarnation");
+    expect(JSON.stringify(rejected)).to.include("balsa member replace");
   });
 
   it("of another version or protocol gets a response with both versions, or that the protocol is wrong", async () => {
@@ -225,7 +228,7 @@ describe("the handshake", () => {
     for (const [fields, words] of cases) {
       const peer = new RawPeer(node.address);
       peer.socket.write(encodeFrame(fields));
-      const answer = parseHelloAnswer((await peer.frame()) ?? new Uint8Array(0));
+      const answer = parseHandshakeResponse((await peer.frame()) ?? new Uint8Array(0));
       expect(answer).to.include({ accepted: false, code: "wrongProtocol" });
       expect(answer.accepted ? "" : answer.detail).to.include(words);
       await peer.closed();
@@ -243,19 +246,19 @@ describe("the handshake", () => {
   it("must not be followed by data before its response", async () => {
     const node = await startNode("n1");
     const peer = new RawPeer(node.address);
-    peer.socket.write(Buffer.concat([encodeHello(goodHello), encodeFrame([])]));
+    peer.socket.write(Buffer.concat([encodeHandshake(validHandshake), encodeFrame([])]));
     await peer.closed();
     expect(await node.line("sent more data before the handshake response")).to.include("peer n2");
   });
 
   it("times out", async () => {
-    const node = await startNode("n1", { limits: { helloTimeoutMs: 20 } });
+    const node = await startNode("n1", { limits: { handshakeTimeoutMs: 20 } });
     await new RawPeer(node.address).closed();
     expect(await node.line("sent no handshake within 20 ms")).to.include("127.0.0.1");
   });
 
   it("evicts an unidentified connection for the newest one when there are too many", async () => {
-    const node = await startNode("n1", { limits: { strangersMax: 2 } });
+    const node = await startNode("n1", { limits: { unidentifiedConnectionsMax: 2 } });
     const mute = [new RawPeer(node.address)];
     await new Promise((resolve) => mute[0]?.socket.once("connect", resolve));
     mute.push(new RawPeer(node.address));
@@ -266,14 +269,14 @@ describe("the handshake", () => {
   });
 
   it("and its response survive encoding and decoding", () => {
-    const answers: readonly HelloAnswer[] = [
-      { accepted: true, nodeId: "n1", incarnation: "i", levelMax: 4 },
+    const responses: readonly HandshakeResponse[] = [
+      { accepted: true, nodeId: "n1", incarnation: "i", clusterVersionMax: 4 },
       { accepted: false, version: 3, code: "notMember", detail: "removed" },
     ];
-    for (const answer of answers) {
-      expect(parseHelloAnswer(encodeHelloAnswer(answer).subarray(4))).to.deep.equal(answer);
+    for (const answer of responses) {
+      expect(parseHandshakeResponse(encodeHandshakeResponse(answer).subarray(4))).to.deep.equal(answer);
     }
-    expect(parseHelloAnswer(new Uint8Array([0xff]))).to.include({ accepted: false, code: "wrongProtocol" });
-    expect(parseHello(new Uint8Array([0x80]))).to.include({ code: "wrongProtocol" });
+    expect(parseHandshakeResponse(new Uint8Array([0xff]))).to.include({ accepted: false, code: "wrongProtocol" });
+    expect(parseHandshake(new Uint8Array([0x80]))).to.include({ code: "wrongProtocol" });
   });
 });

@@ -17,7 +17,7 @@ export type LinkEvent =
       readonly kind: "messages";
       readonly from: NodeId;
       readonly incarnation: string;
-      readonly levelMax: number;
+      readonly clusterVersionMax: number;
       readonly messages: readonly PeerMessage[];
     }
   | { readonly kind: "disconnected" | "unreachable"; readonly peer: NodeId }
@@ -29,7 +29,7 @@ export interface TestNodeOptions {
   readonly limits?: Partial<LinkLimits>;
   readonly voteHoldMs?: number;
   readonly expectedIncarnation?: (nodeId: NodeId) => string | undefined;
-  readonly levelMax?: number;
+  readonly clusterVersionMax?: number;
   readonly clusterLevel?: () => number;
   readonly hearsLeader?: () => boolean;
   /** Default: that of the current connection mode. */
@@ -60,7 +60,7 @@ export class TestNode {
         incarnation,
         raftAddr: "",
         voteHoldMs: options.voteHoldMs ?? 0,
-        levelMax: options.levelMax ?? 1,
+        clusterVersionMax: options.clusterVersionMax ?? 1,
       },
       {
         onMessages: ({ nodeId, ...sender }, messages) =>
@@ -69,8 +69,8 @@ export class TestNode {
         onUnreachable: (peer) => record({ kind: "unreachable", peer }),
         onLog: (level, message) => record({ kind: "log", level, message }),
         expectedIncarnation: options.expectedIncarnation ?? (() => undefined),
-        clusterLevel: options.clusterLevel ?? (() => 1),
-        hearsLeader: options.hearsLeader ?? (() => true),
+        clusterVersion: options.clusterLevel ?? (() => 1),
+        hasLeaderContact: options.hearsLeader ?? (() => true),
         onSnapshotChunk: (_from, _message, offset, bytes, last) =>
           options.onSnapshotChunk?.(offset, bytes, last) ?? Promise.reject(new Error("no snapshots here")),
       },

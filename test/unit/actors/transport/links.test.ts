@@ -3,13 +3,13 @@ import type { Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { encodeFrame } from "../../../../src/actors/transport/wire/frame.ts";
-import { encodeHelloAnswer } from "../../../../src/actors/transport/wire/handshake.ts";
+import { encodeHandshakeResponse } from "../../../../src/actors/transport/wire/handshake.ts";
 import { type PeerMessage, peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
 import { StartError } from "../../../../src/base/errors/balsa-error.ts";
 import { closeNodes, heartbeat, startNode, TestNode, type TestNodeOptions } from "./harness.ts";
 import { acceptedPeer, closeRawPeers } from "./raw-peer.ts";
 import { sampleMessages, sampleServices } from "./sample.ts";
-import { serverOf, ways } from "./ways.ts";
+import { connectionModes, serverOf } from "./ways.ts";
 
 const quick: TestNodeOptions = { limits: { backoffMinMs: 1, backoffMaxMs: 5 } };
 
@@ -26,7 +26,7 @@ async function connectedPair(options: TestNodeOptions = quick): Promise<readonly
   return [n1, n2];
 }
 
-for (const way of ways) {
+for (const way of connectionModes) {
   describe(`Links, ${way.words}`, () => {
     way.use();
     const servers: { close(): unknown }[] = [];
@@ -106,7 +106,7 @@ for (const way of ways) {
 
     it("disconnect both ways from a process that does not support the new cluster version, and tell it what to do", async () => {
       let level = 1;
-      const n1 = await startNode("n1", { ...quick, levelMax: 2, clusterLevel: () => level });
+      const n1 = await startNode("n1", { ...quick, clusterVersionMax: 2, clusterLevel: () => level });
       const older = await startNode("n2", quick);
       older.connectTo(n1);
       n1.connectTo(older);
@@ -215,7 +215,9 @@ for (const way of ways) {
         socket.on("error", () => undefined);
         socket.once("data", () => {
           socket.pause();
-          socket.write(encodeHelloAnswer({ accepted: true, nodeId: "n2", incarnation: "", levelMax: 1 }));
+          socket.write(
+            encodeHandshakeResponse({ accepted: true, nodeId: "n2", incarnation: "", clusterVersionMax: 1 }),
+          );
         });
       }).listen(0, "127.0.0.1");
       servers.push(deaf, { close: () => sockets.forEach((socket) => socket.destroy()) });
@@ -248,7 +250,9 @@ for (const way of ways) {
         sockets.push(socket);
         socket.on("error", () => undefined);
         socket.once("data", () =>
-          socket.write(encodeHelloAnswer({ accepted: true, nodeId: "n2", incarnation: "", levelMax: 1 })),
+          socket.write(
+            encodeHandshakeResponse({ accepted: true, nodeId: "n2", incarnation: "", clusterVersionMax: 1 }),
+          ),
         );
       }).listen(0, "127.0.0.1");
       servers.push(mute, { close: () => sockets.forEach((socket) => socket.destroy()) });
@@ -358,9 +362,9 @@ for (const way of ways) {
     it("fail to listen on an address in use, and name it", async () => {
       const n1 = await startNode("n1");
       const other = new TestNode("n2");
-      const refused = await other.listen(n1.port).catch((error: unknown) => error);
-      expect(refused).to.be.instanceOf(StartError);
-      expect(String(refused)).to.include(`127.0.0.1:${n1.port}: the port is in use`);
+      const rejected = await other.listen(n1.port).catch((error: unknown) => error);
+      expect(rejected).to.be.instanceOf(StartError);
+      expect(String(rejected)).to.include(`127.0.0.1:${n1.port}: the port is in use`);
       await other.links.close();
     });
 

@@ -7,10 +7,10 @@ import { once } from "node:events";
 import type { Socket } from "node:net";
 import { FrameReader } from "../../../../src/actors/transport/wire/frame.ts";
 import {
-  encodeHello,
-  type Hello,
-  type HelloAnswer,
-  parseHelloAnswer,
+  encodeHandshake,
+  type Handshake,
+  type HandshakeResponse,
+  parseHandshakeResponse,
 } from "../../../../src/actors/transport/wire/handshake.ts";
 import type { Address } from "../../../../src/base/address/address.ts";
 import { socketOf } from "./ways.ts";
@@ -53,11 +53,11 @@ export class RawPeer {
     }
   }
 
-  async hello(hello: Hello): Promise<HelloAnswer> {
-    this.socket.write(encodeHello(hello));
+  async hello(hello: Handshake): Promise<HandshakeResponse> {
+    this.socket.write(encodeHandshake(hello));
     const frame = await this.frame();
     if (frame === undefined) throw new Error("closed without an answer");
-    return parseHelloAnswer(frame);
+    return parseHandshakeResponse(frame);
   }
 
   /** Resets the connection, like a process that dies with unread data. */
@@ -71,15 +71,15 @@ export class RawPeer {
 }
 
 /** A connection whose handshake was accepted. */
-export async function acceptedPeer(address: Address, hello: Partial<Hello> = {}): Promise<RawPeer> {
+export async function acceptedPeer(address: Address, hello: Partial<Handshake> = {}): Promise<RawPeer> {
   const peer = new RawPeer(address, hello.from);
-  const answer = await peer.hello({ ...goodHello, ...hello });
+  const answer = await peer.hello({ ...validHandshake, ...hello });
   if (!answer.accepted) throw new Error(`refused: ${answer.detail}`);
   return peer;
 }
 
 /** From n2 to n1 of cluster c1; it cannot be dialled back. */
-export const goodHello: Hello = {
+export const validHandshake: Handshake = {
   clusterId: "c1",
   from: "n2",
   to: "n1",
@@ -87,8 +87,8 @@ export const goodHello: Hello = {
   purpose: "messages",
   raftAddr: "",
   voteHoldMs: 0,
-  levelMax: 1,
-  level: 1,
+  clusterVersionMax: 1,
+  clusterVersion: 1,
 };
 
 export function closeRawPeers(): void {

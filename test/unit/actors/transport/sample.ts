@@ -91,48 +91,48 @@ export function sampleMessages(from: string, to: string): readonly Message[] {
       proposalId: 10,
       proposal: { kind: "configuration", change: sampleChange },
     },
-    { kind: "forwardedProposalRefused", ...envelope, proposalId: 11, reason: "configurationPending" },
+    { kind: "forwardedProposalRejected", ...envelope, proposalId: 11, reason: "configurationPending" },
     { kind: "readIndexRequest", ...envelope, readId: -(2 ** 33) },
     { kind: "leaseReadRequest", ...envelope, readId: 2 ** 40 },
     { kind: "readIndexResponse", ...envelope, readId: -1, readIndex: 77 },
     { kind: "removalNotice", ...envelope, appliedIndex: 2 ** 34 },
-    ...witnessMessages(envelope),
+    ...rollbackMessages(envelope),
   ];
 }
 
-function witnessMessages(envelope: Pick<Message, "from" | "to" | "term">): readonly Message[] {
+function rollbackMessages(envelope: Pick<Message, "from" | "to" | "term">): readonly Message[] {
   return [
     {
-      kind: "witnessRequest",
+      kind: "rollbackCheckRequest",
       ...envelope,
       lastIndex: 2 ** 34,
       start: { number: 2, token: 2 ** 46 },
       startsBefore: [{ number: 1, token: 0 }],
-      isSetBack: true,
+      isRolledBack: true,
     },
     {
-      kind: "witnessRequest",
+      kind: "rollbackCheckRequest",
       ...envelope,
       lastIndex: 0,
       start: { number: 1, token: 5 },
       startsBefore: [],
-      isSetBack: false,
+      isRolledBack: false,
     },
     {
-      kind: "witnessResponse",
+      kind: "rollbackCheckResponse",
       ...envelope,
       token: 2 ** 46,
-      holdsLess: true,
-      reach: { term: 3, index: 2 ** 33 },
-      startKnown: { number: 7, token: 5 },
+      hasLostData: true,
+      durablePosition: { term: 3, index: 2 ** 33 },
+      recordedStart: { number: 7, token: 5 },
       last: { term: 4, index: 2 ** 34 },
       committed: { term: 2, index: 9 },
       voters: [{ nodeId: "n1", incarnation: "0123456789abcdef0123456789abcdef" }],
     },
     {
-      kind: "witnessNotice",
+      kind: "peerRecordsNotice",
       ...envelope,
-      reaches: [{ nodeId: "n1", incarnation: "0123456789abcdef0123456789abcdef", index: 2 ** 34 }],
+      durablePositions: [{ nodeId: "n1", incarnation: "0123456789abcdef0123456789abcdef", index: 2 ** 34 }],
     },
   ];
 }

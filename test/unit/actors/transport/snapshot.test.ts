@@ -12,7 +12,7 @@ import type { Message } from "../../../../src/raft/message.ts";
 import { closeNodes, heartbeat, startNode, type TestNode, type TestNodeOptions } from "./harness.ts";
 import { acceptedPeer, closeRawPeers } from "./raw-peer.ts";
 import { sampleConfiguration } from "./sample.ts";
-import { ways } from "./ways.ts";
+import { connectionModes } from "./ways.ts";
 
 const message: Message = {
   kind: "installSnapshotRequest",
@@ -44,7 +44,7 @@ async function pair(receive: Receive, limits: TestNodeOptions["limits"] = {}): P
   return [n1, n2];
 }
 
-for (const way of ways) {
+for (const way of connectionModes) {
   describe(`a snapshot between nodes, ${way.words}`, () => {
     way.use();
     afterEach(async () => {

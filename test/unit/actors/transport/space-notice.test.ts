@@ -6,10 +6,10 @@ import { CodecError } from "../../../../src/base/cbor/codec-error.ts";
 
 const notice: SpaceNotice = {
   kind: "spaceNotice",
-  refusing: true,
+  rejecting: true,
   short: [
-    { id: "n1", room: "scarce" },
-    { id: "n3", room: "none" },
+    { id: "n1", freeSpace: "scarce" },
+    { id: "n3", freeSpace: "none" },
   ],
 };
 
@@ -26,7 +26,7 @@ describe("a notice of disk space", () => {
   });
 
   it("survives encoding and decoding", () => {
-    const end: SpaceNotice = { kind: "spaceNotice", refusing: false, short: [] };
+    const end: SpaceNotice = { kind: "spaceNotice", rejecting: false, short: [] };
     for (const sent of [notice, { ...notice, refusing: false }, end]) {
       expect(serviceFromWire(serviceToWire(sent) as unknown[])).to.deep.equal(sent);
     }

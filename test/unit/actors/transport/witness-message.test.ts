@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import {
-  witnessNoticeFrom,
-  witnessResponseFrom,
-  witnessToWire,
+  peerRecordsNoticeFrom,
+  rollbackCheckResponseFrom,
+  rollbackMessageToWire,
 } from "../../../../src/actors/transport/wire/witness-message.ts";
 import { CodecError } from "../../../../src/base/cbor/codec-error.ts";
 import type { History } from "../../../../src/raft/rollback/record.ts";
@@ -15,20 +15,37 @@ const history: History = { token: 7, committed: { term: 4, index: 2 ** 41 }, ter
 
 describe("a history on the wire", () => {
   it("ends a notice", () => {
-    const notice = { kind: "witnessNotice", reaches: [], history } as const;
-    expect(witnessNoticeFrom([...head, ...witnessToWire({ ...envelope, ...notice })])).to.deep.equal(notice);
+    const notice = { kind: "peerRecordsNotice", durablePositions: [], history } as const;
+    expect(peerRecordsNoticeFrom([...head, ...rollbackMessageToWire({ ...envelope, ...notice })])).to.deep.equal(
+      notice,
+    );
   });
 
   it("ends a response", () => {
     const id = { term: 2, index: 9 };
-    const fields = { token: 1, holdsLess: false, reach: id, startKnown: null, last: id, committed: id, voters: [] };
-    const response = { kind: "witnessResponse", ...fields, history } as const;
-    expect(witnessResponseFrom([...head, ...witnessToWire({ ...envelope, ...response })])).to.deep.equal(response);
+    const fields = {
+      token: 1,
+      hasLostData: false,
+      durablePosition: id,
+      recordedStart: null,
+      last: id,
+      committed: id,
+      voters: [],
+    };
+    const response = { kind: "rollbackCheckResponse", ...fields, history } as const;
+    expect(rollbackCheckResponseFrom([...head, ...rollbackMessageToWire({ ...envelope, ...response })])).to.deep.equal(
+      response,
+    );
   });
 
   it("is rejected with too many terms", () => {
     const terms = Array.from({ length: 257 }, () => term);
-    const wire = witnessToWire({ kind: "witnessNotice", ...envelope, reaches: [], history: { ...history, terms } });
-    expect(() => witnessNoticeFrom([...head, ...wire])).to.throw(CodecError, "more than 256 terms");
+    const wire = rollbackMessageToWire({
+      kind: "peerRecordsNotice",
+      ...envelope,
+      durablePositions: [],
+      history: { ...history, terms },
+    });
+    expect(() => peerRecordsNoticeFrom([...head, ...wire])).to.throw(CodecError, "more than 256 terms");
   });
 });

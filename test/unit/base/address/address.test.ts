@@ -4,9 +4,9 @@ import {
   formatAddress,
   isLoopback,
   isUnspecified,
+  localAddressOf,
   parseAddress,
   parseDialledAddress,
-  reachableHere,
 } from "../../../../src/base/address/address.ts";
 import { isIncarnation, isNodeId } from "../../../../src/base/address/node-id.ts";
 
@@ -33,11 +33,11 @@ describe("addresses", () => {
       ["0:0:0:0:0:0:0:0", "::1"],
     ] as const) {
       expect(isUnspecified(host), host).to.equal(true);
-      expect(reachableHere({ host, port: 7 })).to.deep.equal({ host: here, port: 7 });
+      expect(localAddressOf({ host, port: 7 })).to.deep.equal({ host: here, port: 7 });
     }
     for (const host of ["127.0.0.1", "::1", "10.0.0.0", "n1", "localhost"]) {
       expect(isUnspecified(host), host).to.equal(false);
-      expect(reachableHere({ host, port: 7 })).to.deep.equal({ host, port: 7 });
+      expect(localAddressOf({ host, port: 7 })).to.deep.equal({ host, port: 7 });
     }
   });
 

@@ -10,14 +10,14 @@ import type { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 
 const bounds: CacheBounds = { bytesMax: 100, ttlMs: 1_000, staleMs: 0, missingMs: 50 };
 
-class Scene {
+class Fixture {
   nowMs = 0;
   loads = 0;
   readonly tally = { evictions: 0, deduplicatedLoads: 0 };
   readonly cache: ReadThrough<string>;
 
   constructor(changes: Partial<CacheBounds> = {}) {
-    this.cache = new ReadThrough<string>({ ...bounds, ...changes }, { tally: this.tally, nowMs: () => this.nowMs });
+    this.cache = new ReadThrough<string>({ ...bounds, ...changes }, { counters: this.tally, nowMs: () => this.nowMs });
   }
 
   source(value: string | null, keepMs?: number): Load<string> {
@@ -35,7 +35,7 @@ class Scene {
 
   async get(key: string, load: Load<string>): Promise<string | null> {
     const kept = this.cache.peek(key);
-    if (kept !== undefined && this.cache.isDue(key, kept)) this.cache.renew(key, load);
+    if (kept !== undefined && this.cache.needsRefresh(key, kept)) this.cache.refresh(key, load);
     return (kept ?? (await this.cache.load(key, load))).value;
   }
 }
@@ -64,7 +64,7 @@ async function rejection(promise: Promise<unknown>): Promise<Error> {
 
 describe("a read-through cache", () => {
   it("loads a key once while it is fresh", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     expect(await scene.get("a", scene.source("1"))).to.equal("1");
     scene.nowMs = 999;
     expect(await scene.get("a", scene.source("2"))).to.equal("1");
@@ -74,7 +74,7 @@ describe("a read-through cache", () => {
   });
 
   it("counts the bytes of keys and values, and evicts the least recently used first", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     for (const key of ["a", "b"]) await scene.get(key, scene.source("x".repeat(49)));
     expect(scene.cache.bytes).to.equal(100);
     await scene.get("a", scene.source("never"));
@@ -84,20 +84,20 @@ describe("a read-through cache", () => {
   });
 
   it("returns a value above its size limit without caching it or evicting others", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     await scene.get("a", scene.source("1"));
     expect(await scene.get("b", scene.source("x".repeat(100)))).to.have.length(100);
     expect(scene.counts).to.include({ bytes: 2, entries: 1, evictions: 0 });
   });
 
   it("bounds the number of entries too, since each costs more than its bytes", async () => {
-    const scene = new Scene({ bytesMax: 10_000 });
+    const scene = new Fixture({ bytesMax: 10_000 });
     for (let at = 0; at < 1_500; at++) await scene.get(String(at), scene.source(""));
     expect(scene.counts).to.include({ entries: 1_024, evictions: 476 });
   });
 
   it("briefly caches that a key does not exist", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     expect(await scene.get("a", scene.source(null))).to.equal(null);
     scene.nowMs = 49;
     expect(await scene.get("a", scene.source("1"))).to.equal(null);
@@ -106,7 +106,7 @@ describe("a read-through cache", () => {
   });
 
   it("caches another node's value no longer than that node allows", async () => {
-    const scene = new Scene({ staleMs: 1_000 });
+    const scene = new Fixture({ staleMs: 1_000 });
     await scene.get("a", scene.source("1", 10));
     scene.nowMs = 10;
     expect(await scene.get("a", scene.source("2", 0))).to.equal("2");
@@ -114,7 +114,7 @@ describe("a read-through cache", () => {
   });
 
   it("serves an expired value while it reloads, if allowed", async () => {
-    const scene = new Scene({ staleMs: 500 });
+    const scene = new Fixture({ staleMs: 500 });
     await scene.get("a", scene.source("1"));
     scene.nowMs = 1_100;
     const anew = new HeldLoad();
@@ -128,7 +128,7 @@ describe("a read-through cache", () => {
   });
 
   it("reloads and waits when the value may no longer be served", async () => {
-    const scene = new Scene({ staleMs: 500 });
+    const scene = new Fixture({ staleMs: 500 });
     await scene.get("a", scene.source("1"));
     scene.nowMs = 1_500;
     expect(await scene.get("a", scene.source("2"))).to.equal("2");
@@ -137,7 +137,7 @@ describe("a read-through cache", () => {
 
 describe("a load with many waiting callers", () => {
   it("runs once, and counts the callers that share it", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     const source = new HeldLoad();
     const waiting = Array.from({ length: 1_000 }, () => scene.get("a", source.load));
     source.end("1");
@@ -146,7 +146,7 @@ describe("a load with many waiting callers", () => {
   });
 
   it("fails for all of them, and the next caller loads again", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     const source = new HeldLoad();
     const waiting = [scene.get("a", source.load), scene.get("a", source.load)].map(rejection);
     source.fail(new Error("no source"));
@@ -155,7 +155,7 @@ describe("a load with many waiting callers", () => {
   });
 
   it("continues for the others when one caller times out", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     const source = new HeldLoad();
     const patient = scene.cache.load("a", source.load);
     const hurried = (await rejection(scene.cache.load("a", source.load, 1))) as BalsaError;
@@ -165,10 +165,10 @@ describe("a load with many waiting callers", () => {
   });
 
   it("is not cached if the key was invalidated meanwhile, and later callers do not join it", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     const [before, after] = [new HeldLoad(), new HeldLoad()];
     const early = scene.get("a", before.load);
-    scene.cache.forget("a");
+    scene.cache.invalidate("a");
     const late = scene.get("a", after.load);
     after.end("new");
     expect(await late).to.equal("new");
@@ -178,10 +178,10 @@ describe("a load with many waiting callers", () => {
   });
 
   it("is not cached if all keys were invalidated meanwhile", async () => {
-    const scene = new Scene();
+    const scene = new Fixture();
     const source = new HeldLoad();
     const early = scene.get("a", source.load);
-    scene.cache.forgetAll();
+    scene.cache.invalidateAll();
     source.end("old");
     expect(await early).to.equal("old");
     expect(scene.cache.peek("a")).to.equal(undefined);

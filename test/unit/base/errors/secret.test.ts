@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { quoted, shownPath, withoutSecrets } from "../../../../src/base/errors/secret.ts";
+import { pathForMessage, quoted, withoutSecrets } from "../../../../src/base/errors/secret.ts";
 import { leakIn, secrets, seededBytes } from "../../../support/secrets.ts";
 
 describe("secrets in messages", () => {
@@ -52,8 +52,8 @@ describe("secrets in messages", () => {
 
   it("include any value for a file of credentials that does not have the form of a path", () => {
     const paths = ["node.key", "./Key1", "/run/secrets/Key1", "certs/key", "token", "C:\\keys\\n1"];
-    expect(paths.map(shownPath)).to.deep.equal(paths);
+    expect(paths.map(pathForMessage)).to.deep.equal(paths);
     for (const value of ["hunter2", "k3J/9aB+xQ==", seededBytes(5).toString("hex"), `/${secrets.body.given}`])
-      expect(shownPath(value)).to.equal("[hidden: may be a secret]");
+      expect(pathForMessage(value)).to.equal("[hidden: may be a secret]");
   });
 });

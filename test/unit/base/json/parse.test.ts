@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { findFault, parseJsonText } from "../../../../src/base/json/parse.ts";
+import { findSyntaxError, parseJsonText } from "../../../../src/base/json/parse.ts";
 
 const faults: readonly (readonly [what: string, text: string, why: RegExp])[] = [
   ["a trailing comma in an object", '{\n  "a": 1,\n}', /^line 2, column 9: a comma stands before the closing }/],
@@ -58,7 +58,7 @@ describe("JSON", () => {
     });
     fc.assert(
       fc.property(fc.oneof(noise, fc.json(), damaged), (text) => {
-        expect(findFault(text) === undefined).to.equal(isJson(text));
+        expect(findSyntaxError(text) === undefined).to.equal(isJson(text));
       }),
       { numRuns: 5_000 },
     );
@@ -66,8 +66,8 @@ describe("JSON", () => {
 
   it("is read in one pass, however deep or long it is", () => {
     const deep = "[".repeat(1_000_000);
-    expect(findFault(deep)?.why).to.match(/still open/);
-    expect(findFault(`"${"\\\\".repeat(500_000)}`)?.why).to.match(/no closing quote/);
+    expect(findSyntaxError(deep)?.why).to.match(/still open/);
+    expect(findSyntaxError(`"${"\\\\".repeat(500_000)}`)?.why).to.match(/no closing quote/);
   });
 });
 

@@ -4,14 +4,14 @@ import type { AddressInfo } from "node:net";
 import { connect, createServer, type PeerCertificate, type TLSSocket } from "node:tls";
 import { expect } from "chai";
 import { before, describe, it } from "mocha";
-import { createAuthority, issueClient, issueNode, type KeyPair } from "../../../../src/base/tls/authority.ts";
+import { createCa, issueClient, issueNode, type KeyPair } from "../../../../src/base/tls/authority.ts";
 
 const dayMs = 86_400_000;
 
 describe("certificates", () => {
   let authority: KeyPair;
   before(async () => {
-    authority = await createAuthority({});
+    authority = await createCa({});
   });
 
   it("of a node and a client are accepted in a mutual TLS handshake, for each of the node's hosts", async () => {
@@ -37,13 +37,13 @@ describe("certificates", () => {
   });
 
   it("of another CA are rejected, also under the same name", async () => {
-    const [first, second] = [await createAuthority({ name: "ours" }), await createAuthority({ name: "ours" })];
+    const [first, second] = [await createCa({ name: "ours" }), await createCa({ name: "ours" })];
     const node = await issueNode(second, { id: "n1", hosts: ["localhost"] });
     expect(await failure(shake(node, node, first))).to.match(/unable to verify the first certificate/);
   });
 
   it("can be concatenated, and each one counts", async () => {
-    const second = await createAuthority({});
+    const second = await createCa({});
     const both = { ...authority, certificate: authority.certificate + second.certificate };
     for (const signer of [authority, second]) {
       const node = await issueNode(signer, { id: "n1", hosts: ["localhost"] });
@@ -52,7 +52,7 @@ describe("certificates", () => {
   });
 
   it("last as long as requested, and never longer than their CA", async () => {
-    const short = await createAuthority({ days: 30 });
+    const short = await createCa({ days: 30 });
     const lifetimes = [
       [authority, 3650],
       [await issueNode(authority, { id: "n1", hosts: [] }), 365],
@@ -68,10 +68,10 @@ describe("certificates", () => {
 
   it("are not issued for invalid options or a non-CA issuer, with a clear error", async () => {
     const node = await issueNode(authority, { id: "n1", hosts: [] });
-    const other = await createAuthority({});
-    const refused: readonly (readonly [Promise<KeyPair>, RegExp])[] = [
-      [createAuthority({ days: 0 }), /1 to 36500 days, not 0/],
-      [createAuthority({ name: "" }), /1 to 64 printable/],
+    const other = await createCa({});
+    const rejected: readonly (readonly [Promise<KeyPair>, RegExp])[] = [
+      [createCa({ days: 0 }), /1 to 36500 days, not 0/],
+      [createCa({ name: "" }), /1 to 64 printable/],
       [issueClient(authority, { name: "a\nb" }), /1 to 64 printable/],
       [issueNode(authority, { id: "a b", hosts: [] }), /not a node's id/],
       [issueNode(authority, { id: "n1", hosts: ["0.0.0.0"] }), /every address/],
@@ -79,7 +79,7 @@ describe("certificates", () => {
       [issueNode({ ...authority, key: other.key }, { id: "n2", hosts: [] }), /another certificate/],
       [issueNode({ certificate: "", key: "" }, { id: "n2", hosts: [] }), /cannot be read/],
     ];
-    for (const [made, why] of refused) expect(await failure(made)).to.match(why);
+    for (const [made, why] of rejected) expect(await failure(made)).to.match(why);
   });
 });
 

@@ -22,7 +22,7 @@ describe("the hosts of a certificate", () => {
   });
 
   it("are rejected with a clear error when no client could use them", () => {
-    const refused: readonly (readonly [string, RegExp])[] = [
+    const rejected: readonly (readonly [string, RegExp])[] = [
       ["", /empty/],
       ["0.0.0.0", /every address/],
       ["[::]:8091", /every address/],
@@ -40,6 +40,6 @@ describe("the hosts of a certificate", () => {
       ["-n1", /not a name/],
       [`${"a".repeat(64)}.example`, /not a name/],
     ];
-    for (const [text, why] of refused) expect(() => parseCertificateHost(text), text).to.throw(RangeError, why);
+    for (const [text, why] of rejected) expect(() => parseCertificateHost(text), text).to.throw(RangeError, why);
   });
 });

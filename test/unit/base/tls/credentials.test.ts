@@ -12,13 +12,13 @@ import {
   isForHost,
   readCredentials,
 } from "../../../../src/base/tls/credentials.ts";
-import { makeAuthority, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
+import { makeCa, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
 
 /** The usual form of credentials: one file each. */
 type Paths = Readonly<Record<"cert" | "key", string>> & { readonly ca?: string };
 
 describe("credentials in files", () => {
-  const authority = makeAuthority();
+  const authority = makeCa();
   const node = makeNodeCertificate(authority, "n1");
   let directory = "";
 
@@ -42,13 +42,13 @@ describe("credentials in files", () => {
   }
 
   /** Returns the error message. */
-  async function refusalOf(files: CredentialFiles): Promise<string> {
-    const refused = await readCredentials(files).then(
+  async function errorOf(files: CredentialFiles): Promise<string> {
+    const rejected = await readCredentials(files).then(
       () => expect.fail("the files were taken"),
       (cause: unknown) => cause,
     );
-    expect(refused).instanceOf(StartError);
-    return (refused as StartError).message;
+    expect(rejected).instanceOf(StartError);
+    return (rejected as StartError).message;
   }
 
   it("are loaded in the form that TLS accepts", async () => {
@@ -92,7 +92,7 @@ describe("credentials in files", () => {
     const { key } = makeNodeCertificate(authority, "n2");
     const refusal =
       "the key given as text: this key does not belong to the certificate in the certificate given as text";
-    expect(await refusalOf({ cert: node.cert, key })).equal(refusal);
+    expect(await errorOf({ cert: node.cert, key })).equal(refusal);
   });
 
   it("puts a chain in order", async () => {
@@ -171,27 +171,27 @@ describe("credentials in files", () => {
     for (const [what, cert, key, which, cause] of cases) {
       it(what, async () => {
         const files = await filesOf(cert, key);
-        expect(await refusalOf(files)).match(new RegExp(`^${files[which]}: .*${cause}`));
+        expect(await errorOf(files)).match(new RegExp(`^${files[which]}: .*${cause}`));
       });
     }
 
     it("a file is missing, or a directory", async () => {
       const files = await filesOf(node.cert, node.key);
       const missing = join(directory, "missing.pem");
-      expect(await refusalOf({ ...files, key: missing })).equal(`${missing}: there is no such file`);
-      expect(await refusalOf({ ...files, ca: directory })).equal(`${directory}: it is a directory`);
+      expect(await errorOf({ ...files, key: missing })).equal(`${missing}: there is no such file`);
+      expect(await errorOf({ ...files, ca: directory })).equal(`${directory}: it is a directory`);
     });
 
     it("the key is too weak for TLS", async () => {
       const { privateKey } = generateKeyPairSync("rsa", { modulusLength: 512 });
       const weak = makeCertificate({ name: "n1", issuer: authority, privateKey });
       const files = await filesOf(weak.cert, weak.key);
-      expect(await refusalOf(files)).equal(`${files.cert}: TLS cannot use it (ee key too small)`);
+      expect(await errorOf(files)).equal(`${files.cert}: TLS cannot use it (ee key too small)`);
     });
 
     it("the CA's file holds no certificate", async () => {
       const files = await filesOf(node.cert, node.key, node.key);
-      expect(await refusalOf(files)).equal(`${files.ca}: it holds no CA certificate`);
+      expect(await errorOf(files)).equal(`${files.ca}: it holds no CA certificate`);
     });
   });
 });

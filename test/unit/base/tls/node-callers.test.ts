@@ -4,15 +4,10 @@ import { connect, createServer, type TLSSocket } from "node:tls";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { NodeCallers } from "../../../../src/base/tls/node-callers.ts";
-import {
-  type MadeCertificate,
-  makeAuthority,
-  makeCertificate,
-  makeNodeCertificate,
-} from "../../../support/certificates.ts";
+import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../../support/certificates.ts";
 
-const nodes = makeAuthority("nodes");
-const clients = makeAuthority("clients");
+const nodes = makeCa("nodes");
+const clients = makeCa("clients");
 const n1 = makeNodeCertificate(nodes, "n1");
 
 describe("the identity of a caller", () => {
@@ -25,7 +20,7 @@ describe("the identity of a caller", () => {
   });
 
   /** The server end of a connection whose client presents this certificate chain. */
-  async function connectionOf(shown: readonly MadeCertificate[]): Promise<Socket> {
+  async function connectionOf(shown: readonly TestCertificate[]): Promise<Socket> {
     const { cert, key } = n1;
     const ca = [nodes.cert, clients.cert];
     const server = createServer({ cert, key, ca, requestCert: true, rejectUnauthorized: false }).listen(0, "127.0.0.1");
@@ -55,7 +50,7 @@ describe("the identity of a caller", () => {
     expect(callers.idOf(await connectionOf([]))).to.equal(undefined);
     expect(callers.idOf(await connectionOf([makeCertificate({ name: "n1", issuer: nodes })]))).to.equal(undefined);
     expect(callers.idOf(await connectionOf([makeNodeCertificate(clients, "n1")]))).to.equal(undefined);
-    const namesake = makeAuthority("nodes");
+    const namesake = makeCa("nodes");
     expect(callers.idOf(await connectionOf([makeNodeCertificate(namesake, "n1")]))).to.equal(undefined);
   });
 
@@ -93,7 +88,7 @@ describe("the identity of a caller", () => {
     const callers = new NodeCallers(nodes.cert);
     const socket = await connectionOf([n1]);
     expect(callers.idOf(socket)).to.equal("n1");
-    callers.setAuthorities(clients.cert);
+    callers.setCas(clients.cert);
     expect(callers.idOf(socket)).to.equal(undefined);
     expect(new NodeCallers("").idOf(socket)).to.equal(undefined);
   });

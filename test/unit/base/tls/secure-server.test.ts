@@ -4,9 +4,9 @@ import { connect as connectTls } from "node:tls";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { onFirstByte, SecureServer } from "../../../../src/base/tls/secure-server.ts";
-import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
 
-const authority = makeAuthority();
+const authority = makeCa();
 const { cert, key } = makeNodeCertificate(authority, "n1");
 
 describe("TLS on connections that another server has accepted", () => {

@@ -4,14 +4,9 @@ import { connect, type Server, type TLSSocket } from "node:tls";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { createTrustingServer, setTrustingContext } from "../../../../src/base/tls/trust.ts";
-import {
-  type MadeCertificate,
-  makeAuthority,
-  makeCertificate,
-  makeNodeCertificate,
-} from "../../../support/certificates.ts";
+import { makeCa, makeCertificate, makeNodeCertificate, type TestCertificate } from "../../../support/certificates.ts";
 
-const root = makeAuthority("root");
+const root = makeCa("root");
 const issuing = makeCertificate({ name: "issuing", issuer: root, isAuthority: true });
 const sibling = makeCertificate({ name: "sibling", issuer: root, isAuthority: true });
 const expired = makeCertificate({ name: "expired", issuer: root, isAuthority: true, fromDays: -9, toDays: -2 });
@@ -27,7 +22,7 @@ describe("a server whose CA is an intermediate", () => {
   });
   afterEach(() => void server.close());
 
-  async function acceptsClientOf(issuer: MadeCertificate, chain = issuer.cert + root.cert): Promise<boolean> {
+  async function acceptsClientOf(issuer: TestCertificate, chain = issuer.cert + root.cert): Promise<boolean> {
     const own = makeNodeCertificate(issuer, "n2");
     const { port } = server.address() as AddressInfo;
     const client = connect({ port, host: "127.0.0.1", cert: own.cert + chain, key: own.key, ...anyServer });

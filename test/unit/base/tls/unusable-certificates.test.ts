@@ -5,23 +5,18 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { inspectCredentials } from "../../../../src/base/tls/credentials.ts";
-import { KeptCredentials } from "../../../../src/base/tls/kept-credentials.ts";
+import { ReloadingCredentials } from "../../../../src/base/tls/kept-credentials.ts";
 import type { TlsRole } from "../../../../src/base/tls/trial-handshake.ts";
-import {
-  type CertificateWish,
-  type MadeCertificate,
-  makeAuthority,
-  makeCertificate,
-} from "../../../support/certificates.ts";
+import { type CertificateSpec, makeCa, makeCertificate, type TestCertificate } from "../../../support/certificates.ts";
 
-const issuer = makeAuthority();
+const issuer = makeCa();
 const both: readonly TlsRole[] = ["server", "client"];
 const serverOnly = { usages: ["1.3.6.1.5.5.7.3.1"] };
-const make = (wish: Partial<CertificateWish>): MadeCertificate => makeCertificate({ name: "n1", issuer, ...wish });
-const onCurve = (namedCurve: string): MadeCertificate =>
+const make = (wish: Partial<CertificateSpec>): TestCertificate => makeCertificate({ name: "n1", issuer, ...wish });
+const onCurve = (namedCurve: string): TestCertificate =>
   make({ privateKey: generateKeyPairSync("ec", { namedCurve }).privateKey });
 
-async function faultOf({ cert, key }: MadeCertificate, roles = both, chain = ""): Promise<string | undefined> {
+async function faultOf({ cert, key }: TestCertificate, roles = both, chain = ""): Promise<string | undefined> {
   return (await inspectCredentials({ cert: cert + chain, key }, roles)).fault;
 }
 
@@ -57,19 +52,19 @@ describe("a certificate that cannot work", () => {
   it("is loaded with a warning at the start, and never replaces one that works", async () => {
     const directory = await mkdtemp(join(tmpdir(), "balsa-unusable-"));
     const path = join(directory, "node.pem");
-    const save = ({ cert, key }: MadeCertificate): Promise<void> => writeFile(path, cert + key, { mode: 0o600 });
+    const save = ({ cert, key }: TestCertificate): Promise<void> => writeFile(path, cert + key, { mode: 0o600 });
     const lines: string[] = [];
     try {
       await save(make(serverOnly));
       const log = (level: string, message: string): void => void lines.push(`${level} ${message}`);
-      const kept = await KeptCredentials.read({ cert: path, key: path }, log, undefined, both);
+      const kept = await ReloadingCredentials.read({ cert: path, key: path }, log, undefined, both);
       expect(lines.splice(0).join()).to.match(/^warn .*node\.pem: .*clientAuth/);
       const working = make({});
       await save(working);
-      expect(await kept.look(Date.now())).to.equal(true);
+      expect(await kept.poll(Date.now())).to.equal(true);
       await save(onCurve("secp256k1"));
-      await kept.look(Date.now());
-      await kept.look(Date.now() + 20_000);
+      await kept.poll(Date.now());
+      await kept.poll(Date.now() + 20_000);
       expect(kept.newest.cert).to.equal(working.cert);
       expect(lines.at(-1)).to.match(/^error replaced files cannot be used.*no TLS handshake succeeds/);
     } finally {

@@ -36,13 +36,15 @@ describe("the transport over fetch", () => {
   it("requests every key that a URL can name, and no other", async () => {
     const { node, client } = await start(acceptPut);
     for (const key of ["a/b", "a/../b", "../", "x/.", "a?b=c#d", "%2e"]) await client.put(key, "", { ttl: "2s" });
-    const keys = node.asked.map(({ path }) => decodeURIComponent(path.replace("/key/", "").replace("?ttl=2000ms", "")));
+    const keys = node.requests.map(({ path }) =>
+      decodeURIComponent(path.replace("/key/", "").replace("?ttl=2000ms", "")),
+    );
     expect(keys).to.deep.equal(["a/b", "a/../b", "../", "x/.", "a?b=c#d", "%2e"]);
     for (const key of [".", ".."]) {
-      const refused = await client.put(key, "1").catch((cause: unknown) => cause);
-      expect(refused).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
+      const rejected = await client.put(key, "1").catch((cause: unknown) => cause);
+      expect(rejected).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
     }
-    expect(node.asked).to.have.length(6);
+    expect(node.requests).to.have.length(6);
   });
 
   it("says that nothing was applied only when there was no connection", async () => {
@@ -62,7 +64,7 @@ describe("the transport over fetch", () => {
     expect(await client.put("a", "1").catch((cause: unknown) => cause)).to.include({ code: "STORAGE_FULL" });
     const silent = await start(() => undefined);
     const pending = silent.client.get("a").catch((cause: unknown) => cause);
-    await untilTrue("a request", () => silent.node.asked.length > 0);
+    await untilTrue("a request", () => silent.node.requests.length > 0);
     silent.client.close();
     expect(await pending).to.include({ code: "CONNECTION_LOST" });
   });
@@ -71,7 +73,7 @@ describe("the transport over fetch", () => {
     const { node } = await start(acceptPut);
     const client = new BalsaClient({ endpoints: [node.endpoint], token: "secret" });
     await client.put("a", "1");
-    expect(node.asked[0]?.headers.authorization).to.equal("Bearer secret");
+    expect(node.requests[0]?.headers.authorization).to.equal("Bearer secret");
     const tls = { ca: "-----BEGIN CERTIFICATE-----" };
     expect(() => new BalsaClient({ endpoints: [node.endpoint], tls })).to.throw(
       RangeError,

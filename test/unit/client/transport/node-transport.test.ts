@@ -9,7 +9,7 @@ import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { StoreClient } from "../../../../src/client/store-client.ts";
 import { NodeTransport } from "../../../../src/client/transport/node-transport.ts";
-import { Ending, TransportError, type TransportRequest } from "../../../../src/client/transport/transport.ts";
+import { Cancellation, TransportError, type TransportRequest } from "../../../../src/client/transport/transport.ts";
 import { type FakeNode, startFakeNode } from "../../../support/client/fake-node.ts";
 import { startProgram } from "../../../support/client/program.ts";
 import { untilTrue } from "../../../support/until.ts";
@@ -25,7 +25,7 @@ describe("the transport over node:http", () => {
 
   function requestTo(node: FakeNode, more: Partial<TransportRequest> = {}): TransportRequest {
     const endpoint = new URL(node.endpoint);
-    const ending = new Ending();
+    const ending = new Cancellation();
     return { method: "PUT", endpoint, path: "/key/a", headers: {}, background: false, ending, ...more };
   }
 
@@ -49,7 +49,7 @@ describe("the transport over node:http", () => {
       const refused = await client.put("a", "1").catch((cause: unknown) => cause);
       expect(refused).to.include({ code: "UNREACHABLE", outcome: "not-applied" });
     }
-    expect(node.asked).to.have.length(0);
+    expect(node.requests).to.have.length(0);
   });
 
   it("rejects a body that cannot be sent, and leaves no request with an unhandled error", async () => {
@@ -85,7 +85,7 @@ describe("a program that ignores a call's rejection", () => {
       client.close();`;
     const program = startProgram(node.endpoint, body);
     try {
-      await untilTrue("two requests under way", () => node.asked.length === 2);
+      await untilTrue("two requests under way", () => node.requests.length === 2);
       program.child.stdin.end();
       expect(await program.end).to.deep.equal({ code: 0, stdout: "", stderr: "" });
     } finally {

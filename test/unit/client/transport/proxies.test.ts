@@ -9,10 +9,10 @@ import { BalsaClient } from "../../../../src/client/balsa-client.ts";
 import type { ClientOptions } from "../../../../src/client/check/client-options.ts";
 import { BalsaClient as FetchClient } from "../../../../src/client/fetch-client.ts";
 import type { StoreClient } from "../../../../src/client/store-client.ts";
-import { answerJson, type FakeNode, problem, type Respond, startFakeNode } from "../../../support/client/fake-node.ts";
+import { type FakeNode, problem, type Respond, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
 
 const accept: Respond = ({ method, path }, response) => {
-  if (path.endsWith("/status")) return answerJson(response, 200, {});
+  if (path.endsWith("/status")) return respondJson(response, 200, {});
   response.writeHead(method === "GET" ? 200 : 204, { etag: '"7"', "balsa-revision": "9" }).end();
 };
 
@@ -21,7 +21,7 @@ function page(status: number): Respond {
 }
 
 const failureOf = (call: Promise<unknown>): Promise<unknown> => call.catch((cause: unknown) => cause);
-const pathsAt = ({ asked }: FakeNode): string[] => asked.map(({ path }) => path);
+const pathsAt = ({ requests }: FakeNode): string[] => requests.map(({ path }) => path);
 
 for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch", FetchClient] as const]) {
   describe(`a client behind a proxy, over ${transport}`, () => {
@@ -54,7 +54,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       }
       const paths = ["/eu/staging/key/a", "/eu/staging/status", "/eu/staging/watch?key=a"];
       expect([...new Set(pathsAt(proxy))]).to.deep.equal(paths);
-      for (const { headers } of proxy.asked) expect(headers.authorization).to.equal("Bearer secret");
+      for (const { headers } of proxy.requests) expect(headers.authorization).to.equal("Bearer secret");
     });
 
     it("keeps the prefix before a key with dot segments", async () => {
@@ -68,7 +68,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       const client = clientOf([`${proxy.endpoint}/staging`]);
       for (const key of ["../../prod/key/a", "a//./../../../prod/key/a"])
         expect(await failureOf(client.put(key, "1"))).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
-      expect(proxy.asked).to.have.length(0);
+      expect(proxy.requests).to.have.length(0);
       await clientOf([proxy.endpoint]).put("../../a", "1");
       expect(pathsAt(proxy).map(decodeURIComponent)).to.deep.equal(["/key/../../a"]);
     });
@@ -84,7 +84,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
     it("sends its token to no other path of the proxy", async () => {
       const proxy = await start(accept);
       await clientOf([`${proxy.endpoint}/staging`], { token: "secret" }).status(new URL(proxy.endpoint));
-      expect(proxy.asked[0]?.headers).not.to.have.property("authorization");
+      expect(proxy.requests[0]?.headers).not.to.have.property("authorization");
     });
 
     it("follows a redirect to another endpoint, with that endpoint's credentials", async () => {
@@ -93,7 +93,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
         response.writeHead(307, { location: "/n2/key/a" }).end();
       });
       await clientOf([`${proxy.endpoint}/n1`, `${proxy.endpoint.replace("//", "//u:p@")}/n2`]).put("a", "1");
-      expect(proxy.asked.map(({ path, headers }) => [path, headers.authorization])).to.deep.equal([
+      expect(proxy.requests.map(({ path, headers }) => [path, headers.authorization])).to.deep.equal([
         ["/n1/key/a", undefined],
         ["/n2/key/a", `Basic ${btoa("u:p")}`],
       ]);
@@ -111,7 +111,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
     it("sends user:password@ as Basic authentication, and shows it in no error", async () => {
       const proxy = await start(page(502));
       const failure = await failureOf(clientOf([`${proxy.endpoint.replace("//", "//ops:p%40ß%@")}/x`]).get("a"));
-      expect(proxy.asked[0]?.headers.authorization).to.equal(`Basic ${Buffer.from("ops:p@ß%").toString("base64")}`);
+      expect(proxy.requests[0]?.headers.authorization).to.equal(`Basic ${Buffer.from("ops:p@ß%").toString("base64")}`);
       expect(failure).to.include({
         message: `get("a"): ${proxy.endpoint}/x: a proxy responded 502 in place of the node`,
       });
@@ -137,7 +137,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
         const endpoints = [proxy.endpoint, node.endpoint];
         expect(await clientOf(endpoints).get("a")).to.include({ modRevision: 7 });
         await clientOf(endpoints).put("a", "1", { idempotencyKey: "one" });
-        for (const { asked } of [proxy, node]) expect(asked[1]?.headers["idempotency-key"]).to.equal("one");
+        for (const { requests } of [proxy, node]) expect(requests[1]?.headers["idempotency-key"]).to.equal("one");
       });
 
       it(`leaves the outcome of another write unknown after a ${status}, and moves on`, async () => {
@@ -155,7 +155,7 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       const node = await start((_, response) => problem(response, 503, "NO_LEADER", "not-applied"));
       const put = clientOf([proxy.endpoint, node.endpoint]).put("a", "1", { idempotencyKey: "one" });
       expect(await failureOf(put)).to.include({ outcome: "unknown" });
-      expect(node.asked).to.have.length(1);
+      expect(node.requests).to.have.length(1);
     });
 
     it("does not mistake a node's own 502 for a proxy's", async () => {

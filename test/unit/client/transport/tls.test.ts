@@ -11,13 +11,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, before, describe, it } from "mocha";
-import { createAuthority, issueClient, issueNode, type KeyPair } from "../../../../src/base/tls/authority.ts";
+import { createCa, issueClient, issueNode, type KeyPair } from "../../../../src/base/tls/authority.ts";
 import { BalsaClient, type BalsaError, type ClientOptions } from "../../../../src/client/index.ts";
 import { expiredPair } from "../../../support/client/expired-pair.ts";
-import { answerJson, type FakeNode, type Respond, startFakeNode } from "../../../support/client/fake-node.ts";
+import { type FakeNode, type Respond, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
-const answerValue: Respond = (_, response) => {
+const respondWithValue: Respond = (_, response) => {
   response.writeHead(200, { etag: '"3"', "balsa-revision": "3" });
   response.end("value");
 };
@@ -29,8 +29,8 @@ describe("a client of nodes with TLS", () => {
   const open: { close(): unknown }[] = [];
 
   before(async () => {
-    authority = await createAuthority({});
-    other = await createAuthority({});
+    authority = await createCa({});
+    other = await createCa({});
     node = await issueNode(authority, { id: "n1", hosts: ["127.0.0.1"] });
   });
   afterEach(async () => {
@@ -52,13 +52,13 @@ describe("a client of nodes with TLS", () => {
   }
 
   it("reads, writes, watches and streams there, also at an endpoint without a scheme", async () => {
-    const { endpoint, asked } = await start(({ path }, response) => {
+    const { endpoint, requests } = await start(({ path }, response) => {
       if (path.startsWith("/watch")) {
         response.writeHead(200, { "content-type": "text/event-stream", "balsa-revision": "3" });
         const data = { key: "a", value: "1", createRevision: 4, modRevision: 4, version: 1, lease: null };
         response.write(`id: 4\nevent: put\ndata: ${JSON.stringify(data)}\n\n`);
       } else if (path.startsWith("/snapshot")) response.writeHead(200, { "balsa-revision": "3" }).end("backup");
-      else answerValue({} as never, response);
+      else respondWithValue({} as never, response);
     }, node);
     const client = clientOf(endpoint.replace("https://", ""));
     expect(client.endpoints[0]?.protocol).to.equal("https:");
@@ -70,17 +70,17 @@ describe("a client of nodes with TLS", () => {
     const chunks: Uint8Array[] = [];
     for await (const chunk of await client.snapshot()) chunks.push(chunk);
     expect(Buffer.concat(chunks).toString()).to.equal("backup");
-    for (const { headers } of asked) expect(headers.authorization).to.equal("Bearer secret");
+    for (const { headers } of requests) expect(headers.authorization).to.equal("Bearer secret");
   });
 
   it("identifies itself by its certificate, given as text or as the bytes of a file", async () => {
-    const { endpoint, asked } = await start(answerValue, node);
+    const { endpoint, requests } = await start(respondWithValue, node);
     const ci = await issueClient(authority, { name: "ci" });
     const tls = { ca: authority.certificate, cert: Buffer.from(ci.certificate), key: ci.key };
     await clientOf(endpoint, { tls }).get("a");
-    expect(asked.map(({ client }) => client)).to.deep.equal(["ci"]);
+    expect(requests.map(({ client }) => client)).to.deep.equal(["ci"]);
     await clientOf(endpoint).get("a");
-    expect(asked[1]?.client, "none is needed").to.equal(undefined);
+    expect(requests[1]?.client, "none is needed").to.equal(undefined);
   });
 
   it("says what is wrong with a certificate or a scheme, and has sent nothing there", async () => {
@@ -96,36 +96,36 @@ describe("a client of nodes with TLS", () => {
       [undefined, {}, /speaks plain HTTP and no TLS: its endpoint begins with http:/],
     ];
     for (const [pair, options, why] of cases) {
-      const { endpoint, asked } = await start(answerValue, pair);
+      const { endpoint, requests } = await start(respondWithValue, pair);
       const client = clientOf(endpoint.replace("http://", "https://"), options);
       const failure = await failureOf(client.put("a", "1"));
       expect(failure.message).to.match(why);
       expect(failure, failure.message).to.include({ code: "UNREACHABLE", outcome: "not-applied" });
       expect(failure.message).not.to.include("secret");
-      expect(asked).to.have.length(0);
+      expect(requests).to.have.length(0);
     }
   });
 
   it("follows a redirect to a node that has switched to TLS, but none away from TLS", async () => {
-    const secure = await start(answerValue, node);
+    const secure = await start(respondWithValue, node);
     const plain = await start((_, response) => response.writeHead(307, { location: `${secure.endpoint}/key/a` }).end());
     const endpoints = [plain.endpoint, secure.endpoint.replace("https:", "http:")];
     expect(await clientOf("", { endpoints }).getText("a")).to.equal("value");
-    expect(secure.asked[0]?.headers.authorization).to.equal("Bearer secret");
+    expect(secure.requests[0]?.headers.authorization).to.equal("Bearer secret");
 
-    const bare = await start(answerValue);
+    const bare = await start(respondWithValue);
     const back = await start(
       (_, response) => response.writeHead(307, { location: `${bare.endpoint}/key/a` }).end(),
       node,
     );
     const both = [back.endpoint, bare.endpoint.replace("http:", "https:")];
     expect(await failureOf(clientOf("", { endpoints: both }).get("a"))).to.include({ code: "INTERNAL" });
-    expect(bare.asked).to.have.length(0);
+    expect(bare.requests).to.have.length(0);
   });
 
   it("gives a handshake more time than a machine that does not respond", async () => {
     const tls = { cert: node.certificate, key: node.key };
-    const secure = createSecureServer(tls, (_, response) => answerValue({} as never, response));
+    const secure = createSecureServer(tls, (_, response) => respondWithValue({} as never, response));
     const busy = createServer().listen(0, "127.0.0.1");
     open.push(busy);
     await once(busy, "listening");
@@ -141,12 +141,12 @@ describe("a client of nodes with TLS", () => {
   });
 
   it("sends its token only to its endpoints", async () => {
-    const [own, foreign] = [await start(answerJsonObject), await start(answerJsonObject)];
+    const [own, foreign] = [await start(respondWithObject), await start(respondWithObject)];
     const client = clientOf(own.endpoint, { token: " secret\n" });
     await client.status(new URL(own.endpoint));
     await client.status(new URL(foreign.endpoint));
-    expect(own.asked[0]?.headers.authorization).to.equal("Bearer secret");
-    expect(foreign.asked[0]?.headers).not.to.have.property("authorization");
+    expect(own.requests[0]?.headers.authorization).to.equal("Bearer secret");
+    expect(foreign.requests[0]?.headers).not.to.have.property("authorization");
   });
 
   it("sends no token on a plain connection to another machine unless the endpoint says http", () => {
@@ -182,7 +182,7 @@ describe("a client of nodes with TLS", () => {
     const directory = await mkdtemp(join(tmpdir(), "balsa-client-"));
     const ca = join(directory, "ca.crt");
     await writeFile(ca, other.certificate);
-    const { endpoint } = await start(answerValue, node);
+    const { endpoint } = await start(respondWithValue, node);
     const client = clientOf(endpoint, { tls: { ca } });
     expect((await failureOf(client.get("a"))).message).to.match(/CA that is not trusted here/);
     await writeFile(ca, `${other.certificate.trim()}${authority.certificate}`);
@@ -194,7 +194,7 @@ describe("a client of nodes with TLS", () => {
   });
 
   it("reads files given by path, and names the one that is unusable", async () => {
-    const { endpoint } = await start(answerValue, node);
+    const { endpoint } = await start(respondWithValue, node);
     const directory = await mkdtemp(join(tmpdir(), "balsa-client-"));
     const ca = join(directory, "ca.crt");
     const client = clientOf(endpoint, { tls: { ca } });
@@ -210,7 +210,7 @@ describe("a client of nodes with TLS", () => {
   });
 });
 
-const answerJsonObject: Respond = (_, response) => answerJson(response, 200, {});
+const respondWithObject: Respond = (_, response) => respondJson(response, 200, {});
 
 async function failureOf(call: Promise<unknown>): Promise<BalsaError> {
   return (await call.then(

@@ -3,7 +3,7 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type ListedMember, LostPlace, obstacleFor } from "../../../../src/cluster/heal/lost-place.ts";
+import { type ListedMember, LostMember, obstacleFor } from "../../../../src/cluster/heal/lost-place.ts";
 import { plainCalls } from "../../../support/cluster/plain-calls.ts";
 import { failureOf } from "../../../support/until.ts";
 
@@ -29,8 +29,8 @@ describe("the membership of a node that has lost its data", () => {
     const said: string[] = [];
     const say = (_: string, message: string): void => void said.push(message);
     const surroundings = { calls: plainCalls, peers: [], logMessage: say, silenceMs: 0 };
-    const place = new LostPlace({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
-    expect(String(await failureOf(place.awaitConsent(null, 0)))).to.match(/^StartError: n3 was removed/);
+    const place = new LostMember({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
+    expect(String(await failureOf(place.waitUntilRemovable(null, 0)))).to.match(/^StartError: n3 was removed/);
     expect(said).to.deep.equal(["waiting to be refilled: no leader responds"]);
     server.close().closeAllConnections();
   });
@@ -43,8 +43,8 @@ describe("the membership of a node that has lost its data", () => {
     const stop = new AbortController();
     const say = (_: string, message: string): void => stop.abort(message);
     const surroundings = { calls: plainCalls, peers: [], logMessage: say, silenceMs: 0, signal: stop.signal };
-    const place = new LostPlace({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
-    await failureOf(place.awaitConsent(null, 0));
+    const place = new LostMember({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
+    await failureOf(place.waitUntilRemovable(null, 0));
     expect(stop.signal.reason).to.include(`${url} rejects this node`).and.include(problem.detail);
     server.close().closeAllConnections();
   });

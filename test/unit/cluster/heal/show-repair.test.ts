@@ -6,10 +6,10 @@ import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import type { PortTls } from "../../../../src/base/tls/mode.ts";
-import { showingRepair } from "../../../../src/cluster/heal/show-repair.ts";
+import { withRepairStatus } from "../../../../src/cluster/heal/show-repair.ts";
 import type { StartOptions } from "../../../../src/cluster/options/options.ts";
 import { completeOptions } from "../../../../src/cluster/options/start-options.ts";
-import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
 import { failureOf, until } from "../../../support/until.ts";
 
 describe("the HTTP port of a node that waits for its resync", () => {
@@ -34,7 +34,7 @@ describe("the HTTP port of a node that waits for its resync", () => {
 
   async function whileWaiting(given: StartOptions, tls: PortTls, check: () => Promise<void>): Promise<void> {
     const { options } = await completeOptions({ data: "unused", http: `127.0.0.1:${port}`, ...given });
-    await showingRepair(options, { of: () => tls }, async ({ log }) => {
+    await withRepairStatus(options, { of: () => tls }, async ({ log }) => {
       log({ level: "warn", actor: "main", message: "waiting for n2", fields: {} });
       await until("an open port", () => ask("/livez").catch(() => undefined));
       await check();
@@ -61,7 +61,7 @@ describe("the HTTP port of a node that waits for its resync", () => {
   });
 
   it("still requires TLS, and shows no details where tokens are required", async () => {
-    const authority = makeAuthority();
+    const authority = makeCa();
     const { cert, key } = makeNodeCertificate(authority, "n1");
     const secure = { ca: authority.cert, checkServerIdentity: () => undefined };
     await whileWaiting({ tokens: "required" }, { mode: "required", credentials: { cert, key } }, async () => {
@@ -81,7 +81,7 @@ describe("the HTTP port of a node that waits for its resync", () => {
     const lines: string[] = [];
     const log = ({ message }: { readonly message: string }): void => void lines.push(message);
     const { options } = await completeOptions({ data: "unused", http: `127.0.0.1:${port}`, log });
-    const result = await showingRepair(options, { of: () => ({ mode: "off" }) }, async (shown) => {
+    const result = await withRepairStatus(options, { of: () => ({ mode: "off" }) }, async (shown) => {
       shown.log({ level: "warn", actor: "main", message: "waiting", fields: {} });
       return "repaired";
     }).finally(() => other.close());

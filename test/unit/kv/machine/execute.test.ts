@@ -79,10 +79,10 @@ describe("a command that exceeds its limits changes nothing", () => {
       const rows = new Rows({ ...machineLimits, ...limits });
       rows.apply([putAll({ a: "aaaa", b: "bbbb", c: "cccc" })]);
       const before = contentsOf(rows);
-      const [current, history] = [rows.currentByWords(), rows.historyRows().length];
+      const [current, history] = [rows.currentByLatin1(), rows.historyRows().length];
       expect(results(rows, operation)).to.deep.equal([refusal]);
       expect(contentsOf(rows)).to.deep.equal(before);
-      expect(rows.currentByWords()).to.deep.equal(current);
+      expect(rows.currentByLatin1()).to.deep.equal(current);
       expect(rows.historyRows().length).to.equal(history);
     });
 });

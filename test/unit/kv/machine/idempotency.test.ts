@@ -24,8 +24,8 @@ function outcomes(rows: Rows, ...entries: MachineEntry[]): unknown[] {
   return rows.apply(entries).results.map(({ revision, result }: OwnResult) => [revision, plain(result)]);
 }
 
-function sessions(rows: Rows): number {
-  return [...rows.rows.values()].filter(({ key }) => key[0] === rowPrefixes.session).length;
+function recordCount(rows: Rows): number {
+  return [...rows.rows.values()].filter(({ key }) => key[0] === rowPrefixes.idempotency).length;
 }
 
 describe("a command with an idempotency key", () => {
@@ -43,7 +43,7 @@ describe("a command with an idempotency key", () => {
     const rows = new Rows();
     const results = outcomes(rows, keyed("k", putting("a")), keyed("k", putting("b"), { hash: 2 }));
     expect(results[1]).to.deep.equal([1, { kind: "idempotencyMismatch" }]);
-    expect(sessions(rows)).to.equal(1);
+    expect(recordCount(rows)).to.equal(1);
   });
 
   it("gets the failed condition again on a retry, even if the condition holds by now", () => {
@@ -63,14 +63,14 @@ describe("a command with an idempotency key", () => {
       [1, { kind: "put", modRevision: 1 }],
     ]);
     rows.apply([keyed("newer", putting("a"), { time: tenMinutes })]);
-    expect(sessions(rows)).to.equal(2);
+    expect(recordCount(rows)).to.equal(2);
     expect(outcomes(rows, keyed("old", putting("a"), { time: tenMinutes }))).to.deep.equal([
       [4, { kind: "put", modRevision: 4 }],
     ]);
   });
 
   it("is rejected when the table is full, and evicts no other record early", () => {
-    const rows = new Rows({ ...machineLimits, sessionBytesMax: 300 });
+    const rows = new Rows({ ...machineLimits, idempotencyBytesMax: 300 });
     let accepted = 0;
     for (let number = 0; number < 10; number++) {
       const [outcome] = outcomes(rows, keyed(`k${number}`, putting("a")));
@@ -79,7 +79,7 @@ describe("a command with an idempotency key", () => {
     }
     expect(accepted).to.be.within(2, 6);
     expect(rows.meta.revision).to.equal(accepted);
-    expect(sessions(rows)).to.equal(accepted);
+    expect(recordCount(rows)).to.equal(accepted);
     expect(outcomes(rows, keyed("k0", putting("a")))).to.deep.equal([[1, { kind: "put", modRevision: 1 }]]);
     expect(outcomes(rows, put("a", "unkeyed"))).to.deep.equal([
       [accepted + 1, { kind: "put", modRevision: accepted + 1 }],
@@ -93,10 +93,10 @@ describe("a command with an idempotency key", () => {
     for (let number = 0; number < 30; number++)
       rows.apply([keyed(`key ${number}`, putting("a"), { time: number * 100_000 })]);
     const stored = [...rows.rows.values()]
-      .filter(({ key }) => key[0] === rowPrefixes.session || key[0] === rowPrefixes.sessionQueue)
+      .filter(({ key }) => key[0] === rowPrefixes.idempotency || key[0] === rowPrefixes.idempotencyQueue)
       .reduce((total, { key, value }) => total + key.byteLength + value.byteLength, 0);
-    expect(rows.meta.sessionBytes).to.equal(stored);
-    expect(sessions(rows)).to.be.within(6, 8);
+    expect(rows.meta.idempotencyBytes).to.equal(stored);
+    expect(recordCount(rows)).to.be.within(6, 8);
   });
 
   it("is remembered without its transaction's results if these are large", () => {
@@ -112,7 +112,7 @@ describe("a command with an idempotency key", () => {
     const rows = new Rows();
     rows.apply([keyed("k", putting("a"))]);
     for (const { key, value } of rows.rows.values())
-      if (key[0] === rowPrefixes.session) value[value.byteLength - 1] = 0xff;
+      if (key[0] === rowPrefixes.idempotency) value[value.byteLength - 1] = 0xff;
     expect(() => rows.apply([keyed("k", putting("a"))])).to.throw(RecordFormatError);
   });
 });

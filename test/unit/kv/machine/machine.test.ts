@@ -6,9 +6,9 @@ import type { Condition } from "../../../../src/kv/command.ts";
 import {
   applyBatch,
   configurationOf,
-  isMarked,
-  markPeriodMs,
-  type StateMark,
+  isStateHashDue,
+  type StateHashCheckpoint,
+  stateHashPeriodMs,
 } from "../../../../src/kv/machine/machine.ts";
 import { planCompaction, planTrim } from "../../../../src/kv/machine/trim.ts";
 import type { Result } from "../../../../src/kv/result.ts";
@@ -16,8 +16,8 @@ import { batchKey, configurationKey, currentKey, metaKey } from "../../../../src
 import { batchRowsKept, decodeMeta, emptyMeta } from "../../../../src/kv/rows/meta.ts";
 import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
 import { RecordFormatError } from "../../../../src/kv/rows/record.ts";
-import { cuts, entries } from "../commands.ts";
-import { bytes, command, compact, del, finished, options, origin, put, putAll, Rows, text } from "../support.ts";
+import { batchSizes, entries } from "../commands.ts";
+import { bytes, command, compact, del, options, origin, put, putAll, Rows, runToCompletion, text } from "../support.ts";
 
 function record(rows: Rows, key: string): unknown {
   const found = rows.current().get(key);
@@ -158,7 +158,7 @@ describe("the state machine", () => {
     const rows = new Rows();
     const before = { ...emptyMeta, batch: batchRowsKept + 4 };
     const readAhead = new ReadAhead();
-    const batch = finished(applyBatch(before, rows, [put("a", "1")], { ...options(), readAhead, trim: null }));
+    const batch = runToCompletion(applyBatch(before, rows, [put("a", "1")], { ...options(), readAhead, trim: null }));
     rows.write(batch.rows);
     expect(decodeMeta(rows.get(metaKey) ?? bytes(""), crc32)).to.deep.equal(batch.meta);
     expect(rows.get(batchKey(batchRowsKept + 5))).to.not.equal(undefined);
@@ -258,36 +258,48 @@ const unconditional = { kind: "none" } as const;
 
 describe("state hash checkpoints", () => {
   it("are taken after the first entry in each period of cluster time", () => {
-    const stamps = [0, 5, markPeriodMs - 1, markPeriodMs, markPeriodMs, 3.5 * markPeriodMs, 3.9 * markPeriodMs];
-    const marked = stamps.map((time, at) => isMarked(stamps[at - 1] ?? 0, time));
+    const stamps = [
+      0,
+      5,
+      stateHashPeriodMs - 1,
+      stateHashPeriodMs,
+      stateHashPeriodMs,
+      3.5 * stateHashPeriodMs,
+      3.9 * stateHashPeriodMs,
+    ];
+    const marked = stamps.map((time, at) => isStateHashDue(stamps[at - 1] ?? 0, time));
     expect(marked).to.deep.equal([false, false, false, true, false, true, false]);
   });
 
   it("describe the state right after their entry, whatever follows it in the batch", () => {
-    const log = [put("a", "1"), put("b", "2", unconditional, markPeriodMs), put("a", "3", unconditional, markPeriodMs)];
+    const log = [
+      put("a", "1"),
+      put("b", "2", unconditional, stateHashPeriodMs),
+      put("a", "3", unconditional, stateHashPeriodMs),
+    ];
     const upTo = new Rows();
     upTo.apply(log.slice(0, 2));
-    const { marks } = new Rows().apply(log);
-    expect(marks).to.deep.equal([{ index: 2, revision: 2, stateHash: upTo.meta.stateHash }]);
+    const { checkpoints } = new Rows().apply(log);
+    expect(checkpoints).to.deep.equal([{ index: 2, revision: 2, stateHash: upTo.meta.stateHash }]);
   });
 
   it("are the same however the log is split into batches", () => {
     fc.assert(
-      fc.property(entries, cuts, fc.integer({ min: 1, max: markPeriodMs }), (log, sizes, stepMs) => {
+      fc.property(entries, batchSizes, fc.integer({ min: 1, max: stateHashPeriodMs }), (log, sizes, stepMs) => {
         // Time advances by one step per entry, so that periods end at every position.
         const stamped = log.map((entry, at) => ({ ...entry, time: at * stepMs }));
-        const marksOf = (cut: readonly number[]): StateMark[] => {
-          const [rows, marks]: [Rows, StateMark[]] = [new Rows(), []];
+        const marksOf = (cut: readonly number[]): StateHashCheckpoint[] => {
+          const [rows, marks]: [Rows, StateHashCheckpoint[]] = [new Rows(), []];
           for (let at = 0, turn = 0; at < stamped.length; turn++) {
             const size = cut[turn % cut.length] ?? 1;
-            marks.push(...rows.apply(stamped.slice(at, at + size)).marks);
+            marks.push(...rows.apply(stamped.slice(at, at + size)).checkpoints);
             at += size;
           }
           return marks;
         };
         const marks = marksOf([1]);
         expect(marksOf(sizes)).to.deep.equal(marks);
-        const periods = new Set(stamped.map(({ time }) => Math.floor(time / markPeriodMs)));
+        const periods = new Set(stamped.map(({ time }) => Math.floor(time / stateHashPeriodMs)));
         expect(marks.length).to.equal(Math.max(0, periods.size - 1));
       }),
       { numRuns: 100 },
@@ -296,9 +308,9 @@ describe("state hash checkpoints", () => {
 
   it("continue after a restart, because the state stores the time of its last entry", () => {
     const rows = new Rows();
-    expect(rows.apply([put("a", "1", unconditional, markPeriodMs)]).marks).to.have.length(1);
-    expect(rows.meta.time).to.equal(markPeriodMs);
-    expect(rows.apply([put("a", "2", unconditional, 2 * markPeriodMs - 1)]).marks).to.deep.equal([]);
+    expect(rows.apply([put("a", "1", unconditional, stateHashPeriodMs)]).checkpoints).to.have.length(1);
+    expect(rows.meta.time).to.equal(stateHashPeriodMs);
+    expect(rows.apply([put("a", "2", unconditional, 2 * stateHashPeriodMs - 1)]).checkpoints).to.deep.equal([]);
     expect(emptyMeta.time).to.equal(0);
   });
 });

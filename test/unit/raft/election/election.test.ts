@@ -151,7 +151,7 @@ describe("a non-voter that the cluster may still need as a candidate", () => {
       [3, false],
       [4, true],
     ] as const) {
-      state.farewellIndex = farewellIndex;
+      state.leaveNoopIndex = farewellIndex;
       expect(mayBeNeeded(state), `farewell ${farewellIndex}`).to.equal(needed);
     }
   });
@@ -160,7 +160,7 @@ describe("a non-voter that the cluster may still need as a candidate", () => {
     for (const configuration of [configurationOf(["c"]), configurationOf([])]) {
       const { state } = new CoreCluster(["c"], {}, configuration).node("c");
       state.log.lastIndex = 5;
-      state.farewellIndex = 5;
+      state.leaveNoopIndex = 5;
       expect(mayBeNeeded(state)).to.equal(false);
     }
   });
@@ -168,7 +168,7 @@ describe("a non-voter that the cluster may still need as a candidate", () => {
   it("is a leader that was demoted to learner, until its leave no-op is committed", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
-    cluster.loses = (message) =>
+    cluster.shouldDrop = (message) =>
       message.kind === "appendEntriesRequest" && message.entries.some(({ kind }) => kind === "noop");
     const member = memberOf("a", "learner");
     const steps = [
@@ -195,11 +195,11 @@ describe("a leader's contact with a member", () => {
     const ofC = a.state.progress.find(({ id }) => id === "c");
     cluster.isolate("c");
     cluster.tick(9);
-    expect(ofC).to.include({ recentActive: true, quietTicks: 9 });
+    expect(ofC).to.include({ recentActive: true, silentTicks: 9 });
     cluster.tick(1);
-    expect(ofC).to.include({ recentActive: false, quietTicks: 10 });
+    expect(ofC).to.include({ recentActive: false, silentTicks: 10 });
     cluster.heal();
     cluster.tick(1);
-    expect(ofC).to.include({ recentActive: true, quietTicks: 0 });
+    expect(ofC).to.include({ recentActive: true, silentTicks: 0 });
   });
 });

@@ -1,12 +1,12 @@
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
-import type { Room } from "../../../../src/raft/types.ts";
+import type { FreeSpace } from "../../../../src/raft/types.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 
 describe("a follower with a full disk", () => {
   let cluster: CoreCluster;
   const lastIndex = (id: string): number => cluster.node(id).state.log.lastIndex;
-  const setRoom = (id: string, room: Room): void => cluster.node(id).step({ kind: "room", room });
+  const setRoom = (id: string, freeSpace: FreeSpace): void => cluster.node(id).step({ kind: "freeSpace", freeSpace });
   const write = (count: number): void => {
     for (let at = 0; at < count; at++) {
       cluster.propose("a", `${at}`);
@@ -34,7 +34,7 @@ describe("a follower with a full disk", () => {
     setRoom("c", "none");
     write(20);
     let sent = 0;
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "appendEntriesRequest" && message.to === "c") sent += message.entries.length;
       return false;
     };
@@ -78,7 +78,7 @@ describe("a log on a disk that is low on space", () => {
     const a = cluster.elect("a");
     cluster.propose("a", "1");
     cluster.settle();
-    a.step({ kind: "room", room: "scarce" });
+    a.step({ kind: "freeSpace", freeSpace: "scarce" });
     a.snapshot();
     expect(a.collect().compactTo).to.equal(2);
   });

@@ -1,16 +1,16 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import {
-  changed,
+  applyChange,
   enterJoint,
   isRevoked,
   leaveJoint,
   memberIds,
-  refusalOf,
-  revocationLevel,
+  revocationClusterVersion,
   revokedMax,
-  simple,
+  simpleChange,
   tryChange,
+  validateChange,
 } from "../../../../src/raft/members/configuration.ts";
 import {
   type Configuration,
@@ -26,7 +26,7 @@ const remove = (nodeId: string): ConfigurationStep => ({ kind: "remove", nodeId 
 const abc = configurationOf(["a", "b", "c"]);
 
 function after(configuration: Configuration, ...steps: readonly ConfigurationStep[]): Configuration {
-  const outcome = simple(configuration, steps);
+  const outcome = simpleChange(configuration, steps);
   if (outcome.kind === "refused") throw new Error(outcome.detail);
   return outcome.configuration;
 }
@@ -42,7 +42,7 @@ describe("configuration", () => {
   it("a removed node is in no list: neither a learner, nor a voter that was to become one", () => {
     expect(after(configurationOf(["a"], ["b"]), remove("b"))).to.deep.equal(configurationOf(["a"]));
     const steps = [learn("a"), remove("a"), add("d")];
-    const joint = changed(abc, { steps, transition: "jointExplicit" });
+    const joint = applyChange(abc, { steps, transition: "jointExplicit" });
     expect(joint).to.deep.include({ learners: [], learnersNext: [], votersOutgoing: ["a", "b", "c"] });
     expect(joint.members["a"], "it still counts in the outgoing half").to.not.equal(undefined);
     expect(leaveJoint(joint)).to.deep.equal({ kind: "changed", configuration: configurationOf(["b", "c", "d"]) });
@@ -55,16 +55,16 @@ describe("configuration", () => {
   });
 
   it("rejects two voters at once, the last voter's removal, and what a joint configuration does not allow", () => {
-    expect(simple(abc, [add("d"), remove("a")])).to.include({ kind: "refused", reason: "invalidConfiguration" });
-    expect(simple(configurationOf(["a"]), [remove("a")])).to.include({ kind: "refused", reason: "lastVoter" });
-    const joint = changed(abc, { steps: [add("d"), remove("a")], transition: "jointExplicit" });
-    expect(simple(joint, [add("e")])).to.include({ kind: "refused" });
+    expect(simpleChange(abc, [add("d"), remove("a")])).to.include({ kind: "refused", reason: "invalidConfiguration" });
+    expect(simpleChange(configurationOf(["a"]), [remove("a")])).to.include({ kind: "refused", reason: "lastVoter" });
+    const joint = applyChange(abc, { steps: [add("d"), remove("a")], transition: "jointExplicit" });
+    expect(simpleChange(joint, [add("e")])).to.include({ kind: "refused" });
     expect(enterJoint(joint, { steps: [add("e")], autoLeave: true })).to.include({ kind: "refused" });
     expect(leaveJoint(abc)).to.include({ kind: "refused" });
   });
 
   it("a joint configuration keeps the former voters, and lists demoted ones as future learners", () => {
-    const joint = changed(abc, { steps: [learn("a"), remove("b"), add("d")], transition: "jointImplicit" });
+    const joint = applyChange(abc, { steps: [learn("a"), remove("b"), add("d")], transition: "jointImplicit" });
     expect(joint).to.deep.include({
       voters: ["c", "d"],
       votersOutgoing: ["a", "b", "c"],
@@ -73,23 +73,25 @@ describe("configuration", () => {
       autoLeave: true,
     });
     expect(memberIds(joint)).to.deep.equal(["a", "b", "c", "d"]);
-    expect(changed(joint, { steps: [], transition: "auto" })).to.deep.equal(configurationOf(["c", "d"], ["a"]));
+    expect(applyChange(joint, { steps: [], transition: "auto" })).to.deep.equal(configurationOf(["c", "d"], ["a"]));
   });
 
   it("several steps automatically go through a joint configuration, and a single step does not", () => {
-    expect(changed(abc, { steps: [add("d"), add("e")], transition: "auto" }).votersOutgoing).to.deep.equal(abc.voters);
-    expect(changed(abc, { steps: [add("d")], transition: "auto" }).votersOutgoing).to.deep.equal([]);
+    expect(applyChange(abc, { steps: [add("d"), add("e")], transition: "auto" }).votersOutgoing).to.deep.equal(
+      abc.voters,
+    );
+    expect(applyChange(abc, { steps: [add("d")], transition: "auto" }).votersOutgoing).to.deep.equal([]);
   });
 
   it("a committed change for an unknown id changes nothing; a proposed one is rejected", () => {
-    expect(changed(abc, { steps: [remove("x")], transition: "auto" })).to.deep.equal(abc);
-    expect(refusalOf(abc, { steps: [remove("x")], transition: "auto" })).to.equal("invalidConfiguration");
-    expect(refusalOf(abc, { steps: [remove("a")], transition: "auto" })).to.equal(null);
-    expect(refusalOf(configurationOf(["a"]), { steps: [remove("a")], transition: "auto" })).to.equal("lastVoter");
+    expect(applyChange(abc, { steps: [remove("x")], transition: "auto" })).to.deep.equal(abc);
+    expect(validateChange(abc, { steps: [remove("x")], transition: "auto" })).to.equal("invalidConfiguration");
+    expect(validateChange(abc, { steps: [remove("a")], transition: "auto" })).to.equal(null);
+    expect(validateChange(configurationOf(["a"]), { steps: [remove("a")], transition: "auto" })).to.equal("lastVoter");
   });
 
   it("an invalid change leaves the configuration as it was", () => {
-    expect(changed(abc, { steps: [], transition: "auto" })).to.equal(abc);
+    expect(applyChange(abc, { steps: [], transition: "auto" })).to.equal(abc);
     expect(tryChange(abc, { steps: [], transition: "auto" })).to.include({ kind: "refused" });
   });
 
@@ -106,13 +108,16 @@ const start: Configuration = {
   ...emptyConfiguration,
   voters: ["a", "b"],
   members: { a: member, b: member },
-  level: revocationLevel,
+  level: revocationClusterVersion,
 };
 
 const revoke = (nodeId: string): ConfigurationStep => ({ kind: "remove", nodeId, revokes: true });
 
 function afterSteps(steps: readonly ConfigurationStep[]): Configuration {
-  return steps.reduce((configuration, step) => changed(configuration, { steps: [step], transition: "auto" }), start);
+  return steps.reduce(
+    (configuration, step) => applyChange(configuration, { steps: [step], transition: "auto" }),
+    start,
+  );
 }
 
 describe("the revoked ids of a configuration", () => {
@@ -132,7 +137,7 @@ describe("the revoked ids of a configuration", () => {
 
   it("are not written before every member can read them", () => {
     const change = { steps: [revoke("b")], transition: "auto" } as const;
-    expect(refusalOf({ ...start, level: revocationLevel - 1 }, change)).to.equal("invalidConfiguration");
-    expect(refusalOf(start, change)).to.equal(null);
+    expect(validateChange({ ...start, level: revocationClusterVersion - 1 }, change)).to.equal("invalidConfiguration");
+    expect(validateChange(start, change)).to.equal(null);
   });
 });

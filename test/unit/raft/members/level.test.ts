@@ -1,24 +1,24 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { levelOf } from "../../../../src/raft/members/configuration.ts";
+import { clusterVersionOf } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
 import type { ConfigurationStep } from "../../../../src/raft/types.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
-import { type CoreNode, firstLevelOf, memberOf } from "../../../support/core-node.ts";
+import { type CoreNode, memberOf, version1ConfigurationOf } from "../../../support/core-node.ts";
 
-type Levels = Readonly<Record<"a" | "b" | "c", number>>;
+type Versions = Readonly<Record<"a" | "b" | "c", number>>;
 
 /** Voters a and b and learner c, each on a release that supports up to the given cluster version. */
-function clusterOf(levels: Levels): CoreCluster {
-  const cluster = new CoreCluster(["a", "b", "c"], {}, firstLevelOf(["a", "b"], ["c"]));
-  for (const node of cluster.nodes) startAs(node, levels[node.id as keyof Levels]);
+function clusterOf(versions: Versions): CoreCluster {
+  const cluster = new CoreCluster(["a", "b", "c"], {}, version1ConfigurationOf(["a", "b"], ["c"]));
+  for (const node of cluster.nodes) startAs(node, versions[node.id as keyof Versions]);
   return cluster;
 }
 
 /** Restarts the node on another release. */
-function startAs(node: CoreNode, levelMax: number): void {
+function startAs(node: CoreNode, clusterVersionMax: number): void {
   node.crash();
-  node.options = { ...node.options, levelMax };
+  node.options = { ...node.options, clusterVersionMax };
   node.restart();
 }
 
@@ -27,8 +27,8 @@ function change(cluster: CoreCluster, step: ConfigurationStep): void {
   cluster.settle();
 }
 
-function levelsIn({ nodes }: CoreCluster): number[] {
-  return nodes.map(({ state }) => levelOf(state.configuration));
+function versionsIn({ nodes }: CoreCluster): number[] {
+  return nodes.map(({ state }) => clusterVersionOf(state.configuration));
 }
 
 function isRaise(message: Message): boolean {
@@ -41,7 +41,7 @@ describe("the cluster version", () => {
     const cluster = clusterOf({ a: 4, b: 4, c: 3 });
     cluster.elect("a");
     cluster.tick(3);
-    expect(levelsIn(cluster)).to.deep.equal([3, 3, 3]);
+    expect(versionsIn(cluster)).to.deep.equal([3, 3, 3]);
     expect(cluster.node("b").state.configuration.voters, "no member changes with it").to.deep.equal(["a", "b"]);
   });
 
@@ -60,7 +60,7 @@ describe("the cluster version", () => {
     cluster.node("c").crash();
     const a = cluster.elect("a");
     cluster.tick(30);
-    expect(levelOf(a.state.configuration)).to.equal(1);
+    expect(clusterVersionOf(a.state.configuration)).to.equal(1);
     expect(a.disk.entries, "the leader's first alone").to.have.lengthOf(1);
     const d = { kind: "addLearner", nodeId: "d", member: memberOf("d", "learner") } as const;
     change(cluster, d);
@@ -68,7 +68,7 @@ describe("the cluster version", () => {
     expect(a.state.configuration.learners).to.deep.equal(["c"]);
     cluster.node("c").restart();
     cluster.tick(3);
-    expect(levelsIn(cluster)).to.deep.equal([2, 2, 2]);
+    expect(versionsIn(cluster)).to.deep.equal([2, 2, 2]);
   });
 
   it("is not raised on the report of a newer release that a member no longer runs", () => {
@@ -80,13 +80,13 @@ describe("the cluster version", () => {
     startAs(cluster.node("b"), 2);
     cluster.tick(3);
     expect(a.state.role).to.equal("leader");
-    expect(levelsIn(cluster)).to.deep.equal([1, 1, 1]);
+    expect(versionsIn(cluster)).to.deep.equal([1, 1, 1]);
   });
 
   it("is not raised on the report of a data directory that was replaced", () => {
     const cluster = clusterOf({ a: 2, b: 1, c: 2 });
     // The leader receives only the messages from c that the test injects.
-    cluster.loses = ({ from }) => from === "c";
+    cluster.shouldDrop = ({ from }) => from === "c";
     const a = cluster.elect("a");
     const says = (incarnation: string) => {
       const message = {
@@ -96,7 +96,7 @@ describe("the cluster version", () => {
         term: a.state.currentTerm,
         readRound: 0,
       } as const;
-      a.step({ kind: "receive", message, incarnation, levelMax: 2 });
+      a.step({ kind: "receive", message, incarnation, clusterVersionMax: 2 });
     };
     says("c");
     change(cluster, { kind: "remove", nodeId: "c" });
@@ -104,40 +104,40 @@ describe("the cluster version", () => {
     says("c");
     startAs(cluster.node("b"), 2);
     cluster.tick(3);
-    expect(levelOf(a.state.configuration)).to.equal(1);
+    expect(clusterVersionOf(a.state.configuration)).to.equal(1);
     says("c2");
     cluster.tick(3);
-    expect(levelOf(a.state.configuration)).to.equal(2);
+    expect(clusterVersionOf(a.state.configuration)).to.equal(2);
   });
 
   it("is raised by the next leader if the first one crashed during its raise", () => {
     const cluster = clusterOf({ a: 2, b: 2, c: 2 });
-    cluster.loses = isRaise;
+    cluster.shouldDrop = isRaise;
     cluster.elect("a");
     cluster.tick(3);
-    expect(levelsIn(cluster)).to.deep.equal([1, 1, 1]);
+    expect(versionsIn(cluster)).to.deep.equal([1, 1, 1]);
     cluster.node("a").crash();
-    cluster.loses = () => false;
+    cluster.shouldDrop = () => false;
     // No majority can vote until a, whose log holds the raise, is back.
     cluster.node("a").restart();
     cluster.tick(40);
-    expect(levelsIn(cluster)).to.deep.equal([2, 2, 2]);
+    expect(versionsIn(cluster)).to.deep.equal([2, 2, 2]);
   });
 
   it("reaches no node that was downgraded while it was raised", () => {
     const cluster = clusterOf({ a: 2, b: 2, c: 2 });
-    cluster.loses = (message) => message.to === "c" && isRaise(message);
+    cluster.shouldDrop = (message) => message.to === "c" && isRaise(message);
     cluster.elect("a");
     cluster.tick(3);
     const c = cluster.node("c");
     startAs(c, 1);
-    cluster.loses = () => false;
+    cluster.shouldDrop = () => false;
     cluster.tick(10);
-    expect(levelsIn(cluster)).to.deep.equal([2, 2, 1]);
+    expect(versionsIn(cluster)).to.deep.equal([2, 2, 1]);
     expect(c.disk.entries.filter(({ kind }) => kind === "configuration")).to.deep.equal([]);
     startAs(c, 2);
     cluster.tick(10);
-    expect(levelsIn(cluster)).to.deep.equal([2, 2, 2]);
+    expect(versionsIn(cluster)).to.deep.equal([2, 2, 2]);
   });
 
   it("is kept when members change, and never lowered", () => {
@@ -145,11 +145,11 @@ describe("the cluster version", () => {
     const a = cluster.elect("a");
     cluster.tick(3);
     change(cluster, { kind: "remove", nodeId: "c" });
-    expect(levelOf(a.state.configuration)).to.equal(4);
+    expect(clusterVersionOf(a.state.configuration)).to.equal(4);
     for (const id of ["a", "b"]) startAs(cluster.node(id), 5);
     cluster.elect("b");
     cluster.tick(3);
-    expect(levelOf(a.state.configuration)).to.equal(5);
+    expect(clusterVersionOf(a.state.configuration)).to.equal(5);
   });
 
   it("is raised only by leaders: a proposal that names a version is rejected", () => {
@@ -159,6 +159,6 @@ describe("the cluster version", () => {
     a.step({ kind: "propose", proposalId: 7, proposal: { kind: "configuration", change } });
     cluster.settle();
     expect(a.proposals.refused).to.deep.equal([{ proposalId: 7, reason: "invalidConfiguration" }]);
-    expect(levelsIn(cluster)).to.deep.equal([1, 1, 1]);
+    expect(versionsIn(cluster)).to.deep.equal([1, 1, 1]);
   });
 });

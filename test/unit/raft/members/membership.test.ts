@@ -1,7 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { createWeight } from "../../../../src/raft/log/log-weight.ts";
-import { changeByItself, onConfigurationApplied, recounted } from "../../../../src/raft/members/membership.ts";
+import {
+  appendAutomaticChange,
+  onConfigurationApplied,
+  updateProgressList,
+} from "../../../../src/raft/members/membership.ts";
 import { isRemoved } from "../../../../src/raft/members/removal.ts";
 import { progressOfMember } from "../../../../src/raft/replication/commit.ts";
 import { becomeFollower } from "../../../../src/raft/role.ts";
@@ -16,10 +20,10 @@ describe("a membership change that takes effect", () => {
   it("commits at once what the remaining members hold", () => {
     const cluster = new CoreCluster(["a", "b"]);
     const a = cluster.elect("a");
-    cluster.loses = (message) =>
+    cluster.shouldDrop = (message) =>
       message.kind === "appendEntriesRequest" && message.entries.some(({ kind }) => kind === "command");
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
-    cluster.turn(a);
+    cluster.endStep(a);
     cluster.propose("a", "x");
     cluster.settle();
     expect(a.state.configuration.voters).to.deep.equal(["a"]);
@@ -49,11 +53,11 @@ describe("a membership change that takes effect", () => {
   });
 
   it("keeps the progress of remaining members, and probes a new one at once at the end of the log", () => {
-    const known = recounted(configurationOf(["a", "b"]), [], { lastIndex: 7, window });
+    const known = updateProgressList(configurationOf(["a", "b"]), [], { lastIndex: 7, window });
     for (const progress of known) {
       expect(progress).to.include({ kind: "probe", matchIndex: 0, nextIndex: 7, recentActive: true, due: "entries" });
     }
-    const more = recounted(configurationOf(["b", "c"]), known, { lastIndex: 0, window });
+    const more = updateProgressList(configurationOf(["b", "c"]), known, { lastIndex: 0, window });
     expect(more.map(({ id }) => id)).to.deep.equal(["b", "c"]);
     expect(more[0]).to.equal(known[1]);
     expect(more[1]).to.include({ nextIndex: 1 });
@@ -78,7 +82,7 @@ describe("a voter whose incarnation the configuration does not list", () => {
     cluster.tick(5);
     expect(a.state.configuration.members).to.deep.equal({ ...named, b: { ...named.b, incarnation: "" } });
     expect(a.state.log.lastIndex).to.equal(2);
-    cluster.loses = ({ kind, to }) => to === "b" && kind === "appendEntriesRequest";
+    cluster.shouldDrop = ({ kind, to }) => to === "b" && kind === "appendEntriesRequest";
     restart(cluster, "b");
     cluster.tick(5);
     expect(progressOfMember(a.state, "b")?.incarnation, "it answers heartbeats").to.equal("b");
@@ -108,16 +112,16 @@ describe("a learner that is meant to vote", () => {
   it("is promoted once it is at most a thousand entries behind", () => {
     const a = withLearner("voter");
     Object.assign(progressOfMember(a.state, "b") ?? {}, { matchIndex: 999 });
-    changeByItself(a.state);
+    appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex).to.equal(2000);
     Object.assign(progressOfMember(a.state, "b") ?? {}, { matchIndex: 1000 });
-    changeByItself(a.state);
+    appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex).to.equal(2001);
     const entry = a.state.log.tail.at(-1);
     expect(entry?.kind === "configuration" ? entry.change.steps : []).to.deep.equal([
       { kind: "addVoter", nodeId: "b", member: memberOf("b") },
     ]);
-    changeByItself(a.state);
+    appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex, "one change at a time").to.equal(2001);
   });
 
@@ -130,10 +134,10 @@ describe("a learner that is meant to vote", () => {
     a.persist();
     expect(a.state.log.commitIndex).to.equal(2005);
     Object.assign(progress, { matchIndex: 2002, nextIndex: 2003 });
-    changeByItself(a.state);
+    appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex).to.equal(2005);
     Object.assign(progress, { matchIndex: 2003, nextIndex: 2004 });
-    changeByItself(a.state);
+    appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex).to.equal(2006);
   });
 
@@ -142,10 +146,10 @@ describe("a learner that is meant to vote", () => {
     const progress = progressOfMember(a.state, "b") ?? {};
     Object.assign(a.state.log, { weight: createWeight(0, 2000, 100_000_000) });
     Object.assign(progress, { matchIndex: 1990, nextIndex: 1991 });
-    changeByItself(a.state);
+    appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex).to.equal(2000);
     Object.assign(progress, { matchIndex: 2000, nextIndex: 2001 });
-    changeByItself(a.state);
+    appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex).to.equal(2001);
   });
 
@@ -185,13 +189,13 @@ describe("a learner that is meant to vote", () => {
     it(`is not promoted when it ${what}`, () => {
       const a = withLearner("voter");
       hinder(a);
-      changeByItself(a.state);
+      appendAutomaticChange(a.state);
       expect(a.state.log.lastIndex).to.equal(2000);
     });
 
   it("is identified by its intended role: any other learner stays a learner", () => {
     const a = withLearner("learner");
-    changeByItself(a.state);
+    appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex).to.equal(2000);
   });
 });

@@ -10,8 +10,8 @@ function ledByA(): CoreCluster {
 }
 
 /** The kinds and recipients of the messages that a node sends at the end of its step. */
-function said(cluster: CoreCluster, id: string): string[] {
-  return cluster.turn(cluster.node(id)).messages.map(({ kind, to }) => `${kind} ${to}`);
+function sentBy(cluster: CoreCluster, id: string): string[] {
+  return cluster.endStep(cluster.node(id)).messages.map(({ kind, to }) => `${kind} ${to}`);
 }
 
 describe("a transfer of leadership", () => {
@@ -21,7 +21,7 @@ describe("a transfer of leadership", () => {
       const a = cluster.node("a");
       a.step({ kind: "transferLeadership", transferee });
       expect(a.state.transferee, transferee).to.equal(null);
-      expect(said(cluster, "a")).to.deep.equal([]);
+      expect(sentBy(cluster, "a")).to.deep.equal([]);
     }
   });
 
@@ -29,11 +29,11 @@ describe("a transfer of leadership", () => {
     const cluster = ledByA();
     const a = cluster.node("a");
     a.step({ kind: "transferLeadership", transferee: "b" });
-    expect(said(cluster, "a")).to.deep.equal(["timeoutNowRequest b"]);
+    expect(sentBy(cluster, "a")).to.deep.equal(["timeoutNowRequest b"]);
     a.step({ kind: "transferLeadership", transferee: "b" });
-    expect(said(cluster, "a")).to.deep.equal([]);
+    expect(sentBy(cluster, "a")).to.deep.equal([]);
     a.step({ kind: "transferLeadership", transferee: "c" });
-    expect(said(cluster, "a"), "another takes its place").to.deep.equal(["timeoutNowRequest c"]);
+    expect(sentBy(cluster, "a"), "another takes its place").to.deep.equal(["timeoutNowRequest c"]);
     expect(a.state.transferee).to.equal("c");
   });
 
@@ -44,7 +44,7 @@ describe("a transfer of leadership", () => {
     cluster.propose("a", "x");
     cluster.settle();
     a.step({ kind: "transferLeadership", transferee: "b" });
-    expect(said(cluster, "a")).to.not.include("timeoutNowRequest b");
+    expect(sentBy(cluster, "a")).to.not.include("timeoutNowRequest b");
     cluster.heal();
     cluster.tick(1);
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
@@ -73,12 +73,12 @@ describe("a transfer of leadership", () => {
     const cluster = ledByA();
     const c = cluster.node("c");
     c.step({ kind: "transferLeadership", transferee: "b" });
-    expect(said(cluster, "c")).to.deep.equal(["transferRequest a"]);
+    expect(sentBy(cluster, "c")).to.deep.equal(["transferRequest a"]);
     cluster.settle();
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["b"]);
     c.state.leaderId = null;
     c.step({ kind: "transferLeadership", transferee: "a" });
-    expect(said(cluster, "c")).to.deep.equal([]);
+    expect(sentBy(cluster, "c")).to.deep.equal([]);
     const asked = { kind: "transferRequest", from: "b", to: "c", term: c.state.currentTerm, transferee: "c" } as const;
     c.step({ kind: "receive", message: asked });
     expect(c.state).to.include({ role: "follower", transferee: null });

@@ -6,18 +6,21 @@ import { CoreCluster } from "../../../support/core-cluster.ts";
 import { configurationOf } from "../../../support/core-node.ts";
 
 /** A follower requests a read from leader a. Returns the messages that a sends in that step. */
-function askedBy(asker: string, configuration: Configuration): { readonly cluster: CoreCluster; said: Message[] } {
+function requestedBy(
+  requester: string,
+  configuration: Configuration,
+): { readonly cluster: CoreCluster; sent: Message[] } {
   const ids = Object.keys(configuration.members);
-  const cluster = new CoreCluster(ids, { readConfirmation: "asker" }, configuration);
+  const cluster = new CoreCluster(ids, { readConfirmation: "requester" }, configuration);
   cluster.elect("a");
   cluster.propose("a", "x");
   cluster.settle();
-  ask(cluster, asker);
-  return { cluster, said: [...cluster.turn(cluster.node("a")).messages] };
+  requestRead(cluster, requester);
+  return { cluster, sent: [...cluster.endStep(cluster.node("a")).messages] };
 }
 
-function ask(cluster: CoreCluster, asker: string): void {
-  const node = cluster.node(asker);
+function requestRead(cluster: CoreCluster, requester: string): void {
+  const node = cluster.node(requester);
   node.step({ kind: "readIndex", readId: 7 });
   for (const message of node.collect().messages) cluster.deliver(message);
 }
@@ -30,8 +33,8 @@ describe("a read that a voter requests", () => {
       ["a", "b"],
       ["a", "b", "c"],
     ]) {
-      const { cluster, said } = askedBy("b", configurationOf(voters));
-      expect(kinds(said)).to.deep.equal(["readIndexResponse"]);
+      const { cluster, sent } = requestedBy("b", configurationOf(voters));
+      expect(kinds(sent)).to.deep.equal(["readIndexResponse"]);
       cluster.settle();
       expect(cluster.node("b").granted).to.deep.equal([{ readId: 7, readIndex: 2 }]);
     }
@@ -48,22 +51,22 @@ describe("a read that a voter requests", () => {
       configurationOf(["a", "b", "c", "d"]),
       joint,
     ]) {
-      const { cluster, said } = askedBy("b", configuration);
-      expect(kinds(said)).to.deep.equal(["heartbeatRequest"]);
+      const { cluster, sent } = requestedBy("b", configuration);
+      expect(kinds(sent)).to.deep.equal(["heartbeatRequest"]);
       cluster.settle();
       expect(cluster.node("b").granted.map(({ readId }) => readId)).to.deep.equal([7]);
     }
   });
 
   it("is not granted by a leader of five that was cut off together with the requester", () => {
-    const cluster = new CoreCluster(["a", "b", "c", "d", "e"], { readConfirmation: "asker" });
+    const cluster = new CoreCluster(["a", "b", "c", "d", "e"], { readConfirmation: "requester" });
     cluster.elect("a");
     cluster.isolate("a", "b");
     for (const { state } of cluster.nodes) state.electionElapsedTicks = 100;
     const c = cluster.elect("c");
     cluster.propose("c", "x");
     cluster.settle();
-    ask(cluster, "b");
+    requestRead(cluster, "b");
     cluster.settle();
     expect(cluster.node("a").state.role).to.equal("leader");
     expect(cluster.node("b").granted).to.deep.equal([]);
@@ -73,20 +76,20 @@ describe("a read that a voter requests", () => {
   });
 
   it("needs a round if a learner requests it, or if requesters are not counted", () => {
-    const { said } = askedBy("d", configurationOf(["a", "b", "c"], ["d"]));
-    expect(kinds(said)).to.deep.equal(["heartbeatRequest"]);
+    const { sent } = requestedBy("d", configurationOf(["a", "b", "c"], ["d"]));
+    expect(kinds(sent)).to.deep.equal(["heartbeatRequest"]);
   });
 
   it("waits for an entry of the leader's term (dissertation §6.4, step 1)", () => {
-    const cluster = new CoreCluster(["a", "b", "c"], { readConfirmation: "asker" });
+    const cluster = new CoreCluster(["a", "b", "c"], { readConfirmation: "requester" });
     cluster.elect("a");
     cluster.node("b").step({ kind: "campaign" });
-    cluster.loses = ({ kind }) => kind === "appendEntriesMatched";
+    cluster.shouldDrop = ({ kind }) => kind === "appendEntriesMatched";
     for (const id of ["a", "b", "c"]) cluster.node(id).state.electionElapsedTicks = 100;
     cluster.elect("b");
     const b = cluster.node("b");
     expect(b.state.log.commitIndex).to.be.below(b.state.log.lastIndex);
-    ask(cluster, "c");
+    requestRead(cluster, "c");
     cluster.settle();
     expect(cluster.node("c").granted).to.deep.equal([]);
     cluster.heal();
@@ -95,10 +98,10 @@ describe("a read that a voter requests", () => {
   });
 
   it("is not confirmed by a request from an earlier term", () => {
-    const cluster = new CoreCluster(["a", "b", "c"], { readConfirmation: "asker" });
+    const cluster = new CoreCluster(["a", "b", "c"], { readConfirmation: "requester" });
     const a = cluster.elect("a");
     const term = a.state.currentTerm - 1;
     cluster.deliver({ kind: "readIndexRequest", from: "b", to: "a", term, readId: 7 });
-    expect(cluster.turn(a).messages).to.deep.equal([]);
+    expect(cluster.endStep(a).messages).to.deep.equal([]);
   });
 });

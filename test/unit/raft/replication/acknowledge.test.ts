@@ -24,7 +24,7 @@ describe("a follower whose state machine lags", () => {
   /** Collects the recipients of snapshots from now on. */
   const snapshotsSent = (): readonly string[] => {
     const sent: string[] = [];
-    cluster.loses = ({ kind, to }) => {
+    cluster.shouldDrop = ({ kind, to }) => {
       if (kind === "installSnapshotRequest") sent.push(to);
       return false;
     };
@@ -57,7 +57,7 @@ describe("a follower whose state machine lags", () => {
     cluster.node("c").crash();
     write(500);
     const sent: number[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       if (message.kind === "appendEntriesRequest" && message.to === "b")
         sent.push(...message.entries.map(({ index }) => index));
       return false;
@@ -120,8 +120,8 @@ describe("a follower whose state machine lags", () => {
   it("accepts entries that were lost in transit, although the leader resends from entries that it already has", () => {
     write(51);
     const { acknowledged, log } = cluster.node("b").state;
-    expect(acknowledged.toldIndex).to.be.below(log.commitIndex);
-    cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
+    expect(acknowledged.reportedIndex).to.be.below(log.commitIndex);
+    cluster.shouldDrop = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
     write(2);
     cluster.heal();
     write(1);
@@ -131,9 +131,9 @@ describe("a follower whose state machine lags", () => {
   it("gets one snapshot, not a series, when the leader has compacted beyond the acknowledged index", () => {
     write(53);
     const a = cluster.node("a");
-    a.step({ kind: "room", room: "scarce" });
+    a.step({ kind: "freeSpace", freeSpace: "scarce" });
     a.snapshot();
-    cluster.turn(a);
+    cluster.endStep(a);
     const b = a.state.progress.find(({ id }) => id === "b");
     expect(b?.matchIndex).to.be.below(a.state.log.startIndex);
     const snapshots = snapshotsSent();
@@ -158,7 +158,7 @@ describe("a follower whose state machine lags", () => {
     write(100);
     const [b, c] = [cluster.node("b"), cluster.node("c")];
     c.snapshot();
-    cluster.turn(c);
+    cluster.endStep(c);
     expect(c.state.log.startIndex).to.be.within(b.state.log.appliedIndex + 1, b.state.log.lastIndex);
     cluster.node("a").crash();
     const snapshots = snapshotsSent();

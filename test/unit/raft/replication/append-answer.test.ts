@@ -3,7 +3,7 @@ import { describe, it } from "mocha";
 import type { Message } from "../../../../src/raft/message.ts";
 import type { RaftOptions } from "../../../../src/raft/options.ts";
 import { becomeProbe, type Progress } from "../../../../src/raft/replication/progress.ts";
-import { levelMax } from "../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/level.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 import { type CoreNode, compactsAll } from "../../../support/core-node.ts";
 
@@ -20,7 +20,7 @@ function ledByA(changes: Partial<RaftOptions> = {}): {
   const ofB = a.state.progress.find(({ id }) => id === "b");
   if (ofB === undefined) throw new Error("b is a member");
   expect(ofB).to.include({ kind: "replicate", matchIndex: 3 });
-  return { a, ofB, hear: (message) => a.step({ kind: "receive", message, levelMax }) };
+  return { a, ofB, hear: (message) => a.step({ kind: "receive", message, clusterVersionMax }) };
 }
 
 function matched(matchIndex: number): Message {

@@ -13,7 +13,7 @@ function ledByA(commitNotice: RaftOptions["commitNotice"]): {
   cluster.elect("a");
   const toB = (): [number[], number][] =>
     cluster
-      .turn(cluster.node("a"))
+      .endStep(cluster.node("a"))
       .messages.flatMap((message): [number[], number][] =>
         message.kind === "appendEntriesRequest" && message.to === "b"
           ? [[message.entries.map(({ index }) => index), message.leaderCommit]]
@@ -26,9 +26,9 @@ function ledByA(commitNotice: RaftOptions["commitNotice"]): {
 function commitWithoutB(cluster: CoreCluster): void {
   const [a, c] = [cluster.node("a"), cluster.node("c")];
   for (const message of cluster.network.splice(0)) if (message.to === "c") cluster.deliver(message);
-  cluster.turn(c);
+  cluster.endStep(c);
   cluster.work(c);
-  cluster.turn(c);
+  cluster.endStep(c);
   a.persist();
   for (const message of cluster.network.splice(0)) cluster.deliver(message);
 }
@@ -63,23 +63,23 @@ describe("a commit notice", () => {
 });
 
 /** The steps per tick that make a leader busy: at most 25 ms apart, with ticks of 100 ms. */
-const busyTurns = 4;
+const busySteps = 4;
 /** The entries per step. */
-const crowd = 4;
+const entriesPerStep = 4;
 
 /** a leads b and c, and has made the given number of appends in its last tick. Records the appends to b from now on. */
 function busyLeader(
-  turns = busyTurns,
+  steps = busySteps,
   changes: Partial<RaftOptions> = {},
-  entries = crowd,
+  entries = entriesPerStep,
 ): { readonly cluster: CoreCluster; readonly toB: AppendEntriesRequest[] } {
   const cluster = new CoreCluster(["a", "b", "c"], { commitNotice: "withEntries", ...changes });
   cluster.elect("a");
   cluster.tick(1);
-  put(cluster, turns, entries);
+  put(cluster, steps, entries);
   cluster.tick(1);
   const toB: AppendEntriesRequest[] = [];
-  cluster.loses = (message) => {
+  cluster.shouldDrop = (message) => {
     if (message.kind === "appendEntriesRequest" && message.to === "b") toB.push(message);
     return false;
   };
@@ -87,8 +87,8 @@ function busyLeader(
 }
 
 /** Runs steps that each propose `entries` entries. */
-function put(cluster: CoreCluster, turns: number, entries = crowd): void {
-  for (let turn = 0; turn < turns; turn += 1) {
+function put(cluster: CoreCluster, steps: number, entries = entriesPerStep): void {
+  for (let turn = 0; turn < steps; turn += 1) {
     for (let entry = 0; entry < entries; entry += 1) cluster.propose("a", `x${turn}/${entry}`);
     cluster.settle();
   }
@@ -102,11 +102,11 @@ describe("a commit notice while entries arrive in quick succession", () => {
     const before = commitAt(cluster, "b");
     put(cluster, 2);
     expect(toB.map(({ entries, leaderCommit }) => [entries.length, leaderCommit])).to.deep.equal([
-      [crowd, before],
-      [crowd, before + crowd],
+      [entriesPerStep, before],
+      [entriesPerStep, before + entriesPerStep],
     ]);
-    expect(commitAt(cluster, "a")).to.equal(before + 2 * crowd);
-    expect(commitAt(cluster, "b")).to.equal(before + crowd);
+    expect(commitAt(cluster, "a")).to.equal(before + 2 * entriesPerStep);
+    expect(commitAt(cluster, "b")).to.equal(before + entriesPerStep);
   });
 
   it("comes with a heartbeat if no more entries follow, and at once from the next tick on", () => {
@@ -121,26 +121,26 @@ describe("a commit notice while entries arrive in quick succession", () => {
   });
 
   it("comes at once if the entries are further apart", () => {
-    const { cluster, toB } = busyLeader(busyTurns - 1);
+    const { cluster, toB } = busyLeader(busySteps - 1);
     put(cluster, 1);
     expect(commitAt(cluster, "b")).to.equal(commitAt(cluster, "a"));
-    expect(toB.map(({ entries }) => entries.length)).to.deep.equal([crowd, 0]);
+    expect(toB.map(({ entries }) => entries.length)).to.deep.equal([entriesPerStep, 0]);
   });
 
   it("comes with the next entries of a single writer, too", () => {
-    const { cluster } = busyLeader(busyTurns, {}, 1);
+    const { cluster } = busyLeader(busySteps, {}, 1);
     put(cluster, 2, 1);
     expect(commitAt(cluster, "b")).to.equal(commitAt(cluster, "a") - 1);
   });
 
   it("comes at once if the next heartbeat is far off", () => {
     for (const [tickMs, heartbeatTicks, behind] of [
-      [250, 1, crowd],
+      [250, 1, entriesPerStep],
       [1000, 1, 0],
-      [10, 20, crowd],
+      [10, 20, entriesPerStep],
       [10, 30, 0],
     ] as const) {
-      const { cluster } = busyLeader(10 * busyTurns, { tickMs, heartbeatTicks, electionTimeoutTicks: 100 });
+      const { cluster } = busyLeader(10 * busySteps, { tickMs, heartbeatTicks, electionTimeoutTicks: 100 });
       put(cluster, 1);
       expect(commitAt(cluster, "a") - commitAt(cluster, "b"), `${heartbeatTicks} of ${tickMs} ms`).to.equal(behind);
     }
@@ -155,7 +155,7 @@ describe("a commit notice while entries arrive in quick succession", () => {
   });
 
   it("comes with the heartbeat that confirms a read", () => {
-    const { cluster, toB } = busyLeader(busyTurns, { readConfirmation: "round" });
+    const { cluster, toB } = busyLeader(busySteps, { readConfirmation: "round" });
     put(cluster, 1);
     const committed = commitAt(cluster, "a");
     expect(commitAt(cluster, "b")).to.be.below(committed);
@@ -164,11 +164,11 @@ describe("a commit notice while entries arrive in quick succession", () => {
     cluster.settle();
     expect(b.granted).to.deep.equal([{ readId: 7, readIndex: committed }]);
     expect(commitAt(cluster, "b")).to.equal(committed);
-    expect(toB.map(({ entries }) => entries.length)).to.deep.equal([crowd]);
+    expect(toB.map(({ entries }) => entries.length)).to.deep.equal([entriesPerStep]);
   });
 
   it("comes at once only to a follower that serves lease reads", () => {
-    const { cluster } = busyLeader(busyTurns, { voteHoldMs: 1000 });
+    const { cluster } = busyLeader(busySteps, { voteHoldMs: 1000 });
     put(cluster, 1);
     const committed = commitAt(cluster, "a");
     const b = cluster.node("b");

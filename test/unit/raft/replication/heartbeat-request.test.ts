@@ -8,16 +8,16 @@ function observed(): { readonly cluster: CoreCluster; readonly ticksOf: (ticks: 
   cluster.elect("a");
   cluster.tick(3);
   const ticksOf = (ticks: number): number[] => {
-    const { loses } = cluster;
+    const { shouldDrop } = cluster;
     const sent: number[] = [];
     for (let tick = 1; tick <= ticks; tick += 1) {
-      cluster.loses = (message) => {
+      cluster.shouldDrop = (message) => {
         if (message.kind === "heartbeatRequest" && message.to === "b") sent.push(tick);
-        return loses(message);
+        return shouldDrop(message);
       };
       cluster.tick(1, ["a"]);
     }
-    cluster.loses = loses;
+    cluster.shouldDrop = shouldDrop;
     return sent;
   };
   return { cluster, ticksOf };
@@ -31,7 +31,7 @@ describe("heartbeats", () => {
 
   it("are sent at the full rate from a missed response until the next response", () => {
     const { cluster, ticksOf } = observed();
-    cluster.loses = ({ from }) => from === "c";
+    cluster.shouldDrop = ({ from }) => from === "c";
     expect(ticksOf(7)).to.deep.equal([3, 4, 5, 6, 7]);
     cluster.heal();
     expect(ticksOf(6)).to.deep.equal([1, 4]);
@@ -47,7 +47,7 @@ describe("heartbeats", () => {
 
   it("carry a new commit index with the next tick", () => {
     const { cluster, ticksOf } = observed();
-    cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "c";
+    cluster.shouldDrop = ({ kind, to }) => kind === "appendEntriesRequest" && to === "c";
     cluster.propose("a", "x");
     cluster.settle();
     expect(ticksOf(2)).to.deep.equal([1, 2]);

@@ -14,8 +14,8 @@ import {
   becomeSnapshot,
   createProgress,
   isPaused,
-  noteSent,
   type Progress,
+  recordSent,
   stepBack,
   wantsCommit,
 } from "../../../../src/raft/replication/progress.ts";
@@ -81,13 +81,13 @@ describe("inflights", () => {
 describe("progress", () => {
   it("a probe waits for its response; a pipeline for its window", () => {
     const progress = createProgress({ id: "b", incarnation: "" }, 5, window);
-    noteSent(progress, 1, 10);
+    recordSent(progress, 1, 10);
     expect(isPaused(progress)).to.equal(true);
     expect(progress.nextIndex).to.equal(5);
     const pipeline = replicating(4);
-    noteSent(pipeline, 2, 10);
+    recordSent(pipeline, 2, 10);
     expect(isPaused(pipeline)).to.equal(false);
-    noteSent(pipeline, 3, 10);
+    recordSent(pipeline, 3, 10);
     expect(isPaused(pipeline)).to.equal(true);
     expect(pipeline.nextIndex).to.equal(10);
   });
@@ -142,7 +142,7 @@ describe("progress", () => {
 
   it("after lost appends, no commit index above the match index counts as sent", () => {
     const progress = replicating(4);
-    noteSent(progress, 3, 10);
+    recordSent(progress, 3, 10);
     progress.sentCommit = 7;
     becomeProbe(progress);
     expect(progress).to.include({ nextIndex: 5, sentCommit: 4 });
@@ -153,7 +153,7 @@ describe("progress", () => {
 
   it("tells whether a message without entries would carry new information", () => {
     const progress = replicating(4);
-    noteSent(progress, 1, 1);
+    recordSent(progress, 1, 1);
     progress.sentCommit = 3;
     expect(wantsCommit(progress, 4)).to.equal(true);
     expect(wantsCommit(progress, 3)).to.equal(false);

@@ -49,7 +49,7 @@ describe("a leader whose disk or state machine stalls", () => {
     const { cluster, a } = ledByA();
     stop(a, "persist");
     const told: Message[] = [];
-    cluster.loses = (message) => message.kind === "timeoutNowRequest" && told.push(message) > 0;
+    cluster.shouldDrop = (message) => message.kind === "timeoutNowRequest" && told.push(message) > 0;
     cluster.propose("a", "x");
     cluster.settle();
     cluster.tick(20);
@@ -66,7 +66,7 @@ describe("a leader whose disk or state machine stalls", () => {
   it("hands over to the follower that is furthest ahead", () => {
     const { cluster, a } = ledByA();
     stop(a, "persist");
-    cluster.loses = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
+    cluster.shouldDrop = ({ kind, to }) => kind === "appendEntriesRequest" && to === "b";
     cluster.propose("a", "x");
     cluster.settle();
     cluster.tick(20);

@@ -1,9 +1,9 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { RaftOptions } from "../../../../src/raft/options.ts";
-import { isBeyondForgiving } from "../../../../src/raft/rollback/awaited.ts";
+import { needsResync } from "../../../../src/raft/rollback/awaited.ts";
 import { historyTermsMax } from "../../../../src/raft/rollback/history.ts";
-import { levelMax } from "../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/level.ts";
 import type { CoreCluster } from "../../../support/core-cluster.ts";
 import { CoreNode, memberOf } from "../../../support/core-node.ts";
 import { clusterOf, copyOf, ids, noticeTicks, restart, write } from "../../../support/witnesses.ts";
@@ -31,7 +31,7 @@ function run(cluster: CoreCluster, other: string, { elections, writes }: Timelin
 
 /** a and c commit `first`. Then a is rolled back while c is cut off, and commits `second` with b. */
 function forked(first: Timeline, second: Timeline, options: Partial<RaftOptions> = {}): CoreCluster {
-  const cluster = clusterOf(ids, levelMax, options);
+  const cluster = clusterOf(ids, clusterVersionMax, options);
   const a = cluster.node("a");
   cluster.tick(2);
   crashAll(cluster);
@@ -45,7 +45,9 @@ function forked(first: Timeline, second: Timeline, options: Partial<RaftOptions>
 }
 
 function stopped(cluster: CoreCluster): readonly string[] {
-  return cluster.nodes.filter(({ state }) => (state.inquiry?.contradictedBy ?? null) !== null).map(({ id }) => id);
+  return cluster.nodes
+    .filter(({ state }) => (state.rollbackCheck?.contradictedBy ?? null) !== null)
+    .map(({ id }) => id);
 }
 
 /** Lets c return, and expects that only c stops, with its disk unchanged, while the others continue. */
@@ -55,7 +57,7 @@ function expectOnlyCStops(cluster: CoreCluster): void {
   cluster.heal();
   cluster.tick(150);
   expect(stopped(cluster)).to.deep.equal(["c"]);
-  expect(isBeyondForgiving(c.state), "it is not resynced").to.equal(false);
+  expect(needsResync(c.state), "it is not resynced").to.equal(false);
   expect(c.disk).to.deep.include({ entries, applied });
   const [leader] = cluster.leaders;
   cluster.propose(leader?.id ?? "", "afterwards");
@@ -117,7 +119,7 @@ describe("a node with committed entries that its cluster lacks", () => {
     const envelope = { from: "c", to: "b", term: b.state.currentTerm + 1 };
     const terms = cluster.node("c").state.committedTerms;
     const history = { token: 1, committed: { term: 2, index: 4 }, terms, isAlone: false };
-    cluster.deliver({ kind: "witnessNotice", ...envelope, reaches: [], history });
+    cluster.deliver({ kind: "peerRecordsNotice", ...envelope, durablePositions: [], history });
     cluster.deliver({ kind: "heartbeatRequest", ...envelope, leaderCommit: 0, readRound: 0 });
     expect(b.state.leaderId).to.equal("a");
     expectOnlyCStops(cluster);
@@ -187,12 +189,12 @@ describe("a node whose history agrees with its cluster's", () => {
   it("sends no history while a member may run an older release", () => {
     const cluster = clusterOf(ids, 4);
     const sent: string[] = [];
-    cluster.loses = (message) => {
+    cluster.shouldDrop = (message) => {
       sent.push("history" in message ? "history" : message.kind);
       return false;
     };
     run(cluster, "b", short);
     cluster.tick(noticeTicks);
-    expect(sent).to.include.members(["witnessResponse", "witnessNotice"]).and.not.include("history");
+    expect(sent).to.include.members(["rollbackCheckResponse", "peerRecordsNotice"]).and.not.include("history");
   });
 });

@@ -1,17 +1,17 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { awaitedVoters, isBeyondForgiving } from "../../../../src/raft/rollback/awaited.ts";
+import { awaitedVoters, needsResync } from "../../../../src/raft/rollback/awaited.ts";
 import {
   clusterOf,
   clusterWithUnnamed,
   copyOf,
   ids,
-  isAsking,
+  isCheckingRollback,
   noticeTicks,
   restart,
   write,
 } from "../../../support/witnesses.ts";
-import { crashAll, expectEverywhere, setBack } from "./support.ts";
+import { crashAll, expectEverywhere, rollBack } from "./support.ts";
 
 describe("a node that starts", () => {
   it("votes and acknowledges only once a quorum, itself included, has responded", () => {
@@ -24,10 +24,10 @@ describe("a node that starts", () => {
     const request = { term: term + 1, lastLogIndex: 99, lastLogTerm: term, committed: { index: 0, term: 0 } };
     c.step({ kind: "receive", message: { kind: "preVoteRequest", from: "b", to: "c", ...request } });
     expect(c.collect().messages.map(({ kind }) => kind)).not.to.include("preVoteResponse");
-    expect(isAsking(c)).to.equal(true);
+    expect(isCheckingRollback(c)).to.equal(true);
     cluster.heal();
     cluster.tick(1);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     write(cluster, "new");
     cluster.tick(1);
     expect(c.commands).to.deep.equal(["old", "new"]);
@@ -42,11 +42,11 @@ describe("a node that starts", () => {
     const older = clusterOf(ids, 1);
     older.node("c").crash();
     let asked = 0;
-    older.loses = ({ kind }) => kind.startsWith("witness") && (asked += 1) > 0;
+    older.shouldDrop = ({ kind }) => kind.startsWith("witness") && (asked += 1) > 0;
     restart(older, "c");
     older.tick(2 * noticeTicks);
     expect(asked).to.equal(0);
-    expect(isAsking(older.node("c"))).to.equal(false);
+    expect(isCheckingRollback(older.node("c"))).to.equal(false);
   });
 
   it("continues at once after a crash, whatever the others have recorded", () => {
@@ -54,7 +54,7 @@ describe("a node that starts", () => {
     cluster.tick(noticeTicks);
     crashAll(cluster);
     restart(cluster, ...ids);
-    expect(cluster.nodes.map(isAsking)).to.deep.equal([false, false, false]);
+    expect(cluster.nodes.map(isCheckingRollback)).to.deep.equal([false, false, false]);
     cluster.tick(25);
     expect(cluster.leaders).to.have.length(1);
   });
@@ -63,21 +63,22 @@ describe("a node that starts", () => {
 describe("a node whose disk was rolled back", () => {
   it("is detected by the leader, and gets its entries back without a new term", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
     let told = 0;
-    cluster.loses = (message) => message.kind === "witnessRequest" && message.isSetBack && (told += 1) === 0;
+    cluster.shouldDrop = (message) =>
+      message.kind === "rollbackCheckRequest" && message.isRolledBack && (told += 1) === 0;
     restart(cluster, "c");
     cluster.tick(3);
     expect(told, "it says so to both, twice").to.equal(4);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["old", "new"]);
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["a"]);
-    expect(c.state.floor, "it holds all again").to.equal(null);
+    expect(c.state.voteFloor, "it holds all again").to.equal(null);
   });
 
   it("loses nothing that was acknowledged when the leader is gone and the third node is behind", () => {
     const cluster = clusterOf();
-    setBack(cluster, "c", () => {
+    rollBack(cluster, "c", () => {
       write(cluster, "known to b");
       cluster.tick(noticeTicks);
       cluster.node("b").crash();
@@ -96,16 +97,16 @@ describe("a node whose disk was rolled back", () => {
   it("votes for no log that lacks what another voter holds, until it holds that itself", () => {
     const cluster = clusterOf();
     const a = cluster.node("a");
-    const c = setBack(cluster, "c", () => {
+    const c = rollBack(cluster, "c", () => {
       cluster.isolate("b");
       write(cluster, "on a and c alone");
     });
     // Every voter responds, but the leader sends nothing else.
-    cluster.loses = ({ kind, from }) => from === "a" && !kind.startsWith("witness");
+    cluster.shouldDrop = ({ kind, from }) => from === "a" && !kind.startsWith("witness");
     restart(cluster, "c");
     cluster.tick(2);
-    expect(isAsking(c)).to.equal(false);
-    expect(c.state.floor).to.deep.equal({ term: a.state.currentTerm, index: a.state.log.lastIndex });
+    expect(isCheckingRollback(c)).to.equal(false);
+    expect(c.state.voteFloor).to.deep.equal({ term: a.state.currentTerm, index: a.state.log.lastIndex });
     a.crash();
     cluster.tick(60);
     expect(cluster.leaders.length, "neither b nor c may lead").to.equal(0);
@@ -121,19 +122,19 @@ describe("a node whose disk was rolled back", () => {
 
   it("is detected by its start count when nothing was written since", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => restart(cluster, "c"));
+    const c = rollBack(cluster, "c", () => restart(cluster, "c"));
     restart(cluster, "c");
-    expect(c.state.inquiry?.setBack).not.to.equal(null);
+    expect(c.state.rollbackCheck?.rollback).not.to.equal(null);
     cluster.tick(2);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     c.crash();
     restart(cluster, "c");
-    expect(isAsking(c), "its next start is one like any other").to.equal(false);
+    expect(isCheckingRollback(c), "its next start is one like any other").to.equal(false);
   });
 
   it("is detected by its start count even if the copy was started many times before any contact", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => restart(cluster, "c"));
+    const c = rollBack(cluster, "c", () => restart(cluster, "c"));
     cluster.isolate("c");
     for (let starts = 0; starts < 4; starts += 1) {
       restart(cluster, "c");
@@ -141,7 +142,7 @@ describe("a node whose disk was rolled back", () => {
     }
     cluster.heal();
     restart(cluster, "c");
-    expect(c.state.inquiry?.setBack ?? null).not.to.equal(null);
+    expect(c.state.rollbackCheck?.rollback ?? null).not.to.equal(null);
   });
 
   it("recovers without an operator when all nodes were rolled back, each to a different time", () => {
@@ -163,14 +164,14 @@ describe("a node whose disk was rolled back", () => {
 
   it("detects the rollback while running, when a leader expects more than it holds", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
     // The node with the newer peer record is silent, while the other completes a quorum.
-    cluster.loses = ({ from }) => from === "a";
+    cluster.shouldDrop = ({ from }) => from === "a";
     restart(cluster, "c");
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     cluster.heal();
     cluster.tick(5);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
@@ -178,20 +179,20 @@ describe("a node whose disk was rolled back", () => {
     const cluster = clusterWithUnnamed("c");
     cluster.elect("a");
     cluster.tick(2);
-    const c = setBack(cluster, "c", () => {
+    const c = rollBack(cluster, "c", () => {
       write(cluster, "new");
       cluster.tick(noticeTicks);
     });
     cluster.node("a").crash();
     restart(cluster, "c");
-    expect(c.state.inquiry?.setBack?.by).to.equal("b");
+    expect(c.state.rollbackCheck?.rollback?.by).to.equal("b");
   });
 
   it("accepts the response of a voter whose incarnation the configuration does not list yet", () => {
     const cluster = clusterWithUnnamed("b");
-    cluster.loses = ({ kind, to }) => to === "b" && !kind.startsWith("witness");
+    cluster.shouldDrop = ({ kind, to }) => to === "b" && !kind.startsWith("witness");
     cluster.elect("a");
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
     cluster.node("b").crash();
     restart(cluster, "c");
     cluster.tick(3);
@@ -199,26 +200,26 @@ describe("a node whose disk was rolled back", () => {
     restart(cluster, "b");
     cluster.tick(3);
     expect(c.state.configuration.members["b"]?.incarnation).to.equal("");
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["new"]);
   });
 
   it("is resynced when a voter stays unreachable, but only if the others can do without it", () => {
     const cluster = clusterOf(["a", "b", "c", "d", "e"]);
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
     cluster.node("e").crash();
     restart(cluster, "c");
     cluster.tick(90);
-    expect(isBeyondForgiving(c.state), "it may come back").to.equal(false);
+    expect(needsResync(c.state), "it may come back").to.equal(false);
     cluster.tick(20);
-    expect(isBeyondForgiving(c.state)).to.equal(true);
+    expect(needsResync(c.state)).to.equal(true);
 
     const few = clusterOf();
-    const other = setBack(few, "c", () => write(few, "new"));
+    const other = rollBack(few, "c", () => write(few, "new"));
     few.node("b").crash();
     restart(few, "c");
     few.tick(200);
-    expect(isAsking(other)).to.equal(true);
-    expect(isBeyondForgiving(other.state)).to.equal(false);
+    expect(isCheckingRollback(other)).to.equal(true);
+    expect(needsResync(other.state)).to.equal(false);
   });
 });

@@ -1,12 +1,12 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Message } from "../../../../src/raft/message.ts";
-import { awaitedVoters, isBeyondForgiving } from "../../../../src/raft/rollback/awaited.ts";
-import { levelMax } from "../../../../src/storage/format/level.ts";
+import { awaitedVoters, needsResync } from "../../../../src/raft/rollback/awaited.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/level.ts";
 import type { CoreCluster } from "../../../support/core-cluster.ts";
 import type { CoreNode } from "../../../support/core-node.ts";
-import { clusterOf, copyOf, ids, isAsking, noticeTicks, restart, write } from "../../../support/witnesses.ts";
-import { addVoter, crashAll, expectEverywhere, runAs, setBack } from "./support.ts";
+import { clusterOf, copyOf, ids, isCheckingRollback, noticeTicks, restart, write } from "../../../support/witnesses.ts";
+import { addVoter, crashAll, expectEverywhere, rollBack, runAs } from "./support.ts";
 
 /**
  * c's disk was rolled back, and the only other running process is a replaced one under b's id. `own` is the real b's
@@ -17,7 +17,7 @@ function besideReplacedProcess(): { cluster: CoreCluster; b: CoreNode; c: CoreNo
   const b = cluster.node("b");
   const old = copyOf(b);
   write(cluster, "after the old process has left");
-  const c = setBack(cluster, "c", () => {
+  const c = rollBack(cluster, "c", () => {
     write(cluster, "new");
     cluster.tick(noticeTicks);
   });
@@ -32,7 +32,7 @@ function replaceLeader(cluster: CoreCluster): CoreNode {
   cluster.isolate("a");
   for (const text of ["x", "y", "z"]) write(cluster, text);
   cluster.tick(40);
-  cluster.loses = ({ kind, to }) => to === "a" && kind === "appendEntriesRequest";
+  cluster.shouldDrop = ({ kind, to }) => to === "a" && kind === "appendEntriesRequest";
   cluster.tick(2);
   const [leader] = cluster.leaders;
   if (leader === undefined || leader.id === "a") throw new Error("no other node leads");
@@ -43,7 +43,7 @@ function replaceLeader(cluster: CoreCluster): CoreNode {
 describe("a disk that was rolled back, while other nodes are late, unreachable or replaced", () => {
   it("is detected by a node that responds after a quorum has", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => {
+    const c = rollBack(cluster, "c", () => {
       cluster.isolate("b");
       write(cluster, "on a and c alone");
       cluster.tick(noticeTicks);
@@ -51,7 +51,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     crashAll(cluster);
     cluster.heal();
     restart(cluster, "b", "c");
-    expect(isAsking(c), "b knows of nothing").to.equal(false);
+    expect(isCheckingRollback(c), "b knows of nothing").to.equal(false);
     restart(cluster, "a");
     cluster.tick(2);
     cluster.node("b").step({ kind: "campaign" });
@@ -63,21 +63,21 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
   it("holds what its old acknowledgement committed after another voter had responded", () => {
     const cluster = clusterOf();
     const [a, b] = [cluster.node("a"), cluster.node("b")];
-    const c = setBack(cluster, "c", () => {
+    const c = rollBack(cluster, "c", () => {
       write(cluster, "known to b");
       cluster.tick(noticeTicks);
       // The leader's own disk is slow, and b gets the entry late.
       a.persist = () => false;
-      cluster.loses = ({ kind, to }) => to === "b" && kind === "appendEntriesRequest";
+      cluster.shouldDrop = ({ kind, to }) => to === "b" && kind === "appendEntriesRequest";
       write(cluster, "new");
     });
-    const isLostToLeader = ({ kind, to }: Message): boolean => to === "a" && kind === "witnessRequest";
-    cluster.loses = (message) =>
+    const isLostToLeader = ({ kind, to }: Message): boolean => to === "a" && kind === "rollbackCheckRequest";
+    cluster.shouldDrop = (message) =>
       isLostToLeader(message) || (message.to === "b" && message.kind === "appendEntriesRequest");
     restart(cluster, "c");
     cluster.tick(2);
-    expect([...(c.state.inquiry?.answers.keys() ?? [])]).to.deep.equal(["b"]);
-    cluster.loses = isLostToLeader;
+    expect([...(c.state.rollbackCheck?.responses.keys() ?? [])]).to.deep.equal(["b"]);
+    cluster.shouldDrop = isLostToLeader;
     cluster.tick(2);
     const all = ["old", "known to b", "new"];
     expect(b.commands, "the leader counts on what c has forgotten").to.deep.equal(all);
@@ -86,7 +86,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     cluster.heal();
     restart(cluster, "a");
     cluster.tick(3);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     cluster.isolate("b");
     cluster.tick(60);
     expect(cluster.leaders.length, "b alone has what was acknowledged").to.equal(0);
@@ -98,7 +98,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
   it("does not wait for voters that were replaced since", () => {
     const cluster = clusterOf();
     const { configuration } = cluster.node("a").disk;
-    const c = setBack(cluster, "c", () => {
+    const c = rollBack(cluster, "c", () => {
       cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
       cluster.settle();
       cluster.node("b").crash();
@@ -109,7 +109,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     });
     restart(cluster, "c");
     cluster.tick(120);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
@@ -117,11 +117,11 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     const cluster = clusterOf();
     const a = cluster.node("a");
     const { electionTimeoutTicks } = a.state.options;
-    cluster.loses = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
+    cluster.shouldDrop = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
     cluster.settle();
     cluster.node("b").crash();
-    setBack(cluster, "a", () => restart(cluster, "a"));
+    rollBack(cluster, "a", () => restart(cluster, "a"));
     cluster.heal();
     restart(cluster, "a");
     cluster.tick(10 * electionTimeoutTicks - 2);
@@ -138,25 +138,25 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     const { cluster, b, c, own } = besideReplacedProcess();
     restart(cluster, "c");
     cluster.tick(3);
-    expect(isAsking(c), "no member has answered").to.equal(true);
+    expect(isCheckingRollback(c), "no member has answered").to.equal(true);
     runAs(b, "b", own);
     cluster.tick(2);
-    expect(c.state.inquiry?.setBack?.by).to.equal("b");
+    expect(c.state.rollbackCheck?.rollback?.by).to.equal("b");
   });
 
   it("is not resynced on the response of a replaced process: the others could not do without it", () => {
     const { cluster, c } = besideReplacedProcess();
     restart(cluster, "a", "c");
     cluster.tick(120);
-    expect(c.state.inquiry?.answers.get("b")?.incarnation, "its answer is kept").to.equal("replaced");
-    expect(c.state.inquiry?.isForPresent, "the time for waiting is over").to.equal(true);
-    expect(isBeyondForgiving(c.state)).to.equal(false);
+    expect(c.state.rollbackCheck?.responses.get("b")?.incarnation, "its answer is kept").to.equal("replaced");
+    expect(c.state.rollbackCheck?.isCurrentVotersOnly, "the time for waiting is over").to.equal(true);
+    expect(needsResync(c.state)).to.equal(false);
   });
 
   it("does not wait for ever for a voter that was removed after the others had responded", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
-    cluster.loses = ({ from, to }) => from === "b" && to === "c";
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
+    cluster.shouldDrop = ({ from, to }) => from === "b" && to === "c";
     restart(cluster, "c");
     cluster.tick(2);
     expect(awaitedVoters(c.state)).to.equal("b");
@@ -165,7 +165,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     expect(cluster.node("a").state.configuration.voters, "a needs c from now on").to.deep.equal(["a", "c"]);
     cluster.node("b").crash();
     cluster.tick(150);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     expect(cluster.leaders).to.have.length(1);
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
@@ -174,17 +174,18 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     const cluster = clusterOf();
     const b = cluster.node("b");
     const old = copyOf(b);
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
-    cluster.loses = ({ from, to }) => from === "a" && to === "c" && (c.state.inquiry?.told.size ?? 0) > 0;
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
+    cluster.shouldDrop = ({ from, to }) =>
+      from === "a" && to === "c" && (c.state.rollbackCheck?.notified.size ?? 0) > 0;
     restart(cluster, "c");
     cluster.tick(3);
     expect(awaitedVoters(c.state), "b has given its second answer").to.equal("a");
     runAs(b, "replaced", old);
     cluster.tick(12);
-    expect(c.state.inquiry?.answers.get("b")?.incarnation).to.equal("b");
+    expect(c.state.rollbackCheck?.responses.get("b")?.incarnation).to.equal("b");
     cluster.heal();
     cluster.tick(60);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
@@ -198,7 +199,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     restart(cluster, "a", "b", "c", "d");
     for (let tick = 0; tick < 150; tick += 1) {
       cluster.tick(1);
-      for (const { node } of copied) expect(isBeyondForgiving(node.state), `${node.id} at ${tick}`).to.equal(false);
+      for (const { node } of copied) expect(needsResync(node.state), `${node.id} at ${tick}`).to.equal(false);
     }
     expect(copied.map(({ node }) => awaitedVoters(node.state))).to.deep.equal(["e", "e", "e"]);
     restart(cluster, "e");
@@ -208,17 +209,17 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
 
   it("is not resynced on the responses of voters that have since gone silent, only once they return", () => {
     const cluster = clusterOf(["a", "b", "c", "d", "e"]);
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
     cluster.node("e").crash();
     restart(cluster, "c");
     cluster.tick(5);
     expect(awaitedVoters(c.state)).to.equal("e");
     cluster.node("d").crash();
     cluster.tick(120);
-    expect(isBeyondForgiving(c.state)).to.equal(false);
+    expect(needsResync(c.state)).to.equal(false);
     restart(cluster, "d");
     cluster.tick(11);
-    expect(isBeyondForgiving(c.state)).to.equal(true);
+    expect(needsResync(c.state)).to.equal(true);
   });
 
   it("counts another incarnation whose log reaches as far: a change that this node lacks may have made it the member", () => {
@@ -227,22 +228,22 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     crashAll(cluster);
     runAs(b, "successor", copyOf(b));
     restart(cluster, "c");
-    expect(isAsking(cluster.node("c"))).to.equal(false);
+    expect(isCheckingRollback(cluster.node("c"))).to.equal(false);
   });
 
   it("repeats the request to an id from which another incarnation than the voter's has responded", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
     const own = b.disk;
     runAs(b, "other", copyOf(b));
     restart(cluster, "c");
     cluster.tick(3);
-    expect(c.state.inquiry?.answers.get("b")?.incarnation).to.equal("other");
+    expect(c.state.rollbackCheck?.responses.get("b")?.incarnation).to.equal("other");
     expect(awaitedVoters(c.state)).to.equal("b");
     runAs(b, "b", own);
     cluster.tick(5);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["old", "new"]);
   });
 
@@ -257,13 +258,13 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     crashAll(cluster);
     restart(cluster, "a", "b");
     cluster.tick(2);
-    expect(isAsking(a), "with one other that answers").to.equal(false);
+    expect(isCheckingRollback(a), "with one other that answers").to.equal(false);
   });
 
   it("executes nothing that its leader has replaced", () => {
     const cluster = clusterOf();
     const leader = replaceLeader(cluster);
-    const a = setBack(cluster, "a", () => {
+    const a = rollBack(cluster, "a", () => {
       cluster.heal();
       cluster.propose(leader.id, "new");
       cluster.tick(5);
@@ -276,16 +277,16 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
 
   it("is treated like any other once all have responded, even if it restarts before it has caught up", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => write(cluster, "new"));
-    cluster.loses = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
+    const c = rollBack(cluster, "c", () => write(cluster, "new"));
+    cluster.shouldDrop = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
     restart(cluster, "c");
     cluster.tick(3);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     cluster.node("b").crash();
     c.crash();
     restart(cluster, "c");
     cluster.tick(2);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     cluster.heal();
     cluster.tick(40);
     expect(c.commands).to.deep.equal(["old", "new"]);
@@ -294,21 +295,21 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
   it("is also cleared by a node that later forgets the request", () => {
     const cluster = clusterOf();
     const b = cluster.node("b");
-    const c = setBack(cluster, "c", () => restart(cluster, "c"));
+    const c = rollBack(cluster, "c", () => restart(cluster, "c"));
     const { witness } = copyOf(b);
     restart(cluster, "c");
     cluster.tick(3);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
     crashAll(cluster);
     b.disk.witness = witness ?? null;
     restart(cluster, "b", "c");
     cluster.tick(2);
-    expect(isAsking(c)).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
   });
 
   it("is not cleared before it has stored the term of all others", () => {
     const cluster = clusterOf();
-    const c = setBack(cluster, "c", () => {
+    const c = rollBack(cluster, "c", () => {
       cluster.isolate("a");
       cluster.tick(40);
       cluster.heal();
@@ -317,12 +318,12 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     c.persist = () => false;
     restart(cluster, "c");
     cluster.tick(3);
-    expect(c.state.inquiry?.isForgiven).to.equal(true);
-    expect(c.disk.witness?.isSetBack).to.equal(true);
+    expect(c.state.rollbackCheck?.isResolved).to.equal(true);
+    expect(c.disk.witness?.isRolledBack).to.equal(true);
     Reflect.deleteProperty(c, "persist");
     cluster.tick(1);
-    expect(isAsking(c)).to.equal(false);
-    expect(c.disk.witness?.isSetBack).to.equal(false);
+    expect(isCheckingRollback(c)).to.equal(false);
+    expect(c.disk.witness?.isRolledBack).to.equal(false);
     expect(c.disk.hardState.currentTerm).to.equal(cluster.node("b").state.currentTerm);
   });
 
@@ -330,7 +331,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     it(`stops, and is not resynced, if its node continued alone while its cluster elected ${elections} leaders`, () => {
       const cluster = clusterOf(["a"]);
       const { configuration } = cluster.node("a").disk;
-      const a = setBack(cluster, "a", () => {
+      const a = rollBack(cluster, "a", () => {
         for (const id of ["b", "c"]) addVoter(cluster, id, configuration);
       });
       for (let elected = 0; elected < elections; elected += 1) {
@@ -343,8 +344,8 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
       expect(a.commands).to.deep.equal(["old", "alone"]);
       cluster.heal();
       cluster.tick(20);
-      expect(a.state.inquiry?.contradictedBy).to.be.oneOf(["b", "c"]);
-      expect(isBeyondForgiving(a.state)).to.equal(false);
+      expect(a.state.rollbackCheck?.contradictedBy).to.be.oneOf(["b", "c"]);
+      expect(needsResync(a.state)).to.equal(false);
       expect(a.commands).to.deep.equal(["old", "alone"]);
       expect(cluster.leaders).to.have.length(1);
     });
@@ -353,13 +354,13 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
 
 describe("a member that starts", () => {
   it("continues from the log, even if a snapshot is taken before it has reported its position", () => {
-    const cluster = clusterOf(ids, levelMax, { trailingEntries: 0 });
+    const cluster = clusterOf(ids, clusterVersionMax, { trailingEntries: 0 });
     const [a, c] = [cluster.node("a"), cluster.node("c")];
     a.snapshot();
     const { lastIndex } = c.state.log;
     c.crash();
     for (const text of ["x", "y", "z"]) write(cluster, text);
-    cluster.loses = ({ from, kind }) => from === "c" && kind !== "witnessRequest";
+    cluster.shouldDrop = ({ from, kind }) => from === "c" && kind !== "rollbackCheckRequest";
     restart(cluster, "c");
     expect(a.state.progress.find(({ id }) => id === "c")?.matchIndex, "counted anew").to.equal(0);
     a.snapshot();

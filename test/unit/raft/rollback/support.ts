@@ -10,7 +10,7 @@ import { type CoreDisk, type CoreNode, memberOf } from "../../../support/core-no
 import { copyOf } from "../../../support/witnesses.ts";
 
 /** Runs `meanwhile`, then stops the node and restores its earlier disk. */
-export function setBack(cluster: CoreCluster, id: string, meanwhile: () => void): CoreNode {
+export function rollBack(cluster: CoreCluster, id: string, meanwhile: () => void): CoreNode {
   const node = cluster.node(id);
   const copy = copyOf(node);
   meanwhile();

@@ -1,10 +1,10 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { learnReach, remember } from "../../../../src/raft/rollback/witness.ts";
+import { recordPosition, savePeerRecords } from "../../../../src/raft/rollback/witness.ts";
 import type { CoreCluster } from "../../../support/core-cluster.ts";
 import { type CoreNode, memberOf } from "../../../support/core-node.ts";
 import { clusterOf, noticeTicks, restart, write } from "../../../support/witnesses.ts";
-import { addVoter, crashAll, setBack } from "./support.ts";
+import { addVoter, crashAll, rollBack } from "./support.ts";
 
 /** Leader a, which has added b and has a peer record of it. */
 function grownCluster(): CoreCluster {
@@ -24,15 +24,15 @@ function restartWithOldState(cluster: CoreCluster): CoreNode {
 }
 
 /** The incarnations in the next peer records that are written to disk. */
-function kept({ state }: CoreNode): readonly string[] | undefined {
-  remember(state);
-  return state.outbox.remember?.record.witnessed.map(({ incarnation }) => incarnation);
+function recordedIncarnations({ state }: CoreNode): readonly string[] | undefined {
+  savePeerRecords(state);
+  return state.outbox.savePeerRecords?.record.peers.map(({ incarnation }) => incarnation);
 }
 
 describe("the peer record of a member that the state does not list", () => {
   it("tells that member that its disk was rolled back", () => {
     const cluster = grownCluster();
-    const b = setBack(cluster, "b", () => {
+    const b = rollBack(cluster, "b", () => {
       write(cluster, "new");
       cluster.tick(noticeTicks);
     });
@@ -40,16 +40,19 @@ describe("the peer record of a member that the state does not list", () => {
     cluster.settle();
     restart(cluster, "b");
     expect(a.state.configuration.voters).to.deep.equal(["a"]);
-    expect(b.state.inquiry?.setBack).to.deep.equal({ by: "a", reach: { term: 1, index: a.state.log.lastIndex } });
+    expect(b.state.rollbackCheck?.rollback).to.deep.equal({
+      by: "a",
+      durablePosition: { term: 1, index: a.state.log.lastIndex },
+    });
   });
 
   it("stays while the log is scanned, and while a change in the log names the member", () => {
     const cluster = grownCluster();
     const a = restartWithOldState(cluster);
-    expect(kept(a)).to.deep.equal(["b"]);
+    expect(recordedIncarnations(a)).to.deep.equal(["b"]);
     cluster.settle();
     expect(a.state.bootScan).to.equal(null);
-    expect(kept(a)).to.deep.equal(["b"]);
+    expect(recordedIncarnations(a)).to.deep.equal(["b"]);
   });
 
   it("is not overwritten by the incarnation that the member has replaced", () => {
@@ -60,18 +63,18 @@ describe("the peer record of a member that the state does not list", () => {
     const member = { ...memberOf("c"), incarnation: "new c" };
     cluster.change("a", { steps: [{ kind: "addLearner", nodeId: "c", member }], transition: "auto" });
     cluster.settle();
-    learnReach(cluster.node("a").state, "c", "new c", { term: 1, index: 4 });
+    recordPosition(cluster.node("a").state, "c", "new c", { term: 1, index: 4 });
     cluster.tick(noticeTicks);
     const a = restartWithOldState(cluster);
     cluster.settle();
-    learnReach(a.state, "c", "c", { term: 1, index: 2 });
-    expect(kept(a)).to.have.members(["b", "new c"]);
+    recordPosition(a.state, "c", "c", { term: 1, index: 2 });
+    expect(recordedIncarnations(a)).to.have.members(["b", "new c"]);
   });
 
   it("is dropped when the member is removed", () => {
     const cluster = grownCluster();
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
     cluster.settle();
-    expect(kept(cluster.node("a"))).to.deep.equal([]);
+    expect(recordedIncarnations(cluster.node("a"))).to.deep.equal([]);
   });
 });

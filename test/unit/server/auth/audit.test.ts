@@ -2,9 +2,9 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { leakIn, secrets } from "../../../support/secrets.ts";
-import { ask, RawConnection } from "../../../support/server/client.ts";
+import { RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { giveToken } from "../../../support/server/tokens.ts";
+import { addToken } from "../../../support/server/tokens.ts";
 import { untilTrue } from "../../../support/until.ts";
 
 describe("http: the audit log", () => {
@@ -15,7 +15,7 @@ describe("http: the audit log", () => {
     node = await FakeNode.start({ tokens: "required" }, (fake) => {
       fake.configuration = { ...fake.configuration, level: 4 };
     });
-    node.hearLeader();
+    node.markFresh();
   });
 
   afterEach(async () => {
@@ -26,17 +26,17 @@ describe("http: the audit log", () => {
   const messages = (): readonly string[] => node.logged.map(({ message }) => message);
 
   it("has each saved backup, and no other read", async () => {
-    const admin = giveToken(node, "root", { admin: true });
-    await ask(node.port, "HEAD", "/snapshot", admin);
-    await ask(node.port, "GET", "/token", admin);
-    await ask(node.port, "GET", "/snapshot?tokens", admin);
+    const admin = addToken(node, "root", { admin: true });
+    await sendRequest(node.port, "HEAD", "/snapshot", admin);
+    await sendRequest(node.port, "GET", "/token", admin);
+    await sendRequest(node.port, "GET", "/snapshot?tokens", admin);
     expect(messages()).to.deep.equal(["GET /snapshot of a backup was answered with 200"]);
     expect(node.logged[0]?.fields).to.include({ by: "token root", revision: 0, withTokens: true, complete: true });
   });
 
   it("has a new token's permissions, with its prefixes as quoted text", async () => {
     const body = JSON.stringify({ name: "ci", read: ['a","b\n'], write: [{ prefixBase64: "/w==" }], observe: true });
-    await ask(node.port, "POST", "/token", { ...giveToken(node, "root", { admin: true }), body });
+    await sendRequest(node.port, "POST", "/token", { ...addToken(node, "root", { admin: true }), body });
     expect(node.logged[0]?.fields).to.include({
       read: String.raw`["a\",\"b\n"]`,
       write: '[{"prefixBase64":"/w=="}]',
@@ -47,11 +47,11 @@ describe("http: the audit log", () => {
   });
 
   it("names the member of each member route", async () => {
-    const admin = giveToken(node, "root", { admin: true });
+    const admin = addToken(node, "root", { admin: true });
     const n2 = { id: "n2", httpAddr: "127.0.0.1:8092", raftAddr: "127.0.0.1:9092" };
-    await ask(node.port, "POST", "/remove", { ...admin, body: '{"id":"n9"}' });
-    await ask(node.port, "POST", "/cluster/transfer", { ...admin, body: '{"to":"n1"}' });
-    await ask(node.port, "POST", "/join", { ...admin, body: JSON.stringify(n2) });
+    await sendRequest(node.port, "POST", "/remove", { ...admin, body: '{"id":"n9"}' });
+    await sendRequest(node.port, "POST", "/cluster/transfer", { ...admin, body: '{"to":"n1"}' });
+    await sendRequest(node.port, "POST", "/join", { ...admin, body: JSON.stringify(n2) });
     expect(messages()).to.deep.equal([
       'POST /remove of member "n9" was answered with 404',
       'POST /cluster/transfer of member "n1" was answered with 200',
@@ -61,13 +61,13 @@ describe("http: the audit log", () => {
   });
 
   it("has a change whose client left before the response", async () => {
-    giveToken(node, "root", { admin: true });
+    addToken(node, "root", { admin: true });
     node.onMessage = ({ kind }) => kind === "propose";
     const connection = new RawConnection(node.port);
     connection.socket.write(
       "DELETE /token/ci HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer secret-root\r\n\r\n",
     );
-    await untilTrue("it is proposed", () => node.asked.some(({ kind }) => kind === "propose"));
+    await untilTrue("it is proposed", () => node.sentToRaft.some(({ kind }) => kind === "propose"));
     connection.reset();
     await untilTrue("it is logged", () => node.logged.length > 0);
     expect(messages()).to.deep.equal(['DELETE /token/ci of token "ci" lost its connection']);
@@ -75,11 +75,11 @@ describe("http: the audit log", () => {
 
   it("has ten denials of each status in a window, then the count of the others", async () => {
     const clock = useFakeClock();
-    const reader = giveToken(node, "reader", { read: ["a/"] });
-    for (let sent = 0; sent < 13; sent++) await ask(node.port, "GET", "/key/a?level=stale");
-    await ask(node.port, "POST", "/compact", reader);
+    const reader = addToken(node, "reader", { read: ["a/"] });
+    for (let sent = 0; sent < 13; sent++) await sendRequest(node.port, "GET", "/key/a?level=stale");
+    await sendRequest(node.port, "POST", "/compact", reader);
     clock.tick(10_000);
-    await ask(node.port, "PUT", "/key/b");
+    await sendRequest(node.port, "PUT", "/key/b");
     expect(messages()).to.deep.equal([
       ...Array.from({ length: 10 }, () => "GET /key/a was denied with 401"),
       "POST /compact was denied with 403",
@@ -90,9 +90,9 @@ describe("http: the audit log", () => {
   });
 
   it("has no part of a secret at the end of a long path", async () => {
-    await ask(node.port, "GET", `/key/${"k".repeat(160)}balsa_${"S".repeat(43)}`);
+    await sendRequest(node.port, "GET", `/key/${"k".repeat(160)}balsa_${"S".repeat(43)}`);
     expect(messages().join()).to.include("balsa_…").and.not.include("SS");
-    await ask(node.port, "GET", `/key/${"k".repeat(170)}/${secrets.body.given.slice(-44)}`);
+    await sendRequest(node.port, "GET", `/key/${"k".repeat(170)}/${secrets.body.given.slice(-44)}`);
     expect(leakIn(messages().join(), secrets.body)).to.equal(undefined);
   });
 });

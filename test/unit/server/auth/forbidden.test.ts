@@ -1,15 +1,15 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type Asked, rangeOfKey } from "../../../../src/kv/permission.ts";
+import { type AccessRequest, rangeOfKey } from "../../../../src/kv/permission.ts";
 import { rangeOfPrefix, type Transaction } from "../../../../src/kv/transaction.ts";
 import { forbiddenDetail } from "../../../../src/server/service/auth/forbidden.ts";
 
 const bytes = (text: string): Uint8Array => Buffer.from(text);
 const rights = { read: [bytes("r/")], write: [bytes("w/")], observe: false, admin: false };
-const grant = { name: "ci", index: 1, token: { hash: new Uint8Array(32), endsAtMs: 0, rights } };
+const grant = { name: "ci", index: 1, token: { hash: new Uint8Array(32), endsAtMs: 0, permissions: rights } };
 
-const missing = (asked: Asked): string => forbiddenDetail(grant, asked).replace('the token "ci" lacks ', "");
-const ofKey = (key: Uint8Array): string => missing({ kind: "read", range: rangeOfKey(key) });
+const missing = (asked: AccessRequest): string => forbiddenDetail(grant, asked).replace('the token "ci" lacks ', "");
+const missingForKey = (key: Uint8Array): string => missing({ kind: "read", range: rangeOfKey(key) });
 const txn = (parts: Partial<Transaction>): { kind: "txn"; transaction: Transaction } => ({
   kind: "txn",
   transaction: { compares: [], success: [], failure: [], ...parts },
@@ -46,9 +46,9 @@ describe("the detail of FORBIDDEN", () => {
   });
 
   it("keeps text as text, escapes control characters, and is bounded", () => {
-    expect(ofKey(bytes("größe/日本"))).to.include('"größe/日本"');
-    expect(ofKey(bytes("a\n\u001b\u009b\u202e"))).to.include(String.raw`"a\n\u001b\u{9b}\u{202e}"`);
-    expect(ofKey(Uint8Array.of(0xff, 1))).to.include('"/wE=" (base64)');
-    expect(ofKey(bytes("key ".repeat(2_000))).length).to.be.below(300);
+    expect(missingForKey(bytes("größe/日本"))).to.include('"größe/日本"');
+    expect(missingForKey(bytes("a\n\u001b\u009b\u202e"))).to.include(String.raw`"a\n\u001b\u{9b}\u{202e}"`);
+    expect(missingForKey(Uint8Array.of(0xff, 1))).to.include('"/wE=" (base64)');
+    expect(missingForKey(bytes("key ".repeat(2_000))).length).to.be.below(300);
   });
 });

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { ask, problemOf, type Reply } from "../../../support/server/client.ts";
+import { problemOf, type Reply, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { giveToken, revokeToken } from "../../../support/server/tokens.ts";
+import { addToken, revokeToken } from "../../../support/server/tokens.ts";
 
 const tokens = {
   admin: { admin: true },
@@ -19,8 +19,8 @@ describe("the owner of a lease", () => {
     node = await FakeNode.start({ tokens: "required" }, (fake) => {
       fake.configuration = { ...fake.configuration, level: 5 };
     });
-    node.hearLeader();
-    for (const [name, rights] of Object.entries(tokens)) giveToken(node, name, rights);
+    node.markFresh();
+    for (const [name, rights] of Object.entries(tokens)) addToken(node, name, rights);
   });
 
   afterEach(async () => {
@@ -29,7 +29,7 @@ describe("the owner of a lease", () => {
   });
 
   function send(token: keyof typeof tokens, method: string, target: string, body = ""): Promise<Reply> {
-    return ask(node.port, method, target, { headers: { authorization: `Bearer secret-${token}` }, body });
+    return sendRequest(node.port, method, target, { headers: { authorization: `Bearer secret-${token}` }, body });
   }
 
   async function grant(token: keyof typeof tokens): Promise<string> {

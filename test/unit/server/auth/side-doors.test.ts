@@ -7,25 +7,25 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { Propose } from "../../../../src/actors/protocol/ingress-raft.ts";
-import { type Ask, ask, problemOf, RawConnection } from "../../../support/server/client.ts";
+import { problemOf, RawConnection, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { giveToken, revokeToken } from "../../../support/server/tokens.ts";
+import { addToken, revokeToken } from "../../../support/server/tokens.ts";
 import { untilTrue } from "../../../support/until.ts";
 
 describe("authorization bypasses", () => {
   let node: FakeNode;
-  let admin: Ask;
-  let mine: Ask;
-  let other: Ask;
+  let admin: SendOptions;
+  let mine: SendOptions;
+  let other: SendOptions;
 
   beforeEach(async () => {
     node = await FakeNode.start({ tokens: "required" }, (fake) => {
       fake.configuration = { ...fake.configuration, level: 4 };
     });
-    node.hearLeader();
-    admin = giveToken(node, "admin", { admin: true });
-    mine = giveToken(node, "mine", { read: ["a/"], write: ["a/"] });
-    other = giveToken(node, "other", { read: ["b/"], write: ["b/"] });
+    node.markFresh();
+    admin = addToken(node, "admin", { admin: true });
+    mine = addToken(node, "mine", { read: ["a/"], write: ["a/"] });
+    other = addToken(node, "other", { read: ["b/"], write: ["b/"] });
   });
 
   afterEach(async () => {
@@ -33,12 +33,17 @@ describe("authorization bypasses", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  function send(sender: Ask, method: string, target: string, extra: Ask = {}): ReturnType<typeof ask> {
-    return ask(node.port, method, target, { ...extra, headers: { ...extra.headers, ...sender.headers } });
+  function send(
+    sender: SendOptions,
+    method: string,
+    target: string,
+    extra: SendOptions = {},
+  ): ReturnType<typeof sendRequest> {
+    return sendRequest(node.port, method, target, { ...extra, headers: { ...extra.headers, ...sender.headers } });
   }
 
   it("an error names the missing permission", async () => {
-    const writer = giveToken(node, "writer", { write: ["a/"] });
+    const writer = addToken(node, "writer", { write: ["a/"] });
     const body = JSON.stringify({ then: [{ put: { key: "b/1", value: "v" } }, { get: { key: "b/1" } }] });
     const details = await Promise.all([
       send(writer, "GET", "/key/a/1"),
@@ -56,7 +61,7 @@ describe("authorization bypasses", () => {
     ]);
   });
 
-  async function leaseOf(sender: Ask): Promise<string> {
+  async function leaseOf(sender: SendOptions): Promise<string> {
     return JSON.parse(String((await send(sender, "POST", "/lease", { body: '{"ttl":"1h"}' })).body)).id;
   }
 
@@ -89,7 +94,7 @@ describe("authorization bypasses", () => {
 
   it("a retry gets the first response, even if its token has since lost the permission", async () => {
     const lease = await leaseOf(mine);
-    const first: Ask = { headers: { "idempotency-key": "k" }, body: "v" };
+    const first: SendOptions = { headers: { "idempotency-key": "k" }, body: "v" };
     expect((await send(mine, "PUT", `/key/a/1?lease=${lease}`, first)).status).to.equal(204);
     expect((await send(admin, "PUT", `/key/b/1?lease=${lease}`, { body: "v" })).status).to.equal(204);
     expect((await send(mine, "PUT", `/key/a/2?lease=${lease}`, { body: "v" })).status).to.equal(403);
@@ -164,12 +169,12 @@ describe("authorization bypasses", () => {
     };
     for (const readId of held) node.grantRead(readId);
     for (const reply of tried) expect(problemOf(await reply).code).to.equal("UNAUTHENTICATED");
-    const asked = new Set(node.asked.map(({ kind }) => kind));
+    const asked = new Set(node.sentToRaft.map(({ kind }) => kind));
     expect(asked).not.to.include("proposeConfiguration").and.not.to.include("transferLeadership");
   });
 
   it("a watch ends when its token is revoked or expires", async () => {
-    const brief = giveToken(node, "brief", { read: ["a/"] }, Date.now() + 1_500);
+    const brief = addToken(node, "brief", { read: ["a/"] }, Date.now() + 1_500);
     for (const [sender, end] of [
       [mine, () => revokeToken(node, "mine")],
       [brief, () => undefined],
@@ -187,7 +192,7 @@ describe("authorization bypasses", () => {
   it("a node without leader contact for a second serves no stale read with a token", async () => {
     const targets = ["/key/a/1?level=stale", "/keys?prefix=a/&level=stale", "/watch?prefix=a/&since=0"];
     for (const target of targets) expect((await send(mine, "HEAD", target)).status, target).to.be.oneOf([200, 404]);
-    node.hearLeader(1_001);
+    node.markFresh(1_001);
     for (const target of targets) expect((await send(mine, "HEAD", target)).status, target).to.equal(503);
     expect(problemOf(await send(mine, "GET", "/key/a/1?level=stale")).code).to.equal("NO_LEADER");
   });

@@ -2,9 +2,9 @@ import { createHash } from "node:crypto";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { fakeClocks } from "../../../support/fake-clock.ts";
-import { type Ask, ask, problemOf, RawConnection, type Reply } from "../../../support/server/client.ts";
+import { problemOf, RawConnection, type Reply, type SendOptions, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { giveToken, revokeToken } from "../../../support/server/tokens.ts";
+import { addToken, revokeToken } from "../../../support/server/tokens.ts";
 import { untilTrue } from "../../../support/until.ts";
 
 const level = (fake: FakeNode): void => {
@@ -15,7 +15,7 @@ function bodyOf(reply: Reply): Record<string, unknown> {
   return JSON.parse(String(reply.body));
 }
 
-function bearer(secret: unknown): Ask {
+function bearer(secret: unknown): SendOptions {
   return { headers: { authorization: `Bearer ${String(secret)}` } };
 }
 
@@ -25,7 +25,7 @@ describe("http: tokens", () => {
 
   beforeEach(async () => {
     node = await FakeNode.start({ tokens: "accepted" }, level);
-    node.hearLeader();
+    node.markFresh();
   });
 
   afterEach(async () => {
@@ -33,8 +33,8 @@ describe("http: tokens", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  function create(body: object, sender: Ask = {}): Promise<Reply> {
-    return ask(node.port, "POST", "/token", { ...sender, body: JSON.stringify(body) });
+  function create(body: object, sender: SendOptions = {}): Promise<Reply> {
+    return sendRequest(node.port, "POST", "/token", { ...sender, body: JSON.stringify(body) });
   }
 
   it("are created, shown once, listed without their secret, and revoked", async () => {
@@ -55,42 +55,47 @@ describe("http: tokens", () => {
     });
     const daysLeft = (Date.parse(String(described["expiresAt"])) - Date.now()) / 86_400_000;
     expect(daysLeft).to.be.within(89.9, 90);
-    const list = await ask(node.port, "GET", "/token");
+    const list = await sendRequest(node.port, "GET", "/token");
     expect(bodyOf(list)).to.deep.equal({ tokens: [described] });
 
-    expect((await ask(node.port, "GET", "/key/config/a", bearer(token))).status).to.equal(404);
-    expect(problemOf(await ask(node.port, "GET", "/key/jobs/a", bearer(token))).code).to.equal("FORBIDDEN");
+    expect((await sendRequest(node.port, "GET", "/key/config/a", bearer(token))).status).to.equal(404);
+    expect(problemOf(await sendRequest(node.port, "GET", "/key/jobs/a", bearer(token))).code).to.equal("FORBIDDEN");
     const basic = Buffer.from(`anybody:${String(token)}`).toString("base64");
-    const byPassword = await ask(node.port, "GET", "/key/config/a", { headers: { authorization: `Basic ${basic}` } });
+    const byPassword = await sendRequest(node.port, "GET", "/key/config/a", {
+      headers: { authorization: `Basic ${basic}` },
+    });
     expect(byPassword.status).to.equal(404);
 
     expect(problemOf(await create({ name: "ci" }))).to.include({ status: 409, code: "TOKEN_EXISTS" });
-    expect((await ask(node.port, "DELETE", "/token/ci")).status).to.equal(204);
-    expect(problemOf(await ask(node.port, "DELETE", "/token/ci"))).to.include({ status: 404, code: "TOKEN_NOT_FOUND" });
-    const refused = await ask(node.port, "GET", "/key/config/a", bearer(token));
-    expect(problemOf(refused).code).to.equal("UNAUTHENTICATED");
-    expect(refused.headers["www-authenticate"]).to.equal('Bearer realm="balsa"');
+    expect((await sendRequest(node.port, "DELETE", "/token/ci")).status).to.equal(204);
+    expect(problemOf(await sendRequest(node.port, "DELETE", "/token/ci"))).to.include({
+      status: 404,
+      code: "TOKEN_NOT_FOUND",
+    });
+    const rejected = await sendRequest(node.port, "GET", "/key/config/a", bearer(token));
+    expect(problemOf(rejected).code).to.equal("UNAUTHENTICATED");
+    expect(rejected.headers["www-authenticate"]).to.equal('Bearer realm="balsa"');
   });
 
   it("are in no log line, and each change is logged with its caller, action, address and result", async () => {
-    const admin = giveToken(node, "root", { admin: true });
+    const admin = addToken(node, "root", { admin: true });
     const made = await create({ name: "ci", admin: true }, admin);
     const secret = String(bodyOf(made)["token"]);
-    await ask(node.port, "DELETE", "/token/ci", bearer(secret));
+    await sendRequest(node.port, "DELETE", "/token/ci", bearer(secret));
     const lines = node.logged.map(({ message, fields }) => [message, fields["by"], fields["from"]]);
     expect(lines).to.deep.equal([
       ['POST /token of token "ci" was answered with 201', "token root", "127.0.0.1"],
       ['DELETE /token/ci of token "ci" was answered with 204', "token ci", "127.0.0.1"],
     ]);
     const hash = createHash("sha256").update(secret).digest("hex");
-    const said = JSON.stringify([node.logged, bodyOf(await ask(node.port, "GET", "/status"))]);
+    const said = JSON.stringify([node.logged, bodyOf(await sendRequest(node.port, "GET", "/status"))]);
     expect(said).not.to.include(secret.slice(6, 20));
     expect(said).not.to.include(hash.slice(0, 12));
   });
 
   it("are in no log line and no error, even when the secret is given as the name", async () => {
     const secret = String(bodyOf(await create({ name: "ci", admin: true }))["token"]);
-    const revoked = await ask(node.port, "DELETE", `/token/${secret}`);
+    const revoked = await sendRequest(node.port, "DELETE", `/token/${secret}`);
     const named = await create({ name: secret });
     expect([revoked.status, named.status]).to.deep.equal([404, 400]);
     expect(String(revoked.body)).to.include("balsa_…");
@@ -101,22 +106,24 @@ describe("http: tokens", () => {
 
   it("that have expired free their names and, after a day, their capacity", async () => {
     const now = Date.now();
-    giveToken(node, "night", { read: ["a/"] }, now - 1_000);
-    giveToken(node, "old", { read: ["a/"] }, now - 25 * 3_600_000);
-    giveToken(node, "recent", { read: ["a/"] }, now - 23 * 3_600_000);
-    giveToken(node, "valid", { read: ["a/"] }, now + 60_000);
+    addToken(node, "night", { read: ["a/"] }, now - 1_000);
+    addToken(node, "old", { read: ["a/"] }, now - 25 * 3_600_000);
+    addToken(node, "recent", { read: ["a/"] }, now - 23 * 3_600_000);
+    addToken(node, "valid", { read: ["a/"] }, now + 60_000);
     expect((await create({ name: "valid" })).status).to.equal(409);
     expect((await create({ name: "night", read: ["b/"] })).status).to.equal(201);
-    const list = bodyOf(await ask(node.port, "GET", "/token"))["tokens"] as readonly { readonly name: string }[];
+    const list = bodyOf(await sendRequest(node.port, "GET", "/token"))["tokens"] as readonly {
+      readonly name: string;
+    }[];
     expect(list.map(({ name }) => name)).to.deep.equal(["night", "recent", "valid"]);
   });
 
   it("that were just created on another node are known here on first use", async () => {
     const [secret, held] = [{ headers: { authorization: "Bearer secret-new" } }, [] as number[]];
     node.onMessage = (message) => message.kind === "readIndex" && held.push(message.readId) > 0;
-    const writing = ask(node.port, "PUT", "/key/a/1", { ...secret, body: "v" });
+    const writing = sendRequest(node.port, "PUT", "/key/a/1", { ...secret, body: "v" });
     await untilTrue("a request held", () => held.length > 0);
-    giveToken(node, "new", { write: ["a/"] });
+    addToken(node, "new", { write: ["a/"] });
     node.onMessage = () => false;
     for (const readId of held) node.grantRead(readId);
     expect((await writing).status).to.equal(204);
@@ -126,7 +133,7 @@ describe("http: tokens", () => {
     node.leaderId = null;
     node.tellLeadership();
     const headers = { authorization: "Bearer unknown", "balsa-timeout": "50ms" };
-    expect(problemOf(await ask(node.port, "GET", "/key/a", { headers }))).to.include({
+    expect(problemOf(await sendRequest(node.port, "GET", "/key/a", { headers }))).to.include({
       status: 503,
       code: "NO_LEADER",
     });
@@ -159,7 +166,7 @@ describe("http: tokens", () => {
 
   it("that are revoked end their watches without waiting for a timer", async () => {
     useFakeClock();
-    giveToken(node, "reader", { read: ["a/"] });
+    addToken(node, "reader", { read: ["a/"] });
     const connection = new RawConnection(node.port);
     const fields = "Host: localhost\r\nAuthorization: Bearer secret-reader\r\n";
     connection.socket.write(`GET /watch?prefix=a/ HTTP/1.1\r\n${fields}\r\n`);
@@ -173,11 +180,11 @@ describe("http: a cluster that has just been restored with its tokens", () => {
   it("accepts writes with a token once every member supports them", async () => {
     const node = await FakeNode.start({ tokens: "required" });
     try {
-      const writer = giveToken(node, "writer", { write: ["a/"] });
-      const early = ask(node.port, "PUT", "/key/a/1", { ...writer, body: "v" });
+      const writer = addToken(node, "writer", { write: ["a/"] });
+      const early = sendRequest(node.port, "PUT", "/key/a/1", { ...writer, body: "v" });
       // This completes after the write has started to wait.
-      await ask(node.port, "PUT", "/key/b/1", { ...writer, body: "v" });
-      expect(node.asked.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
+      await sendRequest(node.port, "PUT", "/key/b/1", { ...writer, body: "v" });
+      expect(node.sentToRaft.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
       level(node);
       node.tellLeadership();
       expect((await early).status).to.equal(204);
@@ -191,12 +198,12 @@ describe("http: a node that requires tokens", () => {
   it("stops when there is no token, and starts when all admin tokens have expired", async () => {
     const node = await FakeNode.start({ tokens: "required" }, level);
     try {
-      node.hearLeader();
-      await ask(node.port, "GET", "/readyz");
+      node.markFresh();
+      await sendRequest(node.port, "GET", "/readyz");
       expect(node.failures.map(String).join()).to.include("balsa token create NAME --admin");
       node.failures.length = 0;
-      giveToken(node, "ops", { admin: true }, Date.now() - 1);
-      expect((await ask(node.port, "GET", "/readyz")).status).to.equal(200);
+      addToken(node, "ops", { admin: true }, Date.now() - 1);
+      expect((await sendRequest(node.port, "GET", "/readyz")).status).to.equal(200);
       expect(node.failures).to.deep.equal([]);
       expect(node.logged.map(({ level: kind }) => kind)).to.deep.equal(["warn"]);
     } finally {
@@ -209,8 +216,10 @@ describe("http: without tokens turned on", () => {
   it("Authorization is ignored", async () => {
     const node = await FakeNode.start({}, level);
     try {
-      expect((await ask(node.port, "PUT", "/key/a", { ...bearer("anything"), body: "v" })).status).to.equal(204);
-      expect((await ask(node.port, "GET", "/status", bearer("anything"))).status).to.equal(200);
+      expect((await sendRequest(node.port, "PUT", "/key/a", { ...bearer("anything"), body: "v" })).status).to.equal(
+        204,
+      );
+      expect((await sendRequest(node.port, "GET", "/status", bearer("anything"))).status).to.equal(200);
     } finally {
       await node.stop();
     }

@@ -28,7 +28,7 @@ describe("http: invalidated cache keys", () => {
     const askTwice = async (): Promise<void> => {
       for (let time = 0; time < 2; time++) expect(await node.text(`g/${key}`)).to.equal("old");
     };
-    await cluster.addPlayed("n2", ({ method }, response) => {
+    await cluster.addMock("n2", ({ method }, response) => {
       if (method === "GET") return void response.writeHead(200, { "balsa-cache-fresh-ms": "60000" }).end(value);
       const told = value === "old" ? askTwice() : Promise.resolve();
       void told.finally(() => {
@@ -42,7 +42,7 @@ describe("http: invalidated cache keys", () => {
   });
 
   it("need no confirmation from a member that stopped while responding", async () => {
-    const ending = await cluster.addPlayed("n2", () => ending.end());
+    const ending = await cluster.addMock("n2", () => ending.end());
     expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("old");
     await until("the key is forgotten", async () => ((await node.forget("g/a")).status === 204 ? true : undefined));
   });

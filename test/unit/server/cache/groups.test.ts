@@ -5,23 +5,23 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { groupOptionsLevel, operationLevels } from "../../../../src/storage/format/level.ts";
-import { ask, problemOf, type Reply } from "../../../support/server/client.ts";
+import { groupOptionsClusterVersion, operationClusterVersions } from "../../../../src/storage/format/level.ts";
+import { problemOf, type Reply, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 
 describe("http: /cache", () => {
   let node: FakeNode;
 
   const put = (name: string, body: unknown): Promise<Reply> =>
-    ask(node.port, "PUT", `/cache/${name}`, { body: typeof body === "string" ? body : JSON.stringify(body) });
+    sendRequest(node.port, "PUT", `/cache/${name}`, { body: typeof body === "string" ? body : JSON.stringify(body) });
   const json = async (path: string): Promise<Record<string, unknown>> =>
-    JSON.parse((await ask(node.port, "GET", path)).body.toString()) as Record<string, unknown>;
+    JSON.parse((await sendRequest(node.port, "GET", path)).body.toString()) as Record<string, unknown>;
 
   beforeEach(async () => {
     const cacheOrigins = ["http://127.0.0.1:9/files/"];
     const programCaches = [{ name: "own", bytesMax: 1_000, staleMs: 0, timeoutMs: 5_000 }];
     node = await FakeNode.start({ cacheOrigins, programCaches }, (fake) => {
-      fake.configuration = { ...fake.configuration, level: operationLevels.setting };
+      fake.configuration = { ...fake.configuration, level: operationClusterVersions.metadata };
     });
   });
 
@@ -34,13 +34,13 @@ describe("http: /cache", () => {
     const source = { store: { prefix: "p/" } };
     const made = await put("g", { source });
     expect([made.status, made.headers.location]).to.deep.equal([201, "/cache/g"]);
-    await ask(node.port, "PUT", "/key/p/a", { body: "1" });
-    expect((await ask(node.port, "GET", "/_geecache/g/a")).body.toString()).to.equal("1");
+    await sendRequest(node.port, "PUT", "/key/p/a", { body: "1" });
+    expect((await sendRequest(node.port, "GET", "/_geecache/g/a")).body.toString()).to.equal("1");
     expect(await json("/cache/g")).to.include({ name: "g", bytesMax: 64 * 1024 * 1024, hits: 0, misses: 1, loads: 1 });
     expect((await put("g", { source, bytesMax: 10, ttl: "30s" })).status).to.equal(204);
     expect(await json("/cache/g")).to.deep.include({ bytesMax: 10, ttl: "30s", source, misses: 1 });
-    expect((await ask(node.port, "DELETE", "/cache/g")).status).to.equal(204);
-    expect(problemOf(await ask(node.port, "GET", "/_geecache/g/a")).detail).to.equal("no such group: g");
+    expect((await sendRequest(node.port, "DELETE", "/cache/g")).status).to.equal(204);
+    expect(problemOf(await sendRequest(node.port, "GET", "/_geecache/g/a")).detail).to.equal("no such group: g");
     expect(node.view.revision()).to.equal(1);
   });
 
@@ -54,7 +54,7 @@ describe("http: /cache", () => {
 
   it("reports a group that does not exist", async () => {
     for (const method of ["GET", "DELETE"]) {
-      const problem = problemOf(await ask(node.port, method, "/cache/g"));
+      const problem = problemOf(await sendRequest(node.port, method, "/cache/g"));
       expect([problem.status, problem.code, problem.detail]).to.deep.equal([404, "NO_SUCH_GROUP", "no such group: g"]);
     }
   });
@@ -110,7 +110,7 @@ describe("http: /cache", () => {
   it("does not change groups that the embedding program defines", async () => {
     expect(await json("/cache/own")).to.deep.include({ bytesMax: 1_000, source: { function: {} } });
     expect((await put("own", { source: { store: { prefix: "" } } })).status).to.equal(400);
-    expect((await ask(node.port, "DELETE", "/cache/own")).status).to.equal(400);
+    expect((await sendRequest(node.port, "DELETE", "/cache/own")).status).to.equal(400);
   });
 
   it("lists the allowed methods", async () => {
@@ -119,13 +119,13 @@ describe("http: /cache", () => {
       ["/cache/g", "GET, HEAD, PUT, DELETE"],
       ["/_geecache/g/a", "GET, HEAD, DELETE"],
     ] as const) {
-      const { status, headers } = await ask(node.port, "POST", path);
+      const { status, headers } = await sendRequest(node.port, "POST", path);
       expect([status, headers.allow]).to.deep.equal([405, allowed]);
     }
   });
 
   it("explains why groups are unavailable while older nodes are members", async () => {
-    node.configuration = { ...node.configuration, level: operationLevels.setting - 1 };
+    node.configuration = { ...node.configuration, level: operationClusterVersions.metadata - 1 };
     node.tellLeadership();
     const problem = problemOf(await put("g", { source: { store: { prefix: "" } } }));
     expect([problem.status, problem.detail]).to.deep.equal([
@@ -144,7 +144,7 @@ describe("http: /cache", () => {
     ]);
     for (const reply of replies)
       expect(problemOf(reply).detail).to.match(/passContentType need cluster version 5 on all members/);
-    node.configuration = { ...node.configuration, level: groupOptionsLevel };
+    node.configuration = { ...node.configuration, level: groupOptionsClusterVersion };
     node.tellLeadership();
     const options = { followCacheControl: true, passContentType: true };
     expect((await put("g", { source, ...options })).status).to.equal(204);
@@ -153,8 +153,8 @@ describe("http: /cache", () => {
 
   it("counts in the metrics", async () => {
     await put("g", { source: { store: { prefix: "" } } });
-    await ask(node.port, "GET", "/_geecache/g/a");
-    const { body } = await ask(node.port, "GET", "/metrics");
+    await sendRequest(node.port, "GET", "/_geecache/g/a");
+    const { body } = await sendRequest(node.port, "GET", "/metrics");
     expect(body.toString()).to.include('balsa_cache_misses_total{group="g"} 1');
   });
 });

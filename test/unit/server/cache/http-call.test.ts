@@ -8,7 +8,7 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { CallError, type HttpAnswer, HttpCaller } from "../../../../src/server/cache/http-call.ts";
+import { CallError, HttpCaller, type HttpCallResponse } from "../../../../src/server/cache/http-call.ts";
 
 describe("calls to other servers", () => {
   let servers: Server[];
@@ -27,7 +27,7 @@ describe("calls to other servers", () => {
     }
   });
 
-  function ask(server: Server, timeoutMs = 2_000): Promise<HttpAnswer> {
+  function ask(server: Server, timeoutMs = 2_000): Promise<HttpCallResponse> {
     const { port } = server.address() as AddressInfo;
     const call = { protocol: "http:", hostname: "127.0.0.1", port, method: "GET", path: "/", headers: {} } as const;
     return (caller ?? expect.fail()).call({ ...call, timeoutMs, bodyBytesMax: 100 });
@@ -37,8 +37,8 @@ describe("calls to other servers", () => {
     it(`leave capacity for each of 17 servers with ${connectionsMax} connections`, async () => {
       caller = new HttpCaller(connectionsMax);
       for (const server of servers) {
-        const answers = await Promise.all([ask(server), ask(server), ask(server)]);
-        for (const { status } of answers) expect(status).to.equal(200);
+        const responses = await Promise.all([ask(server), ask(server), ask(server)]);
+        for (const { status } of responses) expect(status).to.equal(200);
       }
     });
   }

@@ -11,19 +11,19 @@ import type { AddressInfo } from "node:net";
 import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { problemOf } from "../../../support/server/client.ts";
 import { manualOptions } from "../../../support/server/manual-backend.ts";
 import { untilTrue } from "../../../support/until.ts";
-import type { PlayedServer } from "./played-server.ts";
+import type { MockServer } from "./played-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
 describe("http: the responses of a cache group's origin", () => {
   const fakeClock = fakeClocks({ withNow: true });
   const { valueBytesMax } = manualOptions;
   let cluster: CacheCluster;
-  let origin: PlayedServer;
+  let origin: MockServer;
   let owner: CacheNode;
   let other: CacheNode;
   let path: string;
@@ -32,7 +32,7 @@ describe("http: the responses of a cache group's origin", () => {
   function serve(options: object, headers: OutgoingHttpHeaders, body?: Uint8Array | string, status = 200): void {
     cluster.documents.put("g", { ...options, source: { origin: { url: origin.url } } });
     let loads = 0;
-    origin.answer = (_, response) => {
+    origin.handler = (_, response) => {
       // The real clock must not add to the age.
       response.sendDate = false;
       response.writeHead(status, headers).end(body ?? String(++loads));
@@ -57,7 +57,7 @@ describe("http: the responses of a cache group's origin", () => {
 
   it("are requested with a User-Agent", async () => {
     serve({}, {});
-    origin.answer = ({ headers }, response) => response.end(headers["user-agent"]);
+    origin.handler = ({ headers }, response) => response.end(headers["user-agent"]);
     expect(await owner.text(path)).to.equal("balsa");
   });
 
@@ -86,7 +86,7 @@ describe("http: the responses of a cache group's origin", () => {
   });
 
   it("fail with the certificate as the cause when it is not trusted", async () => {
-    const { cert, key } = makeNodeCertificate(makeAuthority(), "origin");
+    const { cert, key } = makeNodeCertificate(makeCa(), "origin");
     const server = createServer({ cert, key }, (_, response) => response.end("1")).listen(0, "127.0.0.1");
     try {
       await once(server, "listening");
@@ -147,7 +147,7 @@ describe("http: the responses of a cache group's origin", () => {
     it("are not remembered as missing if they forbid it", async () => {
       serve(follow, { "cache-control": "no-store" }, "", 404);
       expect(await texts(owner, other, other, other)).to.equal("404 404 404 404");
-      expect(origin.asked).to.have.length(4);
+      expect(origin.requestedPaths).to.have.length(4);
     });
 
     it("expire at the owner and in hot copies at the same time, and state their age", async () => {
@@ -192,13 +192,13 @@ describe("http: the responses of a cache group's origin", () => {
     ] as const) {
       it(`give six concurrent requests ${values} value(s) if they are ${directive}`, async () => {
         serve(follow, { "cache-control": directive });
-        const { answer } = origin;
+        const { handler } = origin;
         const held = origin.hold();
         const replies = [owner, owner, owner, other, other, other].map((node) => node.text(path));
         await untilTrue("the first load", () => held.length === 1);
         const waiting = async (node: CacheNode): Promise<number> => (await node.counts("g")).deduplicatedLoads;
         while ((await waiting(owner)) + (await waiting(other)) < 5) expect(held).to.have.length(1);
-        origin.answer = answer;
+        origin.handler = handler;
         held[0]?.writeHead(200, { "cache-control": directive }).end("first");
         expect(new Set(await Promise.all(replies)).size).to.equal(values);
       });

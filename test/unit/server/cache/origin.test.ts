@@ -8,17 +8,17 @@ import type { Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { fakeClocks } from "../../../support/fake-clock.ts";
-import { ask, problemOf } from "../../../support/server/client.ts";
+import { problemOf, sendRequest } from "../../../support/server/client.ts";
 import { manualOptions } from "../../../support/server/manual-backend.ts";
 import { until, untilTrue } from "../../../support/until.ts";
-import type { PlayedServer } from "./played-server.ts";
+import type { MockServer } from "./played-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
 describe("http: a cache group over an origin", () => {
   const fakeClock = fakeClocks();
   let cluster: CacheCluster;
   let node: CacheNode;
-  let origin: PlayedServer;
+  let origin: MockServer;
   let source: { readonly origin: { readonly url: string } };
 
   beforeEach(async () => {
@@ -39,42 +39,42 @@ describe("http: a cache group over an origin", () => {
       "value of /files/a/b",
     ]);
     expect(await node.text("g/a/b")).to.equal("value of /files/a/b");
-    expect(origin.asked).to.deep.equal(["/files/a/b"]);
+    expect(origin.requestedPaths).to.deep.equal(["/files/a/b"]);
     expect(await node.counts("g")).to.include({ hits: 1, misses: 1, loads: 1, entries: 1, bytes: 3 + 19 });
   });
 
   it("responds to HEAD without the value", async () => {
-    const { status, headers, body } = await ask(node.port, "HEAD", "/_geecache/g/a");
+    const { status, headers, body } = await sendRequest(node.port, "HEAD", "/_geecache/g/a");
     expect([status, headers["content-length"], body.length]).to.deep.equal([200, "17", 0]);
   });
 
   it("escapes every byte of the key but unreserved ones and slashes", async () => {
     await node.get("g/%00%ff%20a%25%3f%23b~_.-/%2F;=&c%5c..");
-    expect(origin.asked).to.deep.equal(["/files/%00%FF%20a%25%3F%23b~_.-//%3B%3D%26c%5C.."]);
+    expect(origin.requestedPaths).to.deep.equal(["/files/%00%FF%20a%25%3F%23b~_.-//%3B%3D%26c%5C.."]);
   });
 
   for (const key of ["..", ".", "a/../b", "%2e%2e/secret", "a/%2E", "./a"]) {
     it(`never requests ${key}`, async () => {
       expect(problemOf(await node.get(`g/${key}`)).code).to.equal("KEY_NOT_FOUND");
-      expect(origin.asked).to.deep.equal([]);
+      expect(origin.requestedPaths).to.deep.equal([]);
     });
   }
 
   it("briefly caches that a key does not exist", async () => {
-    origin.answer = (_, response) => response.writeHead(404).end("no");
+    origin.handler = (_, response) => response.writeHead(404).end("no");
     const reply = await node.get("g/a");
     expect([reply.status, problemOf(reply).code]).to.deep.equal([404, "KEY_NOT_FOUND"]);
     expect((await node.get("g/a")).status).to.equal(404);
-    expect(origin.asked).to.have.length(1);
+    expect(origin.requestedPaths).to.have.length(1);
   });
 
   for (const status of [301, 302, 307, 401, 500, 503]) {
     it(`treats ${status} as a source failure, and follows no redirect`, async () => {
-      origin.answer = (_, response) =>
+      origin.handler = (_, response) =>
         response.writeHead(status, { location: `${origin.url}files/other` }).end("elsewhere");
       const problem = problemOf(await node.get("g/a"));
       expect([problem.status, problem.code]).to.deep.equal([502, "SOURCE_FAILED"]);
-      expect(origin.asked).to.deep.equal(["/files/a"]);
+      expect(origin.requestedPaths).to.deep.equal(["/files/a"]);
     });
   }
 
@@ -106,9 +106,9 @@ describe("http: a cache group over an origin", () => {
 
   it("rejects a response above the value size limit, with or without Content-Length", async () => {
     const large = Buffer.alloc(manualOptions.valueBytesMax + 1);
-    origin.answer = (_, response) => response.end(large);
+    origin.handler = (_, response) => response.end(large);
     expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
-    origin.answer = (_, response) => {
+    origin.handler = (_, response) => {
       response.write(large.subarray(1));
       response.end("x");
     };
@@ -117,13 +117,13 @@ describe("http: a cache group over an origin", () => {
   });
 
   it("rejects a response that switches protocols", async () => {
-    origin.answer = ({ socket }) =>
+    origin.handler = ({ socket }) =>
       socket.end("HTTP/1.1 101 Switching Protocols\r\nConnection: upgrade\r\nUpgrade: x\r\n\r\n");
     expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
   });
 
   it("rejects a truncated response", async () => {
-    origin.answer = (request, response) => {
+    origin.handler = (request, response) => {
       response.writeHead(200, { "content-length": 10 }).write("half", () => request.socket.destroy());
     };
     expect(problemOf(await node.get("g/a")).code).to.equal("SOURCE_FAILED");
@@ -133,7 +133,7 @@ describe("http: a cache group over an origin", () => {
     cluster.documents.put("g", { source: { origin: { url: `${origin.url}other/` } } });
     const problem = problemOf(await node.get("g/a"));
     expect([problem.status, problem.code]).to.deep.equal([403, "FORBIDDEN"]);
-    expect(origin.asked).to.deep.equal([]);
+    expect(origin.requestedPaths).to.deep.equal([]);
   });
 
   it("serves a value above the size limit without caching it", async () => {
@@ -145,7 +145,7 @@ describe("http: a cache group over an origin", () => {
   it("loads an uncached key once for all concurrent requests", async () => {
     const held = origin.hold();
     const replies = Array.from({ length: 50 }, () => node.text("g/a"));
-    while ((await node.counts("g")).misses < 50) expect(origin.asked.length).to.be.below(2);
+    while ((await node.counts("g")).misses < 50) expect(origin.requestedPaths.length).to.be.below(2);
     held[0]?.end("one");
     expect(new Set(await Promise.all(replies))).to.deep.equal(new Set(["one"]));
     expect(await node.counts("g")).to.include({ hits: 0, misses: 50, loads: 1, deduplicatedLoads: 49 });
@@ -163,7 +163,7 @@ describe("http: a cache group over an origin", () => {
     await node.get("g/a");
     expect((await node.forget("g/a")).status).to.equal(204);
     await node.get("g/a");
-    expect(origin.asked).to.have.length(2);
+    expect(origin.requestedPaths).to.have.length(2);
   });
 
   it("is emptied when the group changes, keeps its counters, and is removed with the group", async () => {

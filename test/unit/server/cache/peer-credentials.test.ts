@@ -25,7 +25,7 @@ describe("http: a cache whose peers require tokens", () => {
     const node = await cluster.addNode({ cacheOrigins: [url], nodeToken, nodeTokenFile });
     Object.assign(node.backend, { warn: (message: string) => warnings.push(message) });
     cluster.documents.put("g", { source: { origin: { url } } });
-    await cluster.addPlayed("n2", ({ method, headers }, response) => {
+    await cluster.addMock("n2", ({ method, headers }, response) => {
       seen.push(headers.authorization);
       if (headers.authorization !== "Bearer node") response.writeHead(401).end();
       else if (method === "GET") response.end("from the owner");

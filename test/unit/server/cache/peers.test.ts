@@ -12,15 +12,15 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { ownerOf } from "../../../../src/base/cache/owners.ts";
 import { NodeCallers } from "../../../../src/base/tls/node-callers.ts";
 import { silenceMs } from "../../../../src/server/cache/peers.ts";
-import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
 import { type FakeClock, fakeClocks } from "../../../support/fake-clock.ts";
 import { problemOf } from "../../../support/server/client.ts";
 import { until, untilTrue } from "../../../support/until.ts";
-import type { PlayedServer } from "./played-server.ts";
+import type { MockServer } from "./played-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
 /** Counts the keep-alives that this process's requests receive, from construction on. */
-class SignsOfLife implements Disposable {
+class KeepAlives implements Disposable {
   #heard = 0;
 
   constructor() {
@@ -52,7 +52,7 @@ describe("http: cache groups of several nodes", () => {
   let cluster: CacheCluster;
   let first: CacheNode;
   let second: CacheNode;
-  let origin: PlayedServer;
+  let origin: MockServer;
 
   beforeEach(async () => {
     cluster = new CacheCluster();
@@ -71,31 +71,31 @@ describe("http: cache groups of several nodes", () => {
   it("lets the owner load, and caches a key that is requested again", async () => {
     const key = cluster.keyOf("n2");
     for (let time = 0; time < 4; time++) expect(await first.text(`g/${key}`)).to.equal(`value of /${key}`);
-    expect(origin.asked).to.have.length(1);
+    expect(origin.requestedPaths).to.have.length(1);
     expect(await first.counts("g")).to.include({ hits: 2, misses: 2, loads: 0, peerLoads: 2, entries: 1 });
     expect(await second.counts("g")).to.include({ hits: 0, misses: 0, loads: 1, entries: 1 });
   });
 
   it("passes on the error of the owner's source, without querying the source again", async () => {
-    origin.answer = (_, response) => response.writeHead(500).end();
+    origin.handler = (_, response) => response.writeHead(500).end();
     const problem = problemOf(await first.get(`g/${cluster.keyOf("n2")}`));
     expect([problem.code, problem.detail]).to.deep.equal(["SOURCE_FAILED", "the origin responded with 500"]);
-    origin.answer = (_, response) => response.writeHead(404).end();
+    origin.handler = (_, response) => response.writeHead(404).end();
     expect((await first.get(`g/${cluster.keyOf("n2")}`)).status).to.equal(404);
-    expect(origin.asked).to.have.length(2);
+    expect(origin.requestedPaths).to.have.length(2);
   });
 
   it("waits for an owner with a slow source as long as it sends keep-alives", async () => {
     const key = cluster.keyOf("n2");
     const clock = fakeClock();
-    using signs = new SignsOfLife();
+    using signs = new KeepAlives();
     const held = origin.hold();
     const text = first.text(`g/${key}`);
     await untilTrue("the owner's load", () => held.length === 1);
     await signs.pass(clock, 3 * silenceMs);
     held[0]?.end("slow");
     expect(await text).to.equal("slow");
-    expect(origin.asked).to.have.length(1);
+    expect(origin.requestedPaths).to.have.length(1);
     expect(await first.counts("g")).to.include({ loads: 0, peerErrors: 0 });
   });
 
@@ -120,7 +120,7 @@ describe("http: cache groups of several nodes", () => {
     const key = cluster.keyOf("n3");
     const clock = fakeClock();
     const text = first.text(`g/${key}`);
-    await untilTrue("a request to the owner", () => frozen.asked.length === 1);
+    await untilTrue("a request to the owner", () => frozen.requestedPaths.length === 1);
     clock.tick(999);
     expect(await first.counts("g")).to.include({ loads: 0, peerErrors: 0 });
     clock.tick(1);
@@ -129,7 +129,7 @@ describe("http: cache groups of several nodes", () => {
     // The clock stands still: a read that waited for the owner again would never end.
     const other = keysOf("n3").find((each) => each !== key);
     expect(await first.text(`g/${other}`)).to.equal(`value of /${other}`);
-    expect(frozen.asked.filter((path) => path !== "/livez")).to.deep.equal([`/_geecache/g/${key}`]);
+    expect(frozen.requestedPaths.filter((path) => path !== "/livez")).to.deep.equal([`/_geecache/g/${key}`]);
   });
 
   it("skips a stopped owner at once", async () => {
@@ -142,7 +142,7 @@ describe("http: cache groups of several nodes", () => {
   it("invalidates a key on all nodes", async () => {
     const key = cluster.keyOf("n2");
     for (let time = 0; time < 3; time++) await first.get(`g/${key}`);
-    origin.answer = (_, response) => response.end("new");
+    origin.handler = (_, response) => response.end("new");
     expect((await second.forget(`g/${key}`)).status).to.equal(204);
     expect(await first.text(`g/${key}`)).to.equal("new");
     expect(await second.text(`g/${key}`)).to.equal("new");
@@ -165,7 +165,7 @@ describe("http: cache groups of several nodes", () => {
     const key = cluster.keyOf("n3");
     for (const each of [key, "other"]) expect((await first.forget(`g/${each}`)).status).to.equal(504);
     const heard: string[] = [];
-    away.answer = ({ method, url }, response) => {
+    away.handler = ({ method, url }, response) => {
       heard.push(`${method} ${url}`);
       response.writeHead(method === "DELETE" ? 204 : 200).end();
     };
@@ -178,7 +178,7 @@ describe("http: cache groups of several nodes", () => {
     const third = await cluster.addNode({ cacheOrigins: [origin.url], cacheConnectionsMax: 2 });
     const owned = keysOf("n1").slice(0, 6);
     const clock = fakeClock();
-    using signs = new SignsOfLife();
+    using signs = new KeepAlives();
     const held = origin.hold();
     const texts = Promise.all(owned.map((key) => third.text(`g/${key}`)));
     await until("six reads", async () => ((await third.counts("g")).misses === 6 ? true : undefined));
@@ -195,7 +195,7 @@ describe("http: cache groups of several nodes", () => {
 
   it("forwards the caller's token", async () => {
     const seen: (string | undefined)[] = [];
-    await cluster.addPlayed("n3", ({ headers }, response) => {
+    await cluster.addMock("n3", ({ headers }, response) => {
       seen.push(headers.authorization);
       response.end("owned");
     });
@@ -206,7 +206,7 @@ describe("http: cache groups of several nodes", () => {
   });
 
   it("uses TLS if the nodes have it, and presents this node's certificate", async () => {
-    const nodes = makeAuthority("nodes");
+    const nodes = makeCa("nodes");
     const [own, other] = [makeNodeCertificate(nodes, "n1"), makeNodeCertificate(nodes, "n3")];
     const callers = new NodeCallers(nodes.cert);
     const options = { cert: other.cert, key: other.key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false };

@@ -7,22 +7,22 @@ import { once } from "node:events";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 
-export type Answer = (request: IncomingMessage, response: ServerResponse) => void;
+export type RequestHandler = (request: IncomingMessage, response: ServerResponse) => void;
 
-export class PlayedServer {
+export class MockServer {
   /** The paths of all requests, in order. */
-  readonly asked: string[] = [];
+  readonly requestedPaths: string[] = [];
   /** A test may change it at any time. */
-  answer: Answer;
+  handler: RequestHandler;
   /** Address and port, once it listens. */
   host = "";
   readonly #server: Server;
 
-  constructor(answer: Answer) {
-    this.answer = answer;
+  constructor(handler: RequestHandler) {
+    this.handler = handler;
     this.#server = createServer((request, response) => {
-      this.asked.push(request.url ?? "");
-      this.answer(request, response);
+      this.requestedPaths.push(request.url ?? "");
+      this.handler(request, response);
     });
   }
 
@@ -39,7 +39,7 @@ export class PlayedServer {
   /** Holds all later requests. Returns a list that collects their responses. */
   hold(): readonly ServerResponse[] {
     const held: ServerResponse[] = [];
-    this.answer = (_, response) => void held.push(response);
+    this.handler = (_, response) => void held.push(response);
     return held;
   }
 

@@ -5,13 +5,13 @@
 
 import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
 import type { IngressRequest, Ticket } from "../../../../src/actors/ingress/request.ts";
-import { Settings } from "../../../../src/actors/ingress/settings.ts";
+import { ClusterMetadata } from "../../../../src/actors/ingress/settings.ts";
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
-import type { WireSetting } from "../../../../src/actors/protocol/store-ingress.ts";
+import type { WireMetadataItem } from "../../../../src/actors/protocol/store-ingress.ts";
 import { ownerOf } from "../../../../src/base/cache/owners.ts";
 import type { PortTls } from "../../../../src/base/tls/mode.ts";
 import type { CacheMember, GroupCounts } from "../../../../src/server/cache/group.ts";
-import { ask, type Reply } from "../../../support/server/client.ts";
+import { type Reply, sendRequest } from "../../../support/server/client.ts";
 import {
   ManualBackend,
   type ManualOptions,
@@ -19,26 +19,26 @@ import {
   manualOptions,
 } from "../../../support/server/manual-backend.ts";
 import { Stepper, store } from "../../../support/server/stepper.ts";
-import { type Answer, PlayedServer } from "./played-server.ts";
+import { MockServer, type RequestHandler } from "./played-server.ts";
 
 /** The cluster's cache groups, as each node sees them. */
-export class Documents extends Settings {
+export class Documents extends ClusterMetadata {
   #lastIndex = 0;
 
   /** Null deletes the group. */
   put(name: string, settings: object | null): void {
     const appliedIndex = ++this.#lastIndex;
     const value = settings && Buffer.from(JSON.stringify(settings));
-    const change: WireSetting = ["caches", Buffer.from(name), value, appliedIndex];
-    this.take({ kind: "settingsChanged", whole: false, settings: [change], appliedIndex });
+    const change: WireMetadataItem = ["caches", Buffer.from(name), value, appliedIndex];
+    this.apply({ kind: "metadataChanged", isComplete: false, items: [change], appliedIndex });
   }
 }
 
 /** Long enough that no request times out on a busy machine. */
-const patient = { headersTimeoutMs: 10_000, requestTimeoutMs: 10_000 };
+const longTimeouts = { headersTimeoutMs: 10_000, requestTimeoutMs: 10_000 };
 
 class CacheBackend extends ManualBackend {
-  override readonly settings: Documents;
+  override readonly metadata: Documents;
   readonly #members: readonly CacheMember[];
   /** Holds the requests that wait for metadata. */
   readonly #stepper = new Stepper();
@@ -47,7 +47,7 @@ class CacheBackend extends ManualBackend {
 
   constructor(settings: Documents, members: readonly CacheMember[]) {
     super();
-    this.settings = settings;
+    this.metadata = settings;
     this.#members = members;
     settings.onChange("caches", () => this.#turn());
   }
@@ -59,13 +59,13 @@ class CacheBackend extends ManualBackend {
   }
 
   #turn(...inputs: readonly IngressInput[]): void {
-    const { appliedIndex } = this.settings;
-    const known = store({ kind: "settingsChanged", whole: false, settings: [], appliedIndex });
-    setImmediate(() => this.#answer(this.#stepper.turn(known, ...inputs)));
+    const { appliedIndex } = this.metadata;
+    const known = store({ kind: "metadataChanged", isComplete: false, items: [], appliedIndex });
+    setImmediate(() => this.#answer(this.#stepper.step(known, ...inputs)));
   }
 
-  #answer({ answers }: Effects): void {
-    for (const { ticket, outcome } of answers) ticket.onOutcome(outcome, null);
+  #answer({ responses }: Effects): void {
+    for (const { ticket, outcome } of responses) ticket.onOutcome(outcome, null);
   }
 
   override credentialsOf(): PortTls {
@@ -86,11 +86,11 @@ export class CacheNode {
   constructor(id: string, backend: CacheBackend, options: Partial<ManualOptions>) {
     this.id = id;
     this.backend = backend;
-    this.server = new ManualServer(backend, { ...manualOptions, ...patient, ...options, nodeId: id });
+    this.server = new ManualServer(backend, { ...manualOptions, ...longTimeouts, ...options, nodeId: id });
   }
 
   get(path: string, headers: Record<string, string> = {}): Promise<Reply> {
-    return ask(this.port, "GET", `/_geecache/${path}`, { headers });
+    return sendRequest(this.port, "GET", `/_geecache/${path}`, { headers });
   }
 
   async text(path: string): Promise<string> {
@@ -99,11 +99,11 @@ export class CacheNode {
   }
 
   forget(path: string, headers: Record<string, string> = {}): Promise<Reply> {
-    return ask(this.port, "DELETE", `/_geecache/${path}`, { headers });
+    return sendRequest(this.port, "DELETE", `/_geecache/${path}`, { headers });
   }
 
   async counts(group: string): Promise<GroupCounts> {
-    return JSON.parse((await ask(this.port, "GET", `/cache/${group}`)).body.toString()) as GroupCounts;
+    return JSON.parse((await sendRequest(this.port, "GET", `/cache/${group}`)).body.toString()) as GroupCounts;
   }
 }
 
@@ -112,7 +112,7 @@ export class CacheCluster {
   readonly documents: Documents = new Documents();
   readonly members: CacheMember[] = [];
   readonly nodes: CacheNode[] = [];
-  readonly #servers: PlayedServer[] = [];
+  readonly #servers: MockServer[] = [];
 
   /** `documents`: for a node that learns of changes later than the others. */
   async addNode(options: Partial<ManualOptions> = {}, documents: Documents = this.documents): Promise<CacheNode> {
@@ -124,23 +124,25 @@ export class CacheCluster {
   }
 
   /** By default, each path has a value of its own. */
-  async addOrigin(answer: Answer = ({ url }, response) => response.end(`value of ${url}`)): Promise<PlayedServer> {
-    const server = new PlayedServer(answer);
+  async addOrigin(
+    handler: RequestHandler = ({ url }, response) => response.end(`value of ${url}`),
+  ): Promise<MockServer> {
+    const server = new MockServer(handler);
     this.#servers.push(server);
     await server.listen();
     return server;
   }
 
   /** Adds a mock member. */
-  async addPlayed(id: string, answer: Answer): Promise<PlayedServer> {
-    const server = await this.addOrigin(answer);
+  async addMock(id: string, handler: RequestHandler): Promise<MockServer> {
+    const server = await this.addOrigin(handler);
     this.members.push({ id, httpAddr: server.host });
     return server;
   }
 
   /** Adds a member that accepts connections and never responds, like a suspended process. */
-  addFrozen(id: string): Promise<PlayedServer> {
-    return this.addPlayed(id, () => undefined);
+  addFrozen(id: string): Promise<MockServer> {
+    return this.addMock(id, () => undefined);
   }
 
   /** A key that this member owns. */

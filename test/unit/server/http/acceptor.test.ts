@@ -3,7 +3,7 @@ import { connect as connectPlain, type Socket } from "node:net";
 import { type ConnectionOptions, connect, type TLSSocket } from "node:tls";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
 import {
   ManualBackend,
   type ManualOptions,
@@ -14,7 +14,7 @@ import {
 const request = "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n";
 
 describe("http: a port with TLS", () => {
-  const authority = makeAuthority();
+  const authority = makeCa();
   const [first, second, client] = ["n1", "n1", "client"].map((name) => makeNodeCertificate(authority, name));
   const credentials = { cert: first?.cert ?? "", key: first?.key ?? "" };
   let server: ManualServer;
@@ -52,7 +52,7 @@ describe("http: a port with TLS", () => {
     return socket;
   }
 
-  async function answerOn(socket: Socket): Promise<string> {
+  async function responseOn(socket: Socket): Promise<string> {
     socket.write(request);
     return String((await once(socket, "data"))[0]);
   }
@@ -67,7 +67,7 @@ describe("http: a port with TLS", () => {
   it("accepts both plain and TLS connections when allowed", async () => {
     await serve("both");
     const [open, encrypted] = [plain(), await secure()];
-    for (const socket of [open, encrypted, open, encrypted]) expect(await answerOn(socket)).match(/^HTTP\/1\.1 200 /);
+    for (const socket of [open, encrypted, open, encrypted]) expect(await responseOn(socket)).match(/^HTTP\/1\.1 200 /);
     expect(server.connections).equal(2);
   });
 
@@ -77,7 +77,7 @@ describe("http: a port with TLS", () => {
     // More than the server reads.
     socket.write(`PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 500000\r\n\r\n${"x".repeat(500_000)}`);
     expect(await restOf(socket)).match(/^HTTP\/1\.1 400 [^]*Connection: close[^]*accepts only TLS: use https:/);
-    expect(await answerOn(await secure())).match(/^HTTP\/1\.1 200 /);
+    expect(await responseOn(await secure())).match(/^HTTP\/1\.1 200 /);
   });
 
   it("closes a connection that starts no request in time", async () => {
@@ -97,14 +97,14 @@ describe("http: a port with TLS", () => {
     begun.end(Buffer.from([22, 3, 1]));
     await Promise.all([restOf(mute), restOf(begun)]);
     const socket = await secure();
-    while (server.connections > 1) await answerOn(socket);
+    while (server.connections > 1) await responseOn(socket);
   });
 
   it("does not wait for a handshake when it stops", async () => {
     await serve("required", { handshakeTimeoutMs: 60_000 });
     const stalled = plain();
     stalled.write(Buffer.from([22, 3, 1]));
-    expect(await answerOn(await secure())).match(/^HTTP\/1\.1 200 /);
+    expect(await responseOn(await secure())).match(/^HTTP\/1\.1 200 /);
     await server.stop(60_000);
     expect(await restOf(stalled)).equal("");
     expect(warnings, "of what this node has ended itself").deep.equal([]);
@@ -117,13 +117,13 @@ describe("http: a port with TLS", () => {
     const after = await secure();
     const shown = [before, after].map((socket) => socket.getPeerX509Certificate()?.fingerprint256);
     expect(shown).deep.equal([first?.certificate.fingerprint256, second?.certificate.fingerprint256]);
-    for (const socket of [before, after]) expect(await answerOn(socket)).match(/^HTTP\/1\.1 200 /);
+    for (const socket of [before, after]) expect(await responseOn(socket)).match(/^HTTP\/1\.1 200 /);
   });
 
   it("requests a client certificate when CAs are configured, but does not require one", async () => {
-    await serve("required", { peerAuthorities: authority.cert });
+    await serve("required", { peerCas: authority.cert });
     for (const options of [{}, { cert: client?.cert, key: client?.key }] as readonly ConnectionOptions[])
-      expect(await answerOn(await secure(options))).match(/^HTTP\/1\.1 200 /);
+      expect(await responseOn(await secure(options))).match(/^HTTP\/1\.1 200 /);
   });
 
   it("supports TLS 1.2 and newer, and logs failed handshakes at a limited rate", async () => {

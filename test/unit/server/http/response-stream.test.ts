@@ -3,7 +3,7 @@ import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Exchange } from "../../../../src/server/http/exchange/exchange.ts";
-import { AnswerStream } from "../../../../src/server/http/exchange/response-stream.ts";
+import { ResponseStream } from "../../../../src/server/http/exchange/response-stream.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 
 const stallMs = 60;
@@ -41,7 +41,7 @@ describe("a streamed response", () => {
 
   it("continues as long as its client reads, however slowly", async () => {
     const client = new StalledClient();
-    const stream = new AnswerStream(client.exchange, 200, [], stallMs);
+    const stream = new ResponseStream(client.exchange, 200, [], stallMs);
     const clock = useFakeClock();
     const writing = stream.write(Buffer.alloc(160 * 1024));
     for (let piece = 0; piece < 10; piece++) {
@@ -58,7 +58,7 @@ describe("a streamed response", () => {
 
   it("is aborted, visibly incomplete, when its client reads nothing for too long", async () => {
     const client = new StalledClient();
-    const stream = new AnswerStream(client.exchange, 200, [], stallMs);
+    const stream = new ResponseStream(client.exchange, 200, [], stallMs);
     const clock = useFakeClock();
     const writing = stream.write(Buffer.alloc(160 * 1024));
     clock.tick(stallMs - 1);

@@ -4,11 +4,11 @@ import { connect as connectSecure } from "node:tls";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import type { PortTls, TlsMode } from "../../../../src/base/tls/mode.ts";
-import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
+import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
 import { FakeNode, memberAt } from "../../../support/server/fake-node.ts";
 
 describe("http: redirects of a cluster that changes to TLS node by node", () => {
-  const { cert, key } = makeNodeCertificate(makeAuthority(), "n1");
+  const { cert, key } = makeNodeCertificate(makeCa(), "n1");
   const nodes: FakeNode[] = [];
 
   afterEach(async () => {

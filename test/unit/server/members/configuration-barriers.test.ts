@@ -15,7 +15,7 @@ const withoutThird = ["n1", "n2"] as const;
 const joinThird = {
   kind: "changeMembers",
   change: { kind: "join", member: { nodeId: "n3", ...members.n3, joinsAs: "voter" } },
-  reachMsMax: 5_000,
+  unreachableMsMax: 5_000,
 } as const;
 const unknownFourth = { kind: "refused", code: "MEMBER_NOT_FOUND", detail: "no member is called n4" };
 
@@ -39,7 +39,7 @@ class Lagging {
   show(voters: Voters, appliedIndex: number): void {
     const shown = Object.fromEntries(voters.map((id) => [id, members[id]]));
     const configuration = { ...emptyConfiguration, voters, members: shown };
-    this.turn(raft({ ...leadership(1, "n1"), configuration }, { kind: "configurationShown", appliedIndex }));
+    this.turn(raft({ ...leadership(1, "n1"), configuration }, { kind: "configurationPublished", appliedIndex }));
   }
 
   tick(times = 10): void {
@@ -50,9 +50,9 @@ class Lagging {
   }
 
   turn(...inputs: readonly IngressInput[]): void {
-    const { toRaft, answers } = this.stepper.turn(...inputs);
+    const { toRaft, responses } = this.stepper.step(...inputs);
     this.asked.push(...toRaft);
-    this.outcomes.push(...answers.map(({ outcome }) => outcome));
+    this.outcomes.push(...responses.map(({ outcome }) => outcome));
     const replies = toRaft.flatMap(replyTo);
     if (replies.length > 0) this.turn(raft(...replies));
   }
@@ -72,7 +72,7 @@ function replyTo(message: IngressToRaft): RaftToIngress[] {
 describe("ingress: a membership change that the store has applied and raft has not reported", () => {
   it("does not let a removed node's join count as done, however long raft takes", () => {
     const node = new Lagging(all, joinThird);
-    expect(node.asked).to.deep.include({ kind: "showConfiguration", appliedIndex: changeIndex });
+    expect(node.asked).to.deep.include({ kind: "publishConfiguration", appliedIndex: changeIndex });
     node.tick(40);
     node.show(all, changeIndex - 1);
     expect(node.outcomes).to.deep.equal([]);

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { ask, problemOf } from "../../../support/server/client.ts";
+import { problemOf, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode, memberAt } from "../../../support/server/fake-node.ts";
 
 function joinBody(id: string, port: number, more: object = {}): { readonly body: string } {
@@ -21,7 +21,7 @@ describe("http: cluster", () => {
   });
 
   it("lists the members with the leader's view of each", async () => {
-    const reply = await ask(node.port, "GET", "/cluster/members");
+    const reply = await sendRequest(node.port, "GET", "/cluster/members");
     const { members } = JSON.parse(reply.body.toString());
     expect(members).to.have.length(3);
     expect(members[0]).to.include({ id: "n1", role: "voter", leader: true, matchIndex: 7, healthy: true });
@@ -38,7 +38,7 @@ describe("http: cluster", () => {
 
   it("responds to a join once the node is a voter, and likewise to a repeat", async () => {
     const asked = joinBody("n4", 8094, { incarnation: "i4" });
-    const joined = await ask(node.port, "POST", "/join", asked);
+    const joined = await sendRequest(node.port, "POST", "/join", asked);
     expect(joined.status).to.equal(200);
     expect(JSON.parse(joined.body.toString())).to.deep.equal({
       id: "n4",
@@ -48,17 +48,17 @@ describe("http: cluster", () => {
       leader: false,
     });
     expect(node.configuration.voters).to.include("n4");
-    node.asked.length = 0;
-    expect((await ask(node.port, "POST", "/join", asked)).status).to.equal(200);
-    expect(node.asked.map((message) => message.kind)).to.not.include("proposeConfiguration");
-    const other = await ask(node.port, "POST", "/join", joinBody("n4", 8094, { incarnation: "i5" }));
+    node.sentToRaft.length = 0;
+    expect((await sendRequest(node.port, "POST", "/join", asked)).status).to.equal(200);
+    expect(node.sentToRaft.map((message) => message.kind)).to.not.include("proposeConfiguration");
+    const other = await sendRequest(node.port, "POST", "/join", joinBody("n4", 8094, { incarnation: "i5" }));
     expect(problemOf(other).code).to.equal("MEMBER_EXISTS");
     expect(problemOf(other).detail).to.include("run: balsa member replace n4 --incarnation i5");
   });
 
   it("rejects an id or address of another member", async () => {
     for (const asked of [joinBody("n2", 8094), joinBody("n4", 8092)]) {
-      const reply = await ask(node.port, "POST", "/join", asked);
+      const reply = await sendRequest(node.port, "POST", "/join", asked);
       expect(problemOf(reply)).to.include({ code: "MEMBER_EXISTS", status: 409, outcome: "not-applied" });
     }
   });
@@ -70,82 +70,84 @@ describe("http: cluster", () => {
       node.toIngress({ kind: "proposalAccepted", proposalId: message.proposalId, term: 1 });
       return true;
     };
-    const slow = await ask(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
+    const slow = await sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
     expect(problemOf(slow)).to.include({ code: "TIMEOUT", status: 504, outcome: "unknown" });
     node.onMessage = (message) => {
       if (message.kind !== "proposeConfiguration") return false;
-      node.toIngress({ kind: "proposalRefused", proposalId: message.proposalId, reason: "configurationPending" });
+      node.toIngress({ kind: "proposalRejected", proposalId: message.proposalId, reason: "configurationPending" });
       return true;
     };
-    const pending = await ask(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
+    const pending = await sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
     expect(problemOf(pending)).to.include({ code: "CONFIG_CHANGE_PENDING", status: 409, outcome: "not-applied" });
   });
 
   it("removes members, the leader after it has handed over, and never the last voter", async () => {
-    expect((await ask(node.port, "POST", "/remove", { body: '{"id":"n1"}' })).status).to.equal(200);
-    const kinds = node.asked.map((message) => message.kind);
+    expect((await sendRequest(node.port, "POST", "/remove", { body: '{"id":"n1"}' })).status).to.equal(200);
+    const kinds = node.sentToRaft.map((message) => message.kind);
     expect(kinds.indexOf("transferLeadership")).to.be.within(0, kinds.indexOf("proposeConfiguration"));
-    const unknown = await ask(node.port, "POST", "/remove", { body: '{"id":"n1"}' });
+    const unknown = await sendRequest(node.port, "POST", "/remove", { body: '{"id":"n1"}' });
     expect(problemOf(unknown)).to.include({ code: "MEMBER_NOT_FOUND", status: 404 });
     const follower = node.leaderId === "n2" ? "n3" : "n2";
-    expect((await ask(node.port, "POST", "/remove", { body: `{"id":"${follower}"}` })).status).to.equal(200);
-    const last = await ask(node.port, "POST", "/remove", { body: `{"id":"${node.leaderId}"}` });
+    expect((await sendRequest(node.port, "POST", "/remove", { body: `{"id":"${follower}"}` })).status).to.equal(200);
+    const last = await sendRequest(node.port, "POST", "/remove", { body: `{"id":"${node.leaderId}"}` });
     expect(problemOf(last)).to.include({ code: "LAST_VOTER", status: 409 });
   });
 
   it("leaves an unreachable member a learner, and reports that in time", async () => {
-    node.unreached.add("n4");
+    node.unreachable.add("n4");
     const headers = { "balsa-timeout": "1s" };
-    const added = await ask(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
+    const added = await sendRequest(node.port, "POST", "/join", { ...joinBody("n4", 8094), headers });
     expect(problemOf(added)).to.include({ code: "TIMEOUT", status: 504, outcome: "unknown" });
     expect(problemOf(added).detail).to.include("has not reached it at 127.0.0.1:9094");
     expect(node.configuration).to.deep.include({ voters: ["n1", "n2", "n3"], learners: ["n4"] });
-    expect((await ask(node.port, "POST", "/remove", { body: '{"id":"n4"}' })).status).to.equal(200);
+    expect((await sendRequest(node.port, "POST", "/remove", { body: '{"id":"n4"}' })).status).to.equal(200);
   });
 
   it("does not remove a voter without which no quorum would be alive", async () => {
-    node.unreached.add("n3");
-    const reply = await ask(node.port, "POST", "/remove", { body: '{"id":"n2"}' });
+    node.unreachable.add("n3");
+    const reply = await sendRequest(node.port, "POST", "/remove", { body: '{"id":"n2"}' });
     expect(problemOf(reply)).to.include({ code: "QUORUM_AT_RISK", status: 409, outcome: "not-applied" });
     expect(problemOf(reply).detail).to.include("not: n3");
-    expect((await ask(node.port, "POST", "/remove", { body: '{"id":"n3"}' })).status).to.equal(200);
+    expect((await sendRequest(node.port, "POST", "/remove", { body: '{"id":"n3"}' })).status).to.equal(200);
   });
 
   it("rejects invalid node ids, and incarnations that no peer could parse", async () => {
     for (const more of [{ id: "constructor" }, { id: "__proto__" }, { id: "a b" }, { incarnation: "{}" }]) {
-      const reply = await ask(node.port, "POST", "/join", joinBody("n4", 8094, more));
+      const reply = await sendRequest(node.port, "POST", "/join", joinBody("n4", 8094, more));
       expect(problemOf(reply), JSON.stringify(more)).to.include({ code: "BAD_REQUEST", status: 400 });
     }
-    const unknown = await ask(node.port, "POST", "/remove", { body: '{"id":"constructor"}' });
+    const unknown = await sendRequest(node.port, "POST", "/remove", { body: '{"id":"constructor"}' });
     expect(problemOf(unknown)).to.include({ code: "MEMBER_NOT_FOUND", status: 404 });
-    expect(node.asked.map((message) => message.kind)).to.not.include("proposeConfiguration");
+    expect(node.sentToRaft.map((message) => message.kind)).to.not.include("proposeConfiguration");
   });
 
   it("has members as resources: added, moved, promoted, removed", async () => {
     const learner = joinBody("n4", 8094, { role: "learner" });
-    const added = await ask(node.port, "POST", "/cluster/members", learner);
+    const added = await sendRequest(node.port, "POST", "/cluster/members", learner);
     expect([added.status, added.headers["location"]]).to.deep.equal([201, "/cluster/members/n4"]);
     expect(JSON.parse(added.body.toString())).to.include({ id: "n4", role: "learner" });
-    expect((await ask(node.port, "POST", "/cluster/members", learner)).status).to.equal(200);
+    expect((await sendRequest(node.port, "POST", "/cluster/members", learner)).status).to.equal(200);
 
-    const moved = await ask(node.port, "PATCH", "/cluster/members/n%34", { body: '{"httpAddr":"h:8194"}' });
+    const moved = await sendRequest(node.port, "PATCH", "/cluster/members/n%34", { body: '{"httpAddr":"h:8194"}' });
     expect(moved.status).to.equal(200);
     expect(node.configuration.members["n4"]).to.include({ httpAddr: "h:8194", raftAddr: "127.0.0.1:9094" });
-    const taken = await ask(node.port, "PATCH", "/cluster/members/n4", { body: '{"raftAddr":"127.0.0.1:9092"}' });
+    const taken = await sendRequest(node.port, "PATCH", "/cluster/members/n4", {
+      body: '{"raftAddr":"127.0.0.1:9092"}',
+    });
     expect(problemOf(taken)).to.include({ code: "MEMBER_EXISTS", status: 409 });
 
-    const promoted = await ask(node.port, "POST", "/cluster/members/n4/promote");
+    const promoted = await sendRequest(node.port, "POST", "/cluster/members/n4/promote");
     expect(JSON.parse(promoted.body.toString())).to.include({ id: "n4", role: "voter" });
-    const removed = await ask(node.port, "DELETE", "/cluster/members/n4");
+    const removed = await sendRequest(node.port, "DELETE", "/cluster/members/n4");
     expect([removed.status, removed.body.length]).to.deep.equal([204, 0]);
   });
 
   it("moves a member only if its incarnation matches", async () => {
-    await ask(node.port, "POST", "/join", joinBody("n4", 8094, { incarnation: "i4" }));
+    await sendRequest(node.port, "POST", "/join", joinBody("n4", 8094, { incarnation: "i4" }));
     const body = (incarnation: string): string => JSON.stringify({ httpAddr: "h:8194", incarnation });
-    const other = await ask(node.port, "PATCH", "/cluster/members/n4", { body: body("i5") });
+    const other = await sendRequest(node.port, "PATCH", "/cluster/members/n4", { body: body("i5") });
     expect(problemOf(other)).to.include({ code: "MEMBER_EXISTS", status: 409 });
-    expect((await ask(node.port, "PATCH", "/cluster/members/n4", { body: body("i4") })).status).to.equal(200);
+    expect((await sendRequest(node.port, "PATCH", "/cluster/members/n4", { body: body("i4") })).status).to.equal(200);
   });
 
   it("reports unknown members for every operation", async () => {
@@ -156,39 +158,39 @@ describe("http: cluster", () => {
       ["DELETE", "/cluster/members/%20", ""],
       ["DELETE", "/cluster/members/a%2Fb", ""],
     ] as const) {
-      const reply = await ask(node.port, method, path, { body });
+      const reply = await sendRequest(node.port, method, path, { body });
       expect(problemOf(reply), path).to.include({ code: "MEMBER_NOT_FOUND", status: 404 });
     }
-    expect((await ask(node.port, "GET", "/cluster/members/n1")).headers["allow"]).to.equal("PATCH, DELETE");
+    expect((await sendRequest(node.port, "GET", "/cluster/members/n1")).headers["allow"]).to.equal("PATCH, DELETE");
     for (const path of ["/cluster/members/", "/cluster/members/n1/demote", "/cluster/members/n1/promote/"]) {
-      expect(problemOf(await ask(node.port, "POST", path)).code, path).to.equal("ROUTE_NOT_FOUND");
+      expect(problemOf(await sendRequest(node.port, "POST", path)).code, path).to.equal("ROUTE_NOT_FOUND");
     }
-    const bad = await ask(node.port, "PATCH", "/cluster/members/n1", { body: "{}" });
+    const bad = await sendRequest(node.port, "PATCH", "/cluster/members/n1", { body: "{}" });
     expect(problemOf(bad).code).to.equal("BAD_REQUEST");
   });
 
   it("does not transfer leadership to a member that the leader cannot reach", async () => {
-    node.unreached.add("n3");
+    node.unreachable.add("n3");
     const headers = { "balsa-timeout": "200ms" };
-    const reply = await ask(node.port, "POST", "/cluster/transfer", { body: '{"to":"n3"}', headers });
+    const reply = await sendRequest(node.port, "POST", "/cluster/transfer", { body: '{"to":"n3"}', headers });
     expect(problemOf(reply)).to.include({ code: "TIMEOUT", status: 504 });
-    expect(node.asked.map((message) => message.kind)).to.not.include("transferLeadership");
+    expect(node.sentToRaft.map((message) => message.kind)).to.not.include("transferLeadership");
   });
 
   it("transfers leadership, and reports when no node took over", async () => {
-    expect((await ask(node.port, "POST", "/cluster/transfer", { body: '{"to":"n2"}' })).status).to.equal(200);
+    expect((await sendRequest(node.port, "POST", "/cluster/transfer", { body: '{"to":"n2"}' })).status).to.equal(200);
     expect(node.leaderId).to.equal("n2");
-    const unknown = await ask(node.port, "POST", "/cluster/transfer", { body: '{"to":"n9"}' });
+    const unknown = await sendRequest(node.port, "POST", "/cluster/transfer", { body: '{"to":"n9"}' });
     expect(problemOf(unknown).code).to.equal("MEMBER_NOT_FOUND");
     node.onMessage = (message) => message.kind === "transferLeadership";
     const headers = { "balsa-timeout": "60ms" };
-    const stuck = await ask(node.port, "POST", "/cluster/transfer", { body: '{"to":"n3"}', headers });
+    const stuck = await sendRequest(node.port, "POST", "/cluster/transfer", { body: '{"to":"n3"}', headers });
     expect(problemOf(stuck)).to.include({ code: "TIMEOUT", status: 504 });
   });
 
   it("reports its status", async () => {
-    await ask(node.port, "PUT", "/key/a", { body: "1" });
-    const status = JSON.parse((await ask(node.port, "GET", "/status")).body.toString());
+    await sendRequest(node.port, "PUT", "/key/a", { body: "1" });
+    const status = JSON.parse((await sendRequest(node.port, "GET", "/status")).body.toString());
     expect(status).to.have.all.keys(
       "id",
       "clusterId",
@@ -227,12 +229,12 @@ describe("http: cluster", () => {
   });
 
   it("is ready with a leader and an applied state, and says why when it is not", async () => {
-    expect((await ask(node.port, "GET", "/readyz")).status).to.equal(503);
-    await ask(node.port, "PUT", "/key/a", { body: "1" });
-    expect((await ask(node.port, "GET", "/readyz")).status).to.equal(503);
-    node.hearLeader();
-    expect((await ask(node.port, "GET", "/readyz")).status).to.equal(200);
-    const verbose = JSON.parse((await ask(node.port, "GET", "/readyz?verbose")).body.toString());
+    expect((await sendRequest(node.port, "GET", "/readyz")).status).to.equal(503);
+    await sendRequest(node.port, "PUT", "/key/a", { body: "1" });
+    expect((await sendRequest(node.port, "GET", "/readyz")).status).to.equal(503);
+    node.markFresh();
+    expect((await sendRequest(node.port, "GET", "/readyz")).status).to.equal(200);
+    const verbose = JSON.parse((await sendRequest(node.port, "GET", "/readyz?verbose")).body.toString());
     expect(verbose.checks.map((check: { name: string }) => check.name)).to.deep.equal([
       "running",
       "leader",
@@ -242,8 +244,8 @@ describe("http: cluster", () => {
     ]);
     node.leaderId = null;
     node.tellLeadership();
-    await ask(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": "1ms" } });
-    const reply = await ask(node.port, "GET", "/readyz");
+    await sendRequest(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": "1ms" } });
+    const reply = await sendRequest(node.port, "GET", "/readyz");
     expect(reply.status).to.equal(503);
     expect(reply.body.toString()).to.include("no leader is known");
   });
@@ -251,8 +253,8 @@ describe("http: cluster", () => {
   it("exports metrics as Prometheus text, histograms from the shared counters included", async () => {
     node.board.record("heartbeatGap", 100_000);
     node.board.record("heartbeatGap", 300_000);
-    await ask(node.port, "PUT", "/key/a", { body: "1" });
-    const reply = await ask(node.port, "GET", "/metrics");
+    await sendRequest(node.port, "PUT", "/key/a", { body: "1" });
+    const reply = await sendRequest(node.port, "GET", "/metrics");
     const text = reply.body.toString();
     expect(reply.headers["content-type"]).to.include("text/plain");
     expect(text).to.include('balsa_heartbeat_gap_seconds_bucket{le="0.2"} 1\n');

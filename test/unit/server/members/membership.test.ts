@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type Circumstances, judge } from "../../../../src/actors/ingress/members/verdict.ts";
+import { type DecisionInputs, decide } from "../../../../src/actors/ingress/members/verdict.ts";
 import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
 import { type JoiningMember, type MemberChange, Ticket } from "../../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/step.ts";
@@ -33,7 +33,7 @@ class Change {
   constructor(change: MemberChange = { kind: "join", member: joining }, leading = leadership(1, { n1 })) {
     this.#turn({ kind: "viewOpened", generation: 1 });
     this.hear(leading);
-    const request = { kind: "changeMembers", change, reachMsMax: 60_000 } as const;
+    const request = { kind: "changeMembers", change, unreachableMsMax: 60_000 } as const;
     this.#turn({ kind: "request", ticket: new Ticket(), request, deadlineMs: 60_000 });
   }
 
@@ -57,7 +57,7 @@ class Change {
 
   /** Raft confirms that ingress has the configuration as of the applied index. */
   show(): Effects {
-    return this.hear({ kind: "configurationShown", appliedIndex: 9 });
+    return this.hear({ kind: "configurationPublished", appliedIndex: 9 });
   }
 
   /** Ticks, and returns the effects of each tick. */
@@ -69,7 +69,7 @@ class Change {
   }
 
   #turn(...inputs: readonly IngressInput[]): Effects {
-    const effects = this.#ingress.turn(inputs, { nowMs: this.#nowMs, appliedIndex: 0, revision: 0 });
+    const effects = this.#ingress.step(inputs, { nowMs: this.#nowMs, appliedIndex: 0, revision: 0 });
     for (const message of effects.toRaft) if (message.kind === "readIndex") this.#lastReadId = message.readId;
     return effects;
   }
@@ -82,8 +82,8 @@ function proposed(...all: readonly Effects[]): readonly number[] {
   );
 }
 
-function answers(...all: readonly Effects[]): readonly unknown[] {
-  return all.flatMap(({ answers: given }) => given.map(({ outcome }) => outcome));
+function responsesOf(...all: readonly Effects[]): readonly unknown[] {
+  return all.flatMap(({ responses: given }) => given.map(({ outcome }) => outcome));
 }
 
 describe("ingress: a node that joins", () => {
@@ -121,7 +121,7 @@ describe("ingress: a node that joins", () => {
     const join = new Change();
     join.grant();
     join.show();
-    join.hear({ kind: "proposalRefused", proposalId: 1, reason: "configurationPending" });
+    join.hear({ kind: "proposalRejected", proposalId: 1, reason: "configurationPending" });
     expect(proposed(...join.tick(10))).to.deep.equal([]);
     join.grant();
     expect(proposed(join.show(), ...join.tick(10))).to.deep.equal([2]);
@@ -132,15 +132,20 @@ describe("ingress: a node that joins", () => {
     join.grant();
     join.show();
     join.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
-    expect(answers(join.hear(leadership(1, { n1, n4 })), ...join.tick(1))).to.deep.equal([]);
-    expect(answers(...join.tick(1))).to.have.length(1);
+    expect(responsesOf(join.hear(leadership(1, { n1, n4 })), ...join.tick(1))).to.deep.equal([]);
+    expect(responsesOf(...join.tick(1))).to.have.length(1);
   });
 
   it("is never made a learner when it votes", () => {
     const voting = leadership(1, { n1 });
     const configuration = { ...voting.configuration, voters: ["n1", "n4"] };
-    const circumstances = { leadership: { ...voting, configuration }, progress: null, accepted: false, reachMsMax: 0 };
-    expect(judge({ kind: "join", member: joining }, circumstances)).to.deep.equal({ kind: "wait" });
+    const decisionInputs = {
+      leadership: { ...voting, configuration },
+      progress: null,
+      accepted: false,
+      unreachableMsMax: 0,
+    };
+    expect(decide({ kind: "join", member: joining }, decisionInputs)).to.deep.equal({ kind: "wait" });
   });
 });
 
@@ -150,11 +155,11 @@ const members = {
   n3: { ...n1, httpAddr: "h:2", raftAddr: "h:4" },
 };
 
-function circumstances(alive: readonly string[], accepted = false): Circumstances {
+function decisionInputs(alive: readonly string[], accepted = false): DecisionInputs {
   const progress = new Map(
     Object.keys(members).map((id, at) => [id, { id, matchIndex: at, healthy: alive.includes(id) }]),
   );
-  return { leadership: leadership(1, members), progress, accepted, reachMsMax: 0 };
+  return { leadership: leadership(1, members), progress, accepted, unreachableMsMax: 0 };
 }
 
 describe("ingress: a voter whose address is changed", () => {
@@ -162,44 +167,44 @@ describe("ingress: a voter whose address is changed", () => {
   const member = { ...members.n2, raftAddr: "h:9999" };
 
   it("may be moved if the other live voters are a quorum", () => {
-    const verdict = judge(elsewhere, circumstances(["n1", "n2", "n3"]));
+    const verdict = decide(elsewhere, decisionInputs(["n1", "n2", "n3"]));
     expect(verdict).to.deep.equal({ kind: "propose", step: { kind: "update", nodeId: "n2", member } });
   });
 
   it("is not moved while reachable if the others are no quorum, or liveness is unknown", () => {
-    const verdict = judge(elsewhere, circumstances(["n1", "n2"]));
+    const verdict = decide(elsewhere, decisionInputs(["n1", "n2"]));
     expect(verdict).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
-    const unknown = { ...circumstances([]), progress: null };
-    expect(judge(elsewhere, unknown)).to.deep.equal({ kind: "wait" });
+    const unknown = { ...decisionInputs([]), progress: null };
+    expect(decide(elsewhere, unknown)).to.deep.equal({ kind: "wait" });
     const forClientsAlone = { ...elsewhere, httpAddr: "h:9998", raftAddr: null };
-    expect(judge(forClientsAlone, unknown), "clients are no quorum").to.include({ kind: "propose" });
+    expect(decide(forClientsAlone, unknown), "clients are no quorum").to.include({ kind: "propose" });
   });
 
   it("is moved when it reports the address itself, or is unreachable anyway", () => {
-    expect(judge({ ...elsewhere, incarnation: "i1" }, circumstances(["n1", "n2"]))).to.include({ kind: "propose" });
-    expect(judge(elsewhere, circumstances(["n1"]))).to.include({ kind: "propose" });
+    expect(decide({ ...elsewhere, incarnation: "i1" }, decisionInputs(["n1", "n2"]))).to.include({ kind: "propose" });
+    expect(decide(elsewhere, decisionInputs(["n1"]))).to.include({ kind: "propose" });
   });
 
   it("counts as moved once that was proposed, even if nodes die meanwhile", () => {
-    expect(judge(elsewhere, circumstances(["n1", "n2"], true))).to.include({ kind: "propose" });
+    expect(decide(elsewhere, decisionInputs(["n1", "n2"], true))).to.include({ kind: "propose" });
   });
 });
 
 describe("ingress: a voter that is removed", () => {
   it("is removed when the remaining voters have a live quorum", () => {
-    const verdict = judge({ kind: "remove", nodeId: "n3" }, circumstances(["n1", "n2"]));
+    const verdict = decide({ kind: "remove", nodeId: "n3" }, decisionInputs(["n1", "n2"]));
     expect(verdict).to.deep.equal({ kind: "propose", step: { kind: "remove", nodeId: "n3" } });
   });
 
   it("stays for now when they do not, or liveness is unknown", () => {
-    const verdict = judge({ kind: "remove", nodeId: "n2" }, circumstances(["n1", "n2"]));
+    const verdict = decide({ kind: "remove", nodeId: "n2" }, decisionInputs(["n1", "n2"]));
     expect(verdict).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
-    const unknown = { ...circumstances([]), progress: null };
-    expect(judge({ kind: "remove", nodeId: "n2" }, unknown)).to.deep.equal({ kind: "wait" });
+    const unknown = { ...decisionInputs([]), progress: null };
+    expect(decide({ kind: "remove", nodeId: "n2" }, unknown)).to.deep.equal({ kind: "wait" });
   });
 
   it("counts as removed once that was proposed, even if nodes die meanwhile", () => {
-    expect(judge({ kind: "remove", nodeId: "n2" }, circumstances(["n1"], true)).kind).to.equal("propose");
+    expect(decide({ kind: "remove", nodeId: "n2" }, decisionInputs(["n1"], true)).kind).to.equal("propose");
   });
 
   it("reports its own removal once the remaining members confirm it, although it never applies it", () => {
@@ -213,21 +218,21 @@ describe("ingress: a voter that is removed", () => {
     const seen = removal.hear({ kind: "inspected", inspectId: inspect.inspectId, progress: [alive] });
     expect(proposed(seen, ...removal.tick(1))).to.deep.equal([1]);
     removal.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
-    expect(answers(...removal.tick(20))).to.deep.equal([]);
+    expect(responsesOf(...removal.tick(20))).to.deep.equal([]);
     const told = removal.hear({ ...led, leaderId: null, removed: true });
-    expect(answers(told, ...removal.tick(1))).to.deep.equal([{ kind: "done", body: { id: "n1" }, created: false }]);
+    expect(responsesOf(told, ...removal.tick(1))).to.deep.equal([{ kind: "done", body: { id: "n1" }, created: false }]);
   });
 
   it("reports itself as unknown when it was removed before the request", () => {
     const led = { ...leadership(1, { n1, n2: members.n2 }), leaderId: "n2", role: "follower" } as const;
     const removal = new Change({ kind: "remove", nodeId: "n1" }, { ...led, removed: true });
-    expect(answers(...removal.tick(1))).to.deep.equal([
+    expect(responsesOf(...removal.tick(1))).to.deep.equal([
       { kind: "refused", code: "MEMBER_NOT_FOUND", detail: "no member is called n1" },
     ]);
   });
 
   it("transfers leadership to the most up-to-date live voter", () => {
-    const all = judge({ kind: "remove", nodeId: "n1" }, circumstances(["n1", "n2", "n3"]));
+    const all = decide({ kind: "remove", nodeId: "n1" }, decisionInputs(["n1", "n2", "n3"]));
     expect(all).to.deep.equal({ kind: "transferFirst", transferees: ["n3", "n2"] });
   });
 });

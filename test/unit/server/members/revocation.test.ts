@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { judge, type Verdict } from "../../../../src/actors/ingress/members/verdict.ts";
+import { type Decision, decide } from "../../../../src/actors/ingress/members/verdict.ts";
 import type { MemberChange } from "../../../../src/actors/ingress/request.ts";
-import { revocationLevel } from "../../../../src/raft/members/configuration.ts";
+import { revocationClusterVersion } from "../../../../src/raft/members/configuration.ts";
 import { type Configuration, emptyConfiguration } from "../../../../src/raft/types.ts";
 import { memberAt } from "../../../support/server/fake-node.ts";
 import { leadership } from "../../../support/server/stepper.ts";
@@ -12,13 +12,13 @@ const configuration: Configuration = {
   voters: ["n1"],
   learners: ["n2"],
   members: { n1: memberAt(8091), n2: memberAt(8092, "learner") },
-  level: revocationLevel,
+  level: revocationClusterVersion,
   revoked: ["n3"],
 };
 
-function verdictOf(change: MemberChange, { level = revocationLevel, accepted = false } = {}): Verdict {
+function decisionOf(change: MemberChange, { level = revocationClusterVersion, accepted = false } = {}): Decision {
   const led = { ...leadership(1, "n1"), configuration: { ...configuration, level } };
-  return judge(change, { leadership: led, progress: null, accepted, reachMsMax: 0 });
+  return decide(change, { leadership: led, progress: null, accepted, unreachableMsMax: 0 });
 }
 
 describe("a change of members and certificates", () => {
@@ -26,16 +26,16 @@ describe("a change of members and certificates", () => {
     const removal = { kind: "remove", nodeId: "n2" } as const;
     const revoking = { kind: "propose", step: { ...removal, revokes: true } };
     const keeping = { kind: "propose", step: removal };
-    expect(verdictOf(removal)).to.deep.equal(revoking);
-    expect(verdictOf({ ...removal, caller: "n1" })).to.deep.equal(revoking);
-    expect(verdictOf({ ...removal, caller: "n2" })).to.deep.equal(keeping);
-    expect(verdictOf(removal, { level: revocationLevel - 1 })).to.deep.equal(keeping);
+    expect(decisionOf(removal)).to.deep.equal(revoking);
+    expect(decisionOf({ ...removal, caller: "n1" })).to.deep.equal(revoking);
+    expect(decisionOf({ ...removal, caller: "n2" })).to.deep.equal(keeping);
+    expect(decisionOf(removal, { level: revocationClusterVersion - 1 })).to.deep.equal(keeping);
   });
 
   it("does not add a node again whose join was waiting when it was removed", () => {
     const join = { kind: "join", member: { ...memberAt(8093), nodeId: "n3", joinsAs: "voter" } } as const;
-    expect(verdictOf({ ...join, caller: "n3" })).to.include({ kind: "refused", code: "UNAUTHENTICATED" });
-    expect(verdictOf({ ...join, caller: "n3" }, { accepted: true })).to.include({ kind: "refused", code: "TIMEOUT" });
-    expect(verdictOf(join)).to.include({ kind: "propose" });
+    expect(decisionOf({ ...join, caller: "n3" })).to.include({ kind: "refused", code: "UNAUTHENTICATED" });
+    expect(decisionOf({ ...join, caller: "n3" }, { accepted: true })).to.include({ kind: "refused", code: "TIMEOUT" });
+    expect(decisionOf(join)).to.include({ kind: "propose" });
   });
 });

@@ -19,11 +19,11 @@ const done = { kind: "done", body: { leader: "n2" }, created: false };
 describe("ingress: a transfer of leadership", () => {
   let stepper: Stepper;
   let asked: string[];
-  let answers: unknown[];
+  let responses: unknown[];
   let progress: MemberProgress[];
 
-  function note({ toRaft, answers: given }: Effects): readonly RaftToIngress[] {
-    answers.push(...given.map(({ outcome }) => outcome));
+  function note({ toRaft, responses: given }: Effects): readonly RaftToIngress[] {
+    responses.push(...given.map(({ outcome }) => outcome));
     asked.push(...toRaft.map(({ kind }) => kind));
     return toRaft.flatMap((message): RaftToIngress[] => {
       if (message.kind === "inspect") return [{ kind: "inspected", inspectId: message.inspectId, progress }];
@@ -36,20 +36,20 @@ describe("ingress: a transfer of leadership", () => {
   let isConfirmed: boolean;
 
   /** Runs steps until raft has responded to everything. */
-  function turn(...inputs: readonly IngressInput[]): void {
-    let replies = note(stepper.turn(...inputs));
-    while (replies.length > 0) replies = note(stepper.turn(raft(...replies)));
+  function step(...inputs: readonly IngressInput[]): void {
+    let replies = note(stepper.step(...inputs));
+    while (replies.length > 0) replies = note(stepper.step(raft(...replies)));
   }
 
   function tick(times = 1): void {
     for (let at = 0; at < times; at++) {
       stepper.nowMs += 50;
-      turn({ kind: "tick" });
+      step({ kind: "tick" });
     }
   }
 
   function lead(leaderId: string, term: number): void {
-    turn(raft({ kind: "leadershipChanged", role: "follower", term, leaderId, configuration, removed: false }));
+    step(raft({ kind: "leadershipChanged", role: "follower", term, leaderId, configuration, removed: false }));
   }
 
   function known(...matchIndices: readonly number[]): void {
@@ -59,12 +59,12 @@ describe("ingress: a transfer of leadership", () => {
   beforeEach(() => {
     stepper = new Stepper();
     asked = [];
-    answers = [];
+    responses = [];
     isConfirmed = false;
     known(7, 7, 7);
-    turn({ kind: "viewOpened", generation: 1 });
+    step({ kind: "viewOpened", generation: 1 });
     lead("n3", 1);
-    turn(stepper.ask({ kind: "transfer", nodeId: "n2" }, 5_000));
+    step(stepper.ask({ kind: "transfer", nodeId: "n2" }, 5_000));
     tick();
     expect(asked).to.include("transferLeadership");
     known(0, 7, 0);
@@ -73,10 +73,10 @@ describe("ingress: a transfer of leadership", () => {
   it("completes once the new leader has confirmed a read and all live voters have acknowledged it", () => {
     lead("n2", 2);
     tick();
-    expect(answers, "it may call itself a candidate still").to.deep.equal([]);
+    expect(responses, "it may call itself a candidate still").to.deep.equal([]);
     isConfirmed = true;
     tick(25);
-    expect(answers).to.deep.equal([done]);
+    expect(responses).to.deep.equal([done]);
   });
 
   it("waits for an old leader that has not learned of it", () => {
@@ -84,10 +84,10 @@ describe("ingress: a transfer of leadership", () => {
     known(8, 8, 0);
     lead("n2", 2);
     tick();
-    expect(answers).to.deep.equal([]);
+    expect(responses).to.deep.equal([]);
     known(8, 8, 8);
     tick();
-    expect(answers).to.deep.equal([done]);
+    expect(responses).to.deep.equal([done]);
   });
 
   it("waits no longer than a second for a voter that is gone", () => {
@@ -95,9 +95,9 @@ describe("ingress: a transfer of leadership", () => {
     known(8, 8, 0);
     lead("n2", 2);
     tick(19);
-    expect(answers).to.deep.equal([]);
+    expect(responses).to.deep.equal([]);
     tick();
-    expect(answers).to.deep.equal([done]);
+    expect(responses).to.deep.equal([done]);
   });
 
   it("starts again when another node becomes leader meanwhile", () => {
@@ -106,9 +106,9 @@ describe("ingress: a transfer of leadership", () => {
     isConfirmed = true;
     known(8, 8, 8);
     tick(20);
-    expect(answers).to.deep.equal([]);
+    expect(responses).to.deep.equal([]);
     lead("n2", 4);
     tick();
-    expect(answers).to.deep.equal([done]);
+    expect(responses).to.deep.equal([done]);
   });
 });

@@ -148,7 +148,7 @@ describe("service", () => {
         const reply = await node.run(({ leases }, call, send) =>
           leases.keepAlive(call, leaseId, { redirect: false, idempotency }, (_, _revision, result) => send(result)),
         );
-        expect(reply).to.deep.equal({ value: { kind: "leasesKept", leases: [{ leaseId, ttlMs: 60_000 }] } });
+        expect(reply).to.deep.equal({ value: { kind: "leasesRenewed", leases: [{ leaseId, ttlMs: 60_000 }] } });
       }
       expect(submissions().map(({ kind }) => kind)).to.deep.equal(["keepAlive", "write"]);
     });

@@ -9,7 +9,7 @@ import { parseGroup } from "../../../../src/server/cache/group-settings.ts";
 import type { Call } from "../../../../src/server/service/auth/access.ts";
 import type { ServiceRequest } from "../../../../src/server/service/request.ts";
 import type { Service } from "../../../../src/server/service/service.ts";
-import { rightsOf, type TokenRights } from "../../../support/server/tokens.ts";
+import { rightsOf, type TestPermissions } from "../../../support/server/tokens.ts";
 import {
   get,
   type Invoke,
@@ -31,7 +31,7 @@ const tokens = {
   other: { read: ["b/"] },
   observer: { observe: true },
   admin: { admin: true },
-} as const satisfies Record<string, TokenRights>;
+} as const satisfies Record<string, TestPermissions>;
 
 type Subsystem = "kv" | "leases" | "watches" | "members" | "tokens" | "caches" | "maintenance";
 type Methods<Of> = {
@@ -73,7 +73,7 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   "members.transfer": [[], ({ members }, call, send) => members.transfer(call, "n2", () => send())],
   "tokens.create": [
     [],
-    (service, call, send) => service.tokens.create(call, { name: "new", endsAtMs: 0, rights: rightsOf({}) }, send),
+    (service, call, send) => service.tokens.create(call, { name: "new", endsAtMs: 0, permissions: rightsOf({}) }, send),
   ],
   "tokens.list": [[], (service, call, send) => send(service.tokens.list(call))],
   "tokens.revoke": [[], (service, call, send) => service.tokens.revoke(call, "other", send)],
@@ -115,7 +115,13 @@ describe("service: permissions", () => {
   beforeEach(() => {
     node = new TestNode({ tokens: "required" });
     for (const [name, rights] of Object.entries(tokens)) node.addToken(name, rights);
-    node.apply({ kind: "setting", space: "caches", name: Buffer.from("store"), value: groupSettings, expected: "any" });
+    node.apply({
+      kind: "metadata",
+      space: "caches",
+      name: Buffer.from("store"),
+      value: groupSettings,
+      expected: "any",
+    });
     const { result } = node.apply({ kind: "leaseGrant", ttlMs: 60_000 });
     leaseId = result.kind === "leaseGranted" ? result.leaseId : 0;
     node.apply(putOperation("a/1", "v", leaseId));

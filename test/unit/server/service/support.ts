@@ -5,7 +5,7 @@
 
 import { createHash } from "node:crypto";
 import type { IngressRequest, Milestones, Outcome, Ticket } from "../../../../src/actors/ingress/request.ts";
-import { changedSettings } from "../../../../src/actors/store/state.ts";
+import { changedMetadataMessage } from "../../../../src/actors/store/state.ts";
 import { encode } from "../../../../src/base/cbor/codec.ts";
 import type { Command, Operation } from "../../../../src/kv/command.ts";
 import { afterRevision } from "../../../../src/kv/rows/keys.ts";
@@ -16,17 +16,17 @@ import type { Call } from "../../../../src/server/service/auth/access.ts";
 import type { WriteOptions } from "../../../../src/server/service/dispatcher.ts";
 import type { RangeOptions } from "../../../../src/server/service/kv.ts";
 import type { ServiceOptions } from "../../../../src/server/service/options.ts";
-import type { Level, PageSink } from "../../../../src/server/service/reads.ts";
+import type { PageSink, ReadLevel } from "../../../../src/server/service/reads.ts";
 import type { ServiceRequest } from "../../../../src/server/service/request.ts";
 import { Service } from "../../../../src/server/service/service.ts";
 import type { ChangeEvent, WatchSink } from "../../../../src/server/service/watch/sink.ts";
 import { ManualBackend, manualOptions } from "../../../support/server/manual-backend.ts";
 import type { Applied } from "../../../support/server/memory-view.ts";
 import { Stepper } from "../../../support/server/stepper.ts";
-import { rightsOf, type TokenRights } from "../../../support/server/tokens.ts";
+import { rightsOf, type TestPermissions } from "../../../support/server/tokens.ts";
 
-export const linearizable: Level = { stale: false, byLease: false, maxAgeMs: Infinity, redirect: false };
-export const stale: Level = { ...linearizable, stale: true };
+export const linearizable: ReadLevel = { stale: false, byLease: false, maxAgeMs: Infinity, redirect: false };
+export const stale: ReadLevel = { ...linearizable, stale: true };
 export const plain: WriteOptions = { redirect: false, idempotency: undefined };
 
 /** What an operation ended with: the value passed to its callback, or an error code. */
@@ -109,7 +109,7 @@ export class TestNode extends ManualBackend {
 
   constructor(options: Partial<ServiceOptions> = {}) {
     super();
-    this.settings.take(changedSettings([], 0));
+    this.metadata.apply(changedMetadataMessage([], 0));
     this.#leaderless.lead(1, null);
     this.service = new Service(this, { ...manualOptions, ...options });
   }
@@ -135,19 +135,19 @@ export class TestNode extends ManualBackend {
   /** Applies a write, as if another node had received it. */
   apply(operation: Operation, origin: Pick<Command, "principal" | "idempotency"> = {}): Applied {
     const applied = this.state.apply({ ...origin, origin: 1, sequence: ++this.#index, operation });
-    if (applied.settings.length > 0) this.settings.take(changedSettings(applied.settings, this.#index));
+    if (applied.settings.length > 0) this.metadata.apply(changedMetadataMessage(applied.settings, this.#index));
     this.service.wake();
     return applied;
   }
 
-  addToken(name: string, rights: TokenRights): void {
+  addToken(name: string, rights: TestPermissions): void {
     const hash = createHash("sha256").update(`secret-${name}`).digest();
-    const value = encode(tokenToWire({ hash, endsAtMs: 0, rights: rightsOf(rights) }));
-    this.apply({ kind: "setting", space: "tokens", name: Buffer.from(name), value, expected: "any" });
+    const value = encode(tokenToWire({ hash, endsAtMs: 0, permissions: rightsOf(rights) }));
+    this.apply({ kind: "metadata", space: "tokens", name: Buffer.from(name), value, expected: "any" });
   }
 
   revokeToken(name: string): void {
-    this.apply({ kind: "setting", space: "tokens", name: Buffer.from(name), value: null, expected: "any" });
+    this.apply({ kind: "metadata", space: "tokens", name: Buffer.from(name), value: null, expected: "any" });
   }
 
   resume(): void {
@@ -157,13 +157,13 @@ export class TestNode extends ManualBackend {
 
   /** Moves the clock of the leaderless actor to that time. */
   tickAt(nowMs: number): void {
-    for (const { ticket, outcome } of this.#leaderless.tickAt(nowMs).answers) ticket.onOutcome(outcome, null);
+    for (const { ticket, outcome } of this.#leaderless.tickAt(nowMs).responses) ticket.onOutcome(outcome, null);
   }
 
   override submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
     super.submit(ticket, request, deadlineMs);
     const deliver = (): void => ticket.onOutcome(this.#outcomeOf(request), null);
-    if (!this.hasLeader) this.#leaderless.turn({ kind: "request", ticket, request, deadlineMs });
+    if (!this.hasLeader) this.#leaderless.step({ kind: "request", ticket, request, deadlineMs });
     else if (this.isPaused) this.#paused.push(deliver);
     else setImmediate(deliver);
   }
@@ -245,7 +245,7 @@ export function write(operation: Operation, options: WriteOptions = plain): Invo
 }
 
 /** Sends the value, or null, and the age of the state. */
-export function get(key: string, level: Level = linearizable, revision?: number): Invoke {
+export function get(key: string, level: ReadLevel = linearizable, revision?: number): Invoke {
   return ({ kv }, call, send) =>
     kv.get(call, { key: Buffer.from(key), level, revision }, (_, _options, { record }, ageMs) =>
       send([record === undefined ? null : textOf(record.value), ageMs]),

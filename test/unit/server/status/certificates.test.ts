@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { makeAuthority, makeNodeCertificate } from "../../../support/certificates.ts";
-import { ask } from "../../../support/server/client.ts";
+import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
+import { sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 
 describe("ingress: a certificate's expiry date", () => {
-  const authority = makeAuthority();
+  const authority = makeCa();
   const own = makeNodeCertificate(authority, "n1", 20);
   const end = new Date(own.certificate.validTo);
 
@@ -13,9 +13,9 @@ describe("ingress: a certificate's expiry date", () => {
     const credentials = { cert: own.cert, key: own.key, ca: authority.cert };
     const node = await FakeNode.start({ peerTls: { mode: "both", credentials } });
     try {
-      const { tls } = JSON.parse(String((await ask(node.port, "GET", "/status")).body));
+      const { tls } = JSON.parse(String((await sendRequest(node.port, "GET", "/status")).body));
       expect(tls).deep.equal({ http: { mode: "off" }, peer: { mode: "both", expiresAt: end.toISOString() } });
-      const metrics = String((await ask(node.port, "GET", "/metrics")).body);
+      const metrics = String((await sendRequest(node.port, "GET", "/metrics")).body);
       const value = end.getTime() / 1_000;
       expect(metrics).contain(`\nbalsa_certificate_expiry_time_seconds{port="peer"} ${value}\n`);
       expect(metrics).not.contain('{port="http"}');

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { fakeClocks } from "../../../support/fake-clock.ts";
-import { ask, problemOf } from "../../../support/server/client.ts";
+import { problemOf, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 import { until } from "../../../support/until.ts";
 
@@ -10,15 +10,15 @@ describe("ingress: the health of a node", () => {
   let node: FakeNode;
   afterEach(() => node.stop());
 
-  const text = async (path: string): Promise<string> => String((await ask(node.port, "GET", path)).body);
+  const text = async (path: string): Promise<string> => String((await sendRequest(node.port, "GET", path)).body);
   const startWithoutRaft = (): Promise<FakeNode> =>
     FakeNode.start({}, (fake) => Object.assign(fake, { isStarting: true }));
 
   it("holds /status and /metrics until term and revision are read, but no probe", async () => {
     node = await startWithoutRaft();
     const [status, metrics] = [text("/status"), text("/metrics")];
-    expect((await ask(node.port, "GET", "/livez")).status).to.equal(200);
-    expect((await ask(node.port, "GET", "/readyz")).status).to.equal(503);
+    expect((await sendRequest(node.port, "GET", "/livez")).status).to.equal(200);
+    expect((await sendRequest(node.port, "GET", "/readyz")).status).to.equal(503);
     node.term = 7;
     node.board.set("term", 7);
     node.board.set("revisionApplied", 42);
@@ -29,7 +29,7 @@ describe("ingress: the health of a node", () => {
 
   it("says that the node is starting when that outlasts the request's timeout", async () => {
     node = await startWithoutRaft();
-    const problem = problemOf(await ask(node.port, "GET", "/status", { headers: { "balsa-timeout": "20ms" } }));
+    const problem = problemOf(await sendRequest(node.port, "GET", "/status", { headers: { "balsa-timeout": "20ms" } }));
     expect(problem.status).to.equal(503);
     expect(problem.detail).to.include("is starting");
   });
@@ -43,7 +43,7 @@ describe("ingress: the health of a node", () => {
       node.board.record("loopDelay:log", 0);
       clock.tick(1_000);
     }
-    const reply = await ask(node.port, "GET", "/livez");
+    const reply = await sendRequest(node.port, "GET", "/livez");
     expect(reply.status).to.equal(503);
     expect(JSON.parse(String(reply.body))).to.deep.include({ live: false, hung: ["store"] });
     expect(node.logged.at(-1)).to.deep.include({ level: "error", fields: { hung: "store" } });

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { NodeView } from "../../../../src/actors/ingress/parts.ts";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
 import { checkReadiness } from "../../../../src/server/status/status.ts";
 import { baseConfig } from "../../../support/server/fake-node.ts";
@@ -11,7 +11,7 @@ const member: Member = { httpAddr: "h:1", raftAddr: "h:2", incarnation: "", stan
 const nowMs = 100_000;
 
 function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters = memberIds): readonly string[] {
-  const board = new Board(createBoardMemory());
+  const board = new SharedCounters(createCounterMemory());
   board.set("freshAtMs", freshAtMs);
   board.set("appliedIndex", 3);
   const node: NodeView = {

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { EventSource } from "eventsource";
 import { describe, it } from "mocha";
-import { encodeBeginning, encodeLagged, encodeProgress } from "../../../../src/server/http/watch/event.ts";
+import { encodeLagged, encodeProgress, encodeStreamStart } from "../../../../src/server/http/watch/event.ts";
 
 /**
  * Reads a stream as Balsa's first clients do: they skip an id that is not above the last one, only advance the position
@@ -28,7 +28,7 @@ function textOf(...pieces: readonly Buffer[]): string {
 
 describe("http: progress events in a watch", () => {
   it("advance the first clients, which do not know that event", () => {
-    const text = textOf(encodeBeginning(5), encodeProgress(5), encodeProgress(9));
+    const text = textOf(encodeStreamStart(5), encodeProgress(5), encodeProgress(9));
     expect(followAsFirstClients(text, 5)).to.deep.equal({ position: 9, failure: "" });
     expect(followAsFirstClients(text, 3)).to.deep.equal({ position: 9, failure: "" });
     expect(followAsFirstClients(text + textOf(encodeLagged(11)), 5)).to.deep.equal({ position: 11, failure: "" });
@@ -39,10 +39,10 @@ describe("http: progress events in a watch", () => {
 
   it("tell the package eventsource from where to resume", async () => {
     const resumedFrom = await new Promise((resolve) => {
-      const answers = [`retry: 5\n${textOf(encodeProgress(5), encodeProgress(9))}`];
+      const responses = [`retry: 5\n${textOf(encodeProgress(5), encodeProgress(9))}`];
       const source = new EventSource("http://localhost/watch", {
         fetch: (_, { headers }) => {
-          const text = answers.pop();
+          const text = responses.pop();
           if (text === undefined) {
             source.close();
             resolve(headers["Last-Event-ID"]);

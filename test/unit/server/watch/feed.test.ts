@@ -4,10 +4,10 @@ import { afterRevision, successorOf } from "../../../../src/kv/rows/keys.ts";
 import { rangeOfPrefix } from "../../../../src/kv/transaction.ts";
 import { EventStream, encodeProgress } from "../../../../src/server/http/watch/event.ts";
 import { Backlogs } from "../../../../src/server/service/watch/backlogs.ts";
-import { PastRoom } from "../../../../src/server/service/watch/catch-up-budget.ts";
+import { CatchUpBudget } from "../../../../src/server/service/watch/catch-up-budget.ts";
 import { WatchFeed } from "../../../../src/server/service/watch/feed.ts";
 import { WatchHistory } from "../../../../src/server/service/watch/history.ts";
-import { type WatchAsk, Watcher } from "../../../../src/server/service/watch/watcher.ts";
+import { Watcher, type WatchOptions } from "../../../../src/server/service/watch/watcher.ts";
 import { HistoryDouble, SinkDouble } from "../../../support/server/watch-double.ts";
 import { untilTrue } from "../../../support/until.ts";
 
@@ -24,9 +24,9 @@ describe("watches of a node", () => {
 
   beforeEach(() => {
     history = new HistoryDouble();
-    feed = new WatchFeed(history.backend, (watcher) => behind.follow(watcher));
+    feed = new WatchFeed(history.backend, (watcher) => behind.catchUp(watcher));
     backlogs = new Backlogs({ bytesMax, totalBytesMax: 3 * bytesMax });
-    behind = new WatchHistory(history.backend, feed, new PastRoom(pastBytesMax));
+    behind = new WatchHistory(history.backend, feed, new CatchUpBudget(pastBytesMax));
     tally.events = 0;
     tally.lagged = 0;
   });
@@ -46,10 +46,10 @@ describe("watches of a node", () => {
       "key" in range
         ? { key: bytes, range: { from: bytes, to: successorOf(bytes) } }
         : { key: null, range: rangeOfPrefix(bytes) };
-    const ask: WatchAsk = { ...keys, after: null, maxAgeMs: Number.POSITIVE_INFINITY };
+    const ask: WatchOptions = { ...keys, after: null, maxAgeMs: Number.POSITIVE_INFINITY };
     const watcher = new Watcher(ask, after, new EventStream(sink, false), backlogs, tally);
     watchers.push(watcher);
-    behind.follow(watcher);
+    behind.catchUp(watcher);
     return sink;
   }
 
@@ -59,7 +59,7 @@ describe("watches of a node", () => {
   }
 
   /** Waits until `sink` has as many events as `events`, and asserts that they match. */
-  async function given(sink: SinkDouble, ...events: readonly string[]): Promise<void> {
+  async function expectEvents(sink: SinkDouble, ...events: readonly string[]): Promise<void> {
     await untilTrue(`${events.length} events`, () => sink.events.length >= events.length);
     expect(sink.events).to.deep.equal(events);
   }
@@ -73,10 +73,10 @@ describe("watches of a node", () => {
     command("b/1");
     const [a, all, b, c] = sinks;
     if (a === undefined || all === undefined || b === undefined || c === undefined) throw new RangeError("four");
-    await given(all, "2 put b", "3 put a", "4 delete b", "5 put b/1");
-    await given(a, "1 put a", "3 put a");
-    await given(b, "4 delete b", "5 put b/1");
-    await given(c);
+    await expectEvents(all, "2 put b", "3 put a", "4 delete b", "5 put b/1");
+    await expectEvents(a, "1 put a", "3 put a");
+    await expectEvents(b, "4 delete b", "5 put b/1");
+    await expectEvents(c);
   });
 
   it("mark all but the last event of a command with its position, counted over all its keys", async () => {
@@ -84,18 +84,18 @@ describe("watches of a node", () => {
     const all = watch({ prefix: "" }, 0);
     command("a", "b1", "c", "b2", "b3");
     command("b");
-    await given(all, "1.1 put a", "1.2 put b1", "1.3 put c", "1.4 put b2", "1 put b3", "2 put b");
-    await given(some, "1.2 put b1", "1.4 put b2", "1 put b3", "2 put b");
+    await expectEvents(all, "1.1 put a", "1.2 put b1", "1.3 put c", "1.4 put b2", "1 put b3", "2 put b");
+    await expectEvents(some, "1.2 put b1", "1.4 put b2", "1 put b3", "2 put b");
   });
 
   it("resume in the middle of a command with only its remaining events", async () => {
     command("a", "b", "c");
     command("d");
     const resumed = watch({ prefix: "" }, 0, { revision: 1, ordinal: 0 });
-    await given(resumed, "1.2 put b", "1 put c", "2 put d");
+    await expectEvents(resumed, "1.2 put b", "1 put c", "2 put d");
     const last = watch({ prefix: "a" }, 0, { revision: 1, ordinal: 0 });
     command("a");
-    await given(last, "3 put a");
+    await expectEvents(last, "3 put a");
   });
 
   it("mark the last event of a command correctly when it is read in pieces", async () => {
@@ -105,9 +105,9 @@ describe("watches of a node", () => {
     command(...keys);
     command("z");
     const wanted = keys.map((key, at) => (at === 39 ? `1 put ${key}` : `1.${at + 1} put ${key}`));
-    await given(live, ...wanted, "2 put z");
-    await given(early, ...wanted.slice(0, 9), "1 put k09");
-    await given(watch({ prefix: "k0" }, 0), ...wanted.slice(0, 9), "1 put k09");
+    await expectEvents(live, ...wanted, "2 put z");
+    await expectEvents(early, ...wanted.slice(0, 9), "1 put k09");
+    await expectEvents(watch({ prefix: "k0" }, 0), ...wanted.slice(0, 9), "1 put k09");
   });
 
   it("wait for a future revision, and deliver nothing before it", async () => {
@@ -116,9 +116,9 @@ describe("watches of a node", () => {
     command("a");
     command("b");
     command("c");
-    await given(now, "1 put a", "2 put b", "3 put c");
-    await given(ahead, "3 put c");
-    await given(watch({ prefix: "" }, 1), "2 put b", "3 put c");
+    await expectEvents(now, "1 put a", "2 put b", "3 put c");
+    await expectEvents(ahead, "3 put c");
+    await expectEvents(watch({ prefix: "" }, 1), "2 put b", "3 put c");
   });
 
   it("read nothing while there are none, and once for all of them", async () => {
@@ -126,7 +126,7 @@ describe("watches of a node", () => {
     expect(history.reads).to.equal(0);
     const sinks = Array.from({ length: 100 }, () => watch({ key: "a" }, 10));
     command("a");
-    for (const sink of sinks) await given(sink, "11 put a");
+    for (const sink of sinks) await expectEvents(sink, "11 put a");
     expect(history.reads).to.equal(1);
   });
 
@@ -144,7 +144,7 @@ describe("watches of a node", () => {
     open();
     await untilTrue("their coming", () => feed.reading === null && feed.position.revision === 1);
     command("a");
-    for (const sink of sinks) await given(sink, "2 put a");
+    for (const sink of sinks) await expectEvents(sink, "2 put a");
     expect(history.reads).to.equal(2);
   });
 
@@ -159,9 +159,9 @@ describe("watches of a node", () => {
     command("b");
     history.gate = null;
     open();
-    await given(first, "1 put a", "2 put b");
-    await given(late, "1 put a", "2 put b");
-    await given(watch({ prefix: "" }, 0), "1 put a", "2 put b");
+    await expectEvents(first, "1 put a", "2 put b");
+    await expectEvents(late, "1 put a", "2 put b");
+    await expectEvents(watch({ prefix: "" }, 0), "1 put a", "2 put b");
   });
 
   it("end a watch that does not read its events, with the revision to resume from, while others continue", async () => {
@@ -178,7 +178,7 @@ describe("watches of a node", () => {
     expect(slow.writableLength).to.be.within(bytesMax, bytesMax + 500);
     expect(slow.events.slice(0, -1)).to.deep.equal(quick.events.slice(0, resume));
     expect(tally.lagged).to.equal(1);
-    await given(watch({ prefix: "" }, resume), ...quick.events.slice(resume));
+    await expectEvents(watch({ prefix: "" }, resume), ...quick.events.slice(resume));
   });
 
   it("end lagging watches once their total backlog exceeds the limit", async () => {
@@ -202,10 +202,10 @@ describe("watches of a node", () => {
     await untilTrue("what one read gives", () => slow.events.length === 8);
     const now = watch({ prefix: "" }, 60);
     command("key");
-    await given(now, "61 put key");
+    await expectEvents(now, "61 put key");
     expect(slow.ended).to.equal(false);
     slow.drain();
-    await given(slow, ...Array.from({ length: 61 }, (_, at) => `${at + 1} put key`));
+    await expectEvents(slow, ...Array.from({ length: 61 }, (_, at) => `${at + 1} put key`));
     expect(tally.lagged).to.equal(0);
   });
 
@@ -246,7 +246,7 @@ describe("watches of a node", () => {
 
     /** Starts watches whose clients leave as much unread as allowed. */
     async function stall(): Promise<void> {
-      behind = new WatchHistory(history.backend, feed, new PastRoom(roomBytes));
+      behind = new WatchHistory(history.backend, feed, new CatchUpBudget(roomBytes));
       stalled = Array.from({ length: stalledWatches }, () => watch({ prefix: "" }, 0));
       for (const sink of stalled) sink.stalled = true;
       await untilTrue("half of the room taken", () => untaken() > roomBytes / 2 - 5_000);
@@ -319,7 +319,7 @@ describe("watches of a node", () => {
     expect(slow.events.length).to.be.below(60);
     slow.drain();
     command("z");
-    await given(slow, ...quick.events.slice(0, 60), "2 put z");
+    await expectEvents(slow, ...quick.events.slice(0, 60), "2 put z");
   });
 
   it("continue when the state is replaced", async () => {
@@ -334,35 +334,35 @@ describe("watches of a node", () => {
     command("b");
     history.gate = null;
     open();
-    await given(sink, "1 put a", "2 put b");
+    await expectEvents(sink, "1 put a", "2 put b");
   });
 
   it("end when the state is replaced by one whose history starts later, except those that wait", async () => {
     const sink = watch({ prefix: "" }, 0);
     const ahead = watch({ prefix: "" }, 50);
     command("a");
-    await given(sink, "1 put a");
+    await expectEvents(sink, "1 put a");
     history.revision = 40;
     history.compactedRevision = 30;
     history.replace();
     feed.wake();
-    await given(sink, "1 put a", "1 lagged 1");
+    await expectEvents(sink, "1 put a", "1 lagged 1");
     expect(sink.ended).to.equal(true);
     history.revision = 50;
     command("b");
-    await given(ahead, "51 put b");
+    await expectEvents(ahead, "51 put b");
   });
 
   it("deliver changes that are compacted right after they arrive", async () => {
     const live = watch({ prefix: "" }, 0);
     command("a");
-    await given(live, "1 put a");
+    await expectEvents(live, "1 put a");
     history.command(["a", "v"], ["b", "v"]);
     history.command(["c", "v"]);
     history.compactedRevision = 3;
     history.historyFrom = 1;
     feed.wake();
-    await given(live, "1 put a", "2.1 put a", "2 put b", "3 put c");
+    await expectEvents(live, "1 put a", "2.1 put a", "2 put b", "3 put c");
     const late = watch({ prefix: "" }, 1);
     await untilTrue("the end of one that comes then", () => late.ended);
     expect(late.events).to.deep.equal(["1 lagged 1"]);

@@ -10,10 +10,10 @@ import { Backlogs } from "../../../../src/server/service/watch/backlogs.ts";
 import { HalfClosed } from "../../../../src/server/service/watch/half-closed.ts";
 import { Watcher } from "../../../../src/server/service/watch/watcher.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
-import { ask, problemOf, RawConnection } from "../../../support/server/client.ts";
+import { problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 import { SinkDouble } from "../../../support/server/watch-double.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 
 describe("a watch whose client has half-closed the connection", () => {
@@ -111,7 +111,7 @@ describe("a watch whose client has half-closed the connection", () => {
   });
 });
 
-describeEachWay("GET /watch: the client closes", () => {
+describeEachMode("GET /watch: the client closes", () => {
   const useFakeClock = fakeClocks();
   let node: FakeNode;
 
@@ -148,10 +148,10 @@ describeEachWay("GET /watch: the client closes", () => {
       // Regular progress events never fire. The pauses of `HalfClosed` stay real: they use `node:timers/promises`.
       useFakeClock();
       const connection = await watch();
-      expect(problemOf(await ask(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
+      expect(problemOf(await sendRequest(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
       close(connection);
       await until("the watch is forgotten", async () => {
-        const { body } = await ask(node.port, "GET", "/metrics");
+        const { body } = await sendRequest(node.port, "GET", "/metrics");
         return /^balsa_watchers 0$/m.exec(body.toString()) ?? undefined;
       });
     });
@@ -163,7 +163,7 @@ describeEachWay("GET /watch: the client closes", () => {
     await reading.until("event: progress", 4);
     const next = await watch();
     expect((await reading.closed()).endsWith("0\r\n\r\n"), "the last chunk").to.equal(true);
-    expect(problemOf(await ask(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
+    expect(problemOf(await sendRequest(node.port, "GET", "/watch?key=a")).code).to.equal("OVERLOADED");
     next.socket.destroy();
   });
 });

@@ -33,7 +33,7 @@ describe("a tree of ranges", () => {
           const found: string[] = [];
           tree.collect(each, found);
           const wanted = [...all].filter(([, asked]) => isInRange(each, asked)).map(([name]) => name);
-          expect(tree.holds(each)).to.equal(wanted.length > 0);
+          expect(tree.contains(each)).to.equal(wanted.length > 0);
           expect(found.sort()).to.deep.equal(wanted.sort());
         }
       }),

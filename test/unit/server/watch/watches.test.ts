@@ -1,13 +1,13 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { fakeClocks } from "../../../support/fake-clock.ts";
-import { ask, exchangeRaw, problemOf, RawConnection } from "../../../support/server/client.ts";
+import { exchangeRaw, problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 import { HistoryDouble } from "../../../support/server/watch-double.ts";
-import { describeEachWay } from "../../../support/server/ways.ts";
+import { describeEachMode } from "../../../support/server/ways.ts";
 import { untilTrue } from "../../../support/until.ts";
 
-describeEachWay("GET /watch", () => {
+describeEachMode("GET /watch", () => {
   const useFakeClock = fakeClocks({ withNow: true });
   let history: HistoryDouble;
   let node: FakeNode;
@@ -16,7 +16,7 @@ describeEachWay("GET /watch", () => {
   async function start(corsOrigins: readonly string[] = []): Promise<void> {
     history = new HistoryDouble();
     node = await FakeNode.start({ corsOrigins }, ({ view }) => {
-      Object.assign(view, { moment: () => history.backend.view()?.moment(), revision: () => history.revision });
+      Object.assign(view, { moment: () => history.backend.view()?.readView(), revision: () => history.revision });
     });
   }
 
@@ -71,9 +71,9 @@ describeEachWay("GET /watch", () => {
   it("starts after every write that any node has acknowledged", async () => {
     node.onMessage = (message) => message.kind === "readIndex";
     const connection = watch("prefix=");
-    await untilTrue("a read index asked for", () => node.asked.some(({ kind }) => kind === "readIndex"));
+    await untilTrue("a read index asked for", () => node.sentToRaft.some(({ kind }) => kind === "readIndex"));
     command(["a", "1"]);
-    const asked = node.asked.find((message) => message.kind === "readIndex");
+    const asked = node.sentToRaft.find((message) => message.kind === "readIndex");
     node.board.set("appliedIndex", 9);
     node.toIngress({ kind: "readGranted", readId: asked?.kind === "readIndex" ? asked.readId : 0, readIndex: 9 });
     expect(await connection.until("id: 1\n\n")).to.include("Balsa-Revision: 1\r\n");
@@ -132,7 +132,7 @@ describeEachWay("GET /watch", () => {
   it("waits for Balsa-Min-Revision before it begins", async () => {
     const early = { "balsa-min-revision": "1", "balsa-timeout": "30ms" };
     for (const query of ["key=a", "key=a&since=0"]) {
-      const reply = await ask(node.port, "GET", `/watch?${query}`, { headers: early });
+      const reply = await sendRequest(node.port, "GET", `/watch?${query}`, { headers: early });
       expect([query, problemOf(reply).code]).to.deep.equal([query, "TOO_STALE"]);
     }
     const connection = watch("key=a", ["Balsa-Min-Revision: 1"]);
@@ -149,28 +149,28 @@ describeEachWay("GET /watch", () => {
       `key=${"k".repeat(4097)}`,
     ];
     for (const query of queries) {
-      const reply = await ask(node.port, "GET", `/watch?${query}`);
+      const reply = await sendRequest(node.port, "GET", `/watch?${query}`);
       expect(problemOf(reply).code, query).to.equal("BAD_REQUEST");
     }
     for (const id of ["x", "1.0", "1.2.3", "9007199254740993", "1, 2"]) {
-      const reply = await ask(node.port, "GET", "/watch?key=a", { headers: { "Last-Event-ID": id } });
+      const reply = await sendRequest(node.port, "GET", "/watch?key=a", { headers: { "Last-Event-ID": id } });
       expect(problemOf(reply).code, id).to.equal("BAD_REQUEST");
     }
-    expect((await ask(node.port, "POST", "/watch?key=a")).status).to.equal(405);
+    expect((await sendRequest(node.port, "POST", "/watch?key=a")).status).to.equal(405);
   });
 
   it("responds with 410 below the compacted revision, and can start exactly at it", async () => {
     for (const value of ["1", "2", "3"]) command(["a", value], ["b", value]);
     history.compactedRevision = 2;
-    const since = await ask(node.port, "GET", "/watch?prefix=&since=1");
+    const since = await sendRequest(node.port, "GET", "/watch?prefix=&since=1");
     expect([since.status, problemOf(since).code]).to.deep.equal([410, "COMPACTED"]);
-    const middle = await ask(node.port, "GET", "/watch?prefix=", { headers: { "Last-Event-ID": "2.1" } });
+    const middle = await sendRequest(node.port, "GET", "/watch?prefix=", { headers: { "Last-Event-ID": "2.1" } });
     expect(middle.status).to.equal(410);
     await watch("prefix=&since=2").until("id: 3\nevent");
   });
 
   it("serves HEAD without a stream, and HTTP/1.0 without chunks", async () => {
-    const reply = await ask(node.port, "HEAD", "/watch?key=a");
+    const reply = await sendRequest(node.port, "HEAD", "/watch?key=a");
     expect([reply.status, reply.headers["content-type"]]).to.deep.equal([200, "text/event-stream"]);
     expect(reply.body.length).to.equal(0);
     const old = watch("key=a&since=0", [], "1.0");
@@ -184,11 +184,11 @@ describeEachWay("GET /watch", () => {
     await start(["http://app.example"]);
     const connection = watch("key=a&since=0", ["Origin: http://app.example"]);
     expect(await connection.until("\n\n")).to.include("Access-Control-Allow-Origin: http://app.example\r\n");
-    const refused = await exchangeRaw(
+    const rejected = await exchangeRaw(
       node.port,
       `GET /watch?key=a HTTP/1.1\r\nHost: 127.0.0.1:${node.port}\r\nOrigin: http://other.example\r\nConnection: close\r\n\r\n`,
     );
-    expect(refused).to.match(/^HTTP\/1\.1 403 /);
+    expect(rejected).to.match(/^HTTP\/1\.1 403 /);
   });
 
   it("is counted, and released when its client disconnects", async () => {
@@ -196,7 +196,7 @@ describeEachWay("GET /watch", () => {
     command(["a", "1"]);
     await connection.until("event: put");
     const metric = async (name: string): Promise<number> => {
-      const text = (await ask(node.port, "GET", "/metrics")).body.toString();
+      const text = (await sendRequest(node.port, "GET", "/metrics")).body.toString();
       return Number(new RegExp(`^${name} (\\d+)$`, "m").exec(text)?.[1]);
     };
     expect(await metric("balsa_watchers")).to.equal(1);
@@ -217,24 +217,26 @@ describeEachWay("GET /watch", () => {
   });
 
   it("ends when the node's state is older than the watch allows, and does not start on such a node", async () => {
-    node.hearLeader();
+    node.markFresh();
     const [bounded, plain] = [watch("key=a&since=0&max-age=1h"), watch("key=a&since=0")];
     for (const one of [bounded, plain]) await one.until("id: 0\n\n");
-    node.hearLeader(3_600_001);
+    node.markFresh(3_600_001);
     await bounded.until("0\r\n\r\n");
     expect(plain.received).not.to.contain("0\r\n\r\n");
-    expect(problemOf(await ask(node.port, "GET", "/watch?key=a&since=0&max-age=1h")).code).to.equal("TOO_STALE");
-    expect((await ask(node.port, "GET", "/watch?key=a&max-age=2s")).status).to.equal(400);
+    expect(problemOf(await sendRequest(node.port, "GET", "/watch?key=a&since=0&max-age=1h")).code).to.equal(
+      "TOO_STALE",
+    );
+    expect((await sendRequest(node.port, "GET", "/watch?key=a&max-age=2s")).status).to.equal(400);
   });
 
   it("sends progress events well within the watch's maximum age", async () => {
-    node.hearLeader();
+    node.markFresh();
     const clock = useFakeClock();
     const connection = watch("key=a&since=0&max-age=3s");
     await connection.until("event: progress");
     // A watch with a write in flight gets no progress event. Over TLS, a write completes a few event-loop iterations
     // after its bytes are sent.
-    await ask(node.port, "GET", "/livez");
+    await sendRequest(node.port, "GET", "/livez");
     clock.tick(2_999);
     await connection.until("event: progress", 2);
   });

@@ -32,7 +32,7 @@ describe("a backup file", () => {
 
   after(() => rmSync(directory, { recursive: true, force: true }));
 
-  async function refusalOf(bytes: Uint8Array): Promise<string> {
+  async function errorOf(bytes: Uint8Array): Promise<string> {
     writeFileSync(path, bytes);
     try {
       await readBackup(path, () => undefined);
@@ -58,9 +58,9 @@ describe("a backup file", () => {
   });
 
   it("is rejected wherever it is truncated", async () => {
-    expect(await refusalOf(new Uint8Array(0))).to.equal("is empty");
+    expect(await errorOf(new Uint8Array(0))).to.equal("is empty");
     for (let bytes = 1; bytes < whole.length; bytes++)
-      expect(await refusalOf(whole.subarray(0, bytes)), `${bytes} bytes`).to.match(
+      expect(await errorOf(whole.subarray(0, bytes)), `${bytes} bytes`).to.match(
         new RegExp(`^is incomplete: it ends at byte ${bytes}\\b.* cut off`),
       );
   });
@@ -69,7 +69,7 @@ describe("a backup file", () => {
     for (let at = 0; at < whole.length; at++) {
       const flipped = Buffer.from(whole);
       flipped.writeUInt8(whole.readUInt8(at) ^ 0x10, at);
-      expect(await refusalOf(flipped), `byte ${at}`).not.to.equal("none");
+      expect(await errorOf(flipped), `byte ${at}`).not.to.equal("none");
     }
   });
 
@@ -77,7 +77,7 @@ describe("a backup file", () => {
     const at = new BackupEncoder().head(header).length;
     const flipped = Buffer.from(whole);
     flipped.writeUInt32BE(2 ** 31, at + 1);
-    expect(await refusalOf(flipped)).to.equal(
+    expect(await errorOf(flipped)).to.equal(
       `is damaged: the block at byte ${at} has an impossible length, ${2 ** 31} bytes`,
     );
   });
@@ -86,8 +86,8 @@ describe("a backup file", () => {
     const encoder = new BackupEncoder();
     const [head, lost] = [encoder.head(header), encoder.keys(first)];
     const rest = whole.subarray(head.length + lost.length);
-    expect(await refusalOf(Buffer.concat([head, rest]))).to.match(/counts 3 keys .* and 1 and 1 are there/);
-    expect(await refusalOf(Buffer.concat([whole, whole]))).to.equal(
+    expect(await errorOf(Buffer.concat([head, rest]))).to.match(/counts 3 keys .* and 1 and 1 are there/);
+    expect(await errorOf(Buffer.concat([whole, whole]))).to.equal(
       `is damaged: bytes follow its end at byte ${whole.length}`,
     );
   });
@@ -95,10 +95,10 @@ describe("a backup file", () => {
   it("reports what a file is when it is not a backup", async () => {
     const text = whole.toString("latin1");
     const newer = Buffer.from(text.replace("balsa backup 1\n", "balsa backup 12\n"), "latin1");
-    expect(await refusalOf(newer)).to.match(
+    expect(await errorOf(newer)).to.match(
       /^is a backup of format 12, and this version of Balsa reads formats up to 2:/,
     );
-    expect(await refusalOf(gzipSync(whole))).to.match(/^is not a backup, but compressed.* gunzip$/);
-    expect(await refusalOf(readFileSync(process.execPath).subarray(0, 100))).to.equal("is not a backup");
+    expect(await errorOf(gzipSync(whole))).to.match(/^is not a backup, but compressed.* gunzip$/);
+    expect(await errorOf(readFileSync(process.execPath).subarray(0, 100))).to.equal("is not a backup");
   });
 });

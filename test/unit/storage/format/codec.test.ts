@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { decode, decodeUntrusted, encode, encodeBehind } from "../../../../src/base/cbor/codec.ts";
+import { decode, decodeUntrusted, encode, encodeWithPrefix } from "../../../../src/base/cbor/codec.ts";
 import { CodecError } from "../../../../src/base/cbor/codec-error.ts";
 import { type CodecLimits, defaultCodecLimits } from "../../../../src/base/cbor/well-formed.ts";
 
@@ -10,7 +10,7 @@ function hex(text: string): Uint8Array {
   return new Uint8Array(Buffer.from(text, "hex"));
 }
 
-function refusalOf(bytes: Uint8Array, within: CodecLimits = limits): CodecError {
+function errorOf(bytes: Uint8Array, within: CodecLimits = limits): CodecError {
   try {
     decodeUntrusted(bytes, within);
   } catch (error) {
@@ -53,7 +53,7 @@ describe("encode and decode", () => {
     encode({ b: 2 });
     expect(first.buffer.byteLength).to.equal(first.byteLength);
     expect(decode(first)).to.deep.equal({ a: 1 });
-    const behind = encodeBehind(4, { a: 1 });
+    const behind = encodeWithPrefix(4, { a: 1 });
     expect(behind.subarray(4)).to.deep.equal(first);
     expect(behind.subarray(0, 4)).to.deep.equal(new Uint8Array(4));
   });
@@ -65,7 +65,7 @@ describe("decodeUntrusted", () => {
     expect(decodeUntrusted(encode(value), { depthMax: 2, itemsMax: 14, textBytesMax: 2 })).to.deep.equal(value);
   });
 
-  const refused: readonly (readonly [name: string, bytes: string, what: string, offset: number])[] = [
+  const rejected: readonly (readonly [name: string, bytes: string, what: string, offset: number])[] = [
     ["no bytes", "", "ends within an item", 0],
     ["bytes after the value", "0000", "bytes after the end", 1],
     ["a number cut short", "1901", "ends within an item", 0],
@@ -96,14 +96,14 @@ describe("decodeUntrusted", () => {
     ["a packed simple value", "81e0", "a simple value or a float of another width", 1],
     ["a stop code", "81ff", "a simple value or a float of another width", 1],
   ];
-  for (const [name, bytes, what, offset] of refused) {
+  for (const [name, bytes, what, offset] of rejected) {
     it(`rejects ${name}`, () => {
-      expect(refusalOf(hex(bytes))).to.include({ what, offset });
+      expect(errorOf(hex(bytes))).to.include({ what, offset });
     });
   }
 
   it("counts items over all lists, not list by list", () => {
-    expect(refusalOf(hex("8384000000008400000000840000000000")).what).to.equal("too many items");
+    expect(errorOf(hex("8384000000008400000000840000000000")).what).to.equal("too many items");
   });
 
   it("does not let a key reach a prototype", () => {
@@ -115,8 +115,8 @@ describe("decodeUntrusted", () => {
   it("inspects a 100 KB bignum and 16 MiB of nesting without building any value", () => {
     const bignum = new Uint8Array(100_005);
     bignum.set([0xc2, 0x5a, 0, 1, 0x86, 0xa0]);
-    expect(refusalOf(bignum, defaultCodecLimits).what).to.equal("a tag");
-    expect(refusalOf(new Uint8Array(2 ** 24).fill(0x81), defaultCodecLimits)).to.include({
+    expect(errorOf(bignum, defaultCodecLimits).what).to.equal("a tag");
+    expect(errorOf(new Uint8Array(2 ** 24).fill(0x81), defaultCodecLimits)).to.include({
       what: "too deep",
       offset: 16,
     });

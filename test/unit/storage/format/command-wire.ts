@@ -5,7 +5,7 @@
  */
 
 import fc from "fast-check";
-import type { Command, Condition, Idempotency, Operation, SessionPlace } from "../../../../src/kv/command.ts";
+import type { Command, Condition, Idempotency, Operation, SessionPosition } from "../../../../src/kv/command.ts";
 import { comparesMax, operationsMax, sessionNumberMax } from "../../../../src/kv/limits.ts";
 import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
 import {
@@ -24,8 +24,10 @@ export function wireOf({ origin, sequence, principal, idempotency, operation }: 
 
 function wireOfIdempotency(idempotency: Idempotency | undefined): unknown[] {
   if (idempotency === undefined) return [];
-  const { key, requestHash, place } = idempotency;
-  return place === undefined ? [32, key, requestHash] : [33, key, requestHash, place.number, place.awaited];
+  const { key, requestHash, position: sessionPosition } = idempotency;
+  return sessionPosition === undefined
+    ? [32, key, requestHash]
+    : [33, key, requestHash, sessionPosition.number, sessionPosition.awaited];
 }
 
 function wireOfOperation(operation: Operation): unknown[] {
@@ -55,7 +57,7 @@ function wireOfOperation(operation: Operation): unknown[] {
       return [11, operation.revision];
     case "sessionOpen":
       return [12, operation.sessionId];
-    case "setting": {
+    case "metadata": {
       const { space, name, value, expected } = operation;
       return [
         14,
@@ -104,8 +106,8 @@ function wireOfStep(operation: TransactionOperation): unknown[] {
   }
 }
 
-const edges = [0, 23, 24, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 47 + 1, 2 ** 53 - 1];
-const whole: fc.Arbitrary<number> = fc.oneof(fc.constantFrom(...edges), fc.maxSafeNat());
+const boundaries = [0, 23, 24, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 47 + 1, 2 ** 53 - 1];
+const wholeNumber: fc.Arbitrary<number> = fc.oneof(fc.constantFrom(...boundaries), fc.maxSafeNat());
 const content: fc.Arbitrary<Uint8Array> = fc.oneof(
   { weight: 8, arbitrary: fc.uint8Array({ maxLength: 40 }) },
   { weight: 1, arbitrary: fc.constantFrom(255, 256, 5000, 65_535, 65_536).map((length) => new Uint8Array(length)) },
@@ -116,12 +118,12 @@ const ttlMs = fc.constantFrom(1000, 65_536, 365 * 86_400_000);
 const range: fc.Arbitrary<KeyRange> = fc.record({ from: content, to: fc.option(content) });
 const condition: fc.Arbitrary<Condition> = fc.oneof(
   fc.constantFrom<Condition>({ kind: "none" }, { kind: "absent" }, { kind: "present" }),
-  whole.map((revision): Condition => ({ kind: "modRevision", revision })),
+  wholeNumber.map((revision): Condition => ({ kind: "modRevision", revision })),
 );
 const operator = fc.constantFrom(...compareOperators);
 const compare: fc.Arbitrary<Compare> = fc.oneof(
   fc.record({ key, target: fc.constant("value" as const), operator, operand: content }),
-  fc.record({ key, target: fc.constantFrom(...numberTargets), operator, operand: whole }),
+  fc.record({ key, target: fc.constantFrom(...numberTargets), operator, operand: wholeNumber }),
 );
 
 const { transaction } = fc.letrec<{ readonly transaction: Transaction; readonly step: TransactionOperation }>(
@@ -133,7 +135,7 @@ const { transaction } = fc.letrec<{ readonly transaction: Transaction; readonly 
     }),
     step: fc.oneof(
       { maxDepth: 3 },
-      fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: whole, ttlMs: whole }),
+      fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: wholeNumber, ttlMs: wholeNumber }),
       fc.record({ kind: fc.constant("get" as const), key }),
       fc.record({
         kind: fc.constant("range" as const),
@@ -155,7 +157,7 @@ function isWithinBounds(each: Transaction): boolean {
 }
 
 const operation: fc.Arbitrary<Operation> = fc.oneof(
-  fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: whole, condition }),
+  fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: wholeNumber, condition }),
   fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: fc.constant(0), ttlMs, condition }),
   fc.record({ kind: fc.constant("delete" as const), key, condition }),
   fc
@@ -170,18 +172,18 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
   fc.record({ kind: fc.constant("leaseGrant" as const), ttlMs }),
   fc.record({
     kind: fc.constant("leaseKeepAlive" as const),
-    leaseIds: fc.array(whole, { minLength: 1, maxLength: 300 }),
+    leaseIds: fc.array(wholeNumber, { minLength: 1, maxLength: 300 }),
   }),
-  fc.record({ kind: fc.constant("leaseRevoke" as const), leaseId: whole }),
-  fc.record({ kind: fc.constant("leaseExpire" as const), leaseId: whole, renewal: whole }),
+  fc.record({ kind: fc.constant("leaseRevoke" as const), leaseId: wholeNumber }),
+  fc.record({ kind: fc.constant("leaseExpire" as const), leaseId: wholeNumber, renewal: wholeNumber }),
   fc.record({
     kind: fc.constant("leasesExpire" as const),
-    leases: fc.array(fc.record({ leaseId: whole, renewal: whole }), { minLength: 1, maxLength: 300 }),
+    leases: fc.array(fc.record({ leaseId: wholeNumber, renewal: wholeNumber }), { minLength: 1, maxLength: 300 }),
   }),
-  fc.record({ kind: fc.constant("compact" as const), revision: whole }),
+  fc.record({ kind: fc.constant("compact" as const), revision: wholeNumber }),
   fc.record({ kind: fc.constant("sessionOpen" as const), sessionId }),
   fc.record({
-    kind: fc.constant("setting" as const),
+    kind: fc.constant("metadata" as const),
     space: fc.constantFrom("tokens" as const, "caches" as const),
     name: key,
     value: fc.option(fc.uint8Array({ maxLength: 300 })),
@@ -191,22 +193,22 @@ const operation: fc.Arbitrary<Operation> = fc.oneof(
 
 const head = {
   origin: fc.oneof(fc.constantFrom(0, 2 ** 48 - 1), fc.integer({ min: 0, max: 2 ** 48 - 1 })),
-  sequence: whole.filter((sequence) => sequence > 0),
+  sequence: wholeNumber.filter((sequence) => sequence > 0),
   operation,
 };
 const requestHash = fc.uint8Array({ minLength: 16, maxLength: 16 });
-const place = fc
-  .record({ awaited: whole, ahead: fc.integer({ min: 0, max: 4095 }) })
-  .map(({ awaited: drawn, ahead }): SessionPlace => {
+const sessionPosition = fc
+  .record({ awaited: wholeNumber, ahead: fc.integer({ min: 0, max: 4095 }) })
+  .map(({ awaited: drawn, ahead }): SessionPosition => {
     const awaited = Math.min(Math.max(drawn, 1), sessionNumberMax - ahead);
     return { number: awaited + ahead, awaited };
   });
 const idempotency: fc.Arbitrary<Idempotency> = fc.oneof(
   fc.record({ key: fc.uint8Array({ minLength: 1, maxLength: 128 }), requestHash }),
-  fc.record({ key: sessionId, requestHash, place }),
+  fc.record({ key: sessionId, requestHash, position: sessionPosition }),
 );
 
-const principal = fc.record({ token: fc.uint8Array({ minLength: 1, maxLength: 256 }), index: whole });
+const principal = fc.record({ token: fc.uint8Array({ minLength: 1, maxLength: 256 }), index: wholeNumber });
 
 export const anyCommand: fc.Arbitrary<Command> = fc.oneof(
   fc.record(head),

@@ -20,7 +20,7 @@ function hex(content: Uint8Array): string {
   return Buffer.from(content).toString("hex");
 }
 
-function refusal(content: Uint8Array): string {
+function errorOf(content: Uint8Array): string {
   try {
     decodeCommand(content);
   } catch (error) {
@@ -31,8 +31,8 @@ function refusal(content: Uint8Array): string {
   return "";
 }
 
-function isRefused(content: Uint8Array): boolean {
-  return refusal(content) !== "";
+function isRejected(content: Uint8Array): boolean {
+  return errorOf(content) !== "";
 }
 
 const put: Command = {
@@ -115,7 +115,7 @@ describe("bytes that are not a command", () => {
     for (const encoded of [put, transaction].map(encodeCommand)) {
       for (let end = 0; end < encoded.length; end += 1)
         expect(() => decodeCommand(encoded.subarray(0, end)), `cut at ${end}`).to.throw(CommandFormatError);
-      expect(refusal(Buffer.concat([encoded, Buffer.of(0)]))).to.match(/^bytes after the end/);
+      expect(errorOf(Buffer.concat([encoded, Buffer.of(0)]))).to.match(/^bytes after the end/);
     }
   });
 
@@ -137,7 +137,7 @@ describe("bytes that are not a command", () => {
     for (const wire of [put, transaction].map(wireOf))
       for (const path of pathsOf(wire))
         for (const [name, stranger] of Object.entries(strangers))
-          if (!isRefused(encode(withItem(wire, path, stranger)))) accepted.push(`${path.join(".")} ${name}`);
+          if (!isRejected(encode(withItem(wire, path, stranger)))) accepted.push(`${path.join(".")} ${name}`);
     expect(accepted).to.deep.equal([
       "4 bytes",
       "5 bytes",
@@ -205,7 +205,7 @@ describe("bytes that are not a command", () => {
   });
 
   const wire = [2, 5, 1, 1, bytes("k"), bytes("v"), 0, 0, 0];
-  const refused: readonly (readonly [what: string, wire: unknown, message: string])[] = [
+  const rejected: readonly (readonly [what: string, wire: unknown, message: string])[] = [
     ["no array", { 0: 1 }, "it is not an array"],
     ["an older version", [1, ...wire.slice(1)], "its version is 1, this node knows 2"],
     ["an origin of 2^48", [2, 2 ** 48, ...wire.slice(2)], "its origin is out of range"],
@@ -326,9 +326,9 @@ describe("bytes that are not a command", () => {
       "limit: operations in the transaction: 129, and the limit is 128",
     ],
   ];
-  for (const [what, wrong, message] of refused)
+  for (const [what, wrong, message] of rejected)
     it(`are rejected for ${what}`, () => {
-      expect(refusal(encode(wrong))).to.equal(message);
+      expect(errorOf(encode(wrong))).to.equal(message);
     });
 });
 

@@ -20,7 +20,7 @@ function overWire(value: unknown): unknown {
   return decodeUntrusted(encode(value), defaultCodecLimits);
 }
 
-function refusal(value: unknown): string {
+function errorOf(value: unknown): string {
   try {
     configurationFromWire(overWire(value));
   } catch (error) {
@@ -77,15 +77,15 @@ describe("a configuration on the wire", () => {
 
   it("is rejected when its lists and members do not agree", () => {
     const disagree = "members are not those that the lists name";
-    expect(refusal([["a"], [], [], [], false, []])).to.equal(disagree);
-    expect(refusal([[], [], [], [], false, [["a", ...row]]])).to.equal(disagree);
+    expect(errorOf([["a"], [], [], [], false, []])).to.equal(disagree);
+    expect(errorOf([[], [], [], [], false, [["a", ...row]]])).to.equal(disagree);
     // biome-ignore format: a row a member
-    expect(refusal([["a"], [], [], [], false, [["a", ...row], ["a", ...row]]])).to.equal(disagree);
-    expect(refusal([["b", "a"], [], [], [], false, []])).to.equal("voters is not sorted");
-    expect(refusal([["a", "a"], [], [], [], false, []])).to.equal("voters is not sorted");
-    expect(refusal([["__proto__"], [], [], [], false, []])).to.equal("voters is not a node id");
-    expect(refusal([["a"], [], [], [], 0, [["a", ...row]]])).to.equal("autoLeave is not true or false");
-    expect(refusal([["a"], [], []])).to.equal("configuration is not 6 items long");
+    expect(errorOf([["a"], [], [], [], false, [["a", ...row], ["a", ...row]]])).to.equal(disagree);
+    expect(errorOf([["b", "a"], [], [], [], false, []])).to.equal("voters is not sorted");
+    expect(errorOf([["a", "a"], [], [], [], false, []])).to.equal("voters is not sorted");
+    expect(errorOf([["__proto__"], [], [], [], false, []])).to.equal("voters is not a node id");
+    expect(errorOf([["a"], [], [], [], 0, [["a", ...row]]])).to.equal("autoLeave is not true or false");
+    expect(errorOf([["a"], [], []])).to.equal("configuration is not 6 items long");
   });
 });
 

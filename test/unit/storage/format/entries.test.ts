@@ -20,7 +20,7 @@ import {
   defaultEntryLimits,
   encodeEntries,
   encodePacked,
-  encodePackedBehind,
+  encodePackedWithPrefix,
   entriesFromPeer,
   type PackedEntry,
 } from "../../../../src/storage/format/entries.ts";
@@ -40,11 +40,11 @@ const entries: readonly Entry[] = [
   },
 ];
 
-function refusal(value: unknown): string {
-  return refusalOfBytes(encode(value));
+function errorOf(value: unknown): string {
+  return errorOfBytes(encode(value));
 }
 
-function refusalOfBytes(bytes: Uint8Array, firstIndex = 1): string {
+function errorOfBytes(bytes: Uint8Array, firstIndex = 1): string {
   try {
     entriesFromPeer(bytes, firstIndex, { entriesMax: 4 });
   } catch (error) {
@@ -79,10 +79,10 @@ describe("entriesFromPeer", () => {
     for (let end = 1; end < packed.byteLength; end += 1) {
       expect(() => entriesFromPeer(packed.slice(0, end), 5, defaultEntryLimits)).to.throw(CodecError);
     }
-    expect(refusalOfBytes(new Uint8Array([...packed, 0]))).to.equal("bytes after the end");
+    expect(errorOfBytes(new Uint8Array([...packed, 0]))).to.equal("bytes after the end");
   });
 
-  const refused: readonly (readonly [name: string, value: unknown, what: string])[] = [
+  const rejected: readonly (readonly [name: string, value: unknown, what: string])[] = [
     ["what is no list", { a: 1 }, "not an array"],
     ["a list without entries", [], "an empty run is empty bytes"],
     ["more entries than allowed", Array(5).fill([1, 0, 1, nothing]), "more than 4 entries"],
@@ -126,15 +126,15 @@ describe("entriesFromPeer", () => {
       "standing is not one of voter, learner",
     ],
   ];
-  for (const [name, value, what] of refused) {
+  for (const [name, value, what] of rejected) {
     it(`rejects ${name}`, () => {
-      expect(refusal(value)).to.equal(what);
+      expect(errorOf(value)).to.equal(what);
     });
   }
 
   it("rejects indices above 2^53", () => {
     const packed = encodeEntries([{ kind: "noop", term: 1, index: 1, time: 0 }]);
-    expect(refusalOfBytes(packed, Number.MAX_SAFE_INTEGER)).to.equal("an index above 2^53");
+    expect(errorOfBytes(packed, Number.MAX_SAFE_INTEGER)).to.equal("an index above 2^53");
   });
 
   it("parses as many entries as it allows in one pass over their bytes", () => {
@@ -183,7 +183,7 @@ describe("a packed run", () => {
   it("has the same bytes after a prefix reserved for the caller", () => {
     const packed: PackedEntry[] = [[3, 2 ** 40, 0, Buffer.from("command")]];
     for (const prefixBytes of [0, 1, 25]) {
-      const bytes = encodePackedBehind(prefixBytes, packed);
+      const bytes = encodePackedWithPrefix(prefixBytes, packed);
       expect(bytes.subarray(0, prefixBytes)).to.deep.equal(new Uint8Array(prefixBytes));
       expect(bytes.subarray(prefixBytes)).to.deep.equal(encodePacked(packed));
     }

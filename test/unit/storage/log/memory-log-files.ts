@@ -6,7 +6,7 @@
 import type { LogFiles } from "../../../../src/storage/log/log-files.ts";
 
 export class MemoryLogFiles implements LogFiles {
-  readonly place: string = "memory";
+  readonly location: string = "memory";
   /** By name. */
   readonly files: Map<string, Buffer> = new Map();
 

@@ -22,18 +22,18 @@ import { MemoryLogFiles } from "./memory-log-files.ts";
 
 const everything = { bytesMax: 1_000_000 };
 
-interface Ground {
+interface Backend {
   /** Reopens the same bytes, as after a restart. */
   readonly files: () => LogFiles;
   readonly clear: () => Promise<void>;
 }
 
-async function onDisk(): Promise<Ground> {
+async function onDisk(): Promise<Backend> {
   const directory = await makeTemporaryDirectory();
   return { files: () => new DiskLogFiles(directory), clear: () => removeDirectory(directory) };
 }
 
-function inMemory(): Promise<Ground> {
+function inMemory(): Promise<Backend> {
   const files = new MemoryLogFiles();
   return Promise.resolve({ files: () => files, clear: () => Promise.resolve() });
 }
@@ -46,24 +46,24 @@ for (const [name, prepare] of [
   ["a disk", onDisk],
 ] as const) {
   describe(`the log over ${name}`, () => {
-    let ground: Ground;
+    let backend: Backend;
     let files: LogFiles;
     let log: LogStorage;
 
     beforeEach(async () => {
-      ground = await prepare();
-      files = ground.files();
+      backend = await prepare();
+      files = backend.files();
       log = new SegmentLog(files, small);
     });
 
     afterEach(async () => {
       await log.close();
-      await ground.clear();
+      await backend.clear();
     });
 
     async function reopen(): Promise<ReturnType<LogStorage["open"]>> {
       await log.close();
-      files = ground.files();
+      files = backend.files();
       log = new SegmentLog(files, small);
       return log.open();
     }
@@ -117,7 +117,7 @@ for (const [name, prepare] of [
     it("replaces a conflicting tail, also by a shorter one, and nothing of it comes back", async () => {
       await log.open();
       await log.write([append(1, commands(1, 10))]);
-      expect(log.kept([append(4, [command(2, "new")])])).to.deep.equal({ index: 3, term: 1 });
+      expect(log.lastUnchanged([append(4, [command(2, "new")])])).to.deep.equal({ index: 3, term: 1 });
       const head = await log.write([append(4, [command(2, "new")])]);
       expect(head.last).to.deep.equal({ index: 4, term: 2 });
       const opened = await reopen();

@@ -11,7 +11,7 @@ import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { rejection } from "../log/fixtures.ts";
 import { apply, cleansUp, metadataOf, put, temporaryDirectory } from "../state/support.ts";
 
-async function made(): Promise<string> {
+async function createSnapshot(): Promise<string> {
   const path = join(await temporaryDirectory(), "2-1.snap");
   const storage = new MemoryStateStorage();
   const { meta } = await apply(storage, emptyMeta, [put("a", "1"), put("b", "2")]);
@@ -32,7 +32,7 @@ describe("restoring a snapshot", () => {
   });
 
   it("fails if the file is truncated anywhere", async () => {
-    const path = await made();
+    const path = await createSnapshot();
     const file = await readFile(path);
     // The digest at its end was checked when the file was inspected.
     for (let length = 0; length < file.byteLength - 44; length += 7) {
@@ -46,7 +46,7 @@ describe("restoring a snapshot", () => {
   });
 
   it("fails when a block does not verify", async () => {
-    const path = await made();
+    const path = await createSnapshot();
     const file = await readFile(path);
     // Before the trailer, in the only block.
     const at = file.byteLength - 48 - 5;
@@ -59,7 +59,7 @@ describe("restoring a snapshot", () => {
   });
 
   it("fails with the error of the target storage", async () => {
-    const path = await made();
+    const path = await createSnapshot();
     const failing = (): Promise<void> => Promise.reject(new StorageError("disk full"));
     expect((await rejection(() => restoreSnapshot(path, failing, inlineJobs))).message).to.equal("disk full");
   });

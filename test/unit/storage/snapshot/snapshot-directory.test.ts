@@ -16,8 +16,8 @@ describe("the snapshot directory", () => {
     const directory = await SnapshotDirectory.open(path);
     expect(await readdir(path)).to.deep.equal([]);
     for (const index of [9, 10, 100]) {
-      await writeFile(directory.makingPath({ index, term: 1 }), "whole");
-      await directory.adopt(directory.makingPath({ index, term: 1 }), { index, term: 1 });
+      await writeFile(directory.temporaryPath({ index, term: 1 }), "whole");
+      await directory.adopt(directory.temporaryPath({ index, term: 1 }), { index, term: 1 });
     }
     expect(await directory.list()).to.deep.equal([
       { index: 100, term: 1 },
@@ -28,8 +28,8 @@ describe("the snapshot directory", () => {
   it("keeps the one that the log names, and its own beside any number of received ones", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const make = async (index: number): Promise<void> => {
-      await writeFile(directory.makingPath({ index, term: 1 }), "own");
-      await directory.adopt(directory.makingPath({ index, term: 1 }), { index, term: 1 });
+      await writeFile(directory.temporaryPath({ index, term: 1 }), "own");
+      await directory.adopt(directory.temporaryPath({ index, term: 1 }), { index, term: 1 });
     };
     await make(10);
     await make(20);
@@ -40,11 +40,11 @@ describe("the snapshot directory", () => {
       await again.receive(again.incomingPath({ index, term: 1 }), { index, term: 1 });
     }
     expect((await again.list()).map(({ index }) => index)).to.deep.equal([20, 10]);
-    await writeFile(again.makingPath({ index: 30, term: 1 }), "own");
-    await again.adopt(again.makingPath({ index: 30, term: 1 }), { index: 30, term: 1 });
+    await writeFile(again.temporaryPath({ index: 30, term: 1 }), "own");
+    await again.adopt(again.temporaryPath({ index: 30, term: 1 }), { index: 30, term: 1 });
     expect((await again.list()).map(({ index }) => index)).to.deep.equal([30, 20, 10]);
     expect(await readdir(again.path)).to.have.length(3 + 4);
-    await again.takeOn({ index: 35, term: 1 });
+    await again.promote({ index: 35, term: 1 });
     expect((await readdir(again.path)).sort()).to.deep.equal(["30-1.snap", "35-1.snap", "36-1.received"]);
   });
 
@@ -53,7 +53,7 @@ describe("the snapshot directory", () => {
     for (const index of [5, 6, 7]) await writeFile(join(path, `${index}-1.received`), "old");
     const directory = await SnapshotDirectory.open(path);
     expect(await readdir(path)).to.have.length(3);
-    await directory.takeOn({ index: 5, term: 1 });
+    await directory.promote({ index: 5, term: 1 });
     await writeFile(directory.incomingPath({ index: 6, term: 1 }), "new");
     await directory.receive(directory.incomingPath({ index: 6, term: 1 }), { index: 6, term: 1 });
     await directory.keepRecorded({ index: 5, term: 1 });
@@ -66,8 +66,8 @@ describe("the snapshot directory", () => {
       await writeFile(directory.incomingPath({ index, term: 1 }), "a leader's");
       await directory.receive(directory.incomingPath({ index, term: 1 }), { index, term: 1 });
     }
-    await writeFile(directory.makingPath({ index: 5, term: 1 }), "own");
-    await directory.adopt(directory.makingPath({ index: 5, term: 1 }), { index: 5, term: 1 });
+    await writeFile(directory.temporaryPath({ index: 5, term: 1 }), "own");
+    await directory.adopt(directory.temporaryPath({ index: 5, term: 1 }), { index: 5, term: 1 });
     expect((await readdir(directory.path)).sort()).to.deep.equal(["5-1.snap", "6-1.received"]);
   });
 
@@ -94,13 +94,13 @@ describe("the snapshot directory", () => {
   it("removes its own snapshot once a leader's has replaced it", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const make = async (index: number): Promise<void> => {
-      await writeFile(directory.makingPath({ index, term: 1 }), "own");
-      await directory.adopt(directory.makingPath({ index, term: 1 }), { index, term: 1 });
+      await writeFile(directory.temporaryPath({ index, term: 1 }), "own");
+      await directory.adopt(directory.temporaryPath({ index, term: 1 }), { index, term: 1 });
     };
     await make(10);
     await writeFile(directory.incomingPath({ index: 20, term: 1 }), "a leader's");
     await directory.receive(directory.incomingPath({ index: 20, term: 1 }), { index: 20, term: 1 });
-    expect(await directory.takeOn({ index: 20, term: 1 })).to.equal(directory.pathOf({ index: 20, term: 1 }));
+    expect(await directory.promote({ index: 20, term: 1 })).to.equal(directory.pathOf({ index: 20, term: 1 }));
     await make(30);
     expect((await directory.list()).map(({ index }) => index)).to.deep.equal([30, 20]);
     await make(40);
@@ -118,8 +118,8 @@ describe("the snapshot directory", () => {
     for (const index of [31, 32, 31, 31, 33]) await receive(index);
     await receive(34);
     expect(await waiting()).to.deep.equal([31, 32, 33, 34].map((index) => `${index}-1.received`));
-    await writeFile(directory.makingPath({ index: 32, term: 1 }), "own");
-    await directory.adopt(directory.makingPath({ index: 32, term: 1 }), { index: 32, term: 1 });
+    await writeFile(directory.temporaryPath({ index: 32, term: 1 }), "own");
+    await directory.adopt(directory.temporaryPath({ index: 32, term: 1 }), { index: 32, term: 1 });
     for (const index of [35, 36]) await receive(index);
     expect(await waiting()).to.deep.equal([33, 34, 35, 36].map((index) => `${index}-1.received`));
   });

@@ -11,10 +11,10 @@ function filled(keys: number): BloomFilter {
 }
 
 /** The fraction of keys that the filter reports although they were never added. */
-function shareTaken(filter: BloomFilter): number {
+function falsePositiveRate(filter: BloomFilter): number {
   const asked = 20_000;
   let taken = 0;
-  for (let at = 0; at < asked; at++) if (filter.mayHold(hashOfKey(bytes(`korders/${at}`)))) taken += 1;
+  for (let at = 0; at < asked; at++) if (filter.mayContain(hashOfKey(bytes(`korders/${at}`)))) taken += 1;
   return taken / asked;
 }
 
@@ -22,13 +22,14 @@ describe("the Bloom filter", () => {
   it("holds every key that was added, also when it has grown", () => {
     const filter = filled(400_000);
     for (let at = 0; at < 400_000; at++)
-      if (!filter.mayHold(hashOfKey(bytes(`kusers/${at}`)))) throw new Error(`users/${at} is lost`);
+      if (!filter.mayContain(hashOfKey(bytes(`kusers/${at}`)))) throw new Error(`users/${at} is lost`);
     expect(filter.size).to.be.within(390_000, 400_000);
   });
 
   it("has few false positives, however many keys it holds", () => {
-    for (const keys of [1_000, 100_000, 300_000]) expect(shareTaken(filled(keys)), `${keys} keys`).to.be.below(0.02);
-    expect(shareTaken(new BloomFilter())).to.equal(0);
+    for (const keys of [1_000, 100_000, 300_000])
+      expect(falsePositiveRate(filled(keys)), `${keys} keys`).to.be.below(0.02);
+    expect(falsePositiveRate(new BloomFilter())).to.equal(0);
   });
 
   it("uses ten bits per key, and at most twice that", () => {

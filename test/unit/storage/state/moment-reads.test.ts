@@ -2,10 +2,10 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { afterRevision } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
-import { RowStateMoment } from "../../../../src/storage/state/read/row-read-view.ts";
-import type { Row, RowMoment } from "../../../../src/storage/state/state-storage.ts";
-import { words } from "../../kv/model.ts";
-import { CountedMoment, listed, openLevel, openMemory, wanted } from "./moments.ts";
+import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts";
+import type { Row, RowView } from "../../../../src/storage/state/state-storage.ts";
+import { latin1Of } from "../../kv/model.ts";
+import { CountingRowView, listed, openLevel, openMemory, wanted } from "./moments.ts";
 import { apply, bytes, cleansUp, put } from "./support.ts";
 
 for (const [name, open] of [
@@ -24,10 +24,10 @@ for (const [name, open] of [
       await putAll("seldom", "hot");
       for (let turn = 0; turn < 500; turn++) await putAll("hot", "other", "hot", "other");
       await putAll("seldom");
-      const counted = new CountedMoment(openMoment());
-      const moment = new RowStateMoment(counted);
+      const counted = new CountingRowView(openMoment());
+      const moment = new RowReadView(counted);
       const shown = async (key: string, revision: number): Promise<string> =>
-        words((await moment.getAt(bytes(key), revision, wanted))?.value ?? bytes("none"));
+        latin1Of((await moment.getAt(bytes(key), revision, wanted))?.value ?? bytes("none"));
       expect(await shown("hot", 4)).to.equal("3");
       expect(await shown("hot", 999)).to.equal("999");
       expect(await shown("seldom", 1_500)).to.equal("1");
@@ -49,9 +49,9 @@ for (const [name, open] of [
         [7, 2],
         [6, 3],
       ] as const) {
-        const counted = new CountedMoment(openMoment());
-        const moment = new RowStateMoment(counted);
-        expect(words((await moment.getAt(bytes("a"), revision, wanted))?.value ?? bytes(""))).to.equal(
+        const counted = new CountingRowView(openMoment());
+        const moment = new RowReadView(counted);
+        expect(latin1Of((await moment.getAt(bytes("a"), revision, wanted))?.value ?? bytes(""))).to.equal(
           String(revision),
         );
         expect(counted.cursorReads, `at ${revision}`).to.equal(reads);
@@ -64,8 +64,8 @@ for (const [name, open] of [
       const { storage, moment: openMoment } = await (await open())();
       let meta = emptyMeta;
       for (let turn = 0; turn < 50; turn += 1) meta = (await apply(storage, meta, [put("a", "1")])).meta;
-      const counted = new CountedMoment(openMoment());
-      const moment = new RowStateMoment(counted);
+      const counted = new CountingRowView(openMoment());
+      const moment = new RowReadView(counted);
       const read = await moment.changes({ after: afterRevision(49), ranges: null, bytesMax: 1e6 });
       expect(read.changes.map(({ revision }) => revision)).to.deep.equal([50]);
       expect(counted.cursorReads, "one to find it, one to read it, one to see that it is the last").to.equal(3);
@@ -105,7 +105,7 @@ for (const [name, open] of [
         emptyMeta,
         names.map((name) => put(name, "1")),
       );
-      const moment = new RowStateMoment(openMoment());
+      const moment = new RowReadView(openMoment());
       for (const [order, limit] of [
         ["asc", 10_000],
         ["desc", 10_000],
@@ -114,7 +114,7 @@ for (const [name, open] of [
         const range = { kind: "range", range: { from: bytes("k"), to: null }, order, limit, values: false } as const;
         const result = await moment.transact({ compares: [], success: [range], failure: [] });
         const [listed] = result.kind === "txn" ? (result.results ?? []) : [];
-        const keys = listed?.kind === "range" ? listed.items.map(({ key }) => words(key)) : [];
+        const keys = listed?.kind === "range" ? listed.items.map(({ key }) => latin1Of(key)) : [];
         expect(keys).to.deep.equal((order === "asc" ? names : names.toReversed()).slice(0, limit));
       }
       await moment.close();
@@ -124,8 +124,8 @@ for (const [name, open] of [
       const { storage, moment: openMoment } = await (await open())();
       let meta = emptyMeta;
       for (let turn = 0; turn < 5; turn++) meta = (await apply(storage, meta, [put("a", "1")])).meta;
-      const counted = new CountedMoment(openMoment());
-      const moment = new RowStateMoment(counted);
+      const counted = new CountingRowView(openMoment());
+      const moment = new RowReadView(counted);
       expect(await moment.getAt(bytes("a"), 1, () => counted.cursorReads === 0)).to.equal(undefined);
       expect(counted.cursorReads).to.equal(1);
       await moment.close();
@@ -140,7 +140,7 @@ for (const [name, open] of [
       );
       const rows = openMoment();
       const asked: number[] = [];
-      const scan: RowMoment["scan"] = (wanted) => {
+      const scan: RowView["scan"] = (wanted) => {
         const cursor = rows.scan(wanted);
         const next = (rowsMax: number): Promise<readonly Row[]> => {
           asked.push(rowsMax);
@@ -148,7 +148,7 @@ for (const [name, open] of [
         };
         return { next, close: () => cursor.close() };
       };
-      const moment = new RowStateMoment({ get: (key) => rows.get(key), scan, close: () => rows.close() });
+      const moment = new RowReadView({ get: (key) => rows.get(key), scan, close: () => rows.close() });
       for (const rowsMax of [3, 1000]) {
         const range = { from: bytes("k"), to: null };
         const cursor = moment.range({ range, order: "asc", revision: 400, values: false });

@@ -9,34 +9,34 @@ import type { ChangePosition, KeyRange } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
 import type { KeyItem } from "../../../../src/kv/rows/record.ts";
 import type { Scan } from "../../../../src/kv/rows/row.ts";
-import type { KeyChange, StateMoment } from "../../../../src/kv/state-view.ts";
-import { LevelRowMoment } from "../../../../src/storage/state/level-row-view.ts";
+import type { KeyChange, ReadView } from "../../../../src/kv/state-view.ts";
+import { LevelRowView } from "../../../../src/storage/state/level-row-view.ts";
 import {
   LevelStateStorage,
   openStateDatabase,
   type StateDatabase,
 } from "../../../../src/storage/state/level-state-storage.ts";
-import type { RowCursor, RowMoment, StateStorage } from "../../../../src/storage/state/state-storage.ts";
+import type { RowCursor, RowView, StateStorage } from "../../../../src/storage/state/state-storage.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
-import { judgeNaively } from "../../kv/commands.ts";
-import { Model, type ModelChange, type ModelRecord, words } from "../../kv/model.ts";
+import { authorizeNaively } from "../../kv/commands.ts";
+import { latin1Of, Model, type ModelChange, type ModelRecord } from "../../kv/model.ts";
 import { plain } from "../../kv/plain.ts";
 import { apply, cleanUp, temporaryDirectory } from "./support.ts";
 
-export interface Kept {
+export interface StateFixture {
   readonly storage: StateStorage;
-  readonly moment: () => RowMoment;
+  readonly moment: () => RowView;
 }
 
 export const wanted = (): boolean => true;
 
 /** A row view that counts its reads. */
-export class CountedMoment implements RowMoment {
+export class CountingRowView implements RowView {
   cursorReads = 0;
   openCursors = 0;
-  readonly #rows: RowMoment;
+  readonly #rows: RowView;
 
-  constructor(rows: RowMoment) {
+  constructor(rows: RowView) {
     this.#rows = rows;
   }
 
@@ -65,7 +65,7 @@ export class CountedMoment implements RowMoment {
 }
 
 /** LevelDB: one database for all runs of a property, emptied in between. */
-export async function openLevel(): Promise<() => Promise<Kept>> {
+export async function openLevel(): Promise<() => Promise<StateFixture>> {
   const path = await temporaryDirectory();
   const reader: StateDatabase = await openStateDatabase(path);
   const storage = await LevelStateStorage.open(path);
@@ -76,14 +76,14 @@ export async function openLevel(): Promise<() => Promise<Kept>> {
   return async () => {
     const all = { from: new Uint8Array(0), to: Uint8Array.of(255), rowsMax: 1e6, bytesMax: 1e9 };
     await storage.write((await storage.read(all)).map(({ key }) => ({ key, value: null })));
-    return { storage, moment: () => new LevelRowMoment(reader) };
+    return { storage, moment: () => new LevelRowView(reader) };
   };
 }
 
-export async function openMemory(): Promise<() => Promise<Kept>> {
+export async function openMemory(): Promise<() => Promise<StateFixture>> {
   return async () => {
     const storage = new MemoryStateStorage();
-    return { storage, moment: () => storage.moment() };
+    return { storage, moment: () => storage.view() };
   };
 }
 
@@ -103,13 +103,13 @@ export async function fill(
 
 export function modelOf(log: readonly MachineEntry[]): Model {
   const model = new Model();
-  model.judge = judgeNaively;
+  model.authorize = authorizeNaively;
   for (const entry of log) model.apply(entry);
   return model;
 }
 
 export async function listed(
-  moment: StateMoment,
+  moment: ReadView,
   query: { range: KeyRange; order: "asc" | "desc"; revision: number; values: boolean },
 ): Promise<unknown> {
   const cursor = moment.range(query);
@@ -131,7 +131,7 @@ export function itemsOf(found: readonly (readonly [string, ModelRecord])[]): unk
 }
 
 export async function allChanges(
-  moment: StateMoment,
+  moment: ReadView,
   after: ChangePosition,
   ranges: KeyRange[] | null,
 ): Promise<KeyChange[]> {
@@ -148,11 +148,11 @@ export async function allChanges(
 }
 
 export function changeOf({ revision, ordinal, key, record, previous }: KeyChange): ModelChange {
-  return { revision, ordinal, key: words(key), record: recordOf(record), previous: recordOf(previous) };
+  return { revision, ordinal, key: latin1Of(key), record: recordOf(record), previous: recordOf(previous) };
 }
 
 export function recordOf(record: KeyChange["record"]): ModelRecord | null {
   if (record === null) return null;
   const { value, createRevision, modRevision, version, leaseId } = record;
-  return { value: words(value), createRevision, modRevision, version, leaseId };
+  return { value: latin1Of(value), createRevision, modRevision, version, leaseId };
 }

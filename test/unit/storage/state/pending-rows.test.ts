@@ -8,7 +8,7 @@ import { emptyMeta, encodeMeta } from "../../../../src/kv/rows/meta.ts";
 import type { Row, RowChange, Scan } from "../../../../src/kv/rows/row.ts";
 import { PendingRows } from "../../../../src/storage/state/pending-rows.ts";
 import type { RedoBatch } from "../../../../src/storage/state/redo-file.ts";
-import type { RowMoment } from "../../../../src/storage/state/state-storage.ts";
+import type { RowView } from "../../../../src/storage/state/state-storage.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { bytes } from "./support.ts";
 
@@ -19,7 +19,7 @@ function batchOf(number: number, rows: readonly RowChange[]): RedoBatch {
   return { number, afterIndex: 0, rows: [...rows, meta] };
 }
 
-async function scanned(moment: RowMoment, scan: Scan, rowsMax: number): Promise<Row[]> {
+async function scanned(moment: RowView, scan: Scan, rowsMax: number): Promise<Row[]> {
   const cursor = moment.scan(scan);
   const all: Row[] = [];
   for (let rows = await cursor.next(rowsMax); rows.length > 0; rows = await cursor.next(rowsMax)) {
@@ -46,13 +46,13 @@ describe("rows with a pending batch", () => {
         const [written, whole] = [new MemoryStateStorage(), new MemoryStateStorage()];
         await Promise.all([written.write(first.rows), whole.write(first.rows), whole.write(second.rows)]);
         const rows = new PendingRows(written, { number: () => 2, load: () => second });
-        const moment = rows.moment();
+        const moment = rows.view();
         for (let name = 0; name <= 12; name++) {
           expect(rows.get(Uint8Array.of(name))).to.deep.equal(whole.get(Uint8Array.of(name)));
           expect(moment.get(Uint8Array.of(name))).to.deep.equal(whole.get(Uint8Array.of(name)));
         }
         const scan = { from: Uint8Array.of(drawn.from), to: Uint8Array.of(drawn.to), order: drawn.order };
-        expect(await scanned(moment, scan, drawn.rowsMax + 1)).to.deep.equal(await scanned(whole.moment(), scan, 99));
+        expect(await scanned(moment, scan, drawn.rowsMax + 1)).to.deep.equal(await scanned(whole.view(), scan, 99));
       },
     );
     await fc.assert(property, { seed: 16, numRuns: 500 });
@@ -63,7 +63,7 @@ describe("rows with a pending batch", () => {
     const pending = batchOf(1, [{ key, value: bytes("older") }]);
     await written.write(batchOf(2, [{ key, value: bytes("newer") }]).rows);
     const rows = new PendingRows(written, { number: () => 1, load: () => pending });
-    expect(rows.moment().get(key)).to.deep.equal(bytes("newer"));
+    expect(rows.view().get(key)).to.deep.equal(bytes("newer"));
   });
 
   it("load a batch once, and use it only while the shared counters list it", async () => {

@@ -2,7 +2,7 @@ import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { Board, createBoardMemory } from "../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { applyBatch } from "../../../../src/kv/machine/machine.ts";
 import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
 import { inlineJobs } from "../../../../src/storage/snapshot/jobs.ts";
@@ -10,7 +10,7 @@ import { SnapshotDirectory } from "../../../../src/storage/snapshot/snapshot-dir
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { type RedoBatch, RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { StateGenerations } from "../../../../src/storage/state-generations.ts";
-import { finished } from "../../kv/support.ts";
+import { runToCompletion } from "../../kv/support.ts";
 import {
   apply,
   batchOptions,
@@ -20,7 +20,7 @@ import {
   del,
   owner,
   put,
-  TestKeeper,
+  TestLevelHandles,
   temporaryDirectory,
 } from "./support.ts";
 
@@ -31,13 +31,13 @@ async function withPendingBatch(changes: Partial<RedoBatch> = {}) {
   const generations = new StateGenerations(
     { directory: join(home, "state"), owner },
     snapshots,
-    new TestKeeper(),
+    new TestLevelHandles(),
     inlineJobs,
   );
   const opened = await generations.open();
   const { meta: written } = await apply(opened.storage, opened.meta, [put("a", "1"), put("b", "1")]);
   const options = { ...batchOptions, readAhead: new ReadAhead() };
-  const pending = finished(applyBatch(written, opened.storage, [put("a", "2"), del("b")], options));
+  const pending = runToCompletion(applyBatch(written, opened.storage, [put("a", "2"), del("b")], options));
   const file = new RedoFile(opened.path);
   file.save({ number: pending.meta.batch, afterIndex: written.appliedIndex, rows: pending.rows, ...changes });
   file.close();
@@ -56,14 +56,14 @@ describe("a batch that LevelDB does not have yet", () => {
   it("is read by key and through a read view", async () => {
     const { generations, opened, pending } = await withPendingBatch();
     cleanUp(() => generations.close(opened));
-    const board = new Board(createBoardMemory());
+    const board = new SharedCounters(createCounterMemory());
     const view = await LevelStateView.open(opened.path, board);
     cleanUp(() => view.close());
     expect(view.read(bytes("b")).record).to.include({ modRevision: 2 });
     board.set("pendingBatch", pending.meta.batch);
     expect(view.read(bytes("a")).record).to.include({ modRevision: 3 });
     expect(view.read(bytes("b"))).to.deep.equal({ revision: 4, record: undefined });
-    const moment = view.moment();
+    const moment = view.readView();
     cleanUp(() => moment.close());
     expect(moment.revision).to.equal(4);
     expect(moment.get(bytes("b"))).to.equal(undefined);

@@ -1,23 +1,23 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { afterEach, describe, it } from "mocha";
-import { currentKey, metaKey, sessionKey } from "../../../../src/kv/rows/keys.ts";
+import { currentKey, idempotencyRecordKey, metaKey } from "../../../../src/kv/rows/keys.ts";
 import type { RowChange, RowChanges } from "../../../../src/kv/rows/row.ts";
-import { KnownRows, type KnownRowsLimits } from "../../../../src/storage/state/cache/row-cache.ts";
+import { RowCache, type RowCacheLimits } from "../../../../src/storage/state/cache/row-cache.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import { collectGarbage } from "../../../support/garbage.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { bytes, cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
 
-const limits: KnownRowsLimits = {
+const limits: RowCacheLimits = {
   filterBytesMax: 1024 * 1024,
-  learnBytesMax: 1000,
+  scanBytesMax: 1000,
   removedMin: 10,
   recentBytes: 8192,
 };
 
 /** In-memory rows that record their reads. */
-class AskedStorage extends MemoryStateStorage {
+class RecordingStorage extends MemoryStateStorage {
   readonly asked: string[] = [];
   filed = 0;
   scans = 0;
@@ -42,7 +42,7 @@ class AskedStorage extends MemoryStateStorage {
     yield* super.keys(from, to);
   }
 
-  filedBytes(): Promise<number> {
+  diskBytes(): Promise<number> {
     return Promise.resolve(this.filed);
   }
 }
@@ -66,28 +66,28 @@ describe("the row cache", () => {
   const failures: unknown[] = [];
   afterEach(() => void failures.splice(0));
 
-  function known(storage: AskedStorage, changes: Partial<KnownRowsLimits> = {}): KnownRows {
-    const rows = new KnownRows(storage, (cause) => failures.push(cause), { ...limits, ...changes });
+  function known(storage: RecordingStorage, changes: Partial<RowCacheLimits> = {}): RowCache {
+    const rows = new RowCache(storage, (cause) => failures.push(cause), { ...limits, ...changes });
     cleanUp(() => rows.close());
     return rows;
   }
 
   it("does not read the disk for keys that the filter rules out", async () => {
-    const storage = new AskedStorage();
-    await storage.write([change(keyOf("old"), "1"), change(sessionKey(bytes("s")), "2")]);
+    const storage = new RecordingStorage();
+    await storage.write([change(keyOf("old"), "1"), change(idempotencyRecordKey(bytes("s")), "2")]);
     const rows = known(storage);
-    await rows.learnt();
+    await rows.filterBuilt();
     expect(rows.get(keyOf("new"))).to.equal(undefined);
-    expect(rows.get(sessionKey(bytes("t")))).to.equal(undefined);
+    expect(rows.get(idempotencyRecordKey(bytes("t")))).to.equal(undefined);
     expect(storage.asked).to.deep.equal([]);
     expect(rows.get(keyOf("old"))).to.deep.equal(bytes("1"));
-    expect(rows.get(sessionKey(bytes("s")))).to.deep.equal(bytes("2"));
+    expect(rows.get(idempotencyRecordKey(bytes("s")))).to.deep.equal(bytes("2"));
     expect(rows.get(metaKey)).to.equal(undefined);
     expect(storage.asked).to.deep.equal(["kold", "ss", "m"]);
   });
 
   it("reads the disk while the keys are being scanned", async () => {
-    const storage = new AskedStorage();
+    const storage = new RecordingStorage();
     const { gate, open } = closedGate();
     storage.gate = gate;
     await storage.write([change(keyOf("old"), "1")]);
@@ -99,14 +99,14 @@ describe("the row cache", () => {
     await rows.write([change(keyOf("late"), "2")]);
     for (let at = 0; at < 100; at++) await rows.write([change(keyOf(`x${at}`), "x".repeat(100))]);
     open();
-    await rows.learnt();
+    await rows.filterBuilt();
     expect(rows.get(keyOf("late"))).to.deep.equal(bytes("2"));
   });
 
   it("serves recently written rows from memory", async () => {
-    const storage = new AskedStorage();
+    const storage = new RecordingStorage();
     const rows = known(storage);
-    await rows.learnt();
+    await rows.filterBuilt();
     await rows.write([change(keyOf("a"), "1"), change(keyOf("b"), "2")]);
     await rows.write([change(keyOf("b"), null)]);
     expect(rows.get(keyOf("a"))).to.deep.equal(bytes("1"));
@@ -115,9 +115,9 @@ describe("the row cache", () => {
   });
 
   it("keeps its rows during a large batch, which leaves no stale row cached", async () => {
-    const storage = new AskedStorage();
+    const storage = new RecordingStorage();
     const rows = known(storage);
-    await rows.learnt();
+    await rows.filterBuilt();
     await rows.write([change(keyOf("a"), "1"), change(keyOf("0"), "old")]);
     await rows.write(Array.from({ length: 10_000 }, (_, at) => change(keyOf(`${at}`), "new")));
     expect(rows.get(keyOf("a"))).to.deep.equal(bytes("1"));
@@ -126,32 +126,32 @@ describe("the row cache", () => {
   });
 
   it("rebuilds its filter when most scanned keys have been deleted", async () => {
-    const storage = new AskedStorage();
+    const storage = new RecordingStorage();
     const rows = known(storage);
-    await rows.learnt();
+    await rows.filterBuilt();
     expect(storage.scans).to.equal(2);
     for (let at = 0; at < 9; at++) {
-      await rows.write([change(sessionKey(bytes(`s${at}`)), "1")]);
-      await rows.write([change(sessionKey(bytes(`s${at}`)), null)]);
+      await rows.write([change(idempotencyRecordKey(bytes(`s${at}`)), "1")]);
+      await rows.write([change(idempotencyRecordKey(bytes(`s${at}`)), null)]);
     }
-    await rows.learnt();
+    await rows.filterBuilt();
     expect(storage.scans).to.equal(2);
-    expect(rows.get(sessionKey(bytes("s3")))).to.equal(undefined);
+    expect(rows.get(idempotencyRecordKey(bytes("s3")))).to.equal(undefined);
     expect(storage.asked).to.deep.equal(["ss3"]);
-    await rows.write([change(sessionKey(bytes("s0")), null)]);
+    await rows.write([change(idempotencyRecordKey(bytes("s0")), null)]);
     await rows.write([change(keyOf("stays"), "1")]);
-    await rows.learnt();
+    await rows.filterBuilt();
     expect(storage.scans).to.equal(4);
-    expect(rows.get(sessionKey(bytes("s3")))).to.equal(undefined);
+    expect(rows.get(idempotencyRecordKey(bytes("s3")))).to.equal(undefined);
     expect(storage.asked).to.deep.equal(["ss3"]);
     expect(rows.get(keyOf("stays"))).to.deep.equal(bytes("1"));
   });
 
   it("adds all keys to its filter, including those written during the scan", async () => {
-    const storage = new AskedStorage();
+    const storage = new RecordingStorage();
     const rows = known(storage, { removedMin: 2 });
-    await rows.learnt();
-    const session = sessionKey(bytes("s"));
+    await rows.filterBuilt();
+    const session = idempotencyRecordKey(bytes("s"));
     const large = "x".repeat(5_000);
     await rows.write([change(session, "1")]);
     // Two writes are in flight when a third starts a key scan.
@@ -162,7 +162,7 @@ describe("the row cache", () => {
     const after = rows.write([change(keyOf("after"), large)]);
     await new Promise((resolve) => setImmediate(resolve));
     open();
-    await Promise.all([before, during, after, rows.learnt()]);
+    await Promise.all([before, during, after, rows.filterBuilt()]);
     expect(storage.scans).to.equal(4);
     for (const name of ["before", "during", "after"]) expect(rows.get(keyOf(name)), name).to.deep.equal(bytes(large));
     storage.asked.length = 0;
@@ -171,7 +171,7 @@ describe("the row cache", () => {
   });
 
   it("retains nothing of a write once it is done", async () => {
-    const storage = new AskedStorage();
+    const storage = new RecordingStorage();
     const rows = known(storage);
     const write = async (): Promise<WeakRef<object>> => {
       const given = {};
@@ -187,15 +187,15 @@ describe("the row cache", () => {
   });
 
   it("reads every row from disk if there are too many keys to scan", async () => {
-    const large = new AskedStorage();
+    const large = new RecordingStorage();
     large.filed = 501;
-    const many = new AskedStorage();
-    const cases: readonly (readonly [AskedStorage, KnownRows])[] = [
+    const many = new RecordingStorage();
+    const cases: readonly (readonly [RecordingStorage, RowCache])[] = [
       [large, known(large)],
       [many, known(many, { filterBytesMax: 100_000 })],
     ];
     for (const [storage, rows] of cases) {
-      await rows.learnt();
+      await rows.filterBuilt();
       await rows.write([change(keyOf("a"), "1")]);
       expect(rows.get(keyOf("new"))).to.equal(undefined);
       expect(storage.asked).to.deep.equal(["knew"]);
@@ -204,17 +204,17 @@ describe("the row cache", () => {
   });
 
   it("reads the disk if the keys cannot be scanned, and reports the error", async () => {
-    const storage = new AskedStorage();
+    const storage = new RecordingStorage();
     storage.gate = Promise.reject(new Error("EIO"));
     const rows = known(storage);
-    await rows.learnt();
+    await rows.filterBuilt();
     expect(failures).to.have.length(1);
     expect(rows.get(keyOf("new"))).to.equal(undefined);
     expect(storage.asked).to.deep.equal(["knew"]);
   });
 
   it("stops scanning once it is closed", async () => {
-    const storage = new AskedStorage();
+    const storage = new RecordingStorage();
     const { gate, open } = closedGate();
     storage.gate = gate;
     await storage.write([change(keyOf("old"), "1")]);
@@ -234,10 +234,10 @@ describe("the row cache", () => {
     );
     await fc.assert(
       fc.asyncProperty(fc.array(batch, { maxLength: 30 }), async (batches) => {
-        const storage = new AskedStorage();
+        const storage = new RecordingStorage();
         // Slow enough that a concurrent key scan misses the write.
         storage.beforeWrite = () => new Promise((resolve) => setImmediate(() => setImmediate(resolve)));
-        const rows = new KnownRows(storage, (cause) => failures.push(cause), { ...limits, removedMin: 3 });
+        const rows = new RowCache(storage, (cause) => failures.push(cause), { ...limits, removedMin: 3 });
         for (const each of batches) {
           const changes = each.map(([key, length]) =>
             change(keyOf(String(key)), length === null ? null : "x".repeat(length)),
@@ -262,12 +262,12 @@ describe("the row cache", () => {
     await before.write(written);
     await before.close();
     const storage = await LevelStateStorage.open(path);
-    const rows = new KnownRows(storage, (cause) => failures.push(cause));
+    const rows = new RowCache(storage, (cause) => failures.push(cause));
     cleanUp(async () => {
       await rows.close();
       await storage.close();
     });
-    await rows.learnt();
+    await rows.filterBuilt();
     for (const { key, value } of written) expect(rows.get(key)).to.deep.equal(value);
     storage.get = () => {
       throw new Error("the disk was asked");

@@ -5,8 +5,8 @@ import type { ScatteredScan } from "../../../../src/storage/state/scattered-rows
 import { cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
 
 /** Sorts by group, then by position. */
-function key(group: number, place: number): Uint8Array {
-  return Uint8Array.of(0x61, group >> 8, group & 255, place >> 8, place & 255);
+function key(group: number, position: number): Uint8Array {
+  return Uint8Array.of(0x61, group >> 8, group & 255, position >> 8, position & 255);
 }
 
 function groupScan(group: number, rowsMax = 1e9): ScatteredScan {
@@ -21,7 +21,7 @@ describe("scans of scattered rows", () => {
     const storage = await LevelStateStorage.open(await temporaryDirectory());
     cleanUp(() => storage.close());
     const sizes = Array.from({ length: 50 }, (_, group) => sizeOf(group));
-    const rows = sizes.flatMap((size, group) => Array.from({ length: size }, (_, place) => key(group, place)));
+    const rows = sizes.flatMap((size, group) => Array.from({ length: size }, (_, position) => key(group, position)));
     await storage.write(rows.map((each) => ({ key: each, value: Uint8Array.of(1) })));
     return storage;
   }
@@ -41,7 +41,7 @@ describe("scans of scattered rows", () => {
       expect(found.map(({ rows }) => rows.length)).to.deep.equal(groups.map(sizeOf));
       expect(found.every(({ complete }) => complete)).to.equal(true);
       for (const [at, { rows }] of found.entries()) {
-        for (const [place, row] of rows.entries()) expect(row.key).to.deep.equal(key(groups[at] ?? -1, place));
+        for (const [position, row] of rows.entries()) expect(row.key).to.deep.equal(key(groups[at] ?? -1, position));
       }
     }
   });

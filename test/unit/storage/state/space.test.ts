@@ -3,13 +3,13 @@ import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { compareBytes, currentKey, historyKey } from "../../../../src/kv/rows/keys.ts";
-import { between, DroppedSpace, type SpaceBounds } from "../../../../src/storage/state/dropped-space.ts";
+import { between, type ReclaimLimits, SpaceReclaimer } from "../../../../src/storage/state/dropped-space.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
 import { bytesIn } from "../../../support/directory-bytes.ts";
 import { bytes, cleansUp, cleanUp, temporaryDirectory } from "./support.ts";
 
 const mebi = 1024 * 1024;
-const bounds: SpaceBounds = { bytesMin: mebi, stepBytesMax: 4 * mebi, busyBytesMin: 8 * mebi };
+const bounds: ReclaimLimits = { bytesMin: mebi, stepBytesMax: 4 * mebi, busyBytesMin: 8 * mebi };
 const chunks = 1200;
 const chunkBytes = 20_000;
 
@@ -41,7 +41,7 @@ async function drop(storage: LevelStateStorage, keyOf: (at: number) => Uint8Arra
 }
 
 /** Steps until no work is left. Returns the number of steps and the result of the last. */
-async function stepAll(space: DroppedSpace): Promise<{ steps: number; last: string }> {
+async function stepAll(space: SpaceReclaimer): Promise<{ steps: number; last: string }> {
   for (let steps = 1; ; steps++) {
     const last = await space.step();
     if (last !== "more") return { steps, last };
@@ -68,7 +68,7 @@ describe("the space of dropped history", () => {
     await fill(storage, chunkKey);
     await drop(storage, chunkKey);
     expect(await bytesIn(path)).to.be.greaterThan(20_000_000);
-    const space = new DroppedSpace(storage, 0, bounds);
+    const space = new SpaceReclaimer(storage, 0, bounds);
     expect(await space.step(), "nothing is dropped yet, as far as it knows").to.equal("done");
     space.onDropped(chunks + 1, 0);
     const { steps, last } = await stepAll(space);
@@ -84,7 +84,7 @@ describe("the space of dropped history", () => {
     await fill(storage, chunkKey);
     const snapshot = storage.snapshot();
     await drop(storage, chunkKey);
-    const space = new DroppedSpace(storage, chunks + 1, bounds);
+    const space = new SpaceReclaimer(storage, chunks + 1, bounds);
     expect((await stepAll(space)).last).to.equal("later");
     expect(snapshot.get(chunkKey(7))).to.have.length(chunkBytes);
     await snapshot.close();
@@ -94,7 +94,7 @@ describe("the space of dropped history", () => {
 
   it("is left to LevelDB under heavy writes", async () => {
     const storage = await opened(await temporaryDirectory());
-    const space = new DroppedSpace(storage, chunks + 1, bounds);
+    const space = new SpaceReclaimer(storage, chunks + 1, bounds);
     await fill(storage, chunkKey);
     await drop(storage, chunkKey);
     expect(await space.step()).to.equal("later");
@@ -111,7 +111,7 @@ describe("the space of deleted keys", () => {
     cleanUp(() => storage.close());
     await fill(storage, userKey);
     await drop(storage, userKey);
-    const space = new DroppedSpace(storage, 0, bounds);
+    const space = new SpaceReclaimer(storage, 0, bounds);
     space.onDropped(5, 4 * mebi);
     expect(await space.step(), "a lesser part").to.equal("done");
     expect(await bytesIn(path)).to.be.greaterThan(20_000_000);

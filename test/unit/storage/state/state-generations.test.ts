@@ -21,7 +21,7 @@ import {
 import type { StateStorage } from "../../../../src/storage/state/state-storage.ts";
 import { StateGenerations } from "../../../../src/storage/state-generations.ts";
 import { until } from "../../../support/until.ts";
-import { finished } from "../../kv/support.ts";
+import { runToCompletion } from "../../kv/support.ts";
 import {
   apply,
   batchOptions,
@@ -32,20 +32,20 @@ import {
   metadataOf,
   owner,
   put,
-  TestKeeper,
+  TestLevelHandles,
   temporaryDirectory,
 } from "./support.ts";
 
-interface Home {
+interface Fixture {
   readonly path: string;
-  readonly keeper: TestKeeper;
+  readonly keeper: TestLevelHandles;
   readonly snapshots: SnapshotDirectory;
   readonly generations: StateGenerations;
 }
 
-async function home(at?: string): Promise<Home> {
+async function createFixture(at?: string): Promise<Fixture> {
   const path = at ?? (await temporaryDirectory());
-  const keeper = new TestKeeper();
+  const keeper = new TestLevelHandles();
   const snapshots = await SnapshotDirectory.open(join(path, "snapshots"));
   return {
     path: join(path, "state"),
@@ -55,20 +55,20 @@ async function home(at?: string): Promise<Home> {
   };
 }
 
-async function snapshotOf({ snapshots }: Home, storage: StateStorage, meta: StateMeta): Promise<void> {
+async function snapshotOf({ snapshots }: Fixture, storage: StateStorage, meta: StateMeta): Promise<void> {
   const id = { index: meta.appliedIndex, term: meta.appliedTerm };
   const rows = storage.snapshot();
   const header = { metadata: metadataOf(meta), meta };
-  await writeSnapshot(snapshots.makingPath(id), header, rows, inlineJobs, () => false);
+  await writeSnapshot(snapshots.temporaryPath(id), header, rows, inlineJobs, () => false);
   await rows.close();
-  await snapshots.adopt(snapshots.makingPath(id), id);
+  await snapshots.adopt(snapshots.temporaryPath(id), id);
 }
 
 describe("generations of the state", () => {
   cleansUp();
 
   it("start empty, and continue where they were", async () => {
-    const { generations, path, keeper } = await home();
+    const { generations, path, keeper } = await createFixture();
     const first = await generations.open();
     expect(first.meta).to.deep.equal(emptyMeta);
     expect(first.warnings).to.deep.equal([]);
@@ -84,7 +84,7 @@ describe("generations of the state", () => {
   });
 
   it("open with hundreds of tables, each verified in the pool", async () => {
-    const { generations, path, snapshots, keeper } = await home();
+    const { generations, path, snapshots, keeper } = await createFixture();
     const first = await generations.open();
     const { meta } = await apply(first.storage, first.meta, [put("a", "1")]);
     await first.storage.reclaim(Uint8Array.of(0), Uint8Array.of(255));
@@ -99,7 +99,7 @@ describe("generations of the state", () => {
   });
 
   it("are rebuilt empty when a batch is missing, and report that", async () => {
-    const { generations, path } = await home();
+    const { generations, path } = await createFixture();
     const first = await generations.open();
     let { meta } = first;
     for (const value of ["1", "2", "3", "4"]) meta = (await apply(first.storage, meta, [put("a", value)])).meta;
@@ -137,7 +137,7 @@ describe("generations of the state", () => {
   ];
   for (const [what, damage] of damages)
     it(`are rebuilt from the newest snapshot that verifies when ${what}`, async () => {
-      const at = await home();
+      const at = await createFixture();
       const first = await at.generations.open();
       const { meta: covered } = await apply(first.storage, first.meta, [configurationEntry(), put("a", "1")]);
       await snapshotOf(at, first.storage, covered);
@@ -176,7 +176,7 @@ describe("generations of the state", () => {
   ];
   for (const [what, file, damage] of fileDamages)
     it(`are rebuilt when ${what}`, async () => {
-      const at = await home();
+      const at = await createFixture();
       const first = await at.generations.open();
       const { meta } = await apply(first.storage, first.meta, [configurationEntry(), put("a", "1")]);
       await snapshotOf(at, first.storage, meta);
@@ -193,7 +193,10 @@ describe("generations of the state", () => {
     });
 
   /** A closed generation, built from a snapshot of several blocks and followed by one batch. */
-  async function restoredFrom(at: Home, values: number): Promise<{ readonly path: string; readonly keys: string[] }> {
+  async function restoredFrom(
+    at: Fixture,
+    values: number,
+  ): Promise<{ readonly path: string; readonly keys: string[] }> {
     const first = await at.generations.open();
     const keys = Array.from({ length: values }, (_, number) => `key ${number}`);
     let { meta } = await apply(first.storage, first.meta, [configurationEntry()]);
@@ -223,7 +226,7 @@ describe("generations of the state", () => {
   ];
   for (const [what, values, file, damage] of silentLosses)
     it(`that were made from a snapshot are rebuilt when ${what}`, async () => {
-      const at = await home();
+      const at = await createFixture();
       const { path, keys } = await restoredFrom(at, values);
       await damage(join(path, (await readdir(path)).find((name) => file.test(name)) ?? ""));
       const { storage, warnings, ...second } = await at.generations.open();
@@ -233,7 +236,7 @@ describe("generations of the state", () => {
     });
 
   it("that were made from a snapshot of several blocks continue where they were", async () => {
-    const at = await home();
+    const at = await createFixture();
     const { path } = await restoredFrom(at, 4);
     const second = await at.generations.open();
     cleanUp(() => at.generations.close(second));
@@ -243,7 +246,7 @@ describe("generations of the state", () => {
 
   it("leave exactly one valid after a crash at any step of replacing one", async () => {
     const root = await temporaryDirectory();
-    const at = await home(root);
+    const at = await createFixture(root);
     const first = await at.generations.open();
     const { meta } = await apply(first.storage, first.meta, [configurationEntry(), put("a", "1")]);
     await snapshotOf(at, first.storage, meta);
@@ -271,7 +274,7 @@ describe("generations of the state", () => {
   });
 
   it("are kept even if older than a snapshot, and never built from one that was only received from a leader", async () => {
-    const at = await home();
+    const at = await createFixture();
     const first = await at.generations.open();
     const { meta: own } = await apply(first.storage, first.meta, [configurationEntry(), put("a", "1")]);
     await snapshotOf(at, first.storage, own);
@@ -302,7 +305,7 @@ describe("generations of the state", () => {
   });
 
   it("keep the old one open and readable until it is retired", async () => {
-    const at = await home();
+    const at = await createFixture();
     const first = await at.generations.open();
     const { meta } = await apply(first.storage, first.meta, [configurationEntry(), put("a", "1")]);
     await snapshotOf(at, first.storage, meta);
@@ -322,7 +325,7 @@ describe("the numbered rows", () => {
     const empty = { get: () => undefined };
     const readAhead = new ReadAhead();
     const steps = applyBatch(before, empty, [{ kind: "noop", term: 1, time: 0 }], { ...batchOptions, readAhead });
-    const { rows } = finished(steps);
+    const { rows } = runToCompletion(steps);
     // A memtable holds beside key and value their lengths (a byte each, at least) and a tag of 8 bytes.
     const bytes = [...rows].reduce((sum, row) => sum + row.key.byteLength + (row.value?.byteLength ?? 0) + 10, 0);
     expect(bytes * batchRowsKept).to.be.above(2 * Math.max(stateDatabaseOptions.writeBufferSize, 16 * 1024 * 1024));

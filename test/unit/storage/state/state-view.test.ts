@@ -29,7 +29,7 @@ function viewOn(storage: MemoryStateStorage, cells: Cells): RowStateView {
     (key) => storage.get(key),
     cells,
     async () => undefined,
-    () => storage.moment(),
+    () => storage.view(),
   );
 }
 
@@ -70,7 +70,7 @@ describe("the view of the state", () => {
         if (kind === "show") {
           cells.revisionApplied = meta.revision;
         } else if (kind === "moment") {
-          await view.moment().close();
+          await view.readView().close();
         } else if (kind === "read") {
           const { revision, value } = read(view, key);
           expect(revision).to.be.within(Math.max(least, cells.revisionApplied), meta.revision);
@@ -97,7 +97,7 @@ describe("the view of the state", () => {
   it("opens read views of the same rows, which do not change", async () => {
     const storage = new MemoryStateStorage();
     const { meta } = await apply(storage, emptyMeta, [put("a", "1")]);
-    const moment = viewOn(storage, new Cells()).moment();
+    const moment = viewOn(storage, new Cells()).readView();
     await apply(storage, meta, [put("a", "2")]);
     expect(moment.revision).to.equal(1);
     expect(new TextDecoder().decode(moment.get(bytes("a"))?.value)).to.equal("1");
@@ -108,7 +108,7 @@ describe("the view of the state", () => {
     const storage = new MemoryStateStorage();
     const view = viewOn(storage, new Cells());
     await apply(storage, emptyMeta, [put("a", "1"), put("a", "2")]);
-    const moment = view.moment();
+    const moment = view.readView();
     expect(moment.revision).to.equal(2);
     expect(view.revision()).to.equal(2);
     await moment.close();
@@ -134,7 +134,7 @@ describe("the view of the state", () => {
       },
       cells,
       async () => undefined,
-      () => storage.moment(),
+      () => storage.view(),
     );
     expect(meta.revision).to.equal(1);
     expect(read(view, "a")).to.deep.equal({ revision: 2, value: undefined });

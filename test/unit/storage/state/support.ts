@@ -22,7 +22,7 @@ import { ReadAhead } from "../../../../src/kv/rows/read-ahead.ts";
 import { type Configuration, emptyConfiguration, type SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { openStateDatabase, type StateDatabase } from "../../../../src/storage/state/level-state-storage.ts";
 import type { StateStorage } from "../../../../src/storage/state/state-storage.ts";
-import type { StateKeeper } from "../../../../src/storage/state-generations.ts";
+import type { LevelHandles } from "../../../../src/storage/state-generations.ts";
 
 export const origin = 7;
 
@@ -48,7 +48,7 @@ export async function temporaryDirectory(): Promise<string> {
 }
 
 /** Holds the first handle of each path, as the main thread does. */
-export class TestKeeper implements StateKeeper {
+export class TestLevelHandles implements LevelHandles {
   readonly #kept: Map<string, StateDatabase> = new Map();
 
   constructor() {
@@ -61,7 +61,7 @@ export class TestKeeper implements StateKeeper {
     return [...this.#kept.keys()];
   }
 
-  async keep(path: string): Promise<void> {
+  async acquire(path: string): Promise<void> {
     this.#kept.set(path, await openStateDatabase(path));
   }
 

@@ -6,13 +6,13 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { readBackup } from "../../../../../src/storage/backup/backup-file.ts";
-import { ask, problemOf } from "../../../../support/server/client.ts";
+import { problemOf, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
-import { describeEachWay, startRequest } from "../../../../support/server/ways.ts";
+import { describeEachMode, startRequest } from "../../../../support/server/ways.ts";
 
 const value = "v".repeat(10_000);
 
-describeEachWay("http: GET /snapshot", () => {
+describeEachMode("http: GET /snapshot", () => {
   let node: FakeNode;
   let directory = "";
 
@@ -30,7 +30,7 @@ describeEachWay("http: GET /snapshot", () => {
   async function fill(keys: number): Promise<void> {
     for (let from = 0; from < keys; from += 100) {
       const pairs = Array.from({ length: 100 }, (_, at) => [`k/${String(from + at).padStart(5, "0")}`, value]);
-      await ask(node.port, "POST", "/key", { body: JSON.stringify(Object.fromEntries(pairs)) });
+      await sendRequest(node.port, "POST", "/key", { body: JSON.stringify(Object.fromEntries(pairs)) });
     }
   }
 
@@ -46,18 +46,18 @@ describeEachWay("http: GET /snapshot", () => {
   async function until(condition: () => boolean): Promise<void> {
     for (const deadline = performance.now() + 10_000; !condition(); ) {
       if (performance.now() > deadline) throw new Error("the condition did not come true in time");
-      await ask(node.port, "GET", "/livez");
+      await sendRequest(node.port, "GET", "/livez");
     }
   }
 
   it("is a complete backup of one revision while writes continue", async () => {
     await fill(900);
-    await ask(node.port, "PUT", "/key/with-lease?ttl=30s", { body: "1" });
+    await sendRequest(node.port, "PUT", "/key/with-lease?ttl=30s", { body: "1" });
     const response = await open();
     expect([response.statusCode, response.headers["balsa-revision"]]).to.deep.equal([200, "10"]);
     expect(response.headers["content-disposition"]).to.equal('attachment; filename="backup-10.balsa"');
-    await ask(node.port, "PUT", "/key/k/new", { body: "later" });
-    await ask(node.port, "DELETE", "/keys?prefix=k/");
+    await sendRequest(node.port, "PUT", "/key/k/new", { body: "later" });
+    await sendRequest(node.port, "DELETE", "/keys?prefix=k/");
     const path = join(directory, "backup");
     writeFileSync(path, Buffer.concat(await response.toArray()));
     const names: string[] = [];
@@ -70,17 +70,17 @@ describeEachWay("http: GET /snapshot", () => {
   });
 
   it("accepts read levels and no other parameter", async () => {
-    expect((await ask(node.port, "GET", "/snapshot?level=stale")).status).to.equal(200);
-    expect(problemOf(await ask(node.port, "GET", "/snapshot?revision=1")).code).to.equal("BAD_REQUEST");
-    expect(problemOf(await ask(node.port, "POST", "/snapshot")).code).to.equal("METHOD_NOT_ALLOWED");
-    const head = await ask(node.port, "HEAD", "/snapshot");
+    expect((await sendRequest(node.port, "GET", "/snapshot?level=stale")).status).to.equal(200);
+    expect(problemOf(await sendRequest(node.port, "GET", "/snapshot?revision=1")).code).to.equal("BAD_REQUEST");
+    expect(problemOf(await sendRequest(node.port, "POST", "/snapshot")).code).to.equal("METHOD_NOT_ALLOWED");
+    const head = await sendRequest(node.port, "HEAD", "/snapshot");
     expect([head.status, head.headers["balsa-revision"], head.body.length]).to.deep.equal([200, "0", 0]);
   });
 
   it("serves four at once, and aborts the connection of one that cannot be completed", async () => {
     await fill(3000);
     const responses = await Promise.all([open(), open(), open(), open()]);
-    expect(problemOf(await ask(node.port, "GET", "/snapshot")).code).to.equal("OVERLOADED");
+    expect(problemOf(await sendRequest(node.port, "GET", "/snapshot")).code).to.equal("OVERLOADED");
     const aborted = responses.map((response) => once(response, "aborted"));
     node.view.cutScans();
     for (const response of responses) response.resume();

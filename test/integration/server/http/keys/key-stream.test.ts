@@ -2,14 +2,14 @@ import { once } from "node:events";
 import { type ClientRequest, type IncomingMessage } from "node:http";
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
-import { ask, problemOf } from "../../../../support/server/client.ts";
+import { problemOf, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
-import { describeEachWay, startRequest } from "../../../../support/server/ways.ts";
+import { describeEachMode, startRequest } from "../../../../support/server/ways.ts";
 
 const headers = { accept: "application/x-ndjson" };
 const value = "v".repeat(10_000);
 
-describeEachWay("http: streams of a listing", () => {
+describeEachMode("http: streams of a listing", () => {
   let node: FakeNode;
 
   beforeEach(async () => {
@@ -24,7 +24,9 @@ describeEachWay("http: streams of a listing", () => {
   async function fill(keys: number): Promise<void> {
     const pairs = Array.from({ length: keys }, (_, at) => [`k/${String(at).padStart(5, "0")}`, value]);
     for (let from = 0; from < keys; from += 150)
-      await ask(node.port, "POST", "/key", { body: JSON.stringify(Object.fromEntries(pairs.slice(from, from + 150))) });
+      await sendRequest(node.port, "POST", "/key", {
+        body: JSON.stringify(Object.fromEntries(pairs.slice(from, from + 150))),
+      });
   }
 
   /** Opens a stream whose client reads nothing until the test does. */
@@ -41,7 +43,7 @@ describeEachWay("http: streams of a listing", () => {
   async function until(condition: () => boolean): Promise<void> {
     for (const deadline = performance.now() + 10_000; !condition(); ) {
       if (performance.now() > deadline) throw new Error("the condition did not come true in time");
-      await ask(node.port, "GET", "/livez");
+      await sendRequest(node.port, "GET", "/livez");
     }
   }
 
@@ -50,8 +52,8 @@ describeEachWay("http: streams of a listing", () => {
     const { response } = await openStream();
     expect([response.statusCode, response.headers["content-type"]]).to.deep.equal([200, "application/x-ndjson"]);
     expect(response.headers["balsa-revision"]).to.equal("6");
-    await ask(node.port, "PUT", "/key/k/new", { body: "later" });
-    await ask(node.port, "DELETE", "/keys?prefix=k/");
+    await sendRequest(node.port, "PUT", "/key/k/new", { body: "later" });
+    await sendRequest(node.port, "DELETE", "/keys?prefix=k/");
     let text = "";
     for await (const chunk of response) text += String(chunk);
     const items = text
@@ -73,18 +75,20 @@ describeEachWay("http: streams of a listing", () => {
   it("obeys order, values, limit and revision, and takes no cursor", async () => {
     await fill(10);
     const lines = async (query: string): Promise<string[]> =>
-      String((await ask(node.port, "GET", `/keys?${query}`, { headers })).body)
+      String((await sendRequest(node.port, "GET", `/keys?${query}`, { headers })).body)
         .split("\n")
         .slice(0, -1);
     const two = await lines("order=desc&limit=2&values=false");
     expect(two.map((line) => JSON.parse(line).key)).to.deep.equal(["k/00009", "k/00008"]);
     expect(JSON.parse(two[0] ?? "")).not.to.have.property("value");
     expect(await lines("revision=0")).to.deep.equal([]);
-    const { cursor } = JSON.parse(String((await ask(node.port, "GET", "/keys?limit=1")).body));
-    const paged = await ask(node.port, "GET", `/keys?cursor=${cursor}`, { headers });
+    const { cursor } = JSON.parse(String((await sendRequest(node.port, "GET", "/keys?limit=1")).body));
+    const paged = await sendRequest(node.port, "GET", `/keys?cursor=${cursor}`, { headers });
     expect(problemOf(paged).code).to.equal("BAD_REQUEST");
-    expect(problemOf(await ask(node.port, "GET", "/keys?revision=9", { headers })).code).to.equal("BAD_REQUEST");
-    const head = await ask(node.port, "HEAD", "/keys", { headers });
+    expect(problemOf(await sendRequest(node.port, "GET", "/keys?revision=9", { headers })).code).to.equal(
+      "BAD_REQUEST",
+    );
+    const head = await sendRequest(node.port, "HEAD", "/keys", { headers });
     expect([head.status, head.headers["content-type"]]).to.deep.equal([200, "application/x-ndjson"]);
   });
 
@@ -92,7 +96,7 @@ describeEachWay("http: streams of a listing", () => {
     await fill(3000);
     const { sent } = await openStream();
     expect(node.view.openMoments).to.equal(1);
-    const puts = await Promise.all(Array.from({ length: 20 }, (_, at) => ask(node.port, "PUT", `/key/p${at}`)));
+    const puts = await Promise.all(Array.from({ length: 20 }, (_, at) => sendRequest(node.port, "PUT", `/key/p${at}`)));
     expect(puts.every(({ status }) => status === 204)).to.equal(true);
     // The listing has 30 MB. Unread data waits in the client's socket and in one chunk on the server.
     expect(node.view.openMoments).to.equal(1);
@@ -103,13 +107,13 @@ describeEachWay("http: streams of a listing", () => {
   it("rejects streams beyond its limit with 503 and Retry-After, and accepts more once some end", async () => {
     await fill(3000);
     const streams = await Promise.all(Array.from({ length: 16 }, () => openStream()));
-    const refused = await ask(node.port, "GET", "/keys?prefix=k/", { headers });
-    expect(problemOf(refused)).to.include({ code: "OVERLOADED", status: 503, outcome: "not-applied" });
-    expect(refused.headers["retry-after"]).to.equal("1");
-    expect((await ask(node.port, "GET", "/keys?limit=1")).status).to.equal(200);
+    const rejected = await sendRequest(node.port, "GET", "/keys?prefix=k/", { headers });
+    expect(problemOf(rejected)).to.include({ code: "OVERLOADED", status: 503, outcome: "not-applied" });
+    expect(rejected.headers["retry-after"]).to.equal("1");
+    expect((await sendRequest(node.port, "GET", "/keys?limit=1")).status).to.equal(200);
     for (const { sent } of streams) sent.destroy();
     await until(() => node.view.openMoments === 0);
-    expect((await ask(node.port, "GET", "/keys?prefix=k/00000", { headers })).status).to.equal(200);
+    expect((await sendRequest(node.port, "GET", "/keys?prefix=k/00000", { headers })).status).to.equal(200);
   });
 
   it("aborts the connection of a stream that cannot be completed", async () => {

@@ -2,12 +2,12 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { LeadershipChanged } from "../../../../../src/actors/protocol/ingress-raft.ts";
 import {
-  answersOf,
   applied,
   leadership,
   linearizable,
   proposals,
   raft,
+  responsesOf,
   Stepper,
   stale,
   store,
@@ -24,35 +24,35 @@ function ledWith(...ids: readonly string[]): LeadershipChanged {
 describe("a bootstrap node with configured peers", () => {
   it("accepts data requests once a majority of the nodes has joined it", () => {
     const stepper = new Stepper({ peersAwaited: 4 });
-    stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
-    expect(proposals(stepper.turn(stepper.put()))).to.deep.equal([]);
-    expect(stepper.turn(stepper.ask(linearizable)).toRaft).to.deep.equal([]);
-    expect(stepper.turn(raft(ledWith("n1", "n2"))).toRaft).to.deep.equal([]);
-    const { toRaft } = stepper.turn(raft(ledWith("n1", "n2", "n3")));
+    stepper.step({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
+    expect(proposals(stepper.step(stepper.put()))).to.deep.equal([]);
+    expect(stepper.step(stepper.ask(linearizable)).toRaft).to.deep.equal([]);
+    expect(stepper.step(raft(ledWith("n1", "n2"))).toRaft).to.deep.equal([]);
+    const { toRaft } = stepper.step(raft(ledWith("n1", "n2", "n3")));
     expect(toRaft.map(({ kind }) => kind)).to.deep.equal(["propose", "readIndex"]);
-    stepper.turn(raft(ledWith("n1")));
-    expect(proposals(stepper.turn(stepper.put())), "it stays so").to.have.length(1);
+    stepper.step(raft(ledWith("n1")));
+    expect(proposals(stepper.step(stepper.put())), "it stays so").to.have.length(1);
   });
 
   it("rejects requests that time out with an explanation, and drops cancelled ones", () => {
     const stepper = new Stepper({ peersAwaited: 2 });
-    stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
-    stepper.turn(stepper.put(1000), stepper.put(1000), stepper.cancel(2));
+    stepper.step({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
+    stepper.step(stepper.put(1000), stepper.put(1000), stepper.cancel(2));
     expect(stepper.ingress.pending).to.equal(1);
-    expect(answersOf(stepper.tickAt(999))).to.deep.equal([]);
-    expect(answersOf(stepper.tickAt(1000))).to.deep.equal(["1 NO_LEADER"]);
-    stepper.turn(stepper.put(5000));
-    stepper.turn({ kind: "stop", deadlineMs: 2000 });
-    expect(answersOf(stepper.tickAt(2000))).to.deep.equal(["3 SHUTTING_DOWN"]);
+    expect(responsesOf(stepper.tickAt(999))).to.deep.equal([]);
+    expect(responsesOf(stepper.tickAt(1000))).to.deep.equal(["1 NO_LEADER"]);
+    stepper.step(stepper.put(5000));
+    stepper.step({ kind: "stop", deadlineMs: 2000 });
+    expect(responsesOf(stepper.tickAt(2000))).to.deep.equal(["3 SHUTTING_DOWN"]);
   });
 
   it("does not wait if its cluster has stored data, or if any state will do", () => {
     const stepper = new Stepper({ peersAwaited: 2 });
-    stepper.turn({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
-    expect(answersOf(stepper.turn(stepper.ask({ ...stale, minRevision: 0 } as typeof stale)))).to.deep.equal([
+    stepper.step({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
+    expect(responsesOf(stepper.step(stepper.ask({ ...stale, minRevision: 0 } as typeof stale)))).to.deep.equal([
       "1 readable",
     ]);
-    stepper.turn(store(applied(1, 7)));
-    expect(proposals(stepper.turn(stepper.put()))).to.have.length(1);
+    stepper.step(store(applied(1, 7)));
+    expect(proposals(stepper.step(stepper.put()))).to.have.length(1);
   });
 });

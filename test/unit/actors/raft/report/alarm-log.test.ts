@@ -1,14 +1,14 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { MemberHealth, StateMismatch } from "../../../../../src/actors/protocol/ingress-raft.ts";
-import { AlarmNews, VoterAlarmLog } from "../../../../../src/actors/raft/report/alarm-log.ts";
+import { AlarmLog, VoterAlarmLog } from "../../../../../src/actors/raft/report/alarm-log.ts";
 
 const mismatch: StateMismatch = { kind: "state-mismatch", nodes: ["n1", "n3"], index: 17 };
 const another: StateMismatch = { kind: "state-mismatch", nodes: ["n1", "n2"], index: 30 };
 
-function listen(): { news: AlarmNews; lines: string[] } {
+function listen(): { news: AlarmLog; lines: string[] } {
   const lines: string[] = [];
-  const news = new AlarmNews((level, message, fields) =>
+  const news = new AlarmLog((level, message, fields) =>
     lines.push(`${level} ${message.split(":")[0]} ${JSON.stringify(fields)}`),
   );
   return { news, lines };
@@ -40,8 +40,8 @@ describe("alarms in the log", () => {
   });
 });
 
-const sound: MemberHealth = { id: "n2", isVoter: true, fault: null, lagEntries: 0, lagBytes: 0 };
-const dead: MemberHealth = { ...sound, fault: "unreachable" };
+const healthy: MemberHealth = { id: "n2", isVoter: true, fault: null, lagEntries: 0, lagBytes: 0 };
+const dead: MemberHealth = { ...healthy, fault: "unreachable" };
 
 function linesOf(...views: readonly (readonly MemberHealth[])[]): readonly string[] {
   const lines: string[] = [];
@@ -52,7 +52,7 @@ function linesOf(...views: readonly (readonly MemberHealth[])[]): readonly strin
 
 describe("voter alarms in the log", () => {
   it("have one line with advice when they are raised, and one when they are cleared", () => {
-    const [raised, ...rest] = linesOf([sound], [dead], [{ ...dead, lagEntries: 9 }], [sound]);
+    const [raised, ...rest] = linesOf([healthy], [dead], [{ ...dead, lagEntries: 9 }], [healthy]);
     expect(raised).to.match(/^warn the voter n2 does not respond.*balsa member replace n2/);
     expect(rest).to.deep.equal(["info the alarm voter-unreachable of n2 is cleared"]);
   });

@@ -1,20 +1,20 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { ApplyLag } from "../../../../../src/actors/raft/report/apply-lag.ts";
-import { Board, createBoardMemory } from "../../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../../src/actors/runtime/shared-counters.ts";
 
-function measured(board: Board): { count: number; sum: number } {
+function measured(board: SharedCounters): { count: number; sum: number } {
   const { counts, sum } = board.histogram("applyLag");
   return { count: counts.reduce((total, count) => total + count, 0), sum };
 }
 
 describe("the store's apply latency", () => {
   it("is measured once per batch, from sending it to the response that covers it", () => {
-    const board = new Board(createBoardMemory());
+    const board = new SharedCounters(createCounterMemory());
     const lag = new ApplyLag(board);
-    lag.onHandedOn(5, 100);
-    lag.onHandedOn(9, 101);
-    lag.onHandedOn(12, 102);
+    lag.onSent(5, 100);
+    lag.onSent(9, 101);
+    lag.onSent(12, 102);
     lag.onApplied(4, 103);
     expect(measured(board)).to.deep.equal({ count: 0, sum: 0 });
     lag.onApplied(10, 104);
@@ -24,19 +24,19 @@ describe("the store's apply latency", () => {
   });
 
   it("is not measured for entries that an installed snapshot replaced", () => {
-    const board = new Board(createBoardMemory());
+    const board = new SharedCounters(createCounterMemory());
     const lag = new ApplyLag(board);
-    lag.onHandedOn(5, 100);
+    lag.onSent(5, 100);
     lag.onReplaced();
-    lag.onHandedOn(12, 200);
+    lag.onSent(12, 200);
     lag.onApplied(12, 201);
     expect(measured(board)).to.deep.equal({ count: 1, sum: 1000 });
   });
 
   it("is timed for a bounded number of batches at a time", () => {
-    const board = new Board(createBoardMemory());
+    const board = new SharedCounters(createCounterMemory());
     const lag = new ApplyLag(board);
-    for (let index = 1; index <= 5000; index += 1) lag.onHandedOn(index, 0);
+    for (let index = 1; index <= 5000; index += 1) lag.onSent(index, 0);
     lag.onApplied(5000, 0);
     expect(measured(board).count).to.equal(1024);
   });

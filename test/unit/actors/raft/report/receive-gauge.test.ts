@@ -1,11 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { ReceiveGauge } from "../../../../../src/actors/raft/report/receive-gauge.ts";
-import { Board, createBoardMemory } from "../../../../../src/actors/runtime/shared-counters.ts";
+import { createCounterMemory, SharedCounters } from "../../../../../src/actors/runtime/shared-counters.ts";
 
 describe("a snapshot that is being received", () => {
   it("shows from its first chunk until it is installed or its sender falls silent", async () => {
-    const board = new Board(createBoardMemory());
+    const board = new SharedCounters(createCounterMemory());
     let nowMs = 0;
     const gauge = new ReceiveGauge(board, () => nowMs);
     const shownAfter = (passedMs: number): number => {

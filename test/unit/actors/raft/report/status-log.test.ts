@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { LeadershipChanged } from "../../../../../src/actors/protocol/ingress-raft.ts";
-import { StatusNews } from "../../../../../src/actors/raft/report/status-log.ts";
+import { StatusLog } from "../../../../../src/actors/raft/report/status-log.ts";
 import type { LogFields } from "../../../../../src/actors/runtime/context.ts";
 import type { Configuration } from "../../../../../src/raft/types.ts";
 import { configOf } from "../../../../support/actors/stepped-cluster.ts";
@@ -13,9 +13,9 @@ interface Line {
   readonly fields: LogFields | undefined;
 }
 
-function listen(id: string): { news: StatusNews; lines: Line[] } {
+function listen(id: string): { news: StatusLog; lines: Line[] } {
   const lines: Line[] = [];
-  const news = new StatusNews(configOf(id, false), (level, message, fields) => lines.push({ level, message, fields }));
+  const news = new StatusLog(configOf(id, false), (level, message, fields) => lines.push({ level, message, fields }));
   return { news, lines };
 }
 

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { hearsLeader } from "../../../../../src/actors/raft/step/known-incarnation.ts";
+import { hasLeaderContact } from "../../../../../src/actors/raft/step/known-incarnation.ts";
 import { SteppedRaft, snapshotAt } from "../../../../support/actors/stepped-raft.ts";
 import { configurationOf } from "../../../../support/core-node.ts";
 
@@ -15,18 +15,18 @@ describe("recent leader contact, which keeps other incarnations out", () => {
       const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration });
       const { electionTimeoutTicks } = raft.core.options;
       const tick = async (times: number): Promise<void> => {
-        for (let at = 0; at < times; at++) await raft.turn({ kind: "tick" });
+        for (let at = 0; at < times; at++) await raft.step({ kind: "tick" });
       };
       // The voters' responses to the rollback check are not under test.
-      raft.core.inquiry = null;
-      expect(hearsLeader(raft.state)).to.equal(false);
+      raft.core.rollbackCheck = null;
+      expect(hasLeaderContact(raft.state)).to.equal(false);
       await raft.hear(heartbeat);
       await tick(electionTimeoutTicks - 1);
-      expect(hearsLeader(raft.state)).to.equal(true);
+      expect(hasLeaderContact(raft.state)).to.equal(true);
       await tick(electionTimeoutTicks + 1);
-      expect(hearsLeader(raft.state)).to.equal(false);
+      expect(hasLeaderContact(raft.state)).to.equal(false);
       await raft.hear(heartbeat);
-      expect(hearsLeader(raft.state)).to.equal(true);
+      expect(hasLeaderContact(raft.state)).to.equal(true);
     });
   }
 });

@@ -7,10 +7,10 @@ describe("a leader that stops while n2 has more of the log than n3", () => {
 
   const envelope = (from: string) => ({ from, to: "n1", term: raft.core.currentTerm });
   const hearFrom = (from: string) => raft.hear({ kind: "heartbeatResponse", ...envelope(from), readRound: 0 });
-  const disconnect = (peer: string) => raft.turn({ kind: "peerDisconnected", peer });
+  const disconnect = (peer: string) => raft.step({ kind: "peerDisconnected", peer });
 
   async function successor(): Promise<string | null> {
-    await raft.turn({ kind: "handOver" });
+    await raft.step({ kind: "handOver" });
     return raft.core.transferee;
   }
 

@@ -11,14 +11,14 @@ runActor<EchoConfig>(async (context): Promise<RunningActor> => {
   if (context.config.failure === "start") throw new Error(`${context.name} cannot start`);
   const peers: readonly ActorName[] = context.name === "raft" ? [] : ["raft"];
   for (const peer of peers.filter((name) => name !== "ingress" || context.name === "ingress")) {
-    const edge = context.edge<unknown, unknown>(peer);
+    const edge = context.channel<unknown, unknown>(peer);
     edge.onMessages((messages) => {
       if (context.config.failure === "message") context.fail(new Error(`${context.name} broke`));
       edge.send(messages);
     });
   }
   if (context.name === "raft") {
-    context.edge<unknown, unknown>("log").send(["first"]);
+    context.channel<unknown, unknown>("log").send(["first"]);
   }
   context.supervisor.listening(1);
   return { stop: async () => undefined };

@@ -3,9 +3,9 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { takeConnections } from "../../../../../src/server/http/connection/speak-http.ts";
-import type { QuickAnswer } from "../../../../../src/server/http/fast-path/answer.ts";
-import { openLane } from "../../../../../src/server/http/fast-path/lane.ts";
+import { interceptConnections } from "../../../../../src/server/http/connection/speak-http.ts";
+import type { FastPathResponse } from "../../../../../src/server/http/fast-path/answer.ts";
+import { openFastPath } from "../../../../../src/server/http/fast-path/lane.ts";
 import { exchangeRaw, RawConnection } from "../../../../support/server/client.ts";
 import { untilTrue } from "../../../../support/until.ts";
 
@@ -22,10 +22,10 @@ describe("http: the fast path", () => {
   /** The number of connections handed to node:http. */
   let given: number;
   let accepted: Socket[];
-  let owed: QuickAnswer[];
+  let owed: FastPathResponse[];
 
   /** Both paths respond with their name and the request body. */
-  const inLane = (answer: QuickAnswer | undefined, body = ""): void => {
+  const respondOnFastPath = (answer: FastPathResponse | undefined, body = ""): void => {
     answer?.writeHead(200, ["Content-Length", String(body.length + 6)]);
     answer?.end(`lane(${body})`);
   };
@@ -40,18 +40,18 @@ describe("http: the fast path", () => {
       request.on("end", () => response.end(`node:http(${Buffer.concat(chunks).toString()})`));
     });
     Object.assign(server, { httpAllowHalfOpen: true });
-    const speakHttp = takeConnections(server);
+    const speakHttp = interceptConnections(server);
     server.on("connection", (socket) => {
       accepted.push(socket);
-      openLane(socket, {
+      openFastPath(socket, {
         headerBytesMax: 32 * 1024,
-        speakHttp: (connection) => {
+        serveHttp: (connection) => {
           given++;
           speakHttp(connection);
         },
         onRequest: (request, answer) => {
           if (isPatient) owed.push(answer);
-          else inLane(answer, Buffer.from(request.body).toString());
+          else respondOnFastPath(answer, Buffer.from(request.body).toString());
         },
       });
     });
@@ -125,7 +125,7 @@ describe("http: the fast path", () => {
     connection.socket.end(put("next") + lastGet);
     await untilTrue("the next one read", () => accepted[0]?.bytesRead === (get + put("next") + lastGet).length);
     expect(given).to.equal(0);
-    inLane(owed[0]);
+    respondOnFastPath(owed[0]);
     expect(await connection.closed()).to.match(/lane\(\)[^]*node:http\(next\)[^]*node:http\(\)$/);
     expect(owed).to.have.length(1);
   });
@@ -135,7 +135,7 @@ describe("http: the fast path", () => {
     const connection = new RawConnection(port);
     connection.socket.end(get);
     await untilTrue("the end", () => accepted[0]?.readableEnded === true);
-    inLane(owed[0]);
+    respondOnFastPath(owed[0]);
     expect(await connection.closed()).to.match(/lane\(\)$/);
   });
 

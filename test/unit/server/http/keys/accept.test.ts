@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { RecordPreference, wantsLines } from "../../../../../src/server/http/keys/accept.ts";
+import { RecordPreference, wantsNdjson } from "../../../../../src/server/http/keys/accept.ts";
 
 const values: readonly string[] = [
   "",
@@ -67,7 +67,7 @@ describe("Accept", () => {
       "application/x-ndjson;q=0",
       "application/x-ndjson;q=0.5, application/json",
     ];
-    expect(streams.map(wantsLines)).to.deep.equal(streams.map(() => true));
-    expect(pages.map(wantsLines)).to.deep.equal(pages.map(() => false));
+    expect(streams.map(wantsNdjson)).to.deep.equal(streams.map(() => true));
+    expect(pages.map(wantsNdjson)).to.deep.equal(pages.map(() => false));
   });
 });

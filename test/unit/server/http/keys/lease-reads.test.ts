@@ -24,20 +24,20 @@ function ingressOf(leaseReads: boolean): Ingress {
 }
 
 /** Submits the requests in one step of the leader's ingress. Returns its messages to raft. */
-function asked(leaseReads: boolean, ...requests: readonly IngressRequest[]): readonly IngressToRaft[] {
+function sentToRaft(leaseReads: boolean, ...requests: readonly IngressRequest[]): readonly IngressToRaft[] {
   const ingress = ingressOf(leaseReads);
   const inputs = requests.map((request): IngressInput => {
     return { kind: "request", ticket: new Ticket(), request, deadlineMs: 1_000 };
   });
-  return ingress.turn([{ kind: "raft", messages: [led] }, ...inputs], { nowMs: 0, appliedIndex: 0, revision: 0 })
+  return ingress.step([{ kind: "raft", messages: [led] }, ...inputs], { nowMs: 0, appliedIndex: 0, revision: 0 })
     .toRaft;
 }
 
 describe("ingress: stale reads", () => {
   it("contact the leader only for a revision not yet applied here, so that this node learns of it at once", () => {
     const stale = { kind: "read", stale: true, redirect: false } as const;
-    expect(asked(false, { ...stale, minRevision: 0 })).to.deep.equal([]);
-    expect(asked(false, { ...stale, minRevision: 1 })).to.deep.equal([{ kind: "readIndex", readId: 1 }]);
+    expect(sentToRaft(false, { ...stale, minRevision: 0 })).to.deep.equal([]);
+    expect(sentToRaft(false, { ...stale, minRevision: 1 })).to.deep.equal([{ kind: "readIndex", readId: 1 }]);
   });
 
   it("leave no pending request once no client waits for them", () => {
@@ -45,26 +45,26 @@ describe("ingress: stale reads", () => {
     const request = { kind: "read", stale: true, minRevision: 1, redirect: false } as const;
     const seen = { nowMs: 0, appliedIndex: 0, revision: 0 };
     const [gone, late] = [new Ticket(), new Ticket()];
-    ingress.turn(
+    ingress.step(
       [gone, late].map((ticket) => ({ kind: "request", ticket, request, deadlineMs: 1_000 })),
       seen,
     );
-    ingress.turn([{ kind: "cancelled", ticket: gone }], seen);
-    const { answers } = ingress.turn([{ kind: "tick" }], { ...seen, nowMs: 1_000 });
-    expect(answers.map(({ ticket }) => ticket)).to.have.members([late]);
-    expect(ingress.turn([{ kind: "raft", messages: [led] }], { ...seen, nowMs: 1_001 }).toRaft).to.deep.equal([]);
+    ingress.step([{ kind: "cancelled", ticket: gone }], seen);
+    const { responses } = ingress.step([{ kind: "tick" }], { ...seen, nowMs: 1_000 });
+    expect(responses.map(({ ticket }) => ticket)).to.have.members([late]);
+    expect(ingress.step([{ kind: "raft", messages: [led] }], { ...seen, nowMs: 1_001 }).toRaft).to.deep.equal([]);
   });
 });
 
 describe("ingress: lease reads", () => {
   it("use a round of their own, so that no other round delays them", () => {
-    expect(asked(true, linearizable, byLease, byLease)).to.deep.equal([
+    expect(sentToRaft(true, linearizable, byLease, byLease)).to.deep.equal([
       { kind: "readIndex", readId: 1 },
       { kind: "leaseRead", readId: 2 },
     ]);
   });
 
   it("share the round of linearizable reads when lease reads are off", () => {
-    expect(asked(false, linearizable, byLease, byLease)).to.deep.equal([{ kind: "readIndex", readId: 1 }]);
+    expect(sentToRaft(false, linearizable, byLease, byLease)).to.deep.equal([{ kind: "readIndex", readId: 1 }]);
   });
 });

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { ask, problemOf, type Reply } from "../../../../support/server/client.ts";
+import { problemOf, type Reply, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 
 interface Listed {
@@ -16,13 +16,14 @@ function listed(reply: Reply): Listed {
 
 describe("http: listings", () => {
   let node: FakeNode;
-  const list = async (query: string): Promise<Listed> => listed(await ask(node.port, "GET", `/keys?${query}`));
+  const list = async (query: string): Promise<Listed> => listed(await sendRequest(node.port, "GET", `/keys?${query}`));
   const keys = async (query: string): Promise<string[]> =>
     (await list(query)).items.map((item) => item.key ?? item.keyBase64 ?? "");
 
   beforeEach(async () => {
     node = await FakeNode.start();
-    for (const key of ["a", "b/1", "b/2", "b/3", "c", "%ff"]) await ask(node.port, "PUT", `/key/${key}`, { body: key });
+    for (const key of ["a", "b/1", "b/2", "b/3", "c", "%ff"])
+      await sendRequest(node.port, "PUT", `/key/${key}`, { body: key });
   });
 
   afterEach(async () => {
@@ -32,7 +33,7 @@ describe("http: listings", () => {
   });
 
   it("lists all keys in order of bytes, with their records", async () => {
-    const reply = await ask(node.port, "GET", "/keys");
+    const reply = await sendRequest(node.port, "GET", "/keys");
     expect(reply.headers["balsa-revision"]).to.equal("6");
     const { revision, items, cursor } = listed(reply);
     expect([revision, cursor]).to.deep.equal([6, undefined]);
@@ -56,8 +57,8 @@ describe("http: listings", () => {
   });
 
   it("decodes + as a space in a query, and decodes percent-encoding", async () => {
-    await ask(node.port, "PUT", "/key/x%20y", { body: "" });
-    await ask(node.port, "PUT", "/key/%C3%A9", { body: "" });
+    await sendRequest(node.port, "PUT", "/key/x%20y", { body: "" });
+    await sendRequest(node.port, "PUT", "/key/%C3%A9", { body: "" });
     expect(await keys("prefix=x+y")).to.deep.equal(["x y"]);
     expect(await keys("prefix=%C3%A9")).to.deep.equal(["é"]);
   });
@@ -70,9 +71,9 @@ describe("http: listings", () => {
         seen.push(...page.items.map((item) => `${item.key ?? item.keyBase64}@${item.modRevision}`));
         if (page.cursor === undefined) break;
         expect(page.items).to.have.length(2);
-        await ask(node.port, "PUT", `/key/b/${writes}new`, { body: "later" });
-        await ask(node.port, "PUT", "/key/c", { body: "later" });
-        await ask(node.port, "DELETE", "/key/b/3");
+        await sendRequest(node.port, "PUT", `/key/b/${writes}new`, { body: "later" });
+        await sendRequest(node.port, "PUT", "/key/c", { body: "later" });
+        await sendRequest(node.port, "DELETE", "/key/b/3");
         // Any parameter may be repeated. The cursor alone works too.
         page = await list(`cursor=${page.cursor}&limit=2${writes % 2 === 0 ? `&order=${order}` : ""}`);
         expect(page.revision).to.equal(6);
@@ -91,7 +92,7 @@ describe("http: listings", () => {
 
   it("ends a page with the item that brings it to 16 MiB", async () => {
     const value = Buffer.alloc(1024 * 1024, "v");
-    for (let at = 10; at < 30; at++) await ask(node.port, "PUT", `/key/large/${at}`, { body: value });
+    for (let at = 10; at < 30; at++) await sendRequest(node.port, "PUT", `/key/large/${at}`, { body: value });
     const first = await list("prefix=large/");
     expect(first.items).to.have.length(16);
     const rest = await list(`cursor=${first.cursor}`);
@@ -102,40 +103,42 @@ describe("http: listings", () => {
     const cursor = (await list("prefix=b/&limit=1")).cursor ?? "";
     for (let at = 0; at < cursor.length; at++) {
       const altered = `${cursor.slice(0, at)}${cursor[at] === "A" ? "B" : "A"}${cursor.slice(at + 1)}`;
-      const problem = problemOf(await ask(node.port, "GET", `/keys?cursor=${altered}`));
+      const problem = problemOf(await sendRequest(node.port, "GET", `/keys?cursor=${altered}`));
       expect([at, problem.code]).to.deep.equal([at, "BAD_REQUEST"]);
     }
     for (const query of ["prefix=c", "prefix=b/&order=desc", "prefix=b/&values=false", "revision=3", "order=asc"]) {
-      const problem = problemOf(await ask(node.port, "GET", `/keys?cursor=${cursor}&${query}`));
+      const problem = problemOf(await sendRequest(node.port, "GET", `/keys?cursor=${cursor}&${query}`));
       expect([query, problem.code]).to.deep.equal([query, "BAD_REQUEST"]);
     }
     expect(await keys(`cursor=${cursor}&prefix=b/&revision=6&limit=5`)).to.deep.equal(["b/2", "b/3"]);
   });
 
   it("lists as of a revision, until that is compacted, and never the future", async () => {
-    await ask(node.port, "DELETE", "/keys?prefix=b/");
+    await sendRequest(node.port, "DELETE", "/keys?prefix=b/");
     expect(await keys("revision=3")).to.deep.equal(["a", "b/1", "b/2"]);
     const { cursor } = await list("revision=5&limit=1");
-    expect(problemOf(await ask(node.port, "GET", "/keys?revision=8")).code).to.equal("BAD_REQUEST");
-    await ask(node.port, "POST", "/compact", { body: '{"revision":7}' });
+    expect(problemOf(await sendRequest(node.port, "GET", "/keys?revision=8")).code).to.equal("BAD_REQUEST");
+    await sendRequest(node.port, "POST", "/compact", { body: '{"revision":7}' });
     for (const query of ["revision=6", `cursor=${cursor}`]) {
-      const reply = await ask(node.port, "GET", `/keys?${query}`);
+      const reply = await sendRequest(node.port, "GET", `/keys?${query}`);
       expect(problemOf(reply)).to.include({ code: "COMPACTED", status: 410 });
     }
     expect(await keys("revision=7")).to.deep.equal(["a", "c", "/w=="]);
   });
 
   it("serves every read level, and reports the age of a stale listing", async () => {
-    expect(problemOf(await ask(node.port, "GET", "/keys?level=stale&max-age=1s")).code).to.equal("TOO_STALE");
-    node.hearLeader(50);
-    const stale = await ask(node.port, "GET", "/keys?level=stale&max-age=10s");
+    expect(problemOf(await sendRequest(node.port, "GET", "/keys?level=stale&max-age=1s")).code).to.equal("TOO_STALE");
+    node.markFresh(50);
+    const stale = await sendRequest(node.port, "GET", "/keys?level=stale&max-age=10s");
     expect(Number(stale.headers["balsa-age-ms"])).to.be.within(50, 10_000);
     for (const level of ["linearizable", "consistent", "lease", "default"])
-      expect((await ask(node.port, "GET", `/keys?level=${level}`)).headers["balsa-age-ms"]).to.equal(undefined);
+      expect((await sendRequest(node.port, "GET", `/keys?level=${level}`)).headers["balsa-age-ms"]).to.equal(undefined);
     const soon = { "balsa-min-revision": "9", "balsa-timeout": "60ms" };
-    expect(problemOf(await ask(node.port, "GET", "/keys?level=stale", { headers: soon })).code).to.equal("TOO_STALE");
-    const later = ask(node.port, "GET", "/keys?level=stale&revision=7&prefix=z");
-    await ask(node.port, "PUT", "/key/z", { body: "" });
+    expect(problemOf(await sendRequest(node.port, "GET", "/keys?level=stale", { headers: soon })).code).to.equal(
+      "TOO_STALE",
+    );
+    const later = sendRequest(node.port, "GET", "/keys?level=stale&revision=7&prefix=z");
+    await sendRequest(node.port, "PUT", "/key/z", { body: "" });
     expect(listed(await later).items).to.have.length(1);
   });
 
@@ -143,30 +146,30 @@ describe("http: listings", () => {
     node.view.replacedScans = 2;
     expect(await keys("prefix=b/")).to.have.length(3);
     node.view.replacedScans = 3;
-    expect(problemOf(await ask(node.port, "GET", "/keys")).code).to.equal("TOO_STALE");
+    expect(problemOf(await sendRequest(node.port, "GET", "/keys")).code).to.equal("TOO_STALE");
   });
 
   it("serves HEAD without a body, and more concurrent listings than its concurrency limit", async () => {
-    const head = await ask(node.port, "HEAD", "/keys?prefix=b/");
+    const head = await sendRequest(node.port, "HEAD", "/keys?prefix=b/");
     expect([head.status, head.body.length, head.headers["balsa-revision"]]).to.deep.equal([200, 0, "6"]);
     const replies = await Promise.all(Array.from({ length: 40 }, () => keys("prefix=b/")));
     expect(replies.every((found) => found.length === 3)).to.equal(true);
   });
 
   it("deletes ranges in one command", async () => {
-    const deleted = await ask(node.port, "DELETE", "/keys?prefix=b/");
+    const deleted = await sendRequest(node.port, "DELETE", "/keys?prefix=b/");
     expect(JSON.parse(deleted.body.toString())).to.deep.equal({ deleted: 3, revision: 7 });
-    const none = await ask(node.port, "DELETE", "/keys?start=b&end=c");
+    const none = await sendRequest(node.port, "DELETE", "/keys?start=b&end=c");
     expect(JSON.parse(none.body.toString())).to.deep.equal({ deleted: 0, revision: 7 });
-    const bytes = await ask(node.port, "DELETE", "/keys?startBase64=/g==&endBase64=/wA=");
+    const bytes = await sendRequest(node.port, "DELETE", "/keys?startBase64=/g==&endBase64=/wA=");
     expect(JSON.parse(bytes.body.toString())).to.deep.equal({ deleted: 1, revision: 8 });
-    expect(JSON.parse((await ask(node.port, "DELETE", "/keys?prefix=")).body.toString()).deleted).to.equal(2);
+    expect(JSON.parse((await sendRequest(node.port, "DELETE", "/keys?prefix=")).body.toString()).deleted).to.equal(2);
     expect(await keys("")).to.deep.equal([]);
   });
 
   it("rejects a deletion beyond the limit of one command", async () => {
     node.view.limits = { ...node.view.limits, deletedKeysMax: 5 };
-    const reply = await ask(node.port, "DELETE", "/keys?prefix=");
+    const reply = await sendRequest(node.port, "DELETE", "/keys?prefix=");
     expect(problemOf(reply)).to.include({ code: "BAD_REQUEST", status: 400 });
     expect(await keys("")).to.have.length(6);
   });

@@ -1,20 +1,20 @@
 import { expect } from "chai";
-import { answersOf, applied, linearizable, raft, Stepper, store } from "../../../../support/server/stepper.ts";
+import { applied, linearizable, raft, responsesOf, Stepper, store } from "../../../../support/server/stepper.ts";
 
 /** Two reads wait for index 9, the first until 100 ms and the second until 200 ms. */
 function confirmed(): Stepper {
   const stepper = new Stepper();
   stepper.lead();
-  stepper.turn(stepper.ask(linearizable, 100), stepper.ask(linearizable, 200));
-  stepper.turn(raft({ kind: "readGranted", readId: 1, readIndex: 9 }));
+  stepper.step(stepper.ask(linearizable, 100), stepper.ask(linearizable, 200));
+  stepper.step(raft({ kind: "readGranted", readId: 1, readIndex: 9 }));
   return stepper;
 }
 
 describe("ingress: confirmed reads at a node whose state lags", () => {
   it("keep waiting when another read of their round has ended", () => {
     const stepper = confirmed();
-    expect(answersOf(stepper.tickAt(100))).to.deep.equal(["1 TIMEOUT"]);
-    expect(answersOf(stepper.turn(store(applied(1, 9))))).to.deep.equal(["2 readable"]);
+    expect(responsesOf(stepper.tickAt(100))).to.deep.equal(["1 TIMEOUT"]);
+    expect(responsesOf(stepper.step(store(applied(1, 9))))).to.deep.equal(["2 readable"]);
   });
 
   it("are released once all reads of their round have ended", () => {

@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { giveWay } from "../../../../../src/server/service/reads.ts";
+import { yieldToOthers } from "../../../../../src/server/service/reads.ts";
 import { fakeClocks } from "../../../../support/fake-clock.ts";
-import { ask } from "../../../../support/server/client.ts";
+import { sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 import { untilTrue } from "../../../../support/until.ts";
 
@@ -19,7 +19,7 @@ describe("http: long reads beside others", () => {
   it("pause briefly at each step while another request waits for the backend", async () => {
     const clock = useFakeClock();
     let goesOn = false;
-    const step = giveWay({ waiting: 1 }).then(() => {
+    const step = yieldToOthers({ waiting: 1 }).then(() => {
       goesOn = true;
     });
     await new Promise(setImmediate);
@@ -30,22 +30,22 @@ describe("http: long reads beside others", () => {
 
   it("continue at once when no request waits", async () => {
     const clock = useFakeClock();
-    const step = giveWay({ waiting: 0 });
+    const step = yieldToOthers({ waiting: 0 });
     expect(clock.countTimers()).to.equal(0);
     await step;
   });
 
   it("finish even if a write never does", async () => {
     const pairs = Object.fromEntries(Array.from({ length: 1_000 }, (_, at) => [`many/${at}`, "v"]));
-    await ask(node.port, "POST", "/key", { body: JSON.stringify(pairs) });
+    await sendRequest(node.port, "POST", "/key", { body: JSON.stringify(pairs) });
     let proposed = false;
     node.onMessage = ({ kind }) => {
       proposed ||= kind === "propose";
       return kind === "propose";
     };
-    const write = ask(node.port, "PUT", "/key/a", { body: "a", headers: { "balsa-timeout": "2s" } });
+    const write = sendRequest(node.port, "PUT", "/key/a", { body: "a", headers: { "balsa-timeout": "2s" } });
     await untilTrue("the write is proposed", () => proposed);
-    const { status, body } = await ask(node.port, "GET", "/keys?prefix=many/&limit=1000&level=stale");
+    const { status, body } = await sendRequest(node.port, "GET", "/keys?prefix=many/&limit=1000&level=stale");
     expect([status, JSON.parse(body.toString()).items.length]).to.deep.equal([200, 1_000]);
     expect((await write).status).to.be.oneOf([503, 504]);
   });

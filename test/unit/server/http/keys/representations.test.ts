@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { type Ask, ask, problemOf, type Reply } from "../../../../support/server/client.ts";
+import { problemOf, type Reply, type SendOptions, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 
 const digits = "0123456789";
@@ -10,7 +10,7 @@ describe("http: the response for a key", () => {
 
   beforeEach(async () => {
     node = await FakeNode.start();
-    await ask(node.port, "PUT", "/key/a", { body: digits });
+    await sendRequest(node.port, "PUT", "/key/a", { body: digits });
   });
 
   afterEach(async () => {
@@ -18,9 +18,9 @@ describe("http: the response for a key", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  const read = (headers: NonNullable<Ask["headers"]>, method = "GET", path = "/key/a"): Promise<Reply> =>
-    ask(node.port, method, path, { headers });
-  const part = async (headers: NonNullable<Ask["headers"]>): Promise<unknown> => {
+  const read = (headers: NonNullable<SendOptions["headers"]>, method = "GET", path = "/key/a"): Promise<Reply> =>
+    sendRequest(node.port, method, path, { headers });
+  const part = async (headers: NonNullable<SendOptions["headers"]>): Promise<unknown> => {
     const reply = await read(headers);
     return [reply.status, reply.headers["content-range"], reply.body.toString()];
   };
@@ -74,7 +74,7 @@ describe("http: the response for a key", () => {
   });
 
   it("is rejected when the range starts beyond the value, which may be empty", async () => {
-    await ask(node.port, "PUT", "/key/empty", { body: "" });
+    await sendRequest(node.port, "PUT", "/key/empty", { body: "" });
     for (const [path, range, length] of [
       ["/key/a", "bytes=10-", 10],
       ["/key/a", "bytes=99-100", 10],
@@ -141,7 +141,7 @@ describe("http: the response for a key", () => {
 
   it("is stored as sent if Content-Encoding names only a character set", async () => {
     const put = async (coding: string): Promise<number> =>
-      (await ask(node.port, "PUT", "/key/a", { headers: { "content-encoding": coding }, body: coding })).status;
+      (await sendRequest(node.port, "PUT", "/key/a", { headers: { "content-encoding": coding }, body: coding })).status;
     for (const coding of [
       "utf-8",
       "UTF8",
@@ -168,12 +168,12 @@ describe("http: the response for a key", () => {
       ["POST", "/remove", '{"id":"n2"}'],
     ];
     for (const [method, path, body] of bodies) {
-      const reply = await ask(node.port, method, path, { headers: { "content-encoding": "gzip" }, body });
+      const reply = await sendRequest(node.port, method, path, { headers: { "content-encoding": "gzip" }, body });
       expect(problemOf(reply)).to.include({ code: "UNSUPPORTED_ENCODING", status: 415, outcome: "not-applied" });
       expect(reply.headers["accept-encoding"]).to.equal("identity");
     }
     expect((await read({})).body.toString()).to.equal(digits);
     const identity = { headers: { "content-encoding": "Identity" }, body: "x" };
-    expect((await ask(node.port, "PUT", "/key/a", identity)).status).to.equal(204);
+    expect((await sendRequest(node.port, "PUT", "/key/a", identity)).status).to.equal(204);
   });
 });

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { type Ask, ask, problemOf, type Reply } from "../../../../support/server/client.ts";
+import { problemOf, type Reply, type SendOptions, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 
 describe("http: If-Match on a write", () => {
@@ -8,7 +8,7 @@ describe("http: If-Match on a write", () => {
 
   beforeEach(async () => {
     node = await FakeNode.start();
-    for (const body of ["1", "2", "3"]) await ask(node.port, "PUT", "/key/a", { body });
+    for (const body of ["1", "2", "3"]) await sendRequest(node.port, "PUT", "/key/a", { body });
   });
 
   afterEach(async () => {
@@ -16,16 +16,19 @@ describe("http: If-Match on a write", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  const write = (ifMatch: string, method = "PUT", path = "/key/a", more: Ask["headers"] = {}): Promise<Reply> =>
-    ask(node.port, method, path, { headers: { "if-match": ifMatch, ...more }, body: method === "PUT" ? "new" : "" });
+  const write = (ifMatch: string, method = "PUT", path = "/key/a", more: SendOptions["headers"] = {}): Promise<Reply> =>
+    sendRequest(node.port, method, path, {
+      headers: { "if-match": ifMatch, ...more },
+      body: method === "PUT" ? "new" : "",
+    });
 
   it("accepts a list, of which one tag must be the current one", async () => {
     const put = await write('"1", "3"');
     expect([put.status, put.headers.etag, put.headers["balsa-revision"]]).to.deep.equal([204, '"4"', "4"]);
-    const refused = await write('"1", "3"');
-    expect(problemOf(refused)).to.include({ code: "PRECONDITION_FAILED", detail: "the key is at revision 4" });
-    expect([refused.headers.etag, refused.headers["balsa-revision"]]).to.deep.equal(['"4"', "4"]);
-    expect((await ask(node.port, "GET", "/key/a")).body.toString()).to.equal("new");
+    const rejected = await write('"1", "3"');
+    expect(problemOf(rejected)).to.include({ code: "PRECONDITION_FAILED", detail: "the key is at revision 4" });
+    expect([rejected.headers.etag, rejected.headers["balsa-revision"]]).to.deep.equal(['"4"', "4"]);
+    expect((await sendRequest(node.port, "GET", "/key/a")).body.toString()).to.equal("new");
     const deleted = await write('"4","9"', "DELETE");
     expect([deleted.status, deleted.headers["balsa-deleted"]]).to.deep.equal([204, "1"]);
     const gone = await write('"4","9"', "DELETE");
@@ -44,7 +47,7 @@ describe("http: If-Match on a write", () => {
   it("ties the key to its lease with a list, too", async () => {
     const put = await write('"2", "3"', "PUT", "/key/a?ttl=1m");
     const lease = JSON.parse(
-      (await ask(node.port, "GET", `/lease/${String(put.headers["balsa-lease"])}`)).body.toString(),
+      (await sendRequest(node.port, "GET", `/lease/${String(put.headers["balsa-lease"])}`)).body.toString(),
     );
     expect(lease).to.deep.include({ ttlMs: 60_000, keys: ["a"] });
     expect(problemOf(await write('"4", "5"', "PUT", "/key/a?lease=999")).code).to.equal("LEASE_NOT_FOUND");
@@ -52,18 +55,18 @@ describe("http: If-Match on a write", () => {
 
   it("is applied once under an Idempotency-Key, whether or not the list matches", async () => {
     const once = { "idempotency-key": "k" };
-    const answers = [await write('"2", "3"', "PUT", "/key/a", once), await write('"2", "3"', "PUT", "/key/a", once)];
-    expect(answers.map(({ status, headers }) => [status, headers.etag])).to.deep.equal([
+    const responses = [await write('"2", "3"', "PUT", "/key/a", once), await write('"2", "3"', "PUT", "/key/a", once)];
+    expect(responses.map(({ status, headers }) => [status, headers.etag])).to.deep.equal([
       [204, '"4"'],
       [204, '"4"'],
     ]);
     const long = `/key/${"k".repeat(4096)}`;
-    await ask(node.port, "PUT", long, { body: "1" });
-    const refusals = [
+    await sendRequest(node.port, "PUT", long, { body: "1" });
+    const rejections = [
       await write('"2", "3"', "PUT", long, { "idempotency-key": "l" }),
       await write('"2", "3"', "PUT", long, { "idempotency-key": "l" }),
     ];
-    expect(refusals.map((reply) => problemOf(reply).code)).to.deep.equal([
+    expect(rejections.map((reply) => problemOf(reply).code)).to.deep.equal([
       "PRECONDITION_FAILED",
       "PRECONDITION_FAILED",
     ]);

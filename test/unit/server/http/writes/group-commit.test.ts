@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Effects } from "../../../../../src/actors/ingress/outbox.ts";
 import type { IngressInput } from "../../../../../src/actors/ingress/step.ts";
-import { Gathering } from "../../../../../src/actors/ingress/writes/group-commit.ts";
+import { GroupCommit } from "../../../../../src/actors/ingress/writes/group-commit.ts";
 import { accepted, applied, proposals, Stepper, sequencesOf, store } from "../../../../support/server/stepper.ts";
 
 const limits = { writersMin: 4, share: 0.6, commandsMax: 16, bytesMax: 1000, behindMsMax: 10, returnMsMax: 2 };
@@ -12,11 +12,11 @@ function proposed(effects: Effects): number[][] {
 }
 
 /** An ingress that leads, after the first proposal of `writers` writes. */
-function begun(writers: number): Stepper {
-  const stepper = new Stepper({ gathering: limits, pendingRequestsMax: 100, proposalsInFlightMax: 100 });
+function startedWith(writers: number): Stepper {
+  const stepper = new Stepper({ groupCommit: limits, pendingRequestsMax: 100, proposalsInFlightMax: 100 });
   stepper.lead();
-  stepper.turn(...puts(stepper, writers));
-  stepper.turn(accepted(1, 1));
+  stepper.step(...puts(stepper, writers));
+  stepper.step(accepted(1, 1));
   return stepper;
 }
 
@@ -26,58 +26,58 @@ function puts(stepper: Stepper, count: number): IngressInput[] {
 
 describe("ingress: writes under group commit", () => {
   it("are proposed at once when nothing is in flight", () => {
-    const stepper = new Stepper({ gathering: limits, pendingRequestsMax: 100, proposalsInFlightMax: 100 });
+    const stepper = new Stepper({ groupCommit: limits, pendingRequestsMax: 100, proposalsInFlightMax: 100 });
     stepper.lead();
-    expect(proposed(stepper.turn(...puts(stepper, 5)))).to.deep.equal([[1, 2, 3, 4, 5]]);
+    expect(proposed(stepper.step(...puts(stepper, 5)))).to.deep.equal([[1, 2, 3, 4, 5]]);
     expect(stepper.ingress.wakeAtMs).to.equal(0);
   });
 
   it("wait for the proposal ahead of them, and then for its writers to return", () => {
-    const stepper = begun(3);
+    const stepper = startedWith(3);
     stepper.nowMs = 5;
-    expect(proposed(stepper.turn(...puts(stepper, 2)))).to.deep.equal([]);
+    expect(proposed(stepper.step(...puts(stepper, 2)))).to.deep.equal([]);
     expect(stepper.ingress.wakeAtMs).to.equal(15);
     stepper.nowMs = 6;
-    expect(proposed(stepper.turn(store(applied(1, 3, 1, 2, 3))))).to.deep.equal([]);
+    expect(proposed(stepper.step(store(applied(1, 3, 1, 2, 3))))).to.deep.equal([]);
     expect(stepper.ingress.wakeAtMs).to.equal(8);
     stepper.nowMs = 7;
-    expect(proposed(stepper.turn(...puts(stepper, 1))), "three of five").to.deep.equal([[4, 5, 6]]);
+    expect(proposed(stepper.step(...puts(stepper, 1))), "three of five").to.deep.equal([[4, 5, 6]]);
     expect(stepper.ingress.wakeAtMs).to.equal(0);
   });
 
   it("are proposed alongside the earlier proposal when they are a large enough share of all writers", () => {
-    const stepper = begun(4);
-    expect(proposed(stepper.turn(...puts(stepper, 5)))).to.deep.equal([]);
-    expect(proposed(stepper.turn(...puts(stepper, 1))), "six of ten").to.deep.equal([[5, 6, 7, 8, 9, 10]]);
+    const stepper = startedWith(4);
+    expect(proposed(stepper.step(...puts(stepper, 5)))).to.deep.equal([]);
+    expect(proposed(stepper.step(...puts(stepper, 1))), "six of ten").to.deep.equal([[5, 6, 7, 8, 9, 10]]);
   });
 
   it("are proposed without writers that do not return in time", () => {
-    const stepper = begun(3);
-    stepper.turn(...puts(stepper, 2), store(applied(1, 3, 1, 2, 3)));
+    const stepper = startedWith(3);
+    stepper.step(...puts(stepper, 2), store(applied(1, 3, 1, 2, 3)));
     expect(stepper.ingress.wakeAtMs, "three of five would do").to.equal(2);
     stepper.nowMs = 2;
-    expect(proposed(stepper.turn({ kind: "woken" }))).to.deep.equal([[4, 5]]);
+    expect(proposed(stepper.step({ kind: "woken" }))).to.deep.equal([[4, 5]]);
   });
 
   it("are proposed without the earlier proposal's result when that is slow", () => {
-    const stepper = begun(3);
-    stepper.turn(...puts(stepper, 2));
+    const stepper = startedWith(3);
+    stepper.step(...puts(stepper, 2));
     stepper.nowMs = 9;
-    expect(proposed(stepper.turn(...puts(stepper, 1))), "three of six").to.deep.equal([]);
+    expect(proposed(stepper.step(...puts(stepper, 1))), "three of six").to.deep.equal([]);
     stepper.nowMs = 10;
-    expect(proposed(stepper.turn({ kind: "woken" }))).to.deep.equal([[4, 5, 6]]);
+    expect(proposed(stepper.step({ kind: "woken" }))).to.deep.equal([[4, 5, 6]]);
   });
 
   it("are not grouped when there are few writers", () => {
-    const stepper = begun(1);
-    expect(proposed(stepper.turn(...puts(stepper, 2)))).to.deep.equal([[2, 3]]);
+    const stepper = startedWith(1);
+    expect(proposed(stepper.step(...puts(stepper, 2)))).to.deep.equal([[2, 3]]);
     expect(stepper.ingress.wakeAtMs).to.equal(0);
   });
 
   it("are not held back when they are many or large", () => {
-    const many = begun(3);
-    expect(proposed(many.turn(...puts(many, 16)))).to.have.length(1);
-    const large = new Gathering(limits);
+    const many = startedWith(3);
+    expect(proposed(many.step(...puts(many, 16)))).to.have.length(1);
+    const large = new GroupCommit(limits);
     large.onQueued(900, 0);
     large.onProposed(3);
     large.onQueued(999, 0);
@@ -87,9 +87,9 @@ describe("ingress: writes under group commit", () => {
   });
 
   it("are not delayed by an old response", () => {
-    const stepper = begun(4);
-    stepper.turn(store(applied(1, 4, 1, 2, 3, 4)));
+    const stepper = startedWith(4);
+    stepper.step(store(applied(1, 4, 1, 2, 3, 4)));
     stepper.nowMs = 1000;
-    expect(proposed(stepper.turn(...puts(stepper, 1)))).to.deep.equal([[5]]);
+    expect(proposed(stepper.step(...puts(stepper, 1)))).to.deep.equal([[5]]);
   });
 });

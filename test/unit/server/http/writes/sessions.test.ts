@@ -2,14 +2,14 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { machineLimits } from "../../../../../src/kv/limits.ts";
 import { emptyConfiguration } from "../../../../../src/raft/types.ts";
-import { type Ask, ask, problemOf, type Reply } from "../../../../support/server/client.ts";
+import { problemOf, type Reply, type SendOptions, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 
-function named(session: string, extra: Ask = {}): Ask {
+function inSession(session: string, extra: SendOptions = {}): SendOptions {
   return { ...extra, headers: { ...extra.headers, "balsa-session": session } };
 }
 
-function shown({ status, headers, body }: Reply): unknown {
+function comparable({ status, headers, body }: Reply): unknown {
   return [status, headers.etag, headers["balsa-revision"], headers["balsa-deleted"], String(body)];
 }
 
@@ -21,7 +21,7 @@ describe("http: write sessions", () => {
     node = await FakeNode.start({ corsOrigins: ["https://app.example"] }, (fake) => {
       fake.configuration = { ...fake.configuration, level: 3 };
     });
-    const opened = await ask(node.port, "POST", "/session", named("new"));
+    const opened = await sendRequest(node.port, "POST", "/session", inSession("new"));
     expect(opened.status).to.equal(201);
     id = JSON.parse(String(opened.body)).id;
     expect(id).to.match(/^[\w-]{16}$/);
@@ -32,7 +32,7 @@ describe("http: write sessions", () => {
     expect(node.failures).to.deep.equal([]);
   });
 
-  const writes: readonly (readonly [method: string, target: string, ask?: Ask])[] = [
+  const writes: readonly (readonly [method: string, target: string, ask?: SendOptions])[] = [
     ["PUT", "/key/a", { body: "1" }],
     ["DELETE", "/key/a"],
     ["POST", "/key", { body: '{"a":"1"}' }],
@@ -42,26 +42,26 @@ describe("http: write sessions", () => {
   ];
   for (const [method, target, extra = {}] of writes) {
     it(`executes ${method} ${target} once, and replays its response after other writes`, async () => {
-      await ask(node.port, "PUT", "/key/a", { body: "0" });
-      const write = named(`${id}; number=1; awaited=1`, extra);
-      const first = await ask(node.port, method, target, write);
+      await sendRequest(node.port, "PUT", "/key/a", { body: "0" });
+      const write = inSession(`${id}; number=1; awaited=1`, extra);
+      const first = await sendRequest(node.port, method, target, write);
       expect(first.status).to.be.within(200, 204);
       const revision = node.view.revision();
-      await ask(node.port, "PUT", "/key/between", named(`${id}; number=2; awaited=1`, { body: "x" }));
-      expect(shown(await ask(node.port, method, target, write))).to.deep.equal(shown(first));
+      await sendRequest(node.port, "PUT", "/key/between", inSession(`${id}; number=2; awaited=1`, { body: "x" }));
+      expect(comparable(await sendRequest(node.port, method, target, write))).to.deep.equal(comparable(first));
       expect(node.view.revision()).to.equal(revision + 1);
     });
   }
 
   it("rejects a number that is not awaited any more, and says that an earlier request may have been executed", async () => {
-    await ask(node.port, "PUT", "/key/a", named(`${id}; number=3; awaited=3`, { body: "1" }));
-    const late = await ask(node.port, "PUT", "/key/a", named(`${id}; number=2; awaited=1`, { body: "1" }));
+    await sendRequest(node.port, "PUT", "/key/a", inSession(`${id}; number=3; awaited=3`, { body: "1" }));
+    const late = await sendRequest(node.port, "PUT", "/key/a", inSession(`${id}; number=2; awaited=1`, { body: "1" }));
     expect(problemOf(late)).to.include({ code: "SESSION_EXPIRED", status: 410, outcome: "unknown" });
-    const unknown = await ask(
+    const unknown = await sendRequest(
       node.port,
       "PUT",
       "/key/a",
-      named("AAAAAAAAAAAAAAAA; number=1; awaited=1", { body: "1" }),
+      inSession("AAAAAAAAAAAAAAAA; number=1; awaited=1", { body: "1" }),
     );
     expect(problemOf(unknown)).to.include({ code: "SESSION_EXPIRED", status: 410, outcome: "unknown" });
     expect(node.view.revision()).to.equal(1);
@@ -69,19 +69,19 @@ describe("http: write sessions", () => {
 
   it("reports success for a write conditional on one of several revisions, however much its session holds", async () => {
     node.view.limits = { ...machineLimits, windowBytesMax: 1 };
-    await ask(node.port, "PUT", "/key/a", { body: "0" });
-    const put = named(`${id}; number=1; awaited=1`, { headers: { "if-match": '"1", "7"' }, body: "1" });
-    const first = await ask(node.port, "PUT", "/key/a?ttl=30s", put);
+    await sendRequest(node.port, "PUT", "/key/a", { body: "0" });
+    const put = inSession(`${id}; number=1; awaited=1`, { headers: { "if-match": '"1", "7"' }, body: "1" });
+    const first = await sendRequest(node.port, "PUT", "/key/a?ttl=30s", put);
     expect(first).to.deep.include({ status: 204 });
     expect(first.headers["balsa-lease"]).to.match(/^\d+$/);
-    const second = await ask(node.port, "PUT", "/key/a?ttl=30s", put);
-    expect(shown(second)).to.deep.equal(shown(first));
+    const second = await sendRequest(node.port, "PUT", "/key/a?ttl=30s", put);
+    expect(comparable(second)).to.deep.equal(comparable(first));
     expect(second.headers["balsa-lease"]).to.equal(first.headers["balsa-lease"]);
   });
 
   it("rejects a number that was sent with another request", async () => {
-    await ask(node.port, "PUT", "/key/a", named(`${id};number=1;awaited=1`, { body: "1" }));
-    const other = await ask(node.port, "PUT", "/key/a", named(`${id};number=1;awaited=1`, { body: "2" }));
+    await sendRequest(node.port, "PUT", "/key/a", inSession(`${id};number=1;awaited=1`, { body: "1" }));
+    const other = await sendRequest(node.port, "PUT", "/key/a", inSession(`${id};number=1;awaited=1`, { body: "2" }));
     expect(problemOf(other)).to.include({ code: "IDEMPOTENCY_MISMATCH", status: 422, outcome: "not-applied" });
     expect(problemOf(other).detail).to.contain("this number of the session");
   });
@@ -101,23 +101,27 @@ describe("http: write sessions", () => {
       `${id}x; number=1; awaited=1`,
     ];
     for (const session of wrong) {
-      const reply = await ask(node.port, "PUT", "/key/a", named(session, { body: "1" }));
+      const reply = await sendRequest(node.port, "PUT", "/key/a", inSession(session, { body: "1" }));
       expect(problemOf(reply), session).to.include({ code: "BAD_REQUEST", status: 400 });
     }
-    const both = named(`${id}; number=1; awaited=1`, { headers: { "idempotency-key": "k" }, body: "1" });
-    expect((await ask(node.port, "PUT", "/key/a", both)).status).to.equal(400);
-    expect((await ask(node.port, "POST", "/session", named(`${id}; number=1; awaited=1`))).status).to.equal(400);
-    expect((await ask(node.port, "POST", "/session")).status).to.equal(400);
-    expect((await ask(node.port, "PUT", "/key/a", named("new", { body: "1" }))).status).to.equal(400);
-    expect((await ask(node.port, "POST", "/remove", named(`${id}; number=1; awaited=1`))).status).to.equal(400);
+    const both = inSession(`${id}; number=1; awaited=1`, { headers: { "idempotency-key": "k" }, body: "1" });
+    expect((await sendRequest(node.port, "PUT", "/key/a", both)).status).to.equal(400);
+    expect((await sendRequest(node.port, "POST", "/session", inSession(`${id}; number=1; awaited=1`))).status).to.equal(
+      400,
+    );
+    expect((await sendRequest(node.port, "POST", "/session")).status).to.equal(400);
+    expect((await sendRequest(node.port, "PUT", "/key/a", inSession("new", { body: "1" }))).status).to.equal(400);
+    expect((await sendRequest(node.port, "POST", "/remove", inSession(`${id}; number=1; awaited=1`))).status).to.equal(
+      400,
+    );
     expect(node.view.revision()).to.equal(0);
   });
 
   it("returns the same session to a retry under an Idempotency-Key", async () => {
-    const keyed = named("new", { headers: { "idempotency-key": "open" } });
+    const keyed = inSession("new", { headers: { "idempotency-key": "open" } });
     const [one, other] = [
-      await ask(node.port, "POST", "/session", keyed),
-      await ask(node.port, "POST", "/session", keyed),
+      await sendRequest(node.port, "POST", "/session", keyed),
+      await sendRequest(node.port, "POST", "/session", keyed),
     ];
     expect(String(one.body)).to.equal(String(other.body));
     expect(String(one.body)).not.to.contain(id);
@@ -125,35 +129,35 @@ describe("http: write sessions", () => {
 
   it("rejects new sessions with 503 and Retry-After at capacity", async () => {
     node.view.limits = { ...machineLimits, writeSessionsBytesMax: 1 };
-    const reply = await ask(node.port, "POST", "/session", named("new"));
+    const reply = await sendRequest(node.port, "POST", "/session", inSession("new"));
     expect(problemOf(reply)).to.include({ code: "OVERLOADED", status: 503, outcome: "not-applied" });
     expect(reply.headers["retry-after"]).to.equal("1");
   });
 
   it("is available to pages of an allowed origin", async () => {
     const headers = { origin: "https://app.example", "access-control-request-method": "PUT" };
-    const { headers: allowed } = await ask(node.port, "OPTIONS", "/key/a", { headers });
+    const { headers: allowed } = await sendRequest(node.port, "OPTIONS", "/key/a", { headers });
     expect(allowed["access-control-allow-headers"]).to.contain("Balsa-Session");
   });
 
   it("opens no session, and logs no entry, until all members support sessions", async () => {
     node.configuration = { ...node.configuration, level: 2 };
     node.tellLeadership();
-    const asked = node.asked.length;
-    expect(problemOf(await ask(node.port, "POST", "/session", named("new")))).to.include({
+    const asked = node.sentToRaft.length;
+    expect(problemOf(await sendRequest(node.port, "POST", "/session", inSession("new")))).to.include({
       code: "ROUTE_NOT_FOUND",
       status: 404,
     });
-    const write = await ask(node.port, "PUT", "/key/a", named(`${id}; number=1; awaited=1`, { body: "1" }));
+    const write = await sendRequest(node.port, "PUT", "/key/a", inSession(`${id}; number=1; awaited=1`, { body: "1" }));
     // As far as this node knows, the session may exist: another node may accept the write.
     expect(problemOf(write)).to.include({ code: "TOO_STALE", status: 503 });
-    expect(node.asked).to.have.length(asked);
+    expect(node.sentToRaft).to.have.length(asked);
   });
 
   it("sends clients to another node while this one has yet to learn of the cluster", async () => {
     node.configuration = emptyConfiguration;
     node.tellLeadership();
-    const opening = await ask(node.port, "POST", "/session", named("new"));
+    const opening = await sendRequest(node.port, "POST", "/session", inSession("new"));
     expect(problemOf(opening)).to.include({ code: "TOO_STALE", status: 503 });
   });
 });

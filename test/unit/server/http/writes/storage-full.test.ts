@@ -19,7 +19,7 @@ describe("nearly full disks", () => {
       { kind: "put", key, value: key, leaseId: 0, condition: none },
       { kind: "putAll", pairs: [{ key, value: key }] },
       { kind: "leaseGrant", ttlMs: 1000 },
-      { kind: "setting", space: "caches", name: key, value: key, expected: "absent" },
+      { kind: "metadata", space: "caches", name: key, value: key, expected: "absent" },
       { kind: "txn", transaction: txn([], [put]) },
       { kind: "txn", transaction: txn([{ kind: "txn", transaction: txn([put]) }]) },
     ];
@@ -31,7 +31,7 @@ describe("nearly full disks", () => {
       { kind: "leaseRevoke", leaseId: 1 },
       { kind: "leaseExpire", leaseId: 1, renewal: 1 },
       { kind: "compact", revision: 1 },
-      { kind: "setting", space: "tokens", name: key, value: key, expected: "absent" },
+      { kind: "metadata", space: "tokens", name: key, value: key, expected: "absent" },
     ];
     expect(adding.map(addsData)).to.deep.equal(adding.map(() => true));
     expect(other.map(addsData)).to.deep.equal(other.map(() => false));
@@ -40,18 +40,18 @@ describe("nearly full disks", () => {
   it("reject it before it is proposed, naming the members", () => {
     const stepper = new Stepper();
     stepper.lead();
-    const short = [{ id: "n2", room: "scarce" }] as const;
-    const { answers, toRaft } = stepper.turn(raft({ kind: "spaceChanged", refusing: true, short }), stepper.put());
+    const short = [{ id: "n2", freeSpace: "scarce" }] as const;
+    const { responses, toRaft } = stepper.step(raft({ kind: "spaceChanged", refusing: true, short }), stepper.put());
     expect(toRaft).to.deep.equal([]);
-    expect(answers.map(({ outcome }) => outcome)).to.deep.equal([
+    expect(responses.map(({ outcome }) => outcome)).to.deep.equal([
       { kind: "refused", code: "STORAGE_FULL", detail: "the disks of these members are nearly full: n2" },
     ]);
   });
 
   it("raise one alarm, which says whether data is rejected and which members have fallen behind", () => {
     const short = [
-      { id: "n2", room: "scarce" },
-      { id: "n3", room: "none" },
+      { id: "n2", freeSpace: "scarce" },
+      { id: "n3", freeSpace: "none" },
     ] as const;
     const [alarm, ...more] = spaceAlarms({ kind: "spaceChanged", refusing: true, short });
     expect(more).to.deep.equal([]);

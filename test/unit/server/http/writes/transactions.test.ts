@@ -1,26 +1,26 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { ask, problemOf } from "../../../../support/server/client.ts";
+import { problemOf, sendRequest } from "../../../../support/server/client.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
 
 describe("http: transactions", () => {
   let node: FakeNode;
 
   async function txn(body: object, query = ""): Promise<Record<string, unknown>> {
-    const reply = await ask(node.port, "POST", `/txn${query}`, { body: JSON.stringify(body) });
+    const reply = await sendRequest(node.port, "POST", `/txn${query}`, { body: JSON.stringify(body) });
     expect([reply.status, String(reply.body)]).to.include(200);
     const answer: Record<string, unknown> = JSON.parse(reply.body.toString());
     expect(reply.headers["balsa-revision"]).to.equal(String(answer["revision"]));
     return answer;
   }
 
-  const proposals = (): number => node.asked.filter(({ kind }) => kind === "propose").length;
+  const proposals = (): number => node.sentToRaft.filter(({ kind }) => kind === "propose").length;
 
   beforeEach(async () => {
     node = await FakeNode.start();
-    await ask(node.port, "PUT", "/key/a", { body: "1" });
-    await ask(node.port, "PUT", "/key/b", { body: "2" });
-    node.asked.length = 0;
+    await sendRequest(node.port, "PUT", "/key/a", { body: "1" });
+    await sendRequest(node.port, "PUT", "/key/b", { body: "2" });
+    node.sentToRaft.length = 0;
   });
 
   afterEach(async () => {
@@ -102,14 +102,16 @@ describe("http: transactions", () => {
   });
 
   it("attaches its puts to new and existing leases", async () => {
-    const lease = JSON.parse(String((await ask(node.port, "POST", "/lease", { body: '{"ttl":"30s"}' })).body)).id;
+    const lease = JSON.parse(
+      String((await sendRequest(node.port, "POST", "/lease", { body: '{"ttl":"30s"}' })).body),
+    ).id;
     const then = [{ put: { key: "x", value: "", lease } }, { put: { key: "y", value: "", ttl: "1m" } }];
     const { results } = await txn({ then });
     expect(results).to.have.length(2);
-    const { keys } = JSON.parse(String((await ask(node.port, "GET", `/lease/${lease}`)).body));
+    const { keys } = JSON.parse(String((await sendRequest(node.port, "GET", `/lease/${lease}`)).body));
     expect(keys).to.deep.equal(["x"]);
     const [, second] = results as { put: { modRevision: number; lease: string } }[];
-    const shown = JSON.parse(String((await ask(node.port, "GET", `/lease/${second?.put.lease}`)).body));
+    const shown = JSON.parse(String((await sendRequest(node.port, "GET", `/lease/${second?.put.lease}`)).body));
     expect(shown).to.deep.include({ ttlMs: 60_000, keys: ["y"] });
   });
 
@@ -125,18 +127,18 @@ describe("http: transactions", () => {
     }
     expect(proposals()).to.equal(0);
     const headers = { "idempotency-key": "k", "balsa-min-revision": "2" };
-    const keyed = await ask(node.port, "POST", "/txn", { headers, body: JSON.stringify(body) });
+    const keyed = await sendRequest(node.port, "POST", "/txn", { headers, body: JSON.stringify(body) });
     expect([keyed.status, proposals()]).to.deep.equal([200, 0]);
     const stale = { headers: { "balsa-min-revision": "3", "balsa-timeout": "60ms" }, body: JSON.stringify(body) };
-    expect(problemOf(await ask(node.port, "POST", "/txn", stale)).code).to.equal("TOO_STALE");
+    expect(problemOf(await sendRequest(node.port, "POST", "/txn", stale)).code).to.equal("TOO_STALE");
   });
 
   it("changes nothing when the response would be too large, or one branch is rejected", async () => {
     const value = "v".repeat(1024 * 1024);
-    for (let at = 0; at < 17; at++) await ask(node.port, "PUT", `/key/large${at}`, { body: value });
+    for (let at = 0; at < 17; at++) await sendRequest(node.port, "PUT", `/key/large${at}`, { body: value });
     const range = { range: { prefix: "large" } };
     for (const then of [[range], [{ put: { key: "c", value: "" } }, range]]) {
-      const reply = await ask(node.port, "POST", "/txn", { body: JSON.stringify({ then }) });
+      const reply = await sendRequest(node.port, "POST", "/txn", { body: JSON.stringify({ then }) });
       expect(problemOf(reply)).to.include({ code: "BAD_REQUEST", outcome: "not-applied" });
       expect(problemOf(reply).detail).to.match(/response would be larger than/);
     }

@@ -9,7 +9,7 @@ import type { SlotFile } from "../../../../../src/storage/log/watermark/slot-fil
 export const identity: NodeIdentity = { nodeId: "n1", clusterId: "c1", incarnation: "00".repeat(16) };
 
 export class MemorySlotFile implements SlotFile {
-  readonly place: string = "memory/watermark";
+  readonly location: string = "memory/watermark";
   bytes: Buffer | null = null;
   /** The durable contents. Later writes may or may not survive. */
   synced: Buffer | null = null;
