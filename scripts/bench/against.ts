@@ -12,7 +12,7 @@ import { autocannonTool } from "../stage/load/autocannon.ts";
 import { connections } from "../stage/load/scenario.ts";
 import { findWrk } from "../stage/load/wrk.ts";
 import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
-import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
+import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import type { AgainstOptions } from "./options.ts";

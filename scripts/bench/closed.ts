@@ -7,7 +7,7 @@ import { AuthCluster } from "../stage/auth-cluster.ts";
 import { autocannonTool } from "../stage/load/autocannon.ts";
 import { findWrk } from "../stage/load/wrk.ts";
 import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
-import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
+import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import { compare, openSide, type Side, sideOf } from "./slices.ts";

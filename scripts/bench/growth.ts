@@ -8,7 +8,7 @@ import { cycleKeys, type LoadTool, type Measurement, type Scenario } from "../st
 import { WatchCrowd } from "../stage/load/watch-crowd.ts";
 import { findWrk } from "../stage/load/wrk.ts";
 import { busyWarning, describeMachine, MachineLoad, processorMs } from "../stage/machine-load.ts";
-import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
+import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
 import { leaderOf, Stage, type StagedNode } from "../stage/stage.ts";
 import { formatCount, formatMs, renderTable } from "../stage/table.ts";
 import { prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.ts";

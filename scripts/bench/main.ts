@@ -5,7 +5,7 @@
 
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { benchAgainst } from "./against.ts";
-import { benchBaselines } from "./beside.ts";
+import { benchBaselines } from "./baselines.ts";
 import { benchClosed } from "./closed.ts";
 import { benchGrowth } from "./growth.ts";
 import { parseOptions, usage } from "./options.ts";

@@ -6,7 +6,7 @@
 import { sleep } from "../../src/base/async/timer.ts";
 import type { LoadTool } from "../stage/load/scenario.ts";
 import { processorMs } from "../stage/machine-load.ts";
-import type { LogProgress } from "../stage/narrator.ts";
+import type { LogProgress } from "../stage/progress-log.ts";
 import { leaderOf, type Stage, type StagedNode } from "../stage/stage.ts";
 import type { ComparedSlices, Slice } from "./comparison.ts";
 import { isPut, prefill, type Target, targetsAt, warmUpOf } from "./target.ts";

@@ -4,9 +4,9 @@
  * interleaved with growing budgets, because one bad key can cost more than all good ones together.
  */
 
+import { type Counterexample, counterexampleOf } from "./counterexample.ts";
 import { byKey, type History, isUnknown, type Operation } from "./operation.ts";
 import { Search } from "./search.ts";
-import { type Counterexample, counterexampleOf } from "./stretch.ts";
 
 export type Verdict = "linearizable" | "not linearizable" | "undecided";
 

@@ -9,9 +9,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors/caught.ts";
+import { installMethods } from "./methods.ts";
 import { checkTypes, Skipped, tryInstall } from "./project.ts";
 import { cloneTo, packClone } from "./source.ts";
-import { installMethods } from "./ways.ts";
 
 type Outcome = "passed" | "failed" | "skipped";
 

@@ -7,9 +7,9 @@ import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { runCommand } from "./command.ts";
+import type { InstallMethod } from "./methods.ts";
 import { commonProgram, typedProgram } from "./program.ts";
 import type { Source } from "./source.ts";
-import type { InstallMethod } from "./ways.ts";
 
 const installMsMax = 600_000;
 const programMsMax = 60_000;

@@ -6,7 +6,7 @@
 import { pathToFileURL } from "node:url";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
-import { type LogProgress, withProgressLog } from "../stage/narrator.ts";
+import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
 import { formatMs, renderTable } from "../stage/table.ts";
 import { doors } from "./auth/auth.ts";

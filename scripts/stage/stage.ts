@@ -10,8 +10,8 @@ import { join } from "node:path";
 import { sleep } from "../../src/base/async/timer.ts";
 import { NodeProcess, type NodeProcessOptions } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
-import type { LogProgress } from "./narrator.ts";
 import { freePorts } from "./ports.ts";
+import type { LogProgress } from "./progress-log.ts";
 
 export interface StatusView {
   readonly id: string;

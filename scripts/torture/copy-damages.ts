@@ -7,8 +7,8 @@ import { cpSync, existsSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { sleep } from "../../src/base/async/timer.ts";
 import { freePorts } from "../stage/ports.ts";
-import type { SupervisedNode } from "./kept-node.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
+import type { SupervisedNode } from "./supervised-node.ts";
 
 /** The age of the older copy. Writes continue during this time. */
 const olderByMs = 1_000;

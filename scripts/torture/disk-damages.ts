@@ -7,8 +7,8 @@ import { readdirSync } from "node:fs";
 import { sleep } from "../../src/base/async/timer.ts";
 import { runSync } from "../stage/child.ts";
 import type { Faults } from "./disk-faults.ts";
-import type { SupervisedNode } from "./kept-node.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
+import type { SupervisedNode } from "./supervised-node.ts";
 
 const lastsMs = 5_000;
 

@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { describeMachine } from "../stage/machine-load.ts";
-import { withProgressLog } from "../stage/narrator.ts";
+import { withProgressLog } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
 import { probe } from "./abilities.ts";
 import { cutWithoutSyncs } from "./control.ts";

@@ -8,8 +8,8 @@ import { freePorts } from "../stage/ports.ts";
 import type { Stage } from "../stage/stage.ts";
 import { type Abilities, withoutOverride } from "./abilities.ts";
 import { DiskFaults } from "./disk-faults.ts";
-import { SupervisedNode } from "./kept-node.ts";
 import { LoopDisk } from "./loop-disk.ts";
+import { SupervisedNode } from "./supervised-node.ts";
 
 /** Small, so that logs are compacted and followers need snapshots. */
 const snapshotLogBytes = "200000";

@@ -7,7 +7,7 @@ import { sleep } from "../../src/base/async/timer.ts";
 import type { FairPicker, Random } from "../stage/random.ts";
 import { leaderOf, type Stage, until } from "../stage/stage.ts";
 import type { Ability } from "./abilities.ts";
-import type { SupervisedNode } from "./kept-node.ts";
+import type { SupervisedNode } from "./supervised-node.ts";
 
 const votesMsMax = 90_000;
 

@@ -12,9 +12,9 @@ import { FairPicker, Random } from "../stage/random.ts";
 import { type Stage, type StagedNode, until } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { removeAll } from "./copy-damages.ts";
-import type { SupervisedNode } from "./kept-node.ts";
 import { createSupervisedNodes } from "./placed-nodes.ts";
 import { type Damage, type Inflicted, Scene } from "./scene.ts";
+import type { SupervisedNode } from "./supervised-node.ts";
 
 /** More than a leader keeps below a snapshot for followers that lag. */
 const entriesFirst = 12_000;

@@ -6,7 +6,7 @@
 
 import type { ClientOptions } from "./check/client-options.ts";
 import { StoreClient } from "./store-client.ts";
-import { OptionError } from "./support/refusal.ts";
+import { OptionError } from "./support/call-error.ts";
 import { FetchTransport } from "./transport/fetch-transport.ts";
 
 export { BalsaError } from "../base/errors/balsa-error.ts";

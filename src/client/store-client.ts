@@ -53,7 +53,7 @@ import { checkBytes, checkKey, checkName, checkPairs, checkRevision } from "./ch
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
 import { bytesOf, type KeyLike, keyPath, textOf } from "./support/bytes.ts";
-import { formatValue, runCall } from "./support/refusal.ts";
+import { formatValue, runCall } from "./support/call-error.ts";
 import { Endpoints } from "./transport/endpoints.ts";
 import type { BufferedResponse } from "./transport/exchange.ts";
 import type { Transport } from "./transport/transport.ts";

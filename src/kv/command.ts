@@ -5,8 +5,8 @@
  * `encodeCommand` defines their format on disk and on the wire.
  */
 
+import type { MetadataChange } from "./metadata.ts";
 import type { KeyRange } from "./rows/keys.ts";
-import type { MetadataChange } from "./setting.ts";
 import type { Transaction } from "./transaction.ts";
 
 /** The condition that the key must meet for the command to change anything. */

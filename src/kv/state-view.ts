@@ -3,11 +3,11 @@
  * The read interface to the state. Ingress serves reads through it on its own thread, while the store keeps writing.
  */
 
+import type { MetadataItem } from "./metadata.ts";
 import type { Result } from "./result.ts";
 import type { ChangePosition, KeyRange } from "./rows/keys.ts";
 import type { KeyItem, KeyRecord } from "./rows/record.ts";
 import type { Order } from "./rows/row.ts";
-import type { MetadataItem } from "./setting.ts";
 import type { Transaction } from "./transaction.ts";
 
 export interface KeyRead {

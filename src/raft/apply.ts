@@ -8,7 +8,7 @@ import { appliableIndex, bytesOf, sliceLog } from "./log/log.ts";
 import { termAt } from "./log/term-runs.ts";
 import { onConfigurationApplied } from "./members/membership.ts";
 import { requestEntries } from "./outbox.ts";
-import { savePeerRecords } from "./rollback/witness.ts";
+import { savePeerRecords } from "./rollback/peer-records.ts";
 import type { RaftState } from "./state.ts";
 import type { Entry, LogIndex } from "./types.ts";
 

@@ -15,7 +15,7 @@ import { countAppend } from "./replication/commit-notice.ts";
 import { sendDueRound } from "./replication/heartbeat-request.ts";
 import { replicatedIndex, sendDueAppends } from "./replication/replication.ts";
 import { announceHistory } from "./rollback/contradiction.ts";
-import { continueRollbackCheck } from "./rollback/inquiry.ts";
+import { continueRollbackCheck } from "./rollback/rollback-check.ts";
 import type { RaftState } from "./state.ts";
 
 export interface CollectOptions {

@@ -12,7 +12,7 @@ import { createLease } from "./reads/lease.ts";
 import { noneAcknowledged } from "./replication/acknowledge.ts";
 import { noPace } from "./replication/commit-notice.ts";
 import { becomeFollower } from "./role.ts";
-import { firstRollbackCheck } from "./rollback/inquiry-state.ts";
+import { firstRollbackCheck } from "./rollback/rollback-check-state.ts";
 import { createOutbox, noStall, type RaftState, wireIdsPerSeries } from "./state.ts";
 import type { Member } from "./types.ts";
 

@@ -9,8 +9,8 @@ import type { Message, ProposalRejection } from "./message.ts";
 import type { RaftOptions } from "./options.ts";
 import type { RandomState } from "./random.ts";
 import type { Progress } from "./replication/progress.ts";
-import type { RollbackCheck } from "./rollback/inquiry-state.ts";
 import type { CommittedTerm, PeerRecord, ProcessStart } from "./rollback/record.ts";
+import type { RollbackCheck } from "./rollback/rollback-check-state.ts";
 import type {
   ClusterTime,
   Configuration,

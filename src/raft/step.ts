@@ -14,11 +14,11 @@ import {
 } from "./election/election.ts";
 import { learnCommitted, onPreVoteRequest, onRequestVoteRequest } from "./election/vote.ts";
 import type { Input } from "./input.ts";
+import { onFreeSpace } from "./log/disk-full.ts";
 import { onEntriesRead } from "./log/entries-read.ts";
-import { onFreeSpace } from "./log/no-room.ts";
 import { recordPersisted } from "./log/writes.ts";
+import { canRead } from "./members/cluster-version.ts";
 import { acceptsFrom, learnServer, type Server } from "./members/incarnation.ts";
-import { canRead } from "./members/level.ts";
 import { appendAutomaticChange } from "./members/membership.ts";
 import { notifyIfRemoved, onRemovalNotice } from "./members/removal.ts";
 import { onTransferLeadership, onTransferRequest } from "./members/transfer.ts";
@@ -35,8 +35,8 @@ import {
   onReadIndexResponse,
 } from "./reads/read-index.ts";
 import { acknowledgeWithheld } from "./replication/acknowledge.ts";
-import { onAppendEntriesMatched, onAppendEntriesRejected, onHeartbeatResponse } from "./replication/append-answer.ts";
 import { onAppendEntriesRequest, onHeartbeatRequest } from "./replication/append-entries.ts";
+import { onAppendEntriesMatched, onAppendEntriesRejected, onHeartbeatResponse } from "./replication/append-response.ts";
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { expediteHeartbeat } from "./replication/heartbeat-request.ts";
 import { advanceMatch, becomeProbe } from "./replication/progress.ts";
@@ -53,7 +53,7 @@ import {
   onContradiction,
   onPeerRecordsSaved,
   onRollbackMessage,
-} from "./rollback/inquiry.ts";
+} from "./rollback/rollback-check.ts";
 import type { RaftState } from "./state.ts";
 import { checkTerm } from "./term.ts";
 import { campaignIfOnlyVoter, onPeerDisconnected, onTick } from "./tick.ts";

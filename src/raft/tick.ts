@@ -17,8 +17,8 @@ import { tickStall } from "./replication/stall.ts";
 import { clearSpares } from "./replication/thrift.ts";
 import { tickThrottle } from "./replication/throttle.ts";
 import { becomeFollower, expectNewLeader } from "./role.ts";
-import { continueRollbackCheck, tickRollbackCheck } from "./rollback/inquiry.ts";
-import { tickPeerRecords } from "./rollback/witness.ts";
+import { tickPeerRecords } from "./rollback/peer-records.ts";
+import { continueRollbackCheck, tickRollbackCheck } from "./rollback/rollback-check.ts";
 import type { RaftState } from "./state.ts";
 import type { NodeId } from "./types.ts";
 

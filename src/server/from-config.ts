@@ -3,8 +3,8 @@
  * Derives the limits and options of the actor's components from the node's configuration.
  */
 
+import type { IngressLimits } from "../actors/ingress/context.ts";
 import { ingressDefaults } from "../actors/ingress/limits.ts";
-import type { IngressLimits } from "../actors/ingress/parts.ts";
 import type { IngressConfig } from "../actors/protocol/config.ts";
 import type { PortTls } from "../base/tls/mode.ts";
 import { type HttpOptions, httpDefaults } from "./http/exchange/options.ts";

@@ -6,9 +6,9 @@
 import { Socket } from "node:net";
 import type { Registry } from "prom-client";
 import { ingressDefaults } from "../actors/ingress/limits.ts";
+import type { MetadataView } from "../actors/ingress/metadata.ts";
 import type { OpenView } from "../actors/ingress/outbox.ts";
 import type { IngressRequest, ReadinessCheck, Ticket } from "../actors/ingress/request.ts";
-import type { MetadataView } from "../actors/ingress/settings.ts";
 import { createIngress, type Ingress, type IngressInput } from "../actors/ingress/step.ts";
 import type { IngressConfig } from "../actors/protocol/config.ts";
 import type { IngressToRaft, RaftToIngress } from "../actors/protocol/ingress-raft.ts";

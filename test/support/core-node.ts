@@ -24,8 +24,8 @@ import {
   type SnapshotMetadata,
   type TermRun,
 } from "../../src/raft/types.ts";
-import { nextStart } from "../../src/storage/directory/witness-file.ts";
-import { clusterVersionMax } from "../../src/storage/format/level.ts";
+import { nextStart } from "../../src/storage/directory/peer-record-file.ts";
+import { clusterVersionMax } from "../../src/storage/format/cluster-version.ts";
 
 export const noSnapshot: SnapshotMetadata = {
   lastIncludedIndex: 0,

@@ -7,7 +7,7 @@
 import { randomInt, randomUUID } from "node:crypto";
 import { Agent } from "node:http";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { WriteSession } from "../../../src/client/call/write-names.ts";
+import { WriteSession } from "../../../src/client/call/request-ids.ts";
 import { type CallResponse, call } from "../../stage/http-call.ts";
 
 /** The operation that increments a counter. */

@@ -5,7 +5,7 @@
 
 import { randomInt } from "node:crypto";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { clusterVersionMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { autocannonTool } from "../../stage/load/autocannon.ts";
 import { burstWithProbe } from "../../stage/load/burst.ts";
 import { Load } from "../../stage/load/load.ts";

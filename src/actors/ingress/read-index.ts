@@ -8,7 +8,7 @@
 
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { ReadGranted, ReadRejected } from "../protocol/ingress-raft.ts";
-import type { IngressContext } from "./parts.ts";
+import type { IngressContext } from "./context.ts";
 import { type Milestones, shuttingDown, Ticket } from "./request.ts";
 import type { Holder, Wait } from "./waits.ts";
 

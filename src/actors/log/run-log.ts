@@ -6,7 +6,7 @@
 import { randomInt } from "node:crypto";
 import { LostDataError, StorageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { nextStart, type PeerRecordStorage } from "../../storage/directory/witness-file.ts";
+import { nextStart, type PeerRecordStorage } from "../../storage/directory/peer-record-file.ts";
 import type { DurableLog } from "../../storage/log/durable-log.ts";
 import type { LogOperation, LogRange } from "../../storage/log/log-storage.ts";
 import type { LogToRaft, RaftToLog, SavePeerRecords } from "../protocol/raft-log.ts";

@@ -4,7 +4,7 @@
  */
 
 import { join } from "node:path";
-import { PeerRecordFile } from "../../storage/directory/witness-file.ts";
+import { PeerRecordFile } from "../../storage/directory/peer-record-file.ts";
 import { DurableLog } from "../../storage/log/durable-log.ts";
 import { openLogDirectory } from "../../storage/log/log-directory.ts";
 import { SegmentLog } from "../../storage/log/segments/segment-log.ts";

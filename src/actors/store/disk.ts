@@ -22,9 +22,9 @@ import type { SnapshotDirectory } from "../../storage/snapshot/snapshot-director
 import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
 import { RowCache } from "../../storage/state/cache/row-cache.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
-import { defaultReclaimLimits, type ReclaimLimits, SpaceReclaimer } from "../../storage/state/dropped-space.ts";
 import { isSameSnapshot, removeForeignSnapshots } from "../../storage/state/ownership.ts";
 import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
+import { defaultReclaimLimits, type ReclaimLimits, SpaceReclaimer } from "../../storage/state/space-reclaimer.ts";
 import type { OpenedGeneration, StateGenerations } from "../../storage/state-generations.ts";
 import type { ReadSnapshotChunk, StoreSnapshotChunk } from "../protocol/raft-store.ts";
 import type { Supervisor } from "../runtime/context.ts";

@@ -13,7 +13,7 @@ import { expiredLeasesMax, machineLimits } from "../../kv/limits.ts";
 import { decodeLease, dueTimeOf, type LeaseRecord } from "../../kv/machine/lease.ts";
 import { dueOfKey, numberOfKey, successorOf } from "../../kv/rows/keys.ts";
 import type { Row } from "../../kv/rows/row.ts";
-import { operationClusterVersions } from "../../storage/format/level.ts";
+import { operationClusterVersions } from "../../storage/format/cluster-version.ts";
 import type { Leading, StoreProposalResponse, Time } from "../protocol/raft-store.ts";
 import { type Expiry, isInstalling, propose, type StoreState } from "./state.ts";
 

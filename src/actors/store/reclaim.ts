@@ -4,7 +4,7 @@
  * to other work.
  */
 
-import type { SpaceReclaimer } from "../../storage/state/dropped-space.ts";
+import type { SpaceReclaimer } from "../../storage/state/space-reclaimer.ts";
 import { monotonicMs } from "../runtime/clock.ts";
 
 /** The delay from a drop to the first check, and between checks while reclaiming is not yet worthwhile. */

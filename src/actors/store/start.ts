@@ -19,13 +19,13 @@ import type { Channel } from "../runtime/channel.ts";
 import { monotonicMs } from "../runtime/clock.ts";
 import type { ActorContext, RunningActor, StartActor } from "../runtime/context.ts";
 import { Mailbox } from "../runtime/mailbox.ts";
-import { executeEffects, type StoreDependencies } from "./carry-out.ts";
 import { StoreDisk } from "./disk.ts";
+import { executeEffects, type StoreDependencies } from "./execute-effects.ts";
 import type { StoreInput, StoreTask } from "./input.ts";
 import { SpaceWatch } from "./space-watch.ts";
 import { createStore, type StoreState } from "./state.ts";
 import { stepStore } from "./step.ts";
-import { reportCompactionProgress, reportWriteProgress } from "./write-signs.ts";
+import { reportCompactionProgress, reportWriteProgress } from "./write-progress.ts";
 
 const batchEntriesMax = 512;
 const dueRowsMax = 4096;

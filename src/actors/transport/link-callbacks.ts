@@ -5,8 +5,8 @@
 
 import type { NodeId } from "../../raft/types.ts";
 import type { Sender } from "./link-context.ts";
-import type { WriteLogLine } from "./quiet-log.ts";
 import type { OnSnapshotChunk } from "./snapshot-receiver.ts";
+import type { WriteLogLine } from "./throttled-log.ts";
 import type { PeerMessage } from "./wire/message-parser.ts";
 
 export interface LinkIdentity {

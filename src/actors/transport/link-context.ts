@@ -5,7 +5,7 @@
 
 import type { NodeId } from "../../raft/types.ts";
 import type { PeerTls } from "./peer-tls.ts";
-import type { ThrottledLog } from "./quiet-log.ts";
+import type { ThrottledLog } from "./throttled-log.ts";
 import type { Handshake, LocalNode, Purpose } from "./wire/handshake.ts";
 import type { LinkLimits } from "./wire/limits.ts";
 import type { PeerMessage } from "./wire/message-parser.ts";

@@ -16,9 +16,9 @@ import { createLinkCounters, type LinkContext, type LinkCounters } from "./link-
 import { Listener } from "./listener.ts";
 import { PeerLink } from "./peer-link.ts";
 import { PeerTls, tlsSuffixOf } from "./peer-tls.ts";
-import { ThrottledLog } from "./quiet-log.ts";
 import { SnapshotReceiver } from "./snapshot-receiver.ts";
 import { type ReadSnapshotPart, sendSnapshot } from "./snapshot-sender.ts";
+import { ThrottledLog } from "./throttled-log.ts";
 import { type Handshake, validateClusterVersion, validateIncarnation } from "./wire/handshake.ts";
 import { defaultLinkLimits, type LinkLimits } from "./wire/limits.ts";
 import type { PeerMessage } from "./wire/message-parser.ts";

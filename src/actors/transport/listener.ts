@@ -10,7 +10,7 @@ import { type Address, formatAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { onFirstByte } from "../../base/tls/secure-server.ts";
 import type { LinkContext } from "./link-context.ts";
-import type { LogLevel } from "./quiet-log.ts";
+import type { LogLevel } from "./throttled-log.ts";
 import { FrameReader } from "./wire/frame.ts";
 import {
   encodeHandshakeResponse,

@@ -10,7 +10,7 @@ import type { NodeId } from "../../raft/types.ts";
 import { type DialOutcome, dial } from "./dial.ts";
 import type { LinkContext } from "./link-context.ts";
 import { tlsSuffixOf } from "./peer-tls.ts";
-import type { LogLevel } from "./quiet-log.ts";
+import type { LogLevel } from "./throttled-log.ts";
 import { encodeFrame } from "./wire/frame.ts";
 
 /** Timers may fire a little early by the clock. Without this, a ping would then wait for a whole tick more. */

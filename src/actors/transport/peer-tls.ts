@@ -13,7 +13,7 @@ import type { PortTls, TlsMode } from "../../base/tls/mode.ts";
 import { certificateOf, memberIdOf, nodeUriOf } from "../../base/tls/node-identity.ts";
 import { SecureServer } from "../../base/tls/secure-server.ts";
 import type { NodeId } from "../../raft/types.ts";
-import type { ThrottledLog } from "./quiet-log.ts";
+import type { ThrottledLog } from "./throttled-log.ts";
 import type { HandshakeRejection } from "./wire/handshake.ts";
 
 /** The protocol of a connection. */

@@ -3,7 +3,7 @@
  * A read-through cache, with one load per key at a time.
  */
 
-import { LruValues } from "./kept-values.ts";
+import { LruValues } from "./cached-values.ts";
 import { Loads, withTimeout } from "./loads.ts";
 
 export interface CacheBounds {

@@ -9,7 +9,7 @@ import { errorOf, isObject, type JsonObject } from "../call/response.ts";
 import { checkCallOptions, checkWriteOptions } from "../check/call-options.ts";
 import { checkKey, checkName } from "../check/value.ts";
 import { cachePath, jsonField, type KeyLike, textOf } from "../support/bytes.ts";
-import { badRequest, formatValue, runCall } from "../support/refusal.ts";
+import { badRequest, formatValue, runCall } from "../support/call-error.ts";
 import { arrayIn } from "./item.ts";
 
 /** Where the values of a group come from. */

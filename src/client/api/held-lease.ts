@@ -10,7 +10,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { CallOptions } from "../call/call.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
-import { withoutCall } from "../support/refusal.ts";
+import { withoutCall } from "../support/call-error.ts";
 
 export interface GrantedLease {
   readonly id: string;

@@ -11,7 +11,7 @@ import { isObject, type JsonObject } from "../call/response.ts";
 import { checkCallOptions, checkReadOptions, checkWriteOptions } from "../check/call-options.ts";
 import { checkName, ttlMsOf } from "../check/value.ts";
 import { bytesOf, requiredBytesIn } from "../support/bytes.ts";
-import { runCall } from "../support/refusal.ts";
+import { runCall } from "../support/call-error.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import { type GrantedLease, HeldLease, type HoldOptions, type LeaseCalls } from "./held-lease.ts";
 import { arrayIn, numberIn, objectOf } from "./item.ts";

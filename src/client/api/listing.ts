@@ -12,8 +12,8 @@ import { parseJson } from "../call/response.ts";
 import { checkListOptions, checkPageOptions, type ListOptions, type PageOptions } from "../check/call-options.ts";
 import { checkRange } from "../check/range.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
+import { runCall, withCallName } from "../support/call-error.ts";
 import { linesOf } from "../support/event-stream.ts";
-import { runCall, withCallName } from "../support/refusal.ts";
 import type { BufferedResponse, StreamingResponse } from "../transport/exchange.ts";
 import { arrayIn, headOf, type Item, itemOf, type KeyHead, numberIn } from "./item.ts";
 

@@ -5,7 +5,7 @@
 
 import { type JsonObject, successOf } from "../call/response.ts";
 import { checkName } from "../check/value.ts";
-import { runCall } from "../support/refusal.ts";
+import { runCall } from "../support/call-error.ts";
 import type { SendRequest } from "./members.ts";
 
 export interface TokenRights {

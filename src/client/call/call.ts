@@ -7,7 +7,7 @@ import type { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { Exchange } from "../transport/exchange.ts";
 import { clusterIdHeader, type KnownCluster } from "./known-cluster.ts";
-import { type RequestIds, type RetryPolicy, withGeneratedKey } from "./write-names.ts";
+import { type RequestIds, type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
 
 /** Options that every call accepts. */
 export interface CallOptions {

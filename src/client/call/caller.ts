@@ -7,7 +7,7 @@ import { Semaphore } from "../../base/async/semaphore.ts";
 import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { formatValue, OptionError } from "../support/refusal.ts";
+import { formatValue, OptionError } from "../support/call-error.ts";
 import { baseOf, basicAuthorization, type Endpoints, hasCredentials, leavesPrefix } from "../transport/endpoints.ts";
 import {
   type BufferedResponse,
@@ -28,8 +28,8 @@ import {
   requestIdHeaders,
 } from "./call.ts";
 import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
+import { type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
 import { errorOf, gatewayFailureOf } from "./response.ts";
-import { type RetryPolicy, withGeneratedKey } from "./write-names.ts";
 
 export interface CallerOptions {
   readonly transport: Transport;

@@ -12,8 +12,8 @@ import { type Call, type CallOptions, once, read, type WriteOptions } from "./ca
 import type { Caller } from "./caller.ts";
 import type { KnownCluster } from "./known-cluster.ts";
 import { levelPairs, queryOf, type ReadOptions } from "./range.ts";
+import { RequestIds, type RetryPolicy } from "./request-ids.ts";
 import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./response.ts";
-import { RequestIds, type RetryPolicy } from "./write-names.ts";
 
 export interface LinkOptions {
   /** Whether reads are monotonic: never older than the newest revision that this client has seen. */

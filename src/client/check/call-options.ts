@@ -8,7 +8,7 @@ import type { SnapshotOptions } from "../api/snapshot.ts";
 import type { CallOptions, WriteOptions } from "../call/call.ts";
 import type { Order, ReadOptions } from "../call/range.ts";
 import type { KeyLike } from "../support/bytes.ts";
-import { badRequest, formatValue } from "../support/refusal.ts";
+import { badRequest, formatValue } from "../support/call-error.ts";
 import { checkOptions, namesOf, type OptionNames } from "./options.ts";
 import { checkBytes, checkChoice, checkName, checkWholeNumber, isWholeNumber, ttlMsOfOptions } from "./value.ts";
 

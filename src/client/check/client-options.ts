@@ -3,7 +3,7 @@
  * Validates the options of the client's constructor.
  */
 
-import { formatValue, isBytes, OptionError } from "../support/refusal.ts";
+import { formatValue, isBytes, OptionError } from "../support/call-error.ts";
 import { checkOptions, namesOf } from "./options.ts";
 
 const example = '["http://127.0.0.1:8091"]';

@@ -5,7 +5,7 @@
  */
 
 import { nearest } from "../../base/errors/nearest.ts";
-import { badRequest, formatValue } from "../support/refusal.ts";
+import { badRequest, formatValue } from "../support/call-error.ts";
 import { warnOnce } from "../support/warn.ts";
 
 export interface OptionNames {

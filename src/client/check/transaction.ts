@@ -4,7 +4,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { badRequest, formatValue } from "../support/refusal.ts";
+import { badRequest, formatValue } from "../support/call-error.ts";
 import { checkOrder, checkTtlOrLease, putOperationNames } from "./call-options.ts";
 import { checkOptions, type OptionNames } from "./options.ts";
 import { checkRange } from "./range.ts";

@@ -4,7 +4,7 @@
  */
 
 import type { KeyLike } from "../support/bytes.ts";
-import { badRequest, formatValue, isBytes } from "../support/refusal.ts";
+import { badRequest, formatValue, isBytes } from "../support/call-error.ts";
 
 /** Accepts a string or bytes, even empty ones. `name` is the argument's name in messages. */
 export function checkBytes(name: string, value: unknown): asserts value is KeyLike {

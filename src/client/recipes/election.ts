@@ -8,7 +8,7 @@ import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { checkQueueOptions, type ElectionOptions } from "../check/call-options.ts";
 import type { KeyLike } from "../support/bytes.ts";
-import { runCall } from "../support/refusal.ts";
+import { runCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare, putQueueKey } from "./held-key.ts";
 import { queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
 

@@ -6,7 +6,7 @@
 import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { checkQueueOptions, type QueueOptions } from "../check/call-options.ts";
-import { runCall } from "../support/refusal.ts";
+import { runCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
 import { queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
 

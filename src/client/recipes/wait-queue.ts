@@ -15,7 +15,7 @@ import type { KeyRange } from "../call/range.ts";
 import type { PageOptions, QueueOptions, WatchOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, ttlMsOfOptions } from "../check/value.ts";
 import { type KeyLike, textOf } from "../support/bytes.ts";
-import { OptionError } from "../support/refusal.ts";
+import { OptionError } from "../support/call-error.ts";
 import { HeldKey, putQueueKey, type QueueKey } from "./held-key.ts";
 
 /** The part of the client that locks and elections are built on. */

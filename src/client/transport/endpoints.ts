@@ -4,7 +4,7 @@
  */
 
 import { base64Of } from "../support/base64.ts";
-import { formatValue, OptionError } from "../support/refusal.ts";
+import { formatValue, OptionError } from "../support/call-error.ts";
 
 /** Endpoints are tried in list order, starting with the one that responded last. */
 export class Endpoints {

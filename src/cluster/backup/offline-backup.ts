@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { applyWholeLog } from "../../actors/raft/whole-log.ts";
 import { LostDataError, StartError, StorageError } from "../../base/errors/balsa-error.ts";
 import type { VerifiedBackup } from "../../storage/backup/backup-file.ts";
-import { backupChunks } from "../../storage/backup/pieces.ts";
+import { backupChunks } from "../../storage/backup/chunks.ts";
 import { readIdentity, recoveryPathOf, resolveLayout } from "../../storage/directory/data-directory.ts";
 import { copyPart, errorCode } from "../../storage/disk/files.ts";
 import { restoreLostIdentity } from "../../storage/log/lost-identity.ts";

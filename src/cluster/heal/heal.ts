@@ -19,7 +19,7 @@ import {
 import { makeDirectoryDurably, removeDurably } from "../../storage/disk/files.ts";
 import { LevelHandles } from "../host/level-handles.ts";
 import { knownEndpoints } from "./known-members.ts";
-import { LostMember, type ResyncDependencies } from "./lost-place.ts";
+import { LostMember, type ResyncDependencies } from "./lost-member.ts";
 import { type HealingRecord, readRecord, writeRecord } from "./record.ts";
 import { keepIntactLog, setAside } from "./set-aside.ts";
 

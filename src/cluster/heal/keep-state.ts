@@ -4,14 +4,14 @@
  *
  * Every applied entry is committed, so the log can restart after the last one. Later entries and the node's vote are
  * lost. This is equivalent to a rollback: the node neither votes nor acknowledges until all other voters have responded
- * (`src/raft/rollback/inquiry.ts`), and then receives only what it lacks.
+ * (`src/raft/rollback/rollback-check.ts`), and then receives only what it lacks.
  */
 
 import { join } from "node:path";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { SnapshotMetadata } from "../../raft/types.ts";
 import type { DataDirectory, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
-import { PeerRecordFile } from "../../storage/directory/witness-file.ts";
+import { PeerRecordFile } from "../../storage/directory/peer-record-file.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
 import { listsOwner } from "../../storage/state/ownership.ts";

@@ -13,7 +13,7 @@ import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
 import type { PortTls } from "../../base/tls/mode.ts";
 import { onFirstByte, SecureServer } from "../../base/tls/secure-server.ts";
 import { peerField } from "../../server/cache/peers.ts";
-import { interceptConnections } from "../../server/http/connection/speak-http.ts";
+import { interceptConnections } from "../../server/http/connection/serve-http.ts";
 import { problemBody, problemType, rawProblem } from "../../server/http/exchange/problem.ts";
 import { Guard } from "../../server/http/guard/guard.ts";
 import { addressesOf } from "../options/addresses.ts";

@@ -7,10 +7,10 @@ import { isLoopback, isUnspecified, parseAddress } from "../../base/address/addr
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isTrustedBy } from "../../base/tls/chain.ts";
 import { type Credentials, isForHost } from "../../base/tls/credentials.ts";
-import { ReloadingCredentials, type ValidateCredentials } from "../../base/tls/kept-credentials.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { certificatesIn } from "../../base/tls/node-callers.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
+import { ReloadingCredentials, type ValidateCredentials } from "../../base/tls/reloading-credentials.ts";
 import type { NodeOptions } from "../options/options.ts";
 
 export class NodeCredentials {

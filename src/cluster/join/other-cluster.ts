@@ -122,7 +122,7 @@ export interface BootstrapNode {
 
 /**
  * Polls the peers for an older cluster while the one that this node bootstrapped is empty and has too few members to
- * accept writes (src/actors/ingress/admission/founding.ts). Resolves when that phase ends or `signal` aborts.
+ * accept writes (src/actors/ingress/admission/bootstrap-gate.ts). Resolves when that phase ends or `signal` aborts.
  *
  * Throws a LostBootstrapNodeError if an older cluster lists this node at the same addresses, and a StartError for any
  * other older cluster.

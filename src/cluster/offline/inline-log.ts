@@ -11,7 +11,7 @@ import { Channel } from "../../actors/runtime/channel.ts";
 import type { ActorContext } from "../../actors/runtime/context.ts";
 import { createCounterMemory, SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import type { SnapshotMetadata } from "../../raft/types.ts";
-import { ActorClient } from "./conversation.ts";
+import { ActorClient } from "./actor-client.ts";
 
 export interface InlineLog extends Pick<ActorClient<LogToRaft, RaftToLog>, "request"> {
   readonly opened: LogOpened;

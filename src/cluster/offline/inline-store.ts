@@ -15,7 +15,7 @@ import type { ReadView } from "../../kv/state-view.ts";
 import { LevelStateView } from "../../storage/state/level-state-view.ts";
 import { LevelHandles } from "../host/level-handles.ts";
 import { threadEntry } from "../package-files.ts";
-import { ActorClient } from "./conversation.ts";
+import { ActorClient } from "./actor-client.ts";
 
 export interface InlineStore extends Pick<ActorClient<StoreToRaft, RaftToStore>, "request"> {
   readonly opened: StoreOpened;

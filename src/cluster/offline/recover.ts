@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { applyWholeLog } from "../../actors/raft/whole-log.ts";
 import { LostDataError, StartError } from "../../base/errors/balsa-error.ts";
 import type { BackupFile, VerifiedBackup } from "../../storage/backup/backup-file.ts";
-import { backupChunks } from "../../storage/backup/pieces.ts";
+import { backupChunks } from "../../storage/backup/chunks.ts";
 import {
   type DataDirectory,
   type DirectoryIdentity,

@@ -4,7 +4,7 @@
  */
 
 import type { RaftOptions } from "../../raft/options.ts";
-import { clusterVersionMax } from "../../storage/format/level.ts";
+import { clusterVersionMax } from "../../storage/format/cluster-version.ts";
 
 const mebibyte = 1024 * 1024;
 

@@ -8,13 +8,13 @@
  */
 
 import type { Command, Operation, Principal } from "../command.ts";
+import { type MetadataItem, readMetadataItem } from "../metadata.ts";
 import { isAllowed, type LeaseUse, leasesUsed, type Permissions, rangesOutside } from "../permission.ts";
 import type { Rejection } from "../result.ts";
 import { attachmentScanWithin } from "../rows/keys.ts";
 import type { Crc32 } from "../rows/record.ts";
 import type { RowReader, Scan } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
-import { type MetadataItem, readMetadataItem } from "../setting.ts";
 import { decodeToken, type Token } from "../token.ts";
 import type { Execution } from "./execution.ts";
 import type { ResultCodec } from "./idempotency.ts";

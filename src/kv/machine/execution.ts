@@ -6,9 +6,9 @@
 import type { ClusterTime } from "../../raft/types.ts";
 import type { Principal } from "../command.ts";
 import type { MachineLimits } from "../limits.ts";
+import type { MetadataTable } from "../metadata.ts";
 import type { Result } from "../result.ts";
 import type { Steps } from "../rows/steps.ts";
-import type { MetadataTable } from "../setting.ts";
 import type { ResultCodec } from "./idempotency.ts";
 import type { StagedBatch } from "./staged-batch.ts";
 import type { WriteSessions } from "./write-session.ts";

@@ -10,6 +10,7 @@
 import type { ClusterTime, LogIndex, Term } from "../../raft/types.ts";
 import type { Command, Idempotency } from "../command.ts";
 import type { MachineLimits } from "../limits.ts";
+import { type ChangedMetadataItem, MetadataTable } from "../metadata.ts";
 import type { Result } from "../result.ts";
 import { configurationKey } from "../rows/keys.ts";
 import type { StateMeta } from "../rows/meta.ts";
@@ -18,7 +19,6 @@ import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { RowChange, RowChanges, RowReader } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { WriteSessionCounters } from "../rows/write-session-row.ts";
-import { type ChangedMetadataItem, MetadataTable } from "../setting.ts";
 import { authorize } from "./authorize.ts";
 import { executeSmall, isSmall, prepare } from "./execute.ts";
 import { type Execution, type ExecutionOutcome, runStaging } from "./execution.ts";

@@ -14,7 +14,7 @@ import type { Message, PreVoteResponse, RequestVoteResponse, TimeoutNowRequest }
 import { formatEntryId, note, send } from "../outbox.ts";
 import { isVoteHeld } from "../reads/lease.ts";
 import { abandonCampaign, becomeCandidate, becomeLeader, becomePreCandidate, expectSplitVote } from "../role.ts";
-import { recordPosition } from "../rollback/witness.ts";
+import { recordPosition } from "../rollback/peer-records.ts";
 import type { RaftState } from "../state.ts";
 import { meetsVoteFloor } from "./vote.ts";
 

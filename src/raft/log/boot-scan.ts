@@ -13,7 +13,7 @@
 
 import { requestEntries } from "../outbox.ts";
 import { followCommit } from "../replication/commit.ts";
-import { peerRecordsClusterVersion } from "../rollback/witness.ts";
+import { peerRecordsClusterVersion } from "../rollback/peer-records.ts";
 import type { BootScan, RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
 import { isLeaveNoop, recordChanges } from "./log.ts";

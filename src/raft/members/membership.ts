@@ -14,8 +14,8 @@ import { sendDueAppends } from "../replication/replication.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex, NodeId } from "../types.ts";
+import { nextClusterVersion } from "./cluster-version.ts";
 import { applyChange, incarnationOf, isJoint, isVoter, memberIds, validateChange } from "./configuration.ts";
-import { nextClusterVersion } from "./level.ts";
 
 /** A learner has caught up when it is within both bounds of the commit index: as a voter, it may delay commits by that much. */
 const catchUpEntriesMax = 1000;

@@ -5,15 +5,15 @@
 
 import { assert, itemAt } from "../assert.ts";
 import { shortenBootScan } from "../log/boot-scan.ts";
+import { acceptableEntries, followsDeclined } from "../log/disk-full.ts";
 import { appendToLog, isLeaveNoop, truncateLog } from "../log/log.ts";
-import { acceptableEntries, followsDeclined } from "../log/no-room.ts";
 import { lastEntryAtOrBelowTerm, termAt } from "../log/term-runs.ts";
 import { uncoverPendingWrites } from "../log/writes.ts";
 import type { AppendEntriesRequest, HeartbeatRequest } from "../message.ts";
 import { note, send, sendAfterWrite } from "../outbox.ts";
 import { holdVote } from "../reads/lease.ts";
 import { becomeFollower, followLeader } from "../role.ts";
-import { onRollbackDetected } from "../rollback/inquiry.ts";
+import { onRollbackDetected } from "../rollback/rollback-check.ts";
 import type { RaftState } from "../state.ts";
 import type { Entry, NodeId } from "../types.ts";
 import { acknowledge, recordLeaderCommit } from "./acknowledge.ts";

@@ -9,9 +9,9 @@ import { majorityVote, quorumVote } from "../members/quorum.ts";
 import type { Voter } from "../message.ts";
 import type { RaftState } from "../state.ts";
 import type { NodeId } from "../types.ts";
-import type { CheckResponse, RollbackCheck } from "./inquiry-state.ts";
-import { voterKey, votersOf } from "./voters-known.ts";
-import { usesPeerRecords } from "./witness.ts";
+import { voterKey, votersOf } from "./known-voters.ts";
+import { usesPeerRecords } from "./peer-records.ts";
+import type { CheckResponse, RollbackCheck } from "./rollback-check-state.ts";
 
 /** The number of election timeouts that a rolled-back node waits for all voters, including former ones. */
 export const rollbackWaitTimeouts = 10;

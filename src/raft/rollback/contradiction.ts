@@ -22,8 +22,8 @@ import {
   leadsAsOnlyVoter,
   recordOwnTerm,
 } from "./history.ts";
-import { votersOf } from "./voters-known.ts";
-import { savePeerRecords } from "./witness.ts";
+import { votersOf } from "./known-voters.ts";
+import { savePeerRecords } from "./peer-records.ts";
 
 /**
  * Sends a leader's history ahead of the other queued messages: to all members when its term first commits, and to each

@@ -14,8 +14,8 @@ import { termAt } from "../log/term-runs.ts";
 import { clusterVersionOf } from "../members/configuration.ts";
 import type { RaftState } from "../state.ts";
 import type { EntryId, Term } from "../types.ts";
+import { votersOf } from "./known-voters.ts";
 import type { CommittedTerm, History } from "./record.ts";
-import { votersOf } from "./voters-known.ts";
 
 /** The first cluster version in which members exchange their histories. */
 const historyClusterVersion = 5;

@@ -3,7 +3,7 @@
  * This node's cache groups: those of the cluster, and those that the embedding program loads.
  */
 
-import type { MetadataView } from "../../actors/ingress/settings.ts";
+import type { MetadataView } from "../../actors/ingress/metadata.ts";
 import type { ProgramCache } from "../../actors/protocol/config.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import { emptyCounters, type Group, type GroupCounters, type GroupCounts } from "./group.ts";

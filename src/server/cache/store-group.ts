@@ -7,7 +7,7 @@
  * nor after a snapshot was installed, and no invalidation is needed.
  */
 
-import { LruValues } from "../../base/cache/kept-values.ts";
+import { LruValues } from "../../base/cache/cached-values.ts";
 import type { StateView } from "../../kv/state-view.ts";
 import { checkedKey } from "../parse/fields.ts";
 import type { CacheRead, CacheResponse, Group, GroupCounters, GroupCounts } from "./group.ts";

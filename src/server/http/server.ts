@@ -15,14 +15,14 @@ import { Acceptor } from "./connection/acceptor.ts";
 import { type Arrival, Connection } from "./connection/connection.ts";
 import { Connections, tooManyConnections } from "./connection/connections.ts";
 import { describeParseError, requestTimeoutDetail } from "./connection/parse-error.ts";
-import { interceptConnections } from "./connection/speak-http.ts";
+import { interceptConnections } from "./connection/serve-http.ts";
 import { normalizeAbsoluteForm } from "./connection/target.ts";
 import { Exchange, type Recorders } from "./exchange/exchange.ts";
 import { isStreamed } from "./exchange/message.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 import { rawProblem } from "./exchange/problem.ts";
 import { SlowRequests } from "./exchange/slow-requests.ts";
-import { type FastPathOptions, openFastPath } from "./fast-path/lane.ts";
+import { type FastPathOptions, openFastPath } from "./fast-path/fast-path.ts";
 import { Router } from "./router.ts";
 import { isObservation } from "./routes.ts";
 

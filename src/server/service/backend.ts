@@ -3,8 +3,8 @@
  * What request handlers need from the node. The ingress actor implements it; tests have a double.
  */
 
+import type { MetadataView } from "../../actors/ingress/metadata.ts";
 import type { IngressRequest, ReadinessCheck, Ticket } from "../../actors/ingress/request.ts";
-import type { MetadataView } from "../../actors/ingress/settings.ts";
 import type { LogFields } from "../../actors/runtime/context.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";

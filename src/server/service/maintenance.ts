@@ -7,7 +7,7 @@ import type { ReadinessCheck } from "../../actors/ingress/request.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import type { ReadView } from "../../kv/state-view.ts";
-import { backupChunks } from "../../storage/backup/pieces.ts";
+import { backupChunks } from "../../storage/backup/chunks.ts";
 import type { Access, Call } from "./auth/access.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 import { type ReadHeader, type ReadLevel, type ViewReads, yieldToOthers } from "./reads.ts";

@@ -7,7 +7,7 @@ import { createHash } from "node:crypto";
 import { decode, encode } from "../../base/cbor/codec.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Operation } from "../../kv/command.ts";
-import type { MetadataChange } from "../../kv/setting.ts";
+import type { MetadataChange } from "../../kv/metadata.ts";
 import { decodeToken, type Token, tokenToWire } from "../../kv/token.ts";
 import type { Call } from "./auth/access.ts";
 import { makeSecret } from "./auth/secret.ts";

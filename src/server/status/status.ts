@@ -3,8 +3,8 @@
  * Builds the body of `GET /status` and the checks of `GET /readyz`.
  */
 
+import type { NodeView } from "../../actors/ingress/context.ts";
 import { listMembers } from "../../actors/ingress/members/list.ts";
-import type { NodeView } from "../../actors/ingress/parts.ts";
 import type { ReadinessCheck } from "../../actors/ingress/request.ts";
 import { spaceAlarms } from "../../actors/ingress/writes/storage-full.ts";
 import type { IngressConfig } from "../../actors/protocol/config.ts";

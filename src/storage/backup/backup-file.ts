@@ -7,9 +7,9 @@ import { decodeUntrusted } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
 import { metadataNameBytesMax } from "../../kv/limits.ts";
+import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
 import { metadataSpaceCodes, metadataSpaces } from "../../kv/rows/keys.ts";
-import type { PlainMetadataItem } from "../../kv/setting.ts";
 import {
   type BackupHeader,
   type BackupKey,

@@ -5,8 +5,8 @@
 
 import { createHash } from "node:crypto";
 import { encode } from "../../base/cbor/codec.ts";
+import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { metadataSpaceCodes } from "../../kv/rows/keys.ts";
-import type { PlainMetadataItem } from "../../kv/setting.ts";
 import {
   type BackupHeader,
   type BackupKey,

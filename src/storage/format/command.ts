@@ -14,8 +14,8 @@ import { CodecError } from "../../base/cbor/codec-error.ts";
 import type { Command, Idempotency, Operation, Principal, SessionPosition } from "../../kv/command.ts";
 import { idempotencyKeyBytesMax, requestHashBytes, sessionNumberMax, sessionNumbersMax } from "../../kv/limits.ts";
 import { CommandFormatError, CommandLimitError, CommandReader, expectLength } from "./command-reader.ts";
+import { readMetadataName } from "./metadata.ts";
 import { formatOf, formatOfOpcode, readSessionId } from "./operation.ts";
-import { readMetadataName } from "./setting.ts";
 
 export { CommandFormatError, CommandLimitError } from "./command-reader.ts";
 

@@ -9,7 +9,7 @@ import type { Condition, DueLease, KeyValue, Operation } from "../../kv/command.
 import { expiredLeasesMax, keepAliveLeasesMax, leaseTtlMsMax, leaseTtlMsMin, sessionIdBytes } from "../../kv/limits.ts";
 import { keyName } from "../../kv/rows/keys.ts";
 import { CommandFormatError, type CommandReader } from "./command-reader.ts";
-import { readMetadataChange, writeMetadataChange } from "./setting.ts";
+import { readMetadataChange, writeMetadataChange } from "./metadata.ts";
 import { readRange, readTransaction, writeRange, writeTransaction } from "./transaction.ts";
 
 type OperationOf<Kind> = Extract<Operation, { readonly kind: Kind }>;

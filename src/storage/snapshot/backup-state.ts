@@ -14,11 +14,11 @@ import { operationsMax } from "../../kv/limits.ts";
 import { encodeLease } from "../../kv/machine/lease.ts";
 import { configurationRow } from "../../kv/machine/machine.ts";
 import { leaseBytesOf } from "../../kv/machine/staged-batch.ts";
+import { type PlainMetadataItem, rowsOfMetadata } from "../../kv/metadata.ts";
 import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/rows/keys.ts";
 import { emptyMeta, exchangeHash, type StateMeta } from "../../kv/rows/meta.ts";
 import { type EncodedRecord, encodeValue } from "../../kv/rows/record.ts";
 import type { Row } from "../../kv/rows/row.ts";
-import { type PlainMetadataItem, rowsOfMetadata } from "../../kv/setting.ts";
 import type { Configuration, EntryId, SnapshotMetadata } from "../../raft/types.ts";
 import {
   type BackupBlock,
@@ -29,7 +29,7 @@ import {
 } from "../backup/backup-file.ts";
 import type { BackupHeader, BackupKey, BackupLease, BackupTotals } from "../backup/format.ts";
 import type { BackupInput } from "../backup/source.ts";
-import { metadataClusterVersion, operationClusterVersions } from "../format/level.ts";
+import { metadataClusterVersion, operationClusterVersions } from "../format/cluster-version.ts";
 import { snapshotStepBytes } from "../state/state-storage.ts";
 import type { SnapshotHeader } from "./format.ts";
 import type { SnapshotJobs } from "./jobs.ts";

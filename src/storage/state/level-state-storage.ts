@@ -12,9 +12,9 @@ import type { Level } from "level";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
-import type { ReclaimableRows } from "./dropped-space.ts";
 import { stateDatabaseOptions } from "./generation.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
+import type { ReclaimableRows } from "./space-reclaimer.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "./state-storage.ts";
 
 export type StateDatabase = Level<Uint8Array, Uint8Array>;

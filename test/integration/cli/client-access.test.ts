@@ -8,7 +8,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/authority.ts";
+import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/certificate-authority.ts";
 import { type FakeNode, problem, startFakeNode } from "../../support/client/fake-node.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 

@@ -8,7 +8,7 @@ import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { type BalsaNode, type NodeOptions, startNode } from "../../../src/cluster/index.ts";
 import { examine } from "../../../src/cluster/offline/examine.ts";
 import type { PeerRecords } from "../../../src/raft/rollback/record.ts";
-import { clusterVersionMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 const ids = ["n1", "n2", "n3"] as const;

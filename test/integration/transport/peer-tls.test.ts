@@ -4,15 +4,15 @@ import { connect as connectTls } from "node:tls";
 import { expect } from "chai";
 import { afterEach, before, describe, it } from "mocha";
 import { PeerTls } from "../../../src/actors/transport/peer-tls.ts";
-import { ThrottledLog } from "../../../src/actors/transport/quiet-log.ts";
+import { ThrottledLog } from "../../../src/actors/transport/throttled-log.ts";
 import { encodeHandshake, encodeHandshakeResponse } from "../../../src/actors/transport/wire/handshake.ts";
-import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/authority.ts";
+import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/certificate-authority.ts";
 import type { Credentials } from "../../../src/base/tls/credentials.ts";
 import type { PortTls, TlsMode } from "../../../src/base/tls/mode.ts";
+import { credentialsBy } from "../../unit/actors/transport/connection-modes.ts";
 import { foreignCertificate } from "../../unit/actors/transport/foreign-certificate.ts";
 import { closeNodes, heartbeat, startNode, type TestNode } from "../../unit/actors/transport/harness.ts";
 import { closeRawPeers, validHandshake } from "../../unit/actors/transport/raw-peer.ts";
-import { credentialsBy } from "../../unit/actors/transport/ways.ts";
 
 const n2Uri = { type: "url", value: "balsa://node/n2" } as const;
 const limits = { backoffMinMs: 1, backoffMaxMs: 5 };

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { formats } from "./forms.ts";
+import { formats } from "./formats.ts";
 import { type Outcome, runFolder, summaryOf } from "./run-folder.ts";
 import { divergences, sentBeforeWrite } from "./transcript/divergence.ts";
 

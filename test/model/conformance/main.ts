@@ -3,7 +3,7 @@
  * `npm run conformance -- DIR`: runs the cases below a folder.
  */
 
-import { formats } from "./forms.ts";
+import { formats } from "./formats.ts";
 import { runFolder, summaryOf } from "./run-folder.ts";
 
 function main(folder: string | undefined): number {

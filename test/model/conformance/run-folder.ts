@@ -5,7 +5,7 @@
 
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import type { CaseFormat, CaseResult } from "./form.ts";
+import type { CaseFormat, CaseResult } from "./format.ts";
 
 export interface Outcome {
   /** The report: failed and skipped cases with expected and actual output, and what was left out. */

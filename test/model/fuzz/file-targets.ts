@@ -11,7 +11,7 @@ import { Level } from "level";
 import { emptyMeta } from "../../../src/kv/rows/meta.ts";
 import { type BackupBlock, readBackup } from "../../../src/storage/backup/backup-file.ts";
 import { openDataDirectory, writeIdentity } from "../../../src/storage/directory/data-directory.ts";
-import { PeerRecordFile } from "../../../src/storage/directory/witness-file.ts";
+import { PeerRecordFile } from "../../../src/storage/directory/peer-record-file.ts";
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
 import { inlineJobs } from "../../../src/storage/snapshot/jobs.ts";
 import { writeSnapshot } from "../../../src/storage/snapshot/write-snapshot.ts";

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Generation } from "../../../src/actors/store/input.ts";
 import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
-import { clusterVersionMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
 import { SteppedRaft, snapshotAt } from "../../support/actors/stepped-raft.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";

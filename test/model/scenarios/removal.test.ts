@@ -9,7 +9,7 @@ import { validateChange } from "../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { statusOf } from "../../../src/raft/status.ts";
 import type { ConfigurationChange, ConfigurationStep } from "../../../src/raft/types.ts";
-import { clusterVersionMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { configurationOf, memberOf } from "../../support/core-node.ts";
 

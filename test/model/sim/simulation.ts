@@ -8,20 +8,20 @@ import { nextTick } from "node:process";
 import { clusterVersionOf, isJoint } from "../../../src/raft/members/configuration.ts";
 import { clusterTime } from "../../../src/raft/replication/append-own.ts";
 import { rollbackWaitTimeouts } from "../../../src/raft/rollback/awaited.ts";
-import type { RollbackCheck } from "../../../src/raft/rollback/inquiry-state.ts";
+import type { RollbackCheck } from "../../../src/raft/rollback/rollback-check-state.ts";
+import { bootstrap } from "./bootstrap.ts";
+import { isMetadataCurrent } from "./checkers/replay.ts";
 import { Clients } from "./clients/clients.ts";
 import { Requests } from "./clients/requests.ts";
 import { Cluster } from "./cluster.ts";
 import { Coverage } from "./coverage.ts";
 import { withoutProcessTime } from "./forbidden.ts";
-import { bootstrap } from "./found.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { Machine, SimulatedProcess } from "./node/process.ts";
-import { resync } from "./refill.ts";
+import { resync } from "./resync.ts";
 import { Schedule } from "./schedule.ts";
 import { drawSwarm, tickMs } from "./swarm.ts";
 import { Trace } from "./trace.ts";
-import { isMetadataCurrent } from "./watch/replay.ts";
 import { Violation, World } from "./world.ts";
 
 export interface RunOptions {

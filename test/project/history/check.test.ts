@@ -2,10 +2,10 @@ import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { checkHistory, type Verdict } from "../../../scripts/history/check.ts";
+import { counterexampleOf } from "../../../scripts/history/counterexample.ts";
 import type { Operation } from "../../../scripts/history/operation.ts";
 import { anyValue } from "../../../scripts/history/register.ts";
 import { Search } from "../../../scripts/history/search.ts";
-import { counterexampleOf } from "../../../scripts/history/stretch.ts";
 import { isLinearizable } from "./brute-force.ts";
 import {
   anyTinyHistory,

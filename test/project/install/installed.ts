@@ -8,9 +8,9 @@ import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { after, before, type Context, describe, it } from "mocha";
+import { withoutScripts } from "../../../scripts/install/methods.ts";
 import { checkTypes, Skipped, tryInstall } from "../../../scripts/install/project.ts";
 import { packBuild, type Source } from "../../../scripts/install/source.ts";
-import { withoutScripts } from "../../../scripts/install/ways.ts";
 
 async function unlessSkipped(test: Context, work: Promise<void>): Promise<void> {
   try {

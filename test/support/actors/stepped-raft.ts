@@ -14,7 +14,7 @@ import { stepRaftActor as turnRaft } from "../../../src/actors/raft/step/step.ts
 import type { Message } from "../../../src/raft/message.ts";
 import type { RaftState } from "../../../src/raft/state.ts";
 import type { SnapshotMetadata } from "../../../src/raft/types.ts";
-import { clusterVersionMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
 import { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
 import { configurationOf, noneCommitted } from "../core-node.ts";

@@ -4,7 +4,7 @@
  */
 
 import { KeyObject, webcrypto } from "node:crypto";
-import type { KeyPair } from "../../../src/base/tls/authority.ts";
+import type { KeyPair } from "../../../src/base/tls/certificate-authority.ts";
 
 export async function expiredPair(address: string): Promise<KeyPair> {
   await import("reflect-metadata");

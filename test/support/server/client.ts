@@ -5,7 +5,7 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Socket } from "node:net";
-import { connect, startRequest } from "./ways.ts";
+import { connect, startRequest } from "./connection-modes.ts";
 
 export interface Reply {
   readonly status: number;

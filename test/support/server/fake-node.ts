@@ -19,13 +19,13 @@ import type { ActorContext, LogFields, RunningActor } from "../../../src/actors/
 import { createCounterMemory, SharedCounters } from "../../../src/actors/runtime/shared-counters.ts";
 import { changedMetadataMessage } from "../../../src/actors/store/state.ts";
 import type { Command } from "../../../src/kv/command.ts";
+import type { ChangedMetadataItem, MetadataChange } from "../../../src/kv/metadata.ts";
 import { resultToWire } from "../../../src/kv/result.ts";
-import type { ChangedMetadataItem, MetadataChange } from "../../../src/kv/setting.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../src/raft/types.ts";
 import { startIngressWith } from "../../../src/server/start.ts";
 import { decodeCommand } from "../../../src/storage/format/command.ts";
+import { currentTls } from "./connection-modes.ts";
 import { MemoryView } from "./memory-view.ts";
-import { currentTls } from "./ways.ts";
 
 export const baseConfig: IngressConfig = {
   identity: { nodeId: "n1", clusterId: "c1", incarnation: "i1" },

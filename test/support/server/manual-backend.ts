@@ -3,15 +3,15 @@
  * A mock backend for the HTTP server, and limits low enough for tests to reach.
  */
 
+import { ClusterMetadata } from "../../../src/actors/ingress/metadata.ts";
 import type { IngressRequest, Outcome, ReadinessCheck, Ticket } from "../../../src/actors/ingress/request.ts";
-import { ClusterMetadata } from "../../../src/actors/ingress/settings.ts";
 import { type HttpOptions, httpDefaults } from "../../../src/server/http/exchange/options.ts";
 import { HttpServer } from "../../../src/server/http/server.ts";
 import type { Backend } from "../../../src/server/service/backend.ts";
 import { type ServiceOptions, serviceDefaults } from "../../../src/server/service/options.ts";
 import { Service } from "../../../src/server/service/service.ts";
+import { currentTls } from "./connection-modes.ts";
 import { MemoryView } from "./memory-view.ts";
-import { currentTls } from "./ways.ts";
 
 /** Holds each request until the test responds to it. */
 export class ManualBackend implements Backend {

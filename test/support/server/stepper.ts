@@ -3,8 +3,8 @@
  * Steps the ingress actor manually, with shorthands for its inputs and effects.
  */
 
+import type { IngressLimits } from "../../../src/actors/ingress/context.ts";
 import type { Effects } from "../../../src/actors/ingress/outbox.ts";
-import type { IngressLimits } from "../../../src/actors/ingress/parts.ts";
 import type { IngressRequest } from "../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../src/actors/ingress/step.ts";
 import type {

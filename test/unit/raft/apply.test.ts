@@ -4,7 +4,7 @@ import { collect } from "../../../src/raft/collect.ts";
 import type { Entry } from "../../../src/raft/types.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { bytesOfText } from "../../support/core-node.ts";
-import { clusterOf } from "../../support/witnesses.ts";
+import { clusterOf } from "../../support/peer-records.ts";
 
 describe("the entries that go to the state machine", () => {
   /** A single-voter leader with 21 committed entries, of which only the newest are in memory. */

@@ -2,10 +2,10 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Message } from "../../../src/raft/message.ts";
 import { sendAfterWrite } from "../../../src/raft/outbox.ts";
-import { clusterVersionMax } from "../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { type CoreNode, compactsAll, configurationOf } from "../../support/core-node.ts";
-import { clusterOf, noticeTicks, restart, write } from "../../support/witnesses.ts";
+import { clusterOf, noticeTicks, restart, write } from "../../support/peer-records.ts";
 import { rollBack } from "./rollback/support.ts";
 
 /** The notes that the node logs in this step. */

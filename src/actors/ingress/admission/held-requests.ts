@@ -3,7 +3,7 @@
  * Requests that wait until this node can start on them. They are stored only in the `Waits` table.
  */
 
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import { type IngressRequest, type Rejection, shuttingDown, type Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 

@@ -3,7 +3,7 @@
  * Requests that ask for a redirect to the leader (`?redirect`) instead of being forwarded to it.
  */
 
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import { type IngressRequest, rejection, type Ticket } from "../request.ts";
 import { type HeldRequest, HeldRequests } from "./held-requests.ts";
 

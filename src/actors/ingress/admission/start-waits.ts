@@ -4,7 +4,7 @@
  * both would be 0, as if the node had lost its data.
  */
 
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import { rejection, type Ticket } from "../request.ts";
 import { HeldRequests } from "./held-requests.ts";
 

@@ -9,7 +9,7 @@
 
 import type { LogIndex } from "../../../raft/types.ts";
 import type { ConfigurationPublished } from "../../protocol/ingress-raft.ts";
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import type { Barrier, ConfirmedReads } from "../read-index.ts";
 
 /** The longest that a read-only request waits. Then it is served from this node's current configuration. */

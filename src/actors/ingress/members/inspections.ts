@@ -5,7 +5,7 @@
  */
 
 import type { Inspected, MemberProgress } from "../../protocol/ingress-raft.ts";
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import type { Barrier } from "../read-index.ts";
 import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";

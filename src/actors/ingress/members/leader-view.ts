@@ -4,7 +4,7 @@
  */
 
 import type { MemberProgress } from "../../protocol/ingress-raft.ts";
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import type { Inspections } from "./inspections.ts";
 
 const refreshMs = 200;

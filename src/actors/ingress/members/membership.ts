@@ -15,13 +15,13 @@
 import type { ErrorCode } from "../../../base/errors/codes.ts";
 import type { ConfigurationStep } from "../../../raft/types.ts";
 import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-raft.ts";
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import type { Barrier } from "../read-index.ts";
 import type { MemberChange, Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { ConfigurationBarriers } from "./configuration-barriers.ts";
+import { type Decision, decide, decideAbsent } from "./decision.ts";
 import type { LeaderView } from "./leader-view.ts";
-import { type Decision, decide, decideAbsent } from "./verdict.ts";
 
 /** Maximum changes that wait at one node. The cluster applies them one at a time. */
 const pendingChangesMax = 64;

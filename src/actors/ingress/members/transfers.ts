@@ -8,7 +8,7 @@
  */
 
 import type { MemberProgress } from "../../protocol/ingress-raft.ts";
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import type { Barrier, ConfirmedReads } from "../read-index.ts";
 import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";

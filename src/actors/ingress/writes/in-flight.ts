@@ -4,7 +4,7 @@
  */
 
 import { assert } from "../../../base/errors/assert.ts";
-import { IdMap } from "../by-id.ts";
+import { IdMap } from "../id-map.ts";
 import type { Batch, PendingWrite } from "./batch.ts";
 
 export interface InFlightLimits {

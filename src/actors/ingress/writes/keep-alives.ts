@@ -4,7 +4,7 @@
  */
 
 import { keepAliveLeasesMax } from "../../../kv/limits.ts";
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
 import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import type { PendingWrite } from "./batch.ts";

@@ -6,7 +6,7 @@
 
 import { errorKinds } from "../../../base/errors/codes.ts";
 import type { Result, Rejection as ResultRefusal } from "../../../kv/result.ts";
-import type { NodeView } from "../parts.ts";
+import type { NodeView } from "../context.ts";
 import { type Outcome, type Rejection, rejection, shuttingDown } from "../request.ts";
 import type { PendingWrite } from "./batch.ts";
 

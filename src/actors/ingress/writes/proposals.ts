@@ -15,14 +15,14 @@ import {
 } from "../../../storage/format/command.ts";
 import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-raft.ts";
 import type { WireResult } from "../../protocol/store-ingress.ts";
-import { IdMap } from "../by-id.ts";
-import type { IngressContext } from "../parts.ts";
+import type { IngressContext } from "../context.ts";
+import { IdMap } from "../id-map.ts";
 import { type Outcome, type Rejection, rejection, Ticket } from "../request.ts";
 import type { Holder } from "../waits.ts";
 import { type Batch, batchOf, markDecided, type OnOutcome, type PendingWrite, slabOf } from "./batch.ts";
+import { clusterVersionRejection } from "./cluster-version.ts";
 import { GroupCommit } from "./group-commit.ts";
 import { InFlightBatches } from "./in-flight.ts";
-import { clusterVersionRejection } from "./level.ts";
 import {
   deadlineRejection,
   leaderFull,

@@ -10,8 +10,8 @@ import type { RaftActorEffects, StepSample } from "../input.ts";
 import { ownReadTicks, type RaftActorState } from "../state.ts";
 import { tickHealth } from "./health.ts";
 import { expireInspections } from "./inspection.ts";
+import { sendTime } from "./send-time.ts";
 import { tickSpace } from "./space.ts";
-import { sendTime } from "./tell-time.ts";
 
 export function onTick(
   state: RaftActorState,

@@ -22,7 +22,7 @@ import { onAppliedIndex, onStore } from "./from-store.ts";
 import { reportToLeader } from "./health.ts";
 import { recordLeaderIncarnation } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
-import { confirmConfiguration, publishStatus } from "./show-status.ts";
+import { confirmConfiguration, publishStatus } from "./publish-status.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
 /**

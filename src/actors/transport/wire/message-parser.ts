@@ -22,8 +22,8 @@ import {
 import type { LinkLimits } from "./limits.ts";
 import { messageKinds, messageToWire, proposalKinds, proposalRejections } from "./message-writer.ts";
 import { PeerProtocolError } from "./protocol-error.ts";
+import { peerRecordsNoticeFrom, rollbackCheckRequestFrom, rollbackCheckResponseFrom } from "./rollback-message.ts";
 import { type ServiceMessage, serviceFromWire, serviceToWire } from "./service-message.ts";
-import { peerRecordsNoticeFrom, rollbackCheckRequestFrom, rollbackCheckResponseFrom } from "./witness-message.ts";
 
 /** An item of a frame: a message between two Raft cores, or between the actors around them. */
 export type PeerMessage =

@@ -7,7 +7,7 @@
 import type { CampaignMessage, ForwardedProposal, Message, ProposalRejection } from "../../../raft/message.ts";
 import { snapshotToWire } from "../../../storage/format/configuration.ts";
 import { encodeEntries } from "../../../storage/format/entries.ts";
-import { rollbackMessageToWire } from "./witness-message.ts";
+import { rollbackMessageToWire } from "./rollback-message.ts";
 
 /** The first item of each wire form. Never reuse a number. */
 export const messageKinds = {

@@ -6,7 +6,7 @@
 import { X509Certificate } from "node:crypto";
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { isError } from "../../../base/errors/caught.ts";
-import { createCa, issueClient, issueNode, type KeyPair } from "../../../base/tls/authority.ts";
+import { createCa, issueClient, issueNode, type KeyPair } from "../../../base/tls/certificate-authority.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { printFields } from "../backup/backup-print.ts";
 import { confirm, terminalOf } from "../io/confirm.ts";

@@ -8,7 +8,7 @@ import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { isError } from "../../../base/errors/caught.ts";
-import type { KeyPair } from "../../../base/tls/authority.ts";
+import type { KeyPair } from "../../../base/tls/certificate-authority.ts";
 import { followLinks } from "../args/file-name.ts";
 
 export interface PairFiles {

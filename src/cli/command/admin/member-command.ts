@@ -7,7 +7,7 @@ import { parseAddress } from "../../../base/address/address.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { ListedMember, MemberAddresses, NewMember } from "../../../client/api/members.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
-import { withoutCall } from "../../../client/support/refusal.ts";
+import { withoutCall } from "../../../client/support/call-error.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, promptOf } from "../io/confirm.ts";

@@ -9,7 +9,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Lease } from "../../../client/api/leases.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { isTransient } from "../../../client/call/call.ts";
-import { withoutCall } from "../../../client/support/refusal.ts";
+import { withoutCall } from "../../../client/support/call-error.ts";
 import { durationOf } from "../args/option.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, needsConfirmation, promptOf } from "../io/confirm.ts";

@@ -13,7 +13,7 @@ import { withProgress } from "../../../cluster/launch/progress.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { clientVariables, numberFlag, outputOf, withLongRunningClient } from "../io/open-client.ts";
 import { printJson, printTable } from "../io/print.ts";
-import { reportOutages } from "../io/silence.ts";
+import { reportOutages } from "../io/reachability.ts";
 import { Foreground } from "./foreground.ts";
 
 /** The code that `timeout` uses for its own failures. Commands rarely exit with it. */

@@ -11,7 +11,7 @@ import { textOf } from "../../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { clientVariables, keyOf, outputOf, rangeOf, textFlag, withLongRunningClient } from "../io/open-client.ts";
 import { ChangePrinter, changeJson } from "../io/print-items.ts";
-import { reportOutages } from "../io/silence.ts";
+import { reportOutages } from "../io/reachability.ts";
 import { Foreground } from "./foreground.ts";
 
 const retryPauseMsMin = 1_000;

@@ -9,7 +9,7 @@ import { TokenFile } from "../../../base/tls/token-file.ts";
 import { BalsaClient } from "../../../client/balsa-client.ts";
 import { timeoutMsMax } from "../../../client/call/caller.ts";
 import type { KeyRange, ReadLevel } from "../../../client/call/range.ts";
-import { withoutCall } from "../../../client/support/refusal.ts";
+import { withoutCall } from "../../../client/support/call-error.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import type { Transport } from "../../../client/transport/transport.ts";
 import { type LocalEndpoint, makeLocalClient } from "../../../cluster/host/local-access.ts";

@@ -11,7 +11,7 @@ import { StartError } from "../../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../../base/errors/caught.ts";
 import { isOutOfSpace, waitForSpace } from "../../../cluster/heal/full-disk.ts";
 import { isLoss, LostBootstrapNodeError, operatorErrorIn } from "../../../cluster/host/end-cause.ts";
-import { statusLogFields } from "../../../cluster/host/standing.ts";
+import { statusLogFields } from "../../../cluster/host/node-status.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { endIfHungUp, onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import type { BalsaNode, LogLine, NodeOptions } from "../../../cluster/options/options.ts";

@@ -13,9 +13,9 @@ import type { Credentials } from "../../../base/tls/credentials.ts";
 import { handshakeFaultOf } from "../../../base/tls/fault.ts";
 import type { PortTls } from "../../../base/tls/mode.ts";
 import { onFirstByte, SecureServer } from "../../../base/tls/secure-server.ts";
-import { rememberTcpSocket } from "../exchange/carrier.ts";
+import { rememberTcpSocket } from "../exchange/tcp-socket.ts";
 import type { Connection } from "./connection.ts";
-import { interceptConnections } from "./speak-http.ts";
+import { interceptConnections } from "./serve-http.ts";
 
 export interface AcceptorOptions {
   readonly tls: Exclude<PortTls, { readonly mode: "off" }>;

@@ -10,11 +10,11 @@ import { assert } from "../../../base/errors/assert.ts";
 import { type ErrorCode, errorKinds } from "../../../base/errors/codes.ts";
 import type { ServiceRequest } from "../../service/request.ts";
 import type { Meter, RequestKind } from "../../status/meter.ts";
-import { resetConnection } from "./carrier.ts";
 import { parseMinRevision, parseTimeoutMs, revisionHeaders } from "./header.ts";
 import { type HttpRequest, type HttpResponse, isStreamed } from "./message.ts";
 import { problemBody, problemType } from "./problem.ts";
 import type { SlowRequests } from "./slow-requests.ts";
+import { resetConnection } from "./tcp-socket.ts";
 
 /** What all exchanges of a server share. */
 export interface Recorders {

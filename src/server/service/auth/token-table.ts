@@ -4,11 +4,11 @@
  */
 
 import { createHash, timingSafeEqual } from "node:crypto";
-import type { MetadataView } from "../../../actors/ingress/settings.ts";
+import type { MetadataView } from "../../../actors/ingress/metadata.ts";
 import { decode } from "../../../base/cbor/codec.ts";
 import type { Idempotency, Principal } from "../../../kv/command.ts";
 import { requestHashBytes } from "../../../kv/limits.ts";
-import type { MetadataItem } from "../../../kv/setting.ts";
+import type { MetadataItem } from "../../../kv/metadata.ts";
 import { decodeToken, type Token } from "../../../kv/token.ts";
 import type { Credential } from "./credential.ts";
 

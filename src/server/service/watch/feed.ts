@@ -11,8 +11,8 @@ import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
 import type { ChangesRead } from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
 import { WatchIndex } from "./by-key.ts";
+import { readAfter, type WatchRead } from "./read-changes.ts";
 import { ChangeEvent } from "./sink.ts";
-import { readAfter, type WatchRead } from "./step.ts";
 import { isAbove, isRevisionEnd, type Watcher } from "./watcher.ts";
 
 const readBytesMax = 256 * 1024;

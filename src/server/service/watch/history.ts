@@ -11,8 +11,8 @@ import type { ChangesRead } from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
 import type { CatchUpBudget } from "./catch-up-budget.ts";
 import type { WatchFeed } from "./feed.ts";
+import { readAfter } from "./read-changes.ts";
 import { ChangeEvent } from "./sink.ts";
-import { readAfter } from "./step.ts";
 import type { Watcher } from "./watcher.ts";
 
 const readBytesMax = 256 * 1024;

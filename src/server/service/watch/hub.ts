@@ -18,8 +18,8 @@ import { CatchUpBudget } from "./catch-up-budget.ts";
 import { WatchFeed } from "./feed.ts";
 import { HalfClosed } from "./half-closed.ts";
 import { WatchHistory } from "./history.ts";
+import { isBelow } from "./read-changes.ts";
 import type { WatchSink } from "./sink.ts";
-import { isBelow } from "./step.ts";
 import { type WatchCounters, Watcher, type WatchOptions } from "./watcher.ts";
 
 /** A watch that was idle for this long gets a keep-alive. Checked once a second. */

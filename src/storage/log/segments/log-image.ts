@@ -6,7 +6,7 @@
 import { addTerm, type TermRuns, truncateTerms } from "../../../raft/log/term-runs.ts";
 import type { HardState } from "../../../raft/types.ts";
 import { type ChainLink, firstLink, type Run } from "../record.ts";
-import { type Address, RecordAddresses } from "../record-places.ts";
+import { type Address, RecordAddresses } from "../record-addresses.ts";
 import type { LogStart } from "./segment.ts";
 
 /** Changed only by the write in flight. Invariant: start ≤ last. */

@@ -16,7 +16,7 @@ import {
   openRecord,
   type Run,
 } from "../record.ts";
-import type { Address } from "../record-places.ts";
+import type { Address } from "../record-addresses.ts";
 import { lengthBytes } from "./segment.ts";
 
 /** A segment that may still hold live data. */

@@ -8,7 +8,7 @@
 
 import type { HardState } from "../../../raft/types.ts";
 import type { ChainLink } from "../record.ts";
-import type { Address } from "../record-places.ts";
+import type { Address } from "../record-addresses.ts";
 import { encodeSegmentHead, type LogStart, newMarker, sealWrite, type WriteMetadata } from "./segment.ts";
 import { type Segment, type SegmentSet, segmentName } from "./segment-set.ts";
 

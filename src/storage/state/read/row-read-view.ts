@@ -8,6 +8,7 @@ import { assert } from "../../../base/errors/assert.ts";
 import { machineLimits } from "../../../kv/limits.ts";
 import { decodeLease, leaseOf } from "../../../kv/machine/lease.ts";
 import { draftTransaction, type Keyed } from "../../../kv/machine/transaction-run.ts";
+import { type MetadataItem, readMetadata } from "../../../kv/metadata.ts";
 import type { Result } from "../../../kv/result.ts";
 import {
   attachmentKey,
@@ -29,7 +30,6 @@ import { ReadAhead } from "../../../kv/rows/read-ahead.ts";
 import { type CurrentRecord, decodeRecord, type KeyRecord, type ValueRecord } from "../../../kv/rows/record.ts";
 import type { Order, Scan } from "../../../kv/rows/row.ts";
 import { itemsPerStep } from "../../../kv/rows/steps.ts";
-import { type MetadataItem, readMetadata } from "../../../kv/setting.ts";
 import type {
   ChangesQuery,
   ChangesRead,

@@ -4,8 +4,8 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { Connection } from "../../../../src/server/http/connection/connection.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { exchangeRaw, RawConnection, sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { ManualBackend, ManualServer, manualOptions } from "../../../support/server/manual-backend.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 
 const host = "Host: localhost\r\n";
 const deletion = `DELETE /key/a HTTP/1.1\r\n${host}\r\n`;

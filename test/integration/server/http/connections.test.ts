@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { exchangeRaw, problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { ManualBackend, ManualServer, manualOptions } from "../../../support/server/manual-backend.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 
 const host = "Host: localhost\r\n";
 const read = `GET /key/a?level=stale HTTP/1.1\r\n${host}\r\n`;

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { exchangeRaw, problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import {
   ManualBackend,
   type ManualOptions,
@@ -8,7 +9,6 @@ import {
   manualOptions,
 } from "../../../support/server/manual-backend.ts";
 import { MemoryView } from "../../../support/server/memory-view.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 
 const get = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\n\r\n";
 const lastGet = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";

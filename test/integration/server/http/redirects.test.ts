@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 
 const asked: readonly (readonly [method: string, path: string, body?: string])[] = [
   ["GET", "/key/a%2Fb"],

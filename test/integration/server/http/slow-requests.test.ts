@@ -6,8 +6,8 @@ import type { Propose } from "../../../../src/actors/protocol/ingress-raft.ts";
 import { SlowRequests } from "../../../../src/server/http/exchange/slow-requests.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { RawConnection, sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 
 const slowMs = 40;

@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { normalizeAbsoluteForm } from "../../../../src/server/http/connection/target.ts";
 import { problemOf, type Reply, type SendOptions, sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 
 describeEachMode("http: a request target in absolute form", ({ isSecure }) => {
   it("is reduced to its path and query, with its authority as the Host", () => {

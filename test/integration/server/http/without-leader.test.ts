@@ -1,8 +1,8 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { problemOf, type SendOptions, sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 
 const txn: SendOptions = { body: '{"then":[{"get":{"key":"a"}}]}' };
 const stream: SendOptions = { headers: { accept: "application/x-ndjson" } };

@@ -7,7 +7,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { Random } from "../random.ts";
-import { ProjectCopy, type ScriptResult } from "./altered-copy.ts";
+import { ProjectCopy, type ScriptResult } from "./project-copy.ts";
 import { knownSurvivors } from "./survivors.ts";
 
 export interface MutantOptions {

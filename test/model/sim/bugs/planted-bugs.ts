@@ -260,7 +260,7 @@ const actors: readonly PlantedBug[] = [
   },
   {
     name: "a pending batch is hidden from readers",
-    file: "actors/store/carry-out",
+    file: "actors/store/execute-effects",
     text: 'board.set("pendingBatch", effects.pending.number);',
     replacement: "",
   },
@@ -360,7 +360,7 @@ const model: readonly PlantedBug[] = [
   },
   {
     name: "a lease lacks the tick in which it was renewed",
-    file: "actors/raft/step/tell-time",
+    file: "actors/raft/step/send-time",
     text: "Math.max(0, clusterTime(core) - state.config.options.tickMs);",
     replacement: "clusterTime(core);",
   },

@@ -5,10 +5,10 @@
 
 import { availableParallelism } from "node:os";
 import { Random } from "../random.ts";
-import { ProjectCopy } from "./altered-copy.ts";
 import { type PlantedBug, plantedBugs } from "./planted-bugs.ts";
-import { plantedVariants } from "./planted-forms.ts";
 import { plantedTokens } from "./planted-tokens.ts";
+import { plantedVariants } from "./planted-variants.ts";
+import { ProjectCopy } from "./project-copy.ts";
 
 export interface PlantedOptions {
   readonly firstSeed: number;

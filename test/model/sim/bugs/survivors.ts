@@ -14,7 +14,7 @@ export interface KnownSurvivor {
 
 export const knownSurvivors: readonly KnownSurvivor[] = [
   {
-    file: "raft/replication/append-answer",
+    file: "raft/replication/append-response",
     before: "if (answer.readRound <= progress.ackedRound)",
     after: "if (answer.readRound < progress.ackedRound)",
     why: "a round that was counted is counted once more",

@@ -7,13 +7,13 @@
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import type { Cluster } from "../cluster.ts";
-import { Workload } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
+import { Workload } from "../workload.ts";
 import type { World } from "../world.ts";
-import { IdempotentWrite, keyOf, type SendOnce } from "./keyed-clients.ts";
+import { IdempotentWrite, keyOf, type SendOnce } from "./idempotent-clients.ts";
 import { LeaseHolder, type SendRequest } from "./lease-clients.ts";
-import { MultiKeyRead } from "./look-clients.ts";
+import { MultiKeyRead } from "./multi-key-reads.ts";
 import type { Requests } from "./requests.ts";
 import { grantAt, type Secret, SimulatedTokens, unauthenticated, withGrant } from "./token-clients.ts";
 import { Watch } from "./watch-clients.ts";

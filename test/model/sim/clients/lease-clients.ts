@@ -6,9 +6,9 @@
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
-import type { Workload } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
+import type { Workload } from "../workload.ts";
 import type { World } from "../world.ts";
 
 /** Sends one request to some node. The outcome is null if no response will come. */

@@ -5,9 +5,9 @@
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import { NumberedTicket } from "../../../support/numbered-tickets.ts";
+import type { SentRequest } from "../checkers/client-checker.ts";
 import { type Cluster, originOf } from "../cluster.ts";
 import type { SimulatedProcess } from "../node/process.ts";
-import type { SentRequest } from "../watch/client-watch.ts";
 import type { World } from "../world.ts";
 
 interface Pending {

@@ -7,15 +7,15 @@
 import { afterRevision, type ChangePosition, type KeyRange } from "../../../../src/kv/rows/keys.ts";
 import type { ChangesRead, KeyChange } from "../../../../src/kv/state-view.ts";
 import { isInRange, rangeOfPrefix } from "../../../../src/kv/transaction.ts";
-import { readAfter } from "../../../../src/server/service/watch/step.ts";
+import { readAfter } from "../../../../src/server/service/watch/read-changes.ts";
 import { isAbove, isRevisionEnd } from "../../../../src/server/service/watch/watcher.ts";
 import type { ModelChange } from "../../../unit/kv/model.ts";
 import { plain } from "../../../unit/kv/plain.ts";
+import { isSame, visibleFieldsOf } from "../checkers/same.ts";
 import type { Cluster } from "../cluster.ts";
-import type { Workload } from "../draws.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
-import { isSame, visibleFieldsOf } from "../watch/same.ts";
+import type { Workload } from "../workload.ts";
 import type { Requests } from "./requests.ts";
 
 const invariant = "A watch misses nothing and repeats nothing";

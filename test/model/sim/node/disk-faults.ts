@@ -4,12 +4,12 @@
  */
 
 import { clusterVersionOf, isJoint } from "../../../../src/raft/members/configuration.ts";
-import { isBehind } from "../../../../src/raft/rollback/witness.ts";
+import { isBehind } from "../../../../src/raft/rollback/peer-records.ts";
 import type { Configuration } from "../../../../src/raft/types.ts";
+import { isQuorum } from "../checkers/quorum.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Random } from "../random.ts";
 import type { FaultClass } from "../swarm.ts";
-import { isQuorum } from "../watch/quorum.ts";
 import type { World } from "../world.ts";
 import type { DiskImage } from "./machine.ts";
 import type { Machine } from "./process.ts";

@@ -6,12 +6,12 @@
 import type { Identity } from "../../../../src/actors/protocol/config.ts";
 import type { DurablePosition } from "../../../../src/raft/rollback/record.ts";
 import type { Configuration } from "../../../../src/raft/types.ts";
-import { clusterVersionMax } from "../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import type { World } from "../world.ts";
 import { SimulatedDisk } from "./disk.ts";
 import { LogDisk, SimulatedSlotFile } from "./log-disk.ts";
+import { PeerRecordDisk } from "./peer-record-disk.ts";
 import { StateDisk } from "./state-disk.ts";
-import { PeerRecordDisk } from "./witness-disk.ts";
 
 /** The highest cluster version that the release under test supports. */
 export const newestClusterVersion: number = clusterVersionMax;

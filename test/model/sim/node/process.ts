@@ -17,13 +17,13 @@ import { PendingRows } from "../../../../src/storage/state/pending-rows.ts";
 import type { RedoBatch } from "../../../../src/storage/state/redo-file.ts";
 import { Wiring } from "../../../support/actors/wiring.ts";
 import { numberOf } from "../../../support/numbered-tickets.ts";
-import { rowViewOf } from "../moment.ts";
 import type { Random } from "../random.ts";
+import { rowViewOf } from "../row-view.ts";
 import type { World } from "../world.ts";
-import { SimulatedLogActor } from "./log-part.ts";
+import { SimulatedLogActor } from "./log-actor.ts";
 import { Hardware } from "./machine.ts";
 import { type Lifecycle, SimulatedChannel, SimulatedMailbox } from "./mailbox.ts";
-import { SimulatedStoreActor } from "./store-part.ts";
+import { SimulatedStoreActor } from "./store-actor.ts";
 
 /** The callbacks through which a process reports to the cluster and its checkers. */
 export interface ProcessHooks {

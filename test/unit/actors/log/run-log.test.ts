@@ -13,7 +13,7 @@ import type { ActorContext, RunningActor } from "../../../../src/actors/runtime/
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
-import { PeerRecordFile } from "../../../../src/storage/directory/witness-file.ts";
+import { PeerRecordFile } from "../../../../src/storage/directory/peer-record-file.ts";
 import { decodeEntries, encodeEntries } from "../../../../src/storage/format/entries.ts";
 import { DurableLog } from "../../../../src/storage/log/durable-log.ts";
 import type { LogStorage } from "../../../../src/storage/log/log-storage.ts";

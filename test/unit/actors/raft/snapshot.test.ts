@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { progressOf } from "../../../../src/raft/status.ts";
-import { clusterVersionMax } from "../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 import { noneCommitted } from "../../../support/core-node.ts";

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { Reclaim } from "../../../../src/actors/store/reclaim.ts";
-import { type ReclaimableRows, SpaceReclaimer } from "../../../../src/storage/state/dropped-space.ts";
+import { type ReclaimableRows, SpaceReclaimer } from "../../../../src/storage/state/space-reclaimer.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { applyMessage, command, put, SteppedStore } from "./support.ts";
 

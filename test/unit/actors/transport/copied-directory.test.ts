@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
+import { connectionModes } from "./connection-modes.ts";
 import { closeNodes, startNode } from "./harness.ts";
-import { connectionModes } from "./ways.ts";
 
 const quick = { limits: { backoffMinMs: 5, backoffMaxMs: 20 } } as const;
 

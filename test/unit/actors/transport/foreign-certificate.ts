@@ -13,7 +13,7 @@ import {
   X509Certificate,
   X509CertificateGenerator,
 } from "@peculiar/x509";
-import type { KeyPair } from "../../../../src/base/tls/authority.ts";
+import type { KeyPair } from "../../../../src/base/tls/certificate-authority.ts";
 
 const algorithm = { name: "ECDSA", namedCurve: "P-256" } as const;
 const hourMs = 3_600_000;

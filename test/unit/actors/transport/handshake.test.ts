@@ -13,9 +13,9 @@ import {
 import { peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
 import { decodeUntrusted } from "../../../../src/base/cbor/codec.ts";
 import { defaultCodecLimits } from "../../../../src/base/cbor/well-formed.ts";
+import { connectionModes } from "./connection-modes.ts";
 import { closeNodes, heartbeat, startNode, type TestNodeOptions } from "./harness.ts";
 import { acceptedPeer, closeRawPeers, RawPeer, validHandshake } from "./raw-peer.ts";
-import { connectionModes } from "./ways.ts";
 
 const servers: Server[] = [];
 

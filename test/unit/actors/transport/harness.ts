@@ -10,7 +10,7 @@ import type { PeerMessage } from "../../../../src/actors/transport/wire/message-
 import type { Address } from "../../../../src/base/address/address.ts";
 import type { PortTls } from "../../../../src/base/tls/mode.ts";
 import type { NodeId } from "../../../../src/raft/types.ts";
-import { tlsOf } from "./ways.ts";
+import { tlsOf } from "./connection-modes.ts";
 
 export type LinkEvent =
   | {

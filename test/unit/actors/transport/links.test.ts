@@ -6,10 +6,10 @@ import { encodeFrame } from "../../../../src/actors/transport/wire/frame.ts";
 import { encodeHandshakeResponse } from "../../../../src/actors/transport/wire/handshake.ts";
 import { type PeerMessage, peerMessageToWire } from "../../../../src/actors/transport/wire/message-parser.ts";
 import { StartError } from "../../../../src/base/errors/balsa-error.ts";
+import { connectionModes, serverOf } from "./connection-modes.ts";
 import { closeNodes, heartbeat, startNode, TestNode, type TestNodeOptions } from "./harness.ts";
 import { acceptedPeer, closeRawPeers } from "./raw-peer.ts";
 import { sampleMessages, sampleServices } from "./sample.ts";
-import { connectionModes, serverOf } from "./ways.ts";
 
 const quick: TestNodeOptions = { limits: { backoffMinMs: 1, backoffMaxMs: 5 } };
 

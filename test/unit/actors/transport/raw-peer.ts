@@ -13,7 +13,7 @@ import {
   parseHandshakeResponse,
 } from "../../../../src/actors/transport/wire/handshake.ts";
 import type { Address } from "../../../../src/base/address/address.ts";
-import { socketOf } from "./ways.ts";
+import { socketOf } from "./connection-modes.ts";
 
 const open: Socket[] = [];
 

@@ -9,10 +9,10 @@ import {
 import type { SnapshotPart } from "../../../../src/actors/transport/snapshot-sender.ts";
 import { encodeFrame } from "../../../../src/actors/transport/wire/frame.ts";
 import type { Message } from "../../../../src/raft/message.ts";
+import { connectionModes } from "./connection-modes.ts";
 import { closeNodes, heartbeat, startNode, type TestNode, type TestNodeOptions } from "./harness.ts";
 import { acceptedPeer, closeRawPeers } from "./raw-peer.ts";
 import { sampleConfiguration } from "./sample.ts";
-import { connectionModes } from "./ways.ts";
 
 const message: Message = {
   kind: "installSnapshotRequest",

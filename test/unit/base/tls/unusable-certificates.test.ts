@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { inspectCredentials } from "../../../../src/base/tls/credentials.ts";
-import { ReloadingCredentials } from "../../../../src/base/tls/kept-credentials.ts";
+import { ReloadingCredentials } from "../../../../src/base/tls/reloading-credentials.ts";
 import type { TlsRole } from "../../../../src/base/tls/trial-handshake.ts";
 import { type CertificateSpec, makeCa, makeCertificate, type TestCertificate } from "../../../support/certificates.ts";
 

@@ -11,7 +11,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, before, describe, it } from "mocha";
-import { createCa, issueClient, issueNode, type KeyPair } from "../../../../src/base/tls/authority.ts";
+import { createCa, issueClient, issueNode, type KeyPair } from "../../../../src/base/tls/certificate-authority.ts";
 import { BalsaClient, type BalsaError, type ClientOptions } from "../../../../src/client/index.ts";
 import { expiredPair } from "../../../support/client/expired-pair.ts";
 import { type FakeNode, type Respond, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";

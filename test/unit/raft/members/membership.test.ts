@@ -12,7 +12,7 @@ import { becomeFollower } from "../../../../src/raft/role.ts";
 import type { Member } from "../../../../src/raft/types.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 import { type CoreNode, configurationOf, memberOf } from "../../../support/core-node.ts";
-import { clusterWithUnnamed, restart } from "../../../support/witnesses.ts";
+import { clusterWithUnnamed, restart } from "../../../support/peer-records.ts";
 
 const window = { messagesMax: 4, bytesMax: 100 };
 

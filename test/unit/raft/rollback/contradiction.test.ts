@@ -3,10 +3,10 @@ import { describe, it } from "mocha";
 import type { RaftOptions } from "../../../../src/raft/options.ts";
 import { needsResync } from "../../../../src/raft/rollback/awaited.ts";
 import { historyTermsMax } from "../../../../src/raft/rollback/history.ts";
-import { clusterVersionMax } from "../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import type { CoreCluster } from "../../../support/core-cluster.ts";
 import { CoreNode, memberOf } from "../../../support/core-node.ts";
-import { clusterOf, copyOf, ids, noticeTicks, restart, write } from "../../../support/witnesses.ts";
+import { clusterOf, copyOf, ids, noticeTicks, restart, write } from "../../../support/peer-records.ts";
 import { addVoter, crashAll, expectEverywhere } from "./support.ts";
 
 /** The events between copying a's disk and the return of c. */

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import type { Configuration } from "../../../../src/raft/types.ts";
 import type { CoreCluster } from "../../../support/core-cluster.ts";
 import { type CoreDisk, type CoreNode, memberOf } from "../../../support/core-node.ts";
-import { copyOf } from "../../../support/witnesses.ts";
+import { copyOf } from "../../../support/peer-records.ts";
 
 /** Runs `meanwhile`, then stops the node and restores its earlier disk. */
 export function rollBack(cluster: CoreCluster, id: string, meanwhile: () => void): CoreNode {

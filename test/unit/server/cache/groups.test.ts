@@ -5,7 +5,10 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { groupOptionsClusterVersion, operationClusterVersions } from "../../../../src/storage/format/level.ts";
+import {
+  groupOptionsClusterVersion,
+  operationClusterVersions,
+} from "../../../../src/storage/format/cluster-version.ts";
 import { problemOf, type Reply, sendRequest } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 

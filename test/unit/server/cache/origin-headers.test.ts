@@ -16,7 +16,7 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 import { problemOf } from "../../../support/server/client.ts";
 import { manualOptions } from "../../../support/server/manual-backend.ts";
 import { untilTrue } from "../../../support/until.ts";
-import type { MockServer } from "./played-server.ts";
+import type { MockServer } from "./mock-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
 describe("http: the responses of a cache group's origin", () => {

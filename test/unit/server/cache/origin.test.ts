@@ -11,7 +11,7 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 import { problemOf, sendRequest } from "../../../support/server/client.ts";
 import { manualOptions } from "../../../support/server/manual-backend.ts";
 import { until, untilTrue } from "../../../support/until.ts";
-import type { MockServer } from "./played-server.ts";
+import type { MockServer } from "./mock-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
 describe("http: a cache group over an origin", () => {

@@ -16,7 +16,7 @@ import { makeCa, makeNodeCertificate } from "../../../support/certificates.ts";
 import { type FakeClock, fakeClocks } from "../../../support/fake-clock.ts";
 import { problemOf } from "../../../support/server/client.ts";
 import { until, untilTrue } from "../../../support/until.ts";
-import type { MockServer } from "./played-server.ts";
+import type { MockServer } from "./mock-server.ts";
 import { CacheCluster, type CacheNode } from "./support.ts";
 
 /** Counts the keep-alives that this process's requests receive, from construction on. */

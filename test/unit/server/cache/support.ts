@@ -3,9 +3,9 @@
  * Nodes that share cache groups: real HTTP servers in one process, with mock backends.
  */
 
+import { ClusterMetadata } from "../../../../src/actors/ingress/metadata.ts";
 import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
 import type { IngressRequest, Ticket } from "../../../../src/actors/ingress/request.ts";
-import { ClusterMetadata } from "../../../../src/actors/ingress/settings.ts";
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { WireMetadataItem } from "../../../../src/actors/protocol/store-ingress.ts";
 import { ownerOf } from "../../../../src/base/cache/owners.ts";
@@ -19,7 +19,7 @@ import {
   manualOptions,
 } from "../../../support/server/manual-backend.ts";
 import { Stepper, store } from "../../../support/server/stepper.ts";
-import { MockServer, type RequestHandler } from "./played-server.ts";
+import { MockServer, type RequestHandler } from "./mock-server.ts";
 
 /** The cluster's cache groups, as each node sees them. */
 export class Documents extends ClusterMetadata {

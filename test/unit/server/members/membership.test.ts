@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type DecisionInputs, decide } from "../../../../src/actors/ingress/members/verdict.ts";
+import { type DecisionInputs, decide } from "../../../../src/actors/ingress/members/decision.ts";
 import type { Effects } from "../../../../src/actors/ingress/outbox.ts";
 import { type JoiningMember, type MemberChange, Ticket } from "../../../../src/actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../../../../src/actors/ingress/step.ts";

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { type Decision, decide } from "../../../../src/actors/ingress/members/verdict.ts";
+import { type Decision, decide } from "../../../../src/actors/ingress/members/decision.ts";
 import type { MemberChange } from "../../../../src/actors/ingress/request.ts";
 import { revocationClusterVersion } from "../../../../src/raft/members/configuration.ts";
 import { type Configuration, emptyConfiguration } from "../../../../src/raft/types.ts";

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { NodeView } from "../../../../src/actors/ingress/parts.ts";
+import type { NodeView } from "../../../../src/actors/ingress/context.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
 import { checkReadiness } from "../../../../src/server/status/status.ts";

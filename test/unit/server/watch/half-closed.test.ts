@@ -11,9 +11,9 @@ import { HalfClosed } from "../../../../src/server/service/watch/half-closed.ts"
 import { Watcher } from "../../../../src/server/service/watch/watcher.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 import { SinkDouble } from "../../../support/server/watch-double.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 import { until, untilTrue } from "../../../support/until.ts";
 
 describe("a watch whose client has half-closed the connection", () => {

@@ -2,9 +2,9 @@ import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { exchangeRaw, problemOf, RawConnection, sendRequest } from "../../../support/server/client.ts";
+import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 import { HistoryDouble } from "../../../support/server/watch-double.ts";
-import { describeEachMode } from "../../../support/server/ways.ts";
 import { untilTrue } from "../../../support/until.ts";
 
 describeEachMode("GET /watch", () => {

@@ -7,8 +7,8 @@ import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { readBackup } from "../../../../../src/storage/backup/backup-file.ts";
 import { problemOf, sendRequest } from "../../../../support/server/client.ts";
+import { describeEachMode, startRequest } from "../../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
-import { describeEachMode, startRequest } from "../../../../support/server/ways.ts";
 
 const value = "v".repeat(10_000);
 

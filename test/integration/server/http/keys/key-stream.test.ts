@@ -3,8 +3,8 @@ import { type ClientRequest, type IncomingMessage } from "node:http";
 import { expect } from "chai";
 import { afterEach, beforeEach, it } from "mocha";
 import { problemOf, sendRequest } from "../../../../support/server/client.ts";
+import { describeEachMode, startRequest } from "../../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../../support/server/fake-node.ts";
-import { describeEachMode, startRequest } from "../../../../support/server/ways.ts";
 
 const headers = { accept: "application/x-ndjson" };
 const value = "v".repeat(10_000);

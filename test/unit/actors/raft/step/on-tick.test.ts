@@ -2,7 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { ownReadTicks } from "../../../../../src/actors/raft/state.ts";
 import { confirmFreshness } from "../../../../../src/actors/raft/step/on-tick.ts";
-import { clusterVersionMax } from "../../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../../src/storage/format/cluster-version.ts";
 import { SteppedRaft, snapshotAt } from "../../../../support/actors/stepped-raft.ts";
 import { CoreCluster } from "../../../../support/core-cluster.ts";
 

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { clusterVersionMax } from "../../../../../src/storage/format/level.ts";
+import { clusterVersionMax } from "../../../../../src/storage/format/cluster-version.ts";
 import { configuration, SteppedRaft, snapshotAt } from "../../../../support/actors/stepped-raft.ts";
 
 describe("a raft actor of an older release than its data", () => {

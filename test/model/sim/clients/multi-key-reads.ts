@@ -1,0 +1,91 @@
+/**
+ * @module
+ * Reads of several keys: a read-only transaction, or a listing at some revision. All results must come from one
+ * revision, despite concurrent writes and compaction.
+ */
+
+import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { KeyItem } from "../../../../src/kv/rows/record.ts";
+import type { RangeQuery, ReadView } from "../../../../src/kv/state-view.ts";
+import { within } from "../../../unit/kv/model.ts";
+import { plain } from "../../../unit/kv/plain.ts";
+import { isSame } from "../checkers/same.ts";
+import type { Cluster } from "../cluster.ts";
+import type { SimulatedProcess } from "../node/process.ts";
+import type { Random } from "../random.ts";
+import type { Workload } from "../workload.ts";
+
+const stepBounds = { rowsMax: 3, bytesMax: 1_000 };
+
+export interface MultiKeyReadDependencies {
+  readonly cluster: Cluster;
+  readonly workload: Workload;
+  readonly random: Random;
+}
+
+export class MultiKeyRead {
+  readonly request: Extract<IngressRequest, { kind: "read" }>;
+  readonly #dependencies: MultiKeyReadDependencies;
+  /** The highest revision acknowledged before this read started. */
+  readonly #revisionFloor: number;
+
+  constructor(dependencies: MultiKeyReadDependencies) {
+    this.#dependencies = dependencies;
+    this.#revisionFloor = dependencies.cluster.clientChecker.acknowledged;
+    this.request = { kind: "read", stale: dependencies.random.chance(0.3), minRevision: 0, redirect: false };
+  }
+
+  /** Reads and checks the result, if the node has granted the read. */
+  onSettled(outcome: Outcome | null, process: SimulatedProcess): void {
+    if (outcome?.kind !== "readable" || process.view === null) return;
+    const { world, clientChecker } = this.#dependencies.cluster;
+    const moment = process.view.readView();
+    if (!this.request.stale) {
+      world.check(moment.revision >= this.#revisionFloor, "Read safety", () => {
+        return `${process.id} serves revision ${moment.revision}, after ${this.#revisionFloor} had been acknowledged`;
+      });
+      clientChecker.acknowledge(moment.revision);
+    }
+    world.requestDrain();
+    const reading = this.#dependencies.random.chance(0.5) ? this.#transact(moment) : this.#list(moment);
+    reading.then(
+      (difference) => {
+        if (difference === null) return world.coverage.sometimes("several keys were read as of one revision");
+        const fail = (): void => world.check(false, "A response's value matches its revision", () => difference);
+        world.schedule.after(0, fail);
+      },
+      (cause: unknown) => process.fail(cause),
+    );
+  }
+
+  /** Describes how the result differs from the model's; null if it does not. */
+  async #transact(moment: ReadView): Promise<string | null> {
+    const { cluster, workload, random } = this.#dependencies;
+    const transaction = workload.readOnlyTransaction(random);
+    const found = await moment.transact(transaction);
+    return differenceOf(found, cluster.ledger.model.readOnlyResult(transaction, moment.revision), moment.revision);
+  }
+
+  async #list(moment: ReadView): Promise<string | null> {
+    const { cluster, workload, random } = this.#dependencies;
+    const revision = random.between(0, moment.revision + 1);
+    if (moment.availabilityOf(revision) !== "readable") return null;
+    const query: RangeQuery = { range: workload.range(random), order: "asc", revision, values: true };
+    const cursor = moment.range(query);
+    const items: KeyItem[] = [];
+    for (let done = false; !done; ) {
+      const step = await cursor.next(stepBounds);
+      items.push(...step.items);
+      ({ done } = step);
+    }
+    await cursor.close();
+    const expected = within(cluster.ledger.model.stateAt(revision), query.range);
+    const named = expected.map(([key, record]) => ({ key, ...record }));
+    return differenceOf(items, named, revision);
+  }
+}
+
+function differenceOf(found: unknown, expected: unknown, revision: number): string | null {
+  if (isSame(found, expected)) return null;
+  return `${JSON.stringify(plain(found))} is returned at revision ${revision}, expected ${JSON.stringify(expected)}`;
+}

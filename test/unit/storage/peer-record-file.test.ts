@@ -1,0 +1,65 @@
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import type { PeerRecords } from "../../../src/raft/rollback/record.ts";
+import { PeerRecordFile } from "../../../src/storage/directory/peer-record-file.ts";
+
+const record: PeerRecords = {
+  start: { number: 7, token: 2 ** 46 },
+  startsBefore: [{ number: 6, token: 5 }],
+  voteFloor: { term: 2, index: 9 },
+  isRolledBack: true,
+  committedChange: { term: 2, index: 7 },
+  peers: [
+    { nodeId: "n2", incarnation: "b", start: { number: 4, token: 77 }, durablePosition: { term: 3, index: 2 ** 34 } },
+  ],
+};
+
+describe("witness.json", () => {
+  let directory: string;
+  let path: string;
+
+  beforeEach(async () => {
+    directory = await mkdtemp(join(tmpdir(), "balsa-witness-"));
+    path = join(directory, "witness.json");
+  });
+
+  afterEach(() => rm(directory, { recursive: true }));
+
+  it("keeps what was written last", async () => {
+    const file = new PeerRecordFile(path, "a");
+    expect(await file.read()).to.equal(null);
+    await file.write({ ...record, voteFloor: null });
+    await file.write(record);
+    expect(await new PeerRecordFile(path, "a").read()).to.deep.include(record);
+  });
+
+  it("has the keys that version 0.2 wrote and reads", async () => {
+    await new PeerRecordFile(path, "a").write(record);
+    expect(JSON.parse(await readFile(path, "utf8"))).to.deep.include({
+      floor: { term: 2, index: 9 },
+      isSetBack: true,
+      witnessed: [
+        { nodeId: "n2", incarnation: "b", start: { number: 4, token: 77 }, reach: { term: 3, index: 2 ** 34 } },
+      ],
+    });
+  });
+
+  it("is ignored by another data directory, and if any of its bytes has changed", async () => {
+    await new PeerRecordFile(path, "a").write(record);
+    const whole = await readFile(path);
+    expect(await new PeerRecordFile(path, "another").read()).to.equal(null);
+    for (let position = 0; position < whole.byteLength; position += 1) {
+      const damaged = Buffer.from(whole);
+      damaged[position] = (damaged[position] ?? 0) ^ 1;
+      await writeFile(path, damaged);
+      const found = await new PeerRecordFile(path, "a").read();
+      // Changes to white space do not matter.
+      if (found !== null) expect(found).to.deep.include(record);
+    }
+    await writeFile(path, whole.subarray(0, 40));
+    expect(await new PeerRecordFile(path, "a").read()).to.equal(null);
+  });
+});
