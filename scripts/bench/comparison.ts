@@ -55,13 +55,13 @@ export function renderComparison(compared: readonly ComparedSlices[], atLeast: n
   const explained =
     "  a ratio is this build to the other: median of the pairs (where it surely lies)\n" +
     "  good: a ratio of rates from 1.00, one of times up to 1.00; an interval that holds 1.00 shows no difference\n";
-  const verdict = atLeast === undefined ? "" : `  ${verdictOf(tooLow, atLeast)}\n`;
+  const decision = atLeast === undefined ? "" : `  ${decisionOf(tooLow, atLeast)}\n`;
   const warning = failed === 0 ? "" : `  ${failed} requests failed: the figures say nothing\n`;
-  const text = `${renderTable(rates)}\n${renderTable(times)}\n${explained}${warning}${verdict}`;
+  const text = `${renderTable(rates)}\n${renderTable(times)}\n${explained}${warning}${decision}`;
   return { text, holds: tooLow.length === 0 && failed === 0 };
 }
 
-function verdictOf(tooLow: readonly string[], atLeast: number): string {
+function decisionOf(tooLow: readonly string[], atLeast: number): string {
   return tooLow.length === 0
     ? `each is at least ${atLeast} times as fast`
     : `less than ${atLeast} times as fast: ${tooLow.join("; ")}`;

@@ -8,10 +8,10 @@ import { type Counterexample, counterexampleOf } from "./counterexample.ts";
 import { byKey, type History, isUnknown, type Operation } from "./operation.ts";
 import { Search } from "./search.ts";
 
-export type Verdict = "linearizable" | "not linearizable" | "undecided";
+export type Decision = "linearizable" | "not linearizable" | "undecided";
 
 export interface Report {
-  readonly verdict: Verdict;
+  readonly verdict: Decision;
   readonly operations: number;
   readonly unknown: number;
   readonly keys: number;
@@ -57,7 +57,7 @@ export function checkHistory(history: History, options: CheckOptions = {}): Repo
   }
   const undecidedKeys = violatedKey === null ? [...searches.keys()] : [];
   return {
-    verdict: verdictOf(violatedKey, undecidedKeys),
+    verdict: decisionOf(violatedKey, undecidedKeys),
     operations: history.operations.length,
     unknown: history.operations.filter(isUnknown).length,
     keys: keys.size,
@@ -67,7 +67,7 @@ export function checkHistory(history: History, options: CheckOptions = {}): Repo
   };
 }
 
-function verdictOf(violatedKey: string | null, undecidedKeys: readonly string[]): Verdict {
+function decisionOf(violatedKey: string | null, undecidedKeys: readonly string[]): Decision {
   if (violatedKey !== null) return "not linearizable";
   return undecidedKeys.length === 0 ? "linearizable" : "undecided";
 }

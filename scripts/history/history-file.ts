@@ -5,7 +5,7 @@
 
 import { readFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { type CheckOptions, checkHistory, type Report, type Verdict } from "./check.ts";
+import { type CheckOptions, checkHistory, type Decision, type Report } from "./check.ts";
 import { looksLikeJepsenLog, readJepsenLog } from "./jepsen-log.ts";
 import { looksLikeJsonLines, readJsonLines } from "./json-lines.ts";
 import type { History } from "./operation.ts";
@@ -39,20 +39,20 @@ export function readHistory(text: string): History {
 
 export interface FileReport extends Report {
   /** The published result; null if there is none. */
-  readonly expected: Verdict | null;
+  readonly expected: Decision | null;
 }
 
 /** Throws a HistoryError, or the error of the file system. */
 export function checkHistoryFile(path: string, options: CheckOptions = {}): FileReport {
   const report = checkHistory(readHistory(readFileSync(path, "utf8")), options);
-  return { ...report, expected: publishedVerdict(path) };
+  return { ...report, expected: publishedResult(path) };
 }
 
 /**
  * A file name that ends in `ok` or `bad` states the result. A numbered file (`etcd_007.log`) is linearizable if a
  * README in or above its folder lists it: `Linearizable here: 2 5 7`.
  */
-export function publishedVerdict(path: string): Verdict | null {
+export function publishedResult(path: string): Decision | null {
   const [name = ""] = basename(path).split(".");
   if (/(^|[-_])ok$/.test(name)) return "linearizable";
   if (/(^|[-_])bad$/.test(name)) return "not linearizable";

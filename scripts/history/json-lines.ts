@@ -76,7 +76,7 @@ function operationsIn(line: Line): readonly Operation[] {
 }
 
 function actionOf(kind: Action["kind"], fields: Fields, outcome: Outcome): Action {
-  const answer = outcome === "ok" ? fields.answer() : null;
+  const response = outcome === "ok" ? fields.answer() : null;
   switch (kind) {
     case "get":
       return { kind, value: fields.value("value") };
@@ -84,9 +84,9 @@ function actionOf(kind: Action["kind"], fields: Fields, outcome: Outcome): Actio
     case "append":
       return { kind, value: fields.text("value") };
     case "delete":
-      return { kind, deleted: answer };
+      return { kind, deleted: response };
     case "compareAndSet":
-      return { kind, expected: fields.value("expected"), value: fields.text("value"), applied: answer };
+      return { kind, expected: fields.value("expected"), value: fields.text("value"), applied: response };
   }
 }
 
@@ -129,8 +129,8 @@ class Fields {
   }
 
   answer(): boolean | null {
-    const answer = this.#fields["answer"] ?? null;
-    return typeof answer === "boolean" || answer === null ? answer : this.#reject("answer", "true or false");
+    const response = this.#fields["answer"] ?? null;
+    return typeof response === "boolean" || response === null ? response : this.#reject("answer", "true or false");
   }
 
   #reject(name: string, wanted: string): never {

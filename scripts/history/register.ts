@@ -50,24 +50,24 @@ export class Register {
     const { kind } = action;
     const value = kind === "delete" ? nothing : this.#stateOf(action.value);
     const expected = kind === "compareAndSet" ? this.#stateOf(action.expected) : nothing;
-    const answer = resultOf(action);
-    return { kind, value, expected, answer, isReadOnly: isReadOnly(action) };
+    const response = resultOf(action);
+    return { kind, value, expected, answer: response, isReadOnly: isReadOnly(action) };
   }
 
   /** The state after the action; `impossible` if the action would have had another result in this state. */
-  step(state: State, { kind, value, expected, answer }: Compiled): State {
+  step(state: State, { kind, value, expected, answer: response }: Compiled): State {
     switch (kind) {
       case "get":
         return state === value || state === anything ? value : impossible;
       case "put":
         return value;
       case "delete":
-        if (state === anything || answer === null) return nothing;
-        return answer === (state !== nothing) ? nothing : impossible;
+        if (state === anything || response === null) return nothing;
+        return response === (state !== nothing) ? nothing : impossible;
       case "compareAndSet": {
-        if (state === anything) return answer === true ? value : anything;
+        if (state === anything) return response === true ? value : anything;
         const applies = state === expected;
-        if (answer !== null && answer !== applies) return impossible;
+        if (response !== null && response !== applies) return impossible;
         return applies ? value : state;
       }
       case "append":

@@ -43,10 +43,10 @@ export function withinMs(what: string, msMax: number, measuredMs: number): Check
 
 /** Nothing acknowledged may be missing, on any node. */
 export function lossChecks(verdicts: readonly VerifyResult[], names: readonly string[]): readonly Check[] {
-  return verdicts.map((verdict, at) => ({
-    what: `acknowledged writes wrong or missing on ${names[at] ?? verdict.url}`,
+  return verdicts.map((decision, at) => ({
+    what: `acknowledged writes wrong or missing on ${names[at] ?? decision.url}`,
     wanted: "0",
-    measured: `${verdict.wrong} of ${formatCount(verdict.checked)}${verdict.example === null ? "" : ` (${verdict.example})`}`,
-    holds: verdict.wrong === 0 && verdict.checked > 0,
+    measured: `${decision.wrong} of ${formatCount(decision.checked)}${decision.example === null ? "" : ` (${decision.example})`}`,
+    holds: decision.wrong === 0 && decision.checked > 0,
   }));
 }

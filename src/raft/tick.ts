@@ -98,11 +98,11 @@ function tickLeader(state: RaftState): void {
 /** Whether a quorum has responded since the last check or, with `eachTick`, within an election timeout. */
 function isQuorumActive({ progress, configuration, options }: RaftState): boolean {
   const isEachTick = options.checkQuorum === "eachTick";
-  const heard = new Map<NodeId, boolean>();
+  const received = new Map<NodeId, boolean>();
   for (const { id, recentActive, silentTicks } of progress) {
-    heard.set(id, isEachTick ? silentTicks < options.electionTimeoutTicks : recentActive);
+    received.set(id, isEachTick ? silentTicks < options.electionTimeoutTicks : recentActive);
   }
-  return quorumVote(configuration, heard) === "won";
+  return quorumVote(configuration, received) === "won";
 }
 
 /** A response counts until the next check or, with `eachTick`, for an election timeout. */

@@ -81,14 +81,14 @@ describe("the examples of the docs", () => {
       await writeFile(runnable, atThisCluster(readFileSync(new URL(`./${name}.js`, compiled), "utf8")));
       const child = spawn(process.execPath, [fileURLToPath(runnable)], { cwd: directory, stdio: "pipe" });
       try {
-        const said = outputOf(child);
+        const logged = outputOf(child);
         if (watches === undefined) {
           const [code] = await once(child, "close");
-          expect([code, said.text]).to.deep.equal([0, prints]);
+          expect([code, logged.text]).to.deep.equal([0, prints]);
         } else {
           await until(`it prints ${prints}`, async () => {
             await cluster.client.put(watches, "changed");
-            return said.text.startsWith(prints) ? true : undefined;
+            return logged.text.startsWith(prints) ? true : undefined;
           });
         }
       } finally {
@@ -121,11 +121,11 @@ async function saveCertificates(directory: string): Promise<void> {
 }
 
 function outputOf(child: ChildProcess): { readonly text: string } {
-  const said = { text: "" };
+  const logged = { text: "" };
   for (const stream of [child.stdout, child.stderr]) {
     stream?.on("data", (chunk: Buffer) => {
-      said.text += chunk.toString();
+      logged.text += chunk.toString();
     });
   }
-  return said;
+  return logged;
 }

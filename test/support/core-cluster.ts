@@ -86,7 +86,7 @@ export class CoreCluster {
       let worked = false;
       for (const node of this.nodes) {
         if (!node.alive) continue;
-        this.#tellTime(node);
+        this.#sendTime(node);
         this.endStep(node);
         worked = this.work(node) || worked;
         this.endStep(node);
@@ -105,7 +105,7 @@ export class CoreCluster {
       this.nowMs += tickMs;
       for (const node of this.nodes) {
         if (!node.alive) continue;
-        this.#tellTime(node);
+        this.#sendTime(node);
         if (ids === undefined || ids.includes(node.id)) node.step({ kind: "tick" });
       }
       this.settle();
@@ -143,7 +143,7 @@ export class CoreCluster {
     return this.nodes.filter((node) => node.alive && node.state.role === "leader");
   }
 
-  #tellTime(node: CoreNode): void {
+  #sendTime(node: CoreNode): void {
     if (node.options.voteHoldMs > 0) node.step({ kind: "clock", nowMs: this.nowMs });
   }
 

@@ -118,7 +118,7 @@ export class CoreNode {
   #resetAfter = 0;
   #isLogReset = false;
   granted: ReadGrant[] = [];
-  readsRefused: number[] = [];
+  readsRejected: number[] = [];
   proposals: Propositions = { accepted: [], refused: [] };
   alive = true;
   #boots = 0;
@@ -171,7 +171,7 @@ export class CoreNode {
     this.applying.push(...effects.apply);
     this.reads.push(...effects.readEntries);
     this.granted.push(...effects.readsGranted);
-    this.readsRefused.push(...effects.readsRejected);
+    this.readsRejected.push(...effects.readsRejected);
     this.proposals.accepted.push(...effects.proposalsAccepted);
     this.proposals.refused.push(...effects.proposalsRejected);
     if (effects.installSnapshot !== null) {
@@ -218,11 +218,11 @@ export class CoreNode {
 
   /** Completes the oldest log read; false when there is none. */
   read(): boolean {
-    const ask = this.reads.shift();
-    if (ask === undefined) return false;
-    const first = ask.from - this.disk.startIndex - 1;
-    const entries = first < 0 ? [] : this.disk.entries.slice(first, ask.to - this.disk.startIndex - 1);
-    this.step({ kind: "entriesRead", from: ask.from, entries });
+    const request = this.reads.shift();
+    if (request === undefined) return false;
+    const first = request.from - this.disk.startIndex - 1;
+    const entries = first < 0 ? [] : this.disk.entries.slice(first, request.to - this.disk.startIndex - 1);
+    this.step({ kind: "entriesRead", from: request.from, entries });
     return true;
   }
 

@@ -10,13 +10,13 @@ const realNow = performance.now.bind(performance);
 /** Polls until `ask` returns a value. Throws, naming `what`, if there is none in time. */
 export async function until<T>(
   what: string,
-  ask: () => T | undefined | Promise<T | undefined>,
+  request: () => T | undefined | Promise<T | undefined>,
   withinMs = 15_000,
 ): Promise<T> {
   const startedAt = realNow();
   for (;;) {
-    const answer = await ask();
-    if (answer !== undefined) return answer;
+    const response = await request();
+    if (response !== undefined) return response;
     const waitedMs = realNow() - startedAt;
     if (waitedMs > withinMs) throw new Error(`not within ${withinMs} ms: ${what}`);
     await new Promise((resolve) => {

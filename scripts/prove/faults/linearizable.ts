@@ -100,12 +100,12 @@ function checksOf(name: string, recorded: readonly Recorded[], injected: readonl
       measured: `${violations.length}${violations.length === 0 ? "" : ` (${violations[0]})`}`,
       holds: violations.length === 0,
     },
-    check(`${name}: the history is`, "linearizable", verdictOf(report), report.verdict === "linearizable"),
+    check(`${name}: the history is`, "linearizable", decisionOf(report), report.verdict === "linearizable"),
   ];
 }
 
-function verdictOf({ verdict, keys, configurations }: Report): string {
-  return `${verdict} (${formatCount(keys)} keys, ${formatCount(configurations)} configurations met)`;
+function decisionOf({ verdict: decision, keys, configurations }: Report): string {
+  return `${decision} (${formatCount(keys)} keys, ${formatCount(configurations)} configurations met)`;
 }
 
 const kinds = ["get", "put", "delete", "compareAndSet"] as const;

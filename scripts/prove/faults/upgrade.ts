@@ -44,14 +44,14 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
   const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "upgrade" });
   try {
     const startedAt = now();
-    const led = [await leadInTurn(nodes)];
+    const led = [await leadInRotation(nodes)];
     for (const node of nodes) {
       await node.stop();
       await node.start();
-      led.push(await leadInTurn(nodes));
+      led.push(await leadInRotation(nodes));
     }
     const startError = await startErrorOf(old, nodes);
-    led.push(await leadInTurn(nodes));
+    led.push(await leadInRotation(nodes));
     const stoppedAt = now();
     const report = await load.stop();
     const verdicts = await verifyOn(nodes, load.prefix, report);
@@ -100,7 +100,7 @@ async function startErrorOf(old: Build, [node]: readonly StagedNode[]): Promise<
 }
 
 /** Transfers leadership to each node. Returns how many became leader and accepted a write. */
-async function leadInTurn(nodes: readonly StagedNode[]): Promise<number> {
+async function leadInRotation(nodes: readonly StagedNode[]): Promise<number> {
   let led = 0;
   for (const node of nodes) {
     const isLeading = await until(15_000, async () => {

@@ -54,8 +54,8 @@ async function write(writer: number): Promise<void> {
 }
 
 async function read(reader: number): Promise<void> {
-  for (let turn = reader; !stopping; turn += options.readers) {
-    const at = acked.writer.length === 0 ? 0 : turn % acked.writer.length;
+  for (let step = reader; !stopping; step += options.readers) {
+    const at = acked.writer.length === 0 ? 0 : step % acked.writer.length;
     const key = keyOf(options.prefix, acked.writer[at] ?? 0, acked.sequence[at] ?? 0);
     const url = `${options.urls[reader % options.urls.length]}/key/${key}`;
     const response = await call({ agent, method: "GET", url, timeoutMs: callTimeoutMs });

@@ -61,7 +61,7 @@ export type RaftActorInput =
   | { readonly kind: "stallChanged"; readonly isStalled: boolean }
   /** Transfers leadership to the best successor, because this node is about to stop. */
   | { readonly kind: "handOver" }
-  /** See `RaftActorEffects.beginsDeferral`. */
+  /** See `RaftActorEffects.startsDeferral`. */
   | { readonly kind: "deferralOver" }
   | { readonly kind: "tick" };
 

@@ -31,7 +31,7 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
   const main = wrapPort<SupervisorControl>(data.supervisor);
   const supervisor = supervisorOf(main, counters, fail);
   watchEventLoop(counters, `loopDelay:${data.name}`, (lateMs) => logStall(supervisor, data.name, lateMs));
-  const started = start(contextOf<Config>(data, forms, { counters: counters, supervisor, fail }));
+  const started = start(contextOf<Config>(data, forms, { counters, supervisor, fail }));
   exposeOn<ThreadControl>(data.control, controlOf(started));
   started.then(() => main.started()).catch(fail);
 }
@@ -39,7 +39,7 @@ export function runActor<Config>(start: StartActor<Config>, forms: MessageForms 
 function contextOf<Config>(
   data: ThreadData,
   forms: MessageForms,
-  { counters: counters, supervisor, fail }: Pick<ActorContext<Config>, "counters" | "supervisor" | "fail">,
+  { counters, supervisor, fail }: Pick<ActorContext<Config>, "counters" | "supervisor" | "fail">,
 ): ActorContext<Config> {
   return {
     name: data.name,

@@ -113,8 +113,8 @@ class Attempt {
     const { method, endpoint, path, headers, body, headTimeoutMs, background = false } = this.#request;
     const timer = headTimeoutMs === undefined ? undefined : this.cancelAfter(headTimeoutMs);
     try {
-      const ending = this.#cancellation;
-      return await this.#transport.request({ method, endpoint, path, headers, body, background, ending });
+      const cancellation = this.#cancellation;
+      return await this.#transport.request({ method, endpoint, path, headers, body, background, ending: cancellation });
     } catch (cause) {
       throw this.#failure(cause);
     } finally {

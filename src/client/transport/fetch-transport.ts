@@ -21,12 +21,12 @@ export class FetchTransport implements Transport {
   readonly #endpointsWithId = new Set<string>();
 
   async request(request: TransportRequest): Promise<TransportResponse> {
-    const { method, endpoint, path, body, ending } = request;
+    const { method, endpoint, path, body, ending: cancellation } = request;
     const headers = { ...request.headers };
     const base = baseOf(endpoint);
     if (!this.#endpointsWithId.has(base)) delete headers[clusterIdHeader];
     const controller = new AbortController();
-    ending.onEnd(() => controller.abort(ending.reason));
+    cancellation.onEnd(() => controller.abort(cancellation.reason));
     if (typeof fetch !== "function")
       throw new BalsaError(
         "BAD_REQUEST",

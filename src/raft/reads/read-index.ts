@@ -145,8 +145,8 @@ export function grantConfirmed(state: RaftState): void {
 function isConfirmedByRequest(state: RaftState, from: NodeId): boolean {
   const { options, configuration, id } = state;
   if (options.readConfirmation !== "requester" || !hasCommittedInTerm(state)) return false;
-  const heard = new Map([id, from].map((nodeId) => [nodeId, true]));
-  return quorumVote(configuration, heard) === "won";
+  const received = new Map([id, from].map((nodeId) => [nodeId, true]));
+  return quorumVote(configuration, received) === "won";
 }
 
 function confirm(state: RaftState, from: NodeId, wireId: number): void {

@@ -215,10 +215,10 @@ export class CacheService {
    * Returns the members that may still have the key. A node that has invalidated it may reload it from one that has not
    * yet, so the invalidation is sent in two rounds.
    */
-  async #forgetElsewhere(group: Group, ask: PeerRequest): Promise<readonly string[]> {
-    const first = await this.#peers.invalidate(ask);
-    group.invalidate(ask.key);
-    return [...new Set([...first, ...(await this.#peers.invalidate(ask))])];
+  async #forgetElsewhere(group: Group, request: PeerRequest): Promise<readonly string[]> {
+    const first = await this.#peers.invalidate(request);
+    group.invalidate(request.key);
+    return [...new Set([...first, ...(await this.#peers.invalidate(request))])];
   }
 
   /** Throws FORBIDDEN if the request's token may not read the key, and then NO_SUCH_GROUP. */

@@ -88,7 +88,7 @@ export class KvService {
     const dispatcher = this.#dispatcher;
     dispatcher.assertOpen();
     const barrier = barrierFor(dispatcher.backend, options.level, call.request.minRevision());
-    if (barrier === undefined) this.#readAtTurnsEnd(pending);
+    if (barrier === undefined) this.#queueStaleRead(pending);
     else dispatcher.submit<Request, PendingGet>(call, barrier, dispatcher.timeoutMsOf(call), this.#onBarrier, pending);
   }
 
@@ -120,8 +120,8 @@ export class KvService {
     onTxn: (header: ReadHeader, result: Result) => void,
   ): void {
     const accessRequest = { kind: "operation", operation: { kind: "txn", transaction } } as const;
-    this.#reads.submit(call, { level, accessRequest }, async (moment, ageMs) => {
-      onTxn({ revision: moment.revision, ageMs }, await moment.transact(transaction));
+    this.#reads.submit(call, { level, accessRequest }, async (view, ageMs) => {
+      onTxn({ revision: view.revision, ageMs }, await view.transact(transaction));
     });
   }
 
@@ -133,7 +133,7 @@ export class KvService {
    * Sends the responses of one event-loop iteration together. Waking a client is a sixth of a request's cost on this
    * thread, and a client that gets its responses one by one goes back to sleep between them.
    */
-  #readAtTurnsEnd(pending: PendingGet): void {
+  #queueStaleRead(pending: PendingGet): void {
     if (this.#stale.push(pending) === 1) setImmediate(() => this.#readStale());
   }
 
@@ -166,9 +166,9 @@ export class KvService {
     this.#reads.submit(
       call,
       { level: options.level, revision: options.revision, accessRequest },
-      async (moment, ageMs) => {
-        const revision = readableRevision(moment, options.revision);
-        const record = await moment.getAt(options.key, revision, () => request.isOpen);
+      async (view, ageMs) => {
+        const revision = readableRevision(view, options.revision);
+        const record = await view.getAt(options.key, revision, () => request.isOpen);
         if (request.isOpen) pending.onGet(request, options, { revision, record }, ageMs);
       },
     );
@@ -177,9 +177,9 @@ export class KvService {
   #range(call: Call, options: RangeOptions, streams: Semaphore | undefined, onRange: OnRange): void {
     const { range, order, values, level } = options;
     const read = { level, revision: options.revision, accessRequest: { kind: "read", range } as const, streams };
-    this.#reads.submit(call, read, async (moment, ageMs) => {
-      const revision = readableRevision(moment, options.revision);
-      const cursor = moment.range({ range, order, values, revision });
+    this.#reads.submit(call, read, async (view, ageMs) => {
+      const revision = readableRevision(view, options.revision);
+      const cursor = view.range({ range, order, values, revision });
       try {
         await onRange({
           revision,

@@ -55,47 +55,47 @@ export class LeaseService {
   }
 
   get(call: Call, leaseId: number, level: ReadLevel, onLease: (header: ReadHeader, lease: LeaseInfo) => void): void {
-    this.#reads.submit(call, { level, accessRequest: noKeys }, async (moment, ageMs) => {
-      const lease = moment.lease(leaseId);
-      if (lease === undefined) throw leaseNotFound(leaseId, moment.revision);
-      onLease({ revision: moment.revision, ageMs }, await this.#describe(call, moment, lease));
+    this.#reads.submit(call, { level, accessRequest: noKeys }, async (view, ageMs) => {
+      const lease = view.lease(leaseId);
+      if (lease === undefined) throw leaseNotFound(leaseId, view.revision);
+      onLease({ revision: view.revision, ageMs }, await this.#describe(call, view, lease));
     });
   }
 
   /** `onList` is called again if the state is replaced while it reads. */
   list(call: Call, level: ReadLevel, onList: (reader: LeaseReader) => Promise<void>): void {
-    this.#reads.submit(call, { level, accessRequest: noKeys }, (moment, ageMs) =>
-      onList({ revision: moment.revision, ageMs, fill: (page, after) => this.#fill(call, moment, page, after) }),
+    this.#reads.submit(call, { level, accessRequest: noKeys }, (view, ageMs) =>
+      onList({ revision: view.revision, ageMs, fill: (page, after) => this.#fill(call, view, page, after) }),
     );
   }
 
-  async #fill(call: Call, moment: ReadView, page: PageSink<LeaseInfo>, start: number): Promise<number | undefined> {
+  async #fill(call: Call, view: ReadView, page: PageSink<LeaseInfo>, start: number): Promise<number | undefined> {
     let after = start;
     let more = true;
     while (more && !page.isFull && call.request.isOpen) {
-      const leases = await moment.leases({ after, limit: leasesPerBatch });
+      const leases = await view.leases({ after, limit: leasesPerBatch });
       more = leases.length > 0;
       for (const lease of leases) {
         if (page.isFull) break;
-        page.add(await this.#describe(call, moment, lease));
+        page.add(await this.#describe(call, view, lease));
         after = lease.leaseId;
       }
       await yieldToOthers(this.#dispatcher);
     }
-    if (more) more = (await moment.leases({ after, limit: 1 })).length > 0;
+    if (more) more = (await view.leases({ after, limit: 1 })).length > 0;
     return more ? after : undefined;
   }
 
   /** Throws FORBIDDEN unless the call may read every key of the lease. */
-  async #describe(call: Call, moment: ReadView, { leaseId, ttlMs, dueTime }: Lease): Promise<LeaseInfo> {
+  async #describe(call: Call, view: ReadView, { leaseId, ttlMs, dueTime }: Lease): Promise<LeaseInfo> {
     const keys: Uint8Array[] = [];
     for (;;) {
-      const batch = await moment.leaseKeys({ leaseId, after: keys.at(-1) ?? null, limit: keysPerBatch });
+      const batch = await view.leaseKeys({ leaseId, after: keys.at(-1) ?? null, limit: keysPerBatch });
       call.authorize({ kind: "readKeys", keys: batch });
       keys.push(...batch);
       if (batch.length < keysPerBatch) break;
     }
-    const remainingMs = Math.max(0, Math.round(dueTime - moment.time - this.#dispatcher.backend.sinceAppliedMs()));
+    const remainingMs = Math.max(0, Math.round(dueTime - view.time - this.#dispatcher.backend.sinceAppliedMs()));
     return { leaseId, ttlMs, remainingMs, keys };
   }
 }

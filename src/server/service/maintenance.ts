@@ -71,13 +71,13 @@ export class MaintenanceService {
 
   /** All keys and leases at one revision, while writes continue. */
   backup(call: Call, { level, withTokens }: BackupOptions, onBackup: (reader: BackupReader) => Promise<void>): void {
-    this.#reads.submit(call, { level, accessRequest: { kind: "admin" }, streams: this.#backups }, (moment, ageMs) =>
-      onBackup({ revision: moment.revision, ageMs, pieces: this.#pieces(moment, withTokens) }),
+    this.#reads.submit(call, { level, accessRequest: { kind: "admin" }, streams: this.#backups }, (view, ageMs) =>
+      onBackup({ revision: view.revision, ageMs, pieces: this.#pieces(view, withTokens) }),
     );
   }
 
-  async *#pieces(moment: ReadView, withTokens: boolean): AsyncGenerator<Buffer> {
-    for await (const piece of backupChunks(moment, { clusterId: this.#dispatcher.options.clusterId, withTokens })) {
+  async *#pieces(view: ReadView, withTokens: boolean): AsyncGenerator<Buffer> {
+    for await (const piece of backupChunks(view, { clusterId: this.#dispatcher.options.clusterId, withTokens })) {
       yield piece;
       await yieldToOthers(this.#dispatcher);
     }

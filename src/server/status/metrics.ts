@@ -120,11 +120,12 @@ function sharedFamilies({ counters, isLeader }: MetricSources): Family[] {
     };
   };
   const depths = (): Sample[] =>
-    channels.map(([edge, sent, received]) => ({
-      labels: { edge },
+    channels.map(([channel, sent, received]) => ({
+      labels: { edge: channel },
       value: Math.max(0, counters.get(sent) - counters.get(received)),
     }));
-  const frames = (): Sample[] => channels.map(([edge, sent]) => ({ labels: { edge }, value: counters.get(sent) }));
+  const frames = (): Sample[] =>
+    channels.map(([channel, sent]) => ({ labels: { edge: channel }, value: counters.get(sent) }));
   return [
     ...gaugeCells.map(single("gauge")),
     ...counterCells.map(single("counter")),

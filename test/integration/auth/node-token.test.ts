@@ -36,19 +36,19 @@ describe("a cluster that requires tokens", function () {
     await (await start("n1", { ...options, begin: { kind: "bootstrap" }, tokens: "accepted" })).ready();
     const { client } = nodes.get("n1") ?? expect.fail();
     await client.put("a", "1");
-    const door = readLocalEndpoint(join(directory, "n1"));
+    const access = readLocalEndpoint(join(directory, "n1"));
     const token = await until("a token is made", async () => {
-      const answer = await exchangeJson(
+      const response = await exchangeJson(
         "POST",
-        `${door.url}/token`,
+        `${access.url}/token`,
         { name: "ops", admin: true },
         {
           timeoutMs: 5_000,
-          token: door.token,
-          ...(door.url.startsWith("https:") ? { agent: new Agent({ rejectUnauthorized: false }) } : {}),
+          token: access.token,
+          ...(access.url.startsWith("https:") ? { agent: new Agent({ rejectUnauthorized: false }) } : {}),
         },
       );
-      return answer.status === 201 ? String(answer.body["token"]) : undefined;
+      return response.status === 201 ? String(response.body["token"]) : undefined;
     });
     await (await start("n1", options)).ready();
     return token;

@@ -134,15 +134,15 @@ describe("a cluster whose nodes authenticate each other by certificates", functi
     await client.put("a", "2");
     client.close();
 
-    const stranger = makeCa("another");
-    await site.issue("n4", stranger, [stranger]);
+    const unidentified = makeCa("another");
+    await site.issue("n4", unidentified, [unidentified]);
     const [url = ""] = site.urls.filter((one) => one !== leader?.httpUrl);
     await site.start("n4", "required", { kind: "join", url, learner: false });
     const words = "the certificate of n4 is not signed by a trusted CA";
-    const told = [...site.nodes.keys()]
+    const reported = [...site.nodes.keys()]
       .filter((id) => id !== "n4" && id !== leader?.id)
       .map((id) => site.line(id, words));
-    await Promise.any(told);
+    await Promise.any(reported);
   });
 
   it("switches from plain to required TLS, node by node, without a failed request", async () => {

@@ -42,13 +42,13 @@ describe("a secret in the wrong option of the library", () => {
   it("is in no log line", async () => {
     const secret = { given: "http://ops:correct-horse@127.0.0.1:1", secret: "correct-horse" };
     const lines: LogLine[] = [];
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     const log = (line: LogLine): void => {
       lines.push(line);
-      if (line.message.includes("127.0.0.1:1")) ending.abort();
+      if (line.message.includes("127.0.0.1:1")) cancellation.abort();
     };
     const begin = { kind: "join", url: secret.given, learner: false } as const;
-    await failureOf(startNode({ begin, log, signal: ending.signal }));
+    await failureOf(startNode({ begin, log, signal: cancellation.signal }));
     expect(JSON.stringify(lines)).to.contain("http://…@127.0.0.1:1");
     expect(leakIn(JSON.stringify(lines), secret)).to.equal(undefined);
   });

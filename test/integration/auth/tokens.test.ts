@@ -105,11 +105,11 @@ describe("a cluster with tokens", () => {
     );
     const ended = nodes.map(async ({ httpUrl }) => {
       const headers = { authorization: `Bearer ${token}` };
-      const answer = await until("the node knows the token", async () => {
+      const response = await until("the node knows the token", async () => {
         const got = await fetch(`${httpUrl}/watch?prefix=a/`, { headers });
         return got.status === 200 ? got : undefined;
       });
-      return { end: failureOf(answer.text()) };
+      return { end: failureOf(response.text()) };
     });
     const watches = await Promise.all(ended);
     await first.client.tokens.revoke("reader");

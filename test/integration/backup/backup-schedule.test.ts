@@ -25,20 +25,20 @@ describe("scheduled backups", () => {
   interface Made {
     /** The time of each backup request, in hours from the start. */
     readonly atHours: readonly number[];
-    readonly said: readonly string[];
+    readonly logged: readonly string[];
     /** Each reported time of the newest backup, in hours from the start. */
     readonly newest: readonly number[];
   }
 
   /** Runs the schedule for `hours`. `fails` selects, by number, the requests that reach no node. */
   async function run(hours: number, keep = 3, fails: (request: number) => boolean = () => false): Promise<Made> {
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     let nowMs = startMs;
-    const [atHours, said, newest]: [number[], string[], number[]] = [[], [], []];
+    const [atHours, logged, newest]: [number[], string[], number[]] = [[], [], []];
     const source: BackupSource = {
       nodeId: "n1",
-      signal: ending.signal,
-      logMessage: (level) => void said.push(level),
+      signal: cancellation.signal,
+      logMessage: (level) => void logged.push(level),
       onNewest: (timeMs) => void newest.push((timeMs - startMs) / hourMs),
       request: async () => {
         atHours.push((nowMs - startMs) / hourMs);
@@ -50,11 +50,11 @@ describe("scheduled backups", () => {
       now: () => nowMs,
       pause: async (ms: number) => {
         nowMs += ms;
-        if (nowMs > startMs + hours * hourMs) ending.abort();
+        if (nowMs > startMs + hours * hourMs) cancellation.abort();
       },
     };
     await runBackupSchedule({ directory: join(directory, "made"), everyMs: 6 * hourMs, keep }, source, clock);
-    return { atHours, said, newest };
+    return { atHours, logged, newest };
   }
 
   async function* pieces(): AsyncGenerator<Uint8Array> {
@@ -68,9 +68,9 @@ describe("scheduled backups", () => {
   }
 
   it("are made one after the other, and only the newest are kept", async () => {
-    const { atHours, said } = await run(25, 3);
+    const { atHours, logged } = await run(25, 3);
     expect(atHours.map(Math.round)).to.deep.equal([0, 6, 12, 18, 24]);
-    expect(new Set(said)).to.deep.equal(new Set(["info"]));
+    expect(new Set(logged)).to.deep.equal(new Set(["info"]));
     expect(names()).to.deep.equal([
       "n1-20260102T150405Z.balsa",
       "n1-20260102T210405Z.balsa",
@@ -102,9 +102,9 @@ describe("scheduled backups", () => {
   });
 
   it("are tried again a minute after a failure, and none is removed for it", async () => {
-    const { atHours, said } = await run(7, 1, (request) => request === 2 || request === 3);
+    const { atHours, logged } = await run(7, 1, (request) => request === 2 || request === 3);
     expect(atHours.map((hour) => Math.round(hour * 60))).to.deep.equal([0, 360, 361, 362]);
-    expect(said).to.deep.equal(["info", "error", "error", "info"]);
+    expect(logged).to.deep.equal(["info", "error", "error", "info"]);
     expect(names()).to.have.length(1);
   });
 
@@ -113,11 +113,11 @@ describe("scheduled backups", () => {
     const made = join(directory, "made");
     const backup = join(made, names()[0] ?? "");
     expect([made, backup].map((path) => statSync(path).mode & 0o777)).to.deep.equal([0o700, 0o600]);
-    expect((await run(1)).said).to.deep.equal([]);
+    expect((await run(1)).logged).to.deep.equal([]);
     chmodSync(backup, 0o640);
-    expect((await run(1)).said).to.deep.equal(["warn"]);
+    expect((await run(1)).logged).to.deep.equal(["warn"]);
     chmodSync(made, 0o755);
-    expect((await run(1)).said).to.deep.equal(["warn", "warn"]);
+    expect((await run(1)).logged).to.deep.equal(["warn", "warn"]);
   });
 
   it("include tokens only with the option", async () => {

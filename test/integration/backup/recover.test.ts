@@ -117,14 +117,14 @@ describe("a survivor without its log", () => {
       await cp(leader.data, data, { recursive: true });
     }
     await rm(join(data, "log"), { recursive: true });
-    const said: (string | null)[] = [];
+    const logged: (string | null)[] = [];
     const shouldProceed = async ({ logLoss }: { readonly logLoss: string | null }): Promise<boolean> => {
-      said.push(logLoss);
+      logged.push(logLoss);
       return true;
     };
     const recovered = await recover({ data, nodeId: undefined, shouldProceed, onRead: () => undefined });
-    expect(said).to.have.length(1);
-    expect(said[0]).to.match(/lost/);
+    expect(logged).to.have.length(1);
+    expect(logged[0]).to.match(/lost/);
     await using node = await startNode({ id: recovered?.nodeId ?? "", data });
     await node.ready();
     expect(await node.client.getText("a")).to.equal("1");

@@ -18,13 +18,13 @@ describe("cache groups of a cluster", function () {
   this.timeout(60_000); // Some start three nodes.
 
   it("serve what the program's functions return, loading each key once", async () => {
-    const asked: string[] = [];
+    const requested: string[] = [];
     const lines: string[] = [];
     await using node = await startNode({
       log: ({ message }) => lines.push(message),
       caches: {
         text: (key) => {
-          asked.push(key);
+          requested.push(key);
           return key === "none" ? undefined : `value of ${key}`;
         },
         bytes: { load: async () => new Uint8Array([255]), bytesMax: 10, ttlMs: 60_000 },
@@ -46,7 +46,7 @@ describe("cache groups of a cluster", function () {
       expect(await get(httpUrl, "/_geecache/text/a/%C3%A4")).to.deep.equal([200, "value of a/ä"]);
     expect((await get(httpUrl, "/_geecache/text/none"))[0]).to.equal(404);
     expect((await get(httpUrl, "/_geecache/text/%FF"))[0]).to.equal(404);
-    expect(asked).to.deep.equal(["a/ä", "none"]);
+    expect(requested).to.deep.equal(["a/ä", "none"]);
     const bytes = await fetch(`${httpUrl}/_geecache/bytes/a`);
     expect(new Uint8Array(await bytes.arrayBuffer())).to.deep.equal(new Uint8Array([255]));
     expect((await get(httpUrl, "/_geecache/broken/a"))[0]).to.equal(502);

@@ -78,13 +78,13 @@ describe("a cache in front of the store", function () {
 
   it("releases a caller whose signal fires, and keeps loading for the others", async () => {
     await cluster.node("n1").close();
-    const ending = new AbortController();
-    const hurried = cache.get("a", { signal: ending.signal });
-    const patient = cache.get("a");
-    ending.abort(new Error("no more"));
+    const cancellation = new AbortController();
+    const hurried = cache.get("a", { signal: cancellation.signal });
+    const deferrable = cache.get("a");
+    cancellation.abort(new Error("no more"));
     expect(await hurried.catch((cause: Error) => cause.message)).to.equal("no more");
     await cluster.restart("n1");
-    expect(await patient).to.equal(undefined);
+    expect(await deferrable).to.equal(undefined);
   });
 
   it("returns its own writes at once", async () => {

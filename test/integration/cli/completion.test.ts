@@ -31,18 +31,18 @@ interface ShellDriver {
   /** Flags that keep the shell from reading any startup files. */
   readonly plain: readonly string[];
   /** A script that prints the candidates, a line each. */
-  readonly ask: (words: readonly string[]) => string;
+  readonly request: (words: readonly string[]) => string;
 }
 
 const shellDrivers: Readonly<Record<"bash" | "fish", ShellDriver>> = {
   bash: {
     plain: ["--norc"],
-    ask: (words) =>
+    request: (words) =>
       `COMP_WORDS=(balsa ${words.join(" ")}); COMP_CWORD=${words.length}; _balsa; printf '%s\\n' "\${COMPREPLY[@]}"`,
   },
   fish: {
     plain: ["--no-config"],
-    ask: (words) => `complete -C 'balsa ${words.join(" ")}' | string replace -r '\\t.*' ''`,
+    request: (words) => `complete -C 'balsa ${words.join(" ")}' | string replace -r '\\t.*' ''`,
   },
 };
 
@@ -56,11 +56,11 @@ function runShell(shell: Shell, args: readonly string[], input = ""): string | u
 describe("balsa completion", () => {
   for (const shell of ["bash", "fish"] as const) {
     it(`completes commands, options and their values in ${shell}`, function () {
-      const { plain, ask } = shellDrivers[shell];
+      const { plain, request } = shellDrivers[shell];
       if (runShell(shell, [...plain, "-c", "exit"]) === undefined) this.skip();
       const script = completionScript(makeProgram({ code: 0 }), shell);
       for (const [words, candidates] of completed) {
-        const printed = runShell(shell, [...plain, "-c", `${script}\n${ask(words)}`]) ?? "";
+        const printed = runShell(shell, [...plain, "-c", `${script}\n${request(words)}`]) ?? "";
         const found = printed.split("\n").filter((line) => line !== "");
         expect(found.sort(), words.join(" ")).to.deep.equal(candidates);
       }

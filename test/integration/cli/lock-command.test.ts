@@ -104,14 +104,14 @@ describe("balsa lock", function () {
     expect(waiting.stderr).to.match(/^balsa: no node responds \(http:\/\/127\.0\.0\.1:1: .*\n/);
   });
 
-  for (const [args, says] of [
+  for (const [args, message] of [
     [["", "--", "true"], /a lock needs a name/],
     [["a", "make", "deploy"], /the command to run goes after --: balsa lock a -- make deploy/],
     [["a", "--ttl", "10ms", "--", "true"], /--ttl: 10 ms is too short; 1s is the least/],
   ] as const) {
     it(`rejects with exit 2: balsa lock ${args.join(" ")}`, async () => {
       const { code, stderr } = await lock(args);
-      expect(stderr).to.match(says);
+      expect(stderr).to.match(message);
       expect(code).to.equal(2);
     });
   }

@@ -135,10 +135,10 @@ describe("the commands for ranges, transactions and leases", () => {
     [["compact", "0"], /"0" is not a revision/],
     [["lease", "grant", "30"], /"30": A time needs a unit/],
   ];
-  for (const [args, says] of wrong) {
+  for (const [args, message] of wrong) {
     it(`exit 2 and explain themselves: balsa ${args.join(" ")}`, async () => {
       const { code, out, err } = await run(args);
-      expect(err).to.match(says);
+      expect(err).to.match(message);
       expect({ code, out }).to.deep.equal({ code: 2, out: "" });
     });
   }

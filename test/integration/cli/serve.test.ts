@@ -88,12 +88,12 @@ describe("balsa serve", function () {
     started.push(node);
     await node.ready;
     node.stall("ingress", 600_000);
-    const askedAt = performance.now();
+    const requestedAt = performance.now();
     const insisting = setInterval(() => node.signal("SIGINT"), 50);
     const end = await node.ended;
     clearInterval(insisting);
     expect(end).to.deep.equal({ code: 1, signal: null });
-    expect(performance.now() - askedAt).to.be.at.least(sameRequestMs);
+    expect(performance.now() - requestedAt).to.be.at.least(sameRequestMs);
     expect(log.join("\n"), "before its time to close is over").not.to.include("not closed");
     expect(log.at(-1)).to.include("second SIGINT: ending at once");
   });
@@ -174,9 +174,9 @@ describe("balsa serve", function () {
     // Responses are immediate until the thread is blocked; then one has to wait. The test times out if no response
     // waits, or if one never arrives.
     for (let waitedMs = 0; waitedMs < stallMs / 2; ) {
-      const askedAt = performance.now();
+      const requestedAt = performance.now();
       expect((await fetch(`${http}/livez`)).status).to.equal(200);
-      waitedMs = performance.now() - askedAt;
+      waitedMs = performance.now() - requestedAt;
     }
   });
 });

@@ -147,9 +147,9 @@ describe("the commands for backups and copies", function () {
     await run("snapshot", "save", file);
     const into = (...args: readonly string[]): Promise<CliResult> =>
       run("snapshot", "restore", file, "--into", node.httpUrl, ...args);
-    const refused = await into();
-    expect(refused.code).to.equal(1);
-    expect(refused.stderr).to.match(
+    const rejected = await into();
+    expect(rejected.code).to.equal(1);
+    expect(rejected.stderr).to.match(
       /^balsa: nothing was written: the cluster is not empty, as "\\u0000ÿ\\n"; name a --prefix/,
     );
     expect((await into("--prefix", "old/")).stdout.toString()).to.equal(`keys=4 prefix=old/ revision=${revision}\n`);

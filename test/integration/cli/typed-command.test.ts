@@ -46,7 +46,7 @@ describe("the question before a healthy voter is removed", function () {
   });
 
   /** Runs the command as the leader of a process group on a terminal, as a shell does with a typed one. */
-  async function typed(command: string, answer = "n"): Promise<{ asked: boolean; removed: boolean }> {
+  async function typed(command: string, response = "n"): Promise<{ requested: boolean; removed: boolean }> {
     const env = {
       PATH: `${join(directory, "node_modules/.bin")}:${process.env["PATH"]}`,
       HOME: directory,
@@ -57,18 +57,18 @@ describe("the question before a healthy voter is removed", function () {
     removals = 0;
     const output = await new Promise<string>((resolve) => {
       const args = ["-qec", `exec ${command}`, "/dev/null"];
-      execFile("script", args, { cwd: directory, env }, (_, stdout) => resolve(stdout)).stdin?.write(`${answer}\n`);
+      execFile("script", args, { cwd: directory, env }, (_, stdout) => resolve(stdout)).stdin?.write(`${response}\n`);
     });
-    return { asked: output.includes("[y/N]"), removed: removals > 0 };
+    return { requested: output.includes("[y/N]"), removed: removals > 0 };
   }
 
   it("is asked for a typed command, and the user's input decides", async () => {
-    expect(await typed("balsa member remove healthy")).to.deep.equal({ asked: true, removed: false });
-    expect(await typed("balsa member remove healthy", "y")).to.deep.equal({ asked: true, removed: true });
+    expect(await typed("balsa member remove healthy")).to.deep.equal({ requested: true, removed: false });
+    expect(await typed("balsa member remove healthy", "y")).to.deep.equal({ requested: true, removed: true });
   });
 
   it("is asked through npx", async () => {
-    expect(await typed("npx balsa member remove healthy")).to.deep.equal({ asked: true, removed: false });
+    expect(await typed("npx balsa member remove healthy")).to.deep.equal({ requested: true, removed: false });
   });
 
   for (const command of [
@@ -78,7 +78,7 @@ describe("the question before a healthy voter is removed", function () {
     "sh -c 'npx balsa member remove healthy; true'",
   ]) {
     it(`is not asked of ${command}`, async () => {
-      expect(await typed(command)).to.deep.equal({ asked: false, removed: true });
+      expect(await typed(command)).to.deep.equal({ requested: false, removed: true });
     });
   }
 });

@@ -16,7 +16,7 @@ let directory = "";
 interface Rejection {
   readonly args: readonly string[];
   readonly code: 1 | 2;
-  readonly says: RegExp;
+  readonly message: RegExp;
 }
 
 function serve(...args: readonly string[]): readonly string[] {
@@ -28,64 +28,64 @@ function addressRejections(data: readonly string[]): Readonly<Record<string, Rej
     "an address without a port": {
       args: serve(...data, "--bootstrap", "--http", "localhost"),
       code: 2,
-      says: /not host:port/,
+      message: /not host:port/,
     },
     "a port out of range": {
       args: serve(...data, "--bootstrap", "--raft", "127.0.0.1:65536"),
       code: 2,
-      says: /not host:port/,
+      message: /not host:port/,
     },
     "an address outside loopback": {
       args: serve(...data, "--bootstrap", "--http", "0.0.0.0:0"),
       code: 2,
-      says: /outside loopback.*--insecure/,
+      message: /outside loopback.*--insecure/,
     },
     "one address for both": {
       args: ["serve", "--id", "n1", ...data, "--bootstrap", "--http", "127.0.0.1:8091", "--raft", "127.0.0.1:8091"],
       code: 2,
-      says: /^balsa: --http and --raft are the same address, 127\.0\.0\.1:8091\n$/,
+      message: /^balsa: --http and --raft are the same address, 127\.0\.0\.1:8091\n$/,
     },
     "an address that cannot be advertised": {
       args: serve(...data, "--bootstrap", "--insecure", "--http", "0.0.0.0:8091"),
       code: 2,
-      says: /--http 0\.0\.0\.0:8091 stands for every address.*--advertise-http host:port/,
+      message: /--http 0\.0\.0\.0:8091 stands for every address.*--advertise-http host:port/,
     },
     "an advertised address that cannot be dialled": {
       args: serve(...data, "--bootstrap", "--advertise-raft", "[::]:9091"),
       code: 2,
-      says: /--advertise-raft \[::\]:9091 stands for every address/,
+      message: /--advertise-raft \[::\]:9091 stands for every address/,
     },
     "one advertised address for both": {
       args: serve(...data, "--bootstrap", "--advertise-http", "a:80", "--advertise-raft", "a:80"),
       code: 2,
-      says: /--advertise-http and --advertise-raft are the same address, a:80/,
+      message: /--advertise-http and --advertise-raft are the same address, a:80/,
     },
   };
 }
 
 function tlsRejections(data: readonly string[]): Readonly<Record<string, Rejection>> {
-  const refusal = (says: RegExp, ...flags: readonly string[]): Rejection => {
-    return { args: serve(...data, "--bootstrap", ...flags), code: 2, says };
+  const rejection = (message: RegExp, ...flags: readonly string[]): Rejection => {
+    return { args: serve(...data, "--bootstrap", ...flags), code: 2, message };
   };
   const peer = ["--peer-tls-cert", "n1.pem", "--peer-tls-key", "n1.key"];
   return {
-    "a certificate without its key": refusal(/--tls-cert needs --tls-key\n$/, "--tls-cert", "n1.pem"),
-    "a key without its certificate": refusal(/--peer-tls-key needs --peer-tls-cert\n$/, "--peer-tls-key", "n1.key"),
-    "TLS without a certificate": refusal(/--tls both needs --tls-cert and --tls-key\n$/, "--tls", "both"),
-    "authorities without a certificate": refusal(
+    "a certificate without its key": rejection(/--tls-cert needs --tls-key\n$/, "--tls-cert", "n1.pem"),
+    "a key without its certificate": rejection(/--peer-tls-key needs --peer-tls-cert\n$/, "--peer-tls-key", "n1.key"),
+    "TLS without a certificate": rejection(/--tls both needs --tls-cert and --tls-key\n$/, "--tls", "both"),
+    "authorities without a certificate": rejection(
       /--peer-tls-ca needs --peer-tls-cert and --peer-tls-key\n$/,
       ...["--peer-tls-ca", "ca.pem"],
     ),
-    "nodes' certificates without a CA": refusal(/--peer-tls-cert needs --peer-tls-ca/, ...peer),
-    "an unknown mode of TLS": refusal(/--tls: "on" is none of off, both, required/, "--tls", "on"),
-    "a key where its path belongs": refusal(
+    "nodes' certificates without a CA": rejection(/--peer-tls-cert needs --peer-tls-ca/, ...peer),
+    "an unknown mode of TLS": rejection(/--tls: "on" is none of off, both, required/, "--tls", "on"),
+    "a key where its path belongs": rejection(
       /^balsa: --tls-key takes the path of a file, and was given what such a file holds\n$/,
       ...["--tls-cert", "n1.pem", "--tls-key=-----BEGIN PRIVATE KEY-----"],
     ),
     "a certificate that is not there": {
       args: serve(...data, "--bootstrap", "--tls-cert", "none.pem", "--tls-key", "none.key"),
       code: 1,
-      says: /none\.pem: there is no such file\n$/,
+      message: /none\.pem: there is no such file\n$/,
     },
   };
 }
@@ -95,61 +95,65 @@ function rejections(): Readonly<Record<string, Rejection>> {
   return {
     ...addressRejections(data),
     ...tlsRejections(data),
-    "no command": { args: [], code: 2, says: /Usage: balsa/ },
-    "an unknown command": { args: ["kyes"], code: 2, says: /unknown command 'kyes'/ },
-    "an unknown flag": { args: ["get", "a", "--nope"], code: 2, says: /unknown option '--nope'/ },
-    "a missing key": { args: ["get"], code: 2, says: /missing required argument 'key'/ },
-    "an empty key": { args: ["get", ""], code: 2, says: /at least one byte/ },
-    "too many arguments": { args: ["del", "a", "b"], code: 2, says: /too many arguments/ },
-    "an unknown format": { args: ["get", "a", "-o", "xml"], code: 2, says: /simple, table, json/ },
-    "an endpoint that is none": { args: ["get", "a", "--endpoints", "ftp://a"], code: 2, says: /not an endpoint/ },
-    "serve without an id": { args: ["serve", ...data], code: 2, says: /--id is required \(or BALSA_ID\)/ },
-    "serve without a directory": { args: serve(), code: 2, says: /--data is required/ },
-    "an id with a slash": { args: ["serve", "--id", "a/b", ...data], code: 2, says: /--id: "a\/b" is not/ },
-    "an empty directory": { args: serve(...data), code: 2, says: /--bootstrap to start.*--join http:\/\/127/ },
+    "no command": { args: [], code: 2, message: /Usage: balsa/ },
+    "an unknown command": { args: ["kyes"], code: 2, message: /unknown command 'kyes'/ },
+    "an unknown flag": { args: ["get", "a", "--nope"], code: 2, message: /unknown option '--nope'/ },
+    "a missing key": { args: ["get"], code: 2, message: /missing required argument 'key'/ },
+    "an empty key": { args: ["get", ""], code: 2, message: /at least one byte/ },
+    "too many arguments": { args: ["del", "a", "b"], code: 2, message: /too many arguments/ },
+    "an unknown format": { args: ["get", "a", "-o", "xml"], code: 2, message: /simple, table, json/ },
+    "an endpoint that is none": { args: ["get", "a", "--endpoints", "ftp://a"], code: 2, message: /not an endpoint/ },
+    "serve without an id": { args: ["serve", ...data], code: 2, message: /--id is required \(or BALSA_ID\)/ },
+    "serve without a directory": { args: serve(), code: 2, message: /--data is required/ },
+    "an id with a slash": { args: ["serve", "--id", "a/b", ...data], code: 2, message: /--id: "a\/b" is not/ },
+    "an empty directory": { args: serve(...data), code: 2, message: /--bootstrap to start.*--join http:\/\/127/ },
     "both ways to begin": {
       args: serve(...data, "--bootstrap", "--join", "http://127.0.0.1:1"),
       code: 2,
-      says: /cannot be used together/,
+      message: /cannot be used together/,
     },
-    "a learner that joins nothing": { args: serve(...data, "--bootstrap", "--learner"), code: 2, says: /with --join/ },
-    "a join that is no URL": { args: serve(...data, "--join", "127.0.0.1:1"), code: 2, says: /not a URL as http/ },
+    "a learner that joins nothing": {
+      args: serve(...data, "--bootstrap", "--learner"),
+      code: 2,
+      message: /with --join/,
+    },
+    "a join that is no URL": { args: serve(...data, "--join", "127.0.0.1:1"), code: 2, message: /not a URL as http/ },
     "a tick out of range": {
       args: serve(...data, "--bootstrap", "--tick-ms", "1"),
       code: 2,
-      says: /--tick-ms: 1 is not/,
+      message: /--tick-ms: 1 is not/,
     },
     "a largest value that does not fit between nodes": {
       args: serve(...data, "--bootstrap", "--value-bytes-max", "8388609"),
       code: 2,
-      says: /--value-bytes-max: 8388609 is not between 1 and 8388608/,
+      message: /--value-bytes-max: 8388609 is not between 1 and 8388608/,
     },
     "a file for a directory": {
       args: ["serve", "--id", "n1", "--bootstrap", "--data", join(directory, "file")],
       code: 1,
-      says: /cannot be written: it is no directory/,
+      message: /cannot be written: it is no directory/,
     },
     "a directory below a file": {
       args: ["serve", "--id", "n1", "--bootstrap", "--data", join(directory, "file", "n1")],
       code: 1,
-      says: /cannot be written/,
+      message: /cannot be written/,
     },
-    "no nodes": { args: ["cluster", "--nodes", "0"], code: 2, says: /not between 1 and 9/ },
+    "no nodes": { args: ["cluster", "--nodes", "0"], code: 2, message: /not between 1 and 9/ },
     "ports that overlap": {
       args: ["cluster", "--http-port", "5000", "--raft-port", "5001"],
       code: 2,
-      says: /less than 3 apart/,
+      message: /less than 3 apart/,
     },
-    "ports out of range": { args: ["cluster", "--http-port", "65535"], code: 2, says: /not all ports/ },
+    "ports out of range": { args: ["cluster", "--http-port", "65535"], code: 2, message: /not all ports/ },
     "a config file that is not there": {
       args: ["status", "--config", join(directory, "none.json")],
       code: 2,
-      says: /config file .*none\.json: ENOENT/,
+      message: /config file .*none\.json: ENOENT/,
     },
     "a config file with an unknown name": {
       args: ["status", "--config", join(directory, "typo.json")],
       code: 2,
-      says: /typo\.json: unknown setting "endpoint"; did you mean "endpoints"\?/,
+      message: /typo\.json: unknown setting "endpoint"; did you mean "endpoints"\?/,
     },
   };
 }
@@ -166,12 +170,12 @@ describe("the binary", () => {
 
   for (const name of Object.keys(rejections())) {
     it(`rejects ${name} in one clear line`, async () => {
-      const refusal = rejections()[name];
-      const { code, stdout, stderr } = await runCli(refusal?.args ?? []);
-      expect(stderr).to.match(refusal?.says ?? /^$/);
+      const rejection = rejections()[name];
+      const { code, stdout, stderr } = await runCli(rejection?.args ?? []);
+      expect(stderr).to.match(rejection?.message ?? /^$/);
       expect(stderr).not.to.match(/^\s+at /m);
       expect(stdout.byteLength).to.equal(0);
-      expect(code).to.equal(refusal?.code);
+      expect(code).to.equal(rejection?.code);
     });
   }
 

@@ -85,14 +85,14 @@ describe("balsa watch with a command", function () {
     expect(await child).to.include({ code: 0 });
   });
 
-  for (const [args, says] of [
+  for (const [args, message] of [
     [["a", "echo", "hi"], /goes after --: balsa watch a -- echo hi/],
     [["a", "--prev", "--", "true"], /--prev with a command needs -o json/],
     [["a", "-o", "table", "--", "true"], /-o table cannot be used with a command/],
   ] as const) {
     it(`rejects with exit 2: balsa watch ${args.join(" ")}`, async () => {
       const { code, stderr } = await watch(args);
-      expect(stderr).to.match(says);
+      expect(stderr).to.match(message);
       expect(code).to.equal(2);
     });
   }

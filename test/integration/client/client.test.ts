@@ -135,9 +135,9 @@ describe("the client of three nodes", () => {
     const counters = Array.from({ length: 4 }, (_, at) => `counter-${at}`);
     const { revision: since } = await client.listPage({ prefix: "" }, { limit: 1 });
     const seen = new Map<string, number>();
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     const watching = (async (): Promise<void> => {
-      for await (const change of client.watch({ prefix: "counter-" }, { since, signal: ending.signal })) {
+      for await (const change of client.watch({ prefix: "counter-" }, { since, signal: cancellation.signal })) {
         const key = textOf(change.key);
         if (change.kind === "put") expect(change.item.version, key).to.equal((seen.get(key) ?? 0) + 1);
         seen.set(key, (seen.get(key) ?? 0) + 1);
@@ -170,7 +170,7 @@ describe("the client of three nodes", () => {
     }
     await untilTrue("the watch to have seen all", () => counters.every((key, at) => seen.get(key) === counts[at]));
     const reason = new Error("seen");
-    ending.abort(reason);
+    cancellation.abort(reason);
     expect(await watching).to.equal(reason);
   });
 

@@ -19,9 +19,9 @@ describe("a write that a node has acknowledged", function () {
         const value = String(round);
         const written = await fetch(`${httpUrl}/key/${name}`, { method: "PUT", body: value });
         const [key, listing, status] = await Promise.all([
-          get(`/key/${name}?level=stale`).then((answer) => answer.text()),
-          get(`/keys?prefix=${name}&level=stale`).then((answer) => answer.json()),
-          get("/status").then((answer) => answer.json()),
+          get(`/key/${name}?level=stale`).then((response) => response.text()),
+          get(`/keys?prefix=${name}&level=stale`).then((response) => response.json()),
+          get("/status").then((response) => response.json()),
         ]);
         expect(key).to.equal(value);
         expect(listing).to.have.nested.property("items[0].value", value);

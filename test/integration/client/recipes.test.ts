@@ -138,11 +138,11 @@ describe("a lock", () => {
 
   it("is not acquired by a caller that stopped waiting, which leaves no key behind", async () => {
     const first = await client.lock("a");
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     const reason = new Error("enough");
-    const waiting = client.lock("a", { signal: ending.signal }).catch((cause: unknown) => cause);
+    const waiting = client.lock("a", { signal: cancellation.signal }).catch((cause: unknown) => cause);
     await untilTrue("2 watches", () => store.watched.length === 2);
-    ending.abort(reason);
+    cancellation.abort(reason);
     expect(await waiting).to.equal(reason);
     expect([...store.keys.keys()]).to.deep.equal([first.key]);
     await first.release();
@@ -167,9 +167,9 @@ describe("a lock", () => {
     await leadership.proclaim("uno");
     for (const { key, lost } of [lock, leadership]) {
       expect(lost.aborted).to.equal(false);
-      const told = fired(lost);
+      const reported = fired(lost);
       store.deleteKey(key);
-      expect(await told)
+      expect(await reported)
         .to.be.instanceOf(BalsaError)
         .and.include({ code: "LEASE_NOT_FOUND" });
       expect(String(lost.reason)).to.contain(`${key} was deleted`);

@@ -30,15 +30,15 @@ describe("right after a response, all nodes agree on", function () {
       const leader = await cluster.leader();
       const others = cluster.nodes.filter(({ id }) => id !== leader.id);
       const to = others[round % 2];
-      const asked = cluster.nodes[Math.floor(round / 2) % 3];
-      if (to === undefined || asked === undefined) throw new RangeError("three nodes");
+      const requested = cluster.nodes[Math.floor(round / 2) % 3];
+      if (to === undefined || requested === undefined) throw new RangeError("three nodes");
       const body = JSON.stringify({ to: to.id });
-      const answer = await fetch(`${asked.httpUrl}/cluster/transfer`, { method: "POST", body });
-      const says = await Promise.all(cluster.nodes.map(statusOf));
-      expect(answer.status).to.equal(200);
-      expect(says.map((status) => status.leader?.id)).to.deep.equal([to.id, to.id, to.id]);
+      const response = await fetch(`${requested.httpUrl}/cluster/transfer`, { method: "POST", body });
+      const message = await Promise.all(cluster.nodes.map(statusOf));
+      expect(response.status).to.equal(200);
+      expect(message.map((status) => status.leader?.id)).to.deep.equal([to.id, to.id, to.id]);
       const roles = cluster.nodes.map(({ id }) => (id === to.id ? "leader" : "follower"));
-      expect(says.map(({ role }) => role)).to.deep.equal(roles);
+      expect(message.map(({ role }) => role)).to.deep.equal(roles);
     }
   });
 

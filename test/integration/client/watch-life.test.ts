@@ -24,11 +24,11 @@ class RecordingTransport extends NodeTransport {
   /** The body of the last response. */
   body: IncomingMessage | undefined;
 
-  override async request(asked: TransportRequest): Promise<TransportResponse> {
-    this.methods.push(asked.method);
-    const answer = await super.request(asked);
-    this.body = answer.chunks as IncomingMessage;
-    return answer;
+  override async request(requested: TransportRequest): Promise<TransportResponse> {
+    this.methods.push(requested.method);
+    const response = await super.request(requested);
+    this.body = response.chunks as IncomingMessage;
+    return response;
   }
 }
 
@@ -74,8 +74,8 @@ describe("a watch", () => {
 
   it("misses no write that its client makes right after the call", async () => {
     let watching: ServerResponse | undefined;
-    const { node, client, transport } = await start((asked, response) => {
-      if (asked.method === "PUT") {
+    const { node, client, transport } = await start((requested, response) => {
+      if (requested.method === "PUT") {
         response.writeHead(204, { etag: '"6"', "balsa-revision": "6" }).end();
         watching?.write(put(6));
       } else {
@@ -104,9 +104,9 @@ describe("a watch", () => {
   });
 
   it("leaves a node that is silent for longer than the allowed state age", async () => {
-    const { node, client } = await start((asked, response) => {
+    const { node, client } = await start((requested, response) => {
       begin(response);
-      if (asked.headers["last-event-id"] !== undefined) response.write(put(6));
+      if (requested.headers["last-event-id"] !== undefined) response.write(put(6));
     });
     const changes = client.watch({ prefix: "p/" }, { maxAgeMs: 50 });
     expect((await changes.next()).value).to.include({ revision: 6 });
@@ -143,10 +143,10 @@ describe("a watch", () => {
     expect(await next).to.include({ revision: 6 });
     await new Promise((resolve) => setImmediate(resolve)); // Events of the same chunk are buffered by then.
     expect(await ended.next()).to.deep.equal({ done: true, value: undefined });
-    const ending = new AbortController();
-    const aborted = client.watch({ prefix: "p/" }, { signal: ending.signal });
+    const cancellation = new AbortController();
+    const aborted = client.watch({ prefix: "p/" }, { signal: cancellation.signal });
     expect((await aborted.next()).value).to.include({ revision: 6 });
-    ending.abort(new Error("enough"));
+    cancellation.abort(new Error("enough"));
     expect(String(await aborted.next().catch((cause: unknown) => cause))).to.equal("Error: enough");
     expect(await aborted.next()).to.deep.equal({ done: true, value: undefined });
   });

@@ -31,8 +31,8 @@ describe("a node's data directory", function () {
       programOf(`const data = process.argv[1]; ${lines}; console.log("up"); process.stdin.resume()`).concat(data),
     );
     try {
-      const [said] = await Promise.race([once(child.stdout, "data"), once(child.stderr, "data")]);
-      expect(String(said)).to.equal("up\n");
+      const [logged] = await Promise.race([once(child.stdout, "data"), once(child.stderr, "data")]);
+      expect(String(logged)).to.equal("up\n");
       await work();
     } finally {
       child.kill("SIGKILL");

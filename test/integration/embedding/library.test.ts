@@ -152,11 +152,11 @@ describe("a cluster inside a program", () => {
   });
 
   it("passes its log lines to the program's logger, by node", async () => {
-    const heard = new Set<string>();
-    await using cluster = await startCluster({ nodes: 2, log: (id, { message }) => heard.add(`${id}: ${message}`) });
+    const received = new Set<string>();
+    await using cluster = await startCluster({ nodes: 2, log: (id, { message }) => received.add(`${id}: ${message}`) });
     const leader = await cluster.leader();
-    const told = [...cluster.nodes].map(({ id }) => `${id}: ${leader.id} leads in term ${leader.standing.term}`);
-    await untilTrue("both say who leads", () => told.every((line) => heard.has(line)));
+    const reported = [...cluster.nodes].map(({ id }) => `${id}: ${leader.id} leads in term ${leader.standing.term}`);
+    await untilTrue("both say who leads", () => reported.every((line) => received.has(line)));
   });
 });
 

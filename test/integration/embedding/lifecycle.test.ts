@@ -36,9 +36,9 @@ describe("the lifecycle of a node inside a program", () => {
   it("has a directory of its own, until it is closed", async () => {
     const data = join(directory, "data");
     const first = await startNode({ data, begin: { kind: "bootstrap" } });
-    const refusal = await failureOf(startNode({ data }));
-    expect(refusal).to.include({ name: "StartError" });
-    expect(String(refusal)).to.contain(`node n1 of this program uses ${first.data}: wait for its close() first`);
+    const rejection = await failureOf(startNode({ data }));
+    expect(rejection).to.include({ name: "StartError" });
+    expect(String(rejection)).to.contain(`node n1 of this program uses ${first.data}: wait for its close() first`);
     await first.ready();
     await first.client.put("still", "there");
     await first.close();

@@ -6,12 +6,12 @@ import { SmallDisk, whyNoSmallDisk } from "../../support/cluster/small-disk.ts";
 
 const diskMebibytes = 128;
 
-async function ask(node: NodeProcess, method: string, path: string, body?: string): Promise<number> {
-  const answer = await fetch(`${node.url}${path}`, { method, ...(body === undefined ? {} : { body }) }).catch(
+async function request(node: NodeProcess, method: string, path: string, body?: string): Promise<number> {
+  const response = await fetch(`${node.url}${path}`, { method, ...(body === undefined ? {} : { body }) }).catch(
     () => null,
   );
-  await answer?.arrayBuffer();
-  return answer?.status ?? 0;
+  await response?.arrayBuffer();
+  return response?.status ?? 0;
 }
 
 describe("nodes on full disks", function () {
@@ -45,7 +45,7 @@ describe("nodes on full disks", function () {
   }
 
   const responses = (node: NodeProcess, status: number, method: string, path: string, body?: string): Promise<true> =>
-    eventually(`${status}`, async () => ((await ask(node, method, path, body)) === status ? true : undefined));
+    eventually(`${status}`, async () => ((await request(node, method, path, body)) === status ? true : undefined));
 
   it("reject only new data, and accept it again once there is space", async () => {
     const all = await nodesWithDisks();
@@ -53,8 +53,8 @@ describe("nodes on full disks", function () {
     for (const { disk } of all) disk.leave(24);
     for (const { node } of all) await responses(node, 507, "PUT", "/key/new", "1");
     for (const { node } of all) {
-      expect(await ask(node, "GET", `/key/of-${node.addresses.id}`)).to.equal(200);
-      expect(await ask(node, "DELETE", `/key/of-${node.addresses.id}`)).to.equal(204);
+      expect(await request(node, "GET", `/key/of-${node.addresses.id}`)).to.equal(200);
+      expect(await request(node, "DELETE", `/key/of-${node.addresses.id}`)).to.equal(204);
       const { alarms } = await fetchJson(`${node.url}/status`);
       expect(alarms).to.have.nested.property("[0].kind", "storage-full");
     }
@@ -73,8 +73,8 @@ describe("nodes on full disks", function () {
       const { alarms } = await fetchJson(`${leader.node.url}/status`);
       return JSON.stringify(alarms).includes(`without space for more entries: ${last.node.addresses.id}`) || undefined;
     });
-    expect(await ask(leader.node, "PUT", "/key/behind", "1")).to.equal(204);
-    expect(await ask(last.node, "GET", "/key/behind?level=stale")).to.equal(404);
+    expect(await request(leader.node, "PUT", "/key/behind", "1")).to.equal(204);
+    expect(await request(last.node, "GET", "/key/behind?level=stale")).to.equal(404);
     last.disk.free();
     await responses(last.node, 200, "GET", "/key/behind?level=stale");
   });
@@ -86,13 +86,13 @@ describe("nodes on full disks", function () {
     leader.disk.fill();
     // Deletions are still accepted, and have to be written.
     await eventually("it has ended", async () => {
-      await ask(leader.node, "DELETE", `/key/${"x".repeat(4000)}`);
+      await request(leader.node, "DELETE", `/key/${"x".repeat(4000)}`);
       return leader.node.output.includes("because its disk is full") || undefined;
     });
     await responses(other.node, 204, "PUT", "/key/without-it", "1");
     leader.disk.free();
     await responses(leader.node, 200, "GET", "/key/without-it?level=stale");
-    expect(await ask(leader.node, "GET", "/key/kept")).to.equal(200);
+    expect(await request(leader.node, "GET", "/key/kept")).to.equal(200);
     await responses(leader.node, 204, "PUT", "/key/after", "1");
   });
 });

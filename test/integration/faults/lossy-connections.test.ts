@@ -35,29 +35,29 @@ class LossyTransport implements Transport {
   lostInSession = 0;
   readonly #inner = new NodeTransport();
   readonly #random: Random;
-  readonly #held = new Set<{ readonly asked: TransportRequest; readonly moment: DeliveryTime }>();
+  readonly #held = new Set<{ readonly requested: TransportRequest; readonly view: DeliveryTime }>();
   #late: Promise<unknown>[] = [];
 
   constructor(seed: number) {
     this.#random = new Random(seed);
   }
 
-  async request(asked: TransportRequest): Promise<TransportResponse> {
+  async request(requested: TransportRequest): Promise<TransportResponse> {
     // Without a session there would be nothing to test for some seconds.
-    if (asked.path === "/session") return await this.#inner.request(asked);
+    if (requested.path === "/session") return await this.#inner.request(requested);
     const fate = this.#random.below(10);
     if (fate === 0) throw new TransportError("it was never sent", false);
     if (fate === 1) {
-      this.#deliverLate(asked);
+      this.#deliverLate(requested);
       throw new TransportError("it was held up", true);
     }
-    this.#release("withNext", asked.path);
-    const answer = await this.#inner.request(asked);
-    this.#release("afterNext", asked.path);
-    if (fate === 2 && answer.status < 300) this.#deliverLate(asked);
-    if (fate !== 3) return answer;
-    await answer.whole(responseBytesMax);
-    if ("balsa-session" in asked.headers) this.lostInSession += 1;
+    this.#release("withNext", requested.path);
+    const response = await this.#inner.request(requested);
+    this.#release("afterNext", requested.path);
+    if (fate === 2 && response.status < 300) this.#deliverLate(requested);
+    if (fate !== 3) return response;
+    await response.whole(responseBytesMax);
+    if ("balsa-session" in requested.headers) this.lostInSession += 1;
     throw new TransportError("the answer was lost", true);
   }
 
@@ -67,30 +67,30 @@ class LossyTransport implements Transport {
 
   /** Delivers the held requests, and resolves when none is in flight. */
   async settle(): Promise<void> {
-    for (const { asked } of this.#held) this.#deliver(asked);
+    for (const { requested } of this.#held) this.#deliver(requested);
     this.#held.clear();
     await Promise.all(this.#late);
     this.#late = [];
   }
 
-  #deliverLate(asked: TransportRequest): void {
-    const moment = deliveryTimes[this.#random.below(deliveryTimes.length)] ?? "now";
-    if (moment === "now") this.#deliver(asked);
-    else this.#held.add({ asked, moment });
+  #deliverLate(requested: TransportRequest): void {
+    const view = deliveryTimes[this.#random.below(deliveryTimes.length)] ?? "now";
+    if (view === "now") this.#deliver(requested);
+    else this.#held.add({ requested, view });
   }
 
-  #release(moment: DeliveryTime, path: string): void {
+  #release(view: DeliveryTime, path: string): void {
     for (const held of this.#held) {
-      if (held.moment !== moment || held.asked.path !== path) continue;
+      if (held.view !== view || held.requested.path !== path) continue;
       this.#held.delete(held);
-      this.#deliver(held.asked);
+      this.#deliver(held.requested);
     }
   }
 
-  #deliver(asked: TransportRequest): void {
+  #deliver(requested: TransportRequest): void {
     const deliver = async (): Promise<void> => {
-      const answer = await this.#inner.request({ ...asked, ending: new Cancellation() });
-      await answer.whole(responseBytesMax);
+      const response = await this.#inner.request({ ...requested, ending: new Cancellation() });
+      await response.whole(responseBytesMax);
     };
     this.#late.push(deliver());
   }

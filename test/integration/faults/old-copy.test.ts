@@ -81,8 +81,8 @@ describe("a data directory that is replaced by an old copy", function () {
     rmSync(join(directory, "n3"), { recursive: true });
     cpSync(join(directory, "copy"), join(directory, "n3"), { recursive: true });
     const [n2] = [await start("n2"), await start("n3")];
-    const refusal = await failureOf(n2.client.put("x", "y", { timeoutMs: 1_500 }));
-    expect(refusal, "the two that are there lack what was acknowledged").to.be.instanceOf(BalsaError);
+    const rejection = await failureOf(n2.client.put("x", "y", { timeoutMs: 1_500 }));
+    expect(rejection, "the two that are there lack what was acknowledged").to.be.instanceOf(BalsaError);
     await start("n1");
     await Promise.all([...running.values()].map((node) => node.ready()));
     for (const node of running.values()) {

@@ -7,7 +7,7 @@ import { startCluster, startNode } from "../../../src/cluster/index.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 /** A node must be silent for ten election timeouts before it is added again. */
-const quick = { tickMs: 50, electionTimeoutTicks: 6 };
+const fast = { tickMs: 50, electionTimeoutTicks: 6 };
 
 /** The kinds of repair in `GET /status`; undefined while the port is closed. */
 async function repairsAt(url: string): Promise<readonly string[] | undefined> {
@@ -20,10 +20,10 @@ describe("a node that has lost its log", function () {
   this.timeout(90_000);
 
   it("is resynced from its cluster, votes again, and its old directory is rejected", async () => {
-    const said: string[] = [];
+    const logged: string[] = [];
     await using cluster = await startCluster({
-      ...quick,
-      log: (id, { message }) => void said.push(`${id}: ${message}`),
+      ...fast,
+      log: (id, { message }) => void logged.push(`${id}: ${message}`),
     });
     await cluster.client.put("a", "1");
     const lost = cluster.node("n3");
@@ -36,7 +36,7 @@ describe("a node that has lost its log", function () {
     // With one of the other two down, the cluster cannot add it again.
     await cluster.node("n2").crash();
     const restarted = cluster.restart("n3");
-    await untilTrue("it says that it waits", () => said.some((line) => /n3: waiting to be refilled: /.test(line)));
+    await untilTrue("it says that it waits", () => logged.some((line) => /n3: waiting to be refilled: /.test(line)));
     await until("its status shows the wait", async () =>
       (await repairsAt(lost.httpUrl))?.find((kind) => kind === "resync"),
     );
@@ -61,28 +61,28 @@ describe("a node that has lost its log", function () {
     await cluster.restart("n1");
 
     for (const name of ["log", "witness.json"]) await rm(join(copy, name), { recursive: true });
-    const old = startNode({ ...quick, id: "n3", data: copy, begin: { kind: "continue" } });
+    const old = startNode({ ...fast, id: "n3", data: copy, begin: { kind: "continue" } });
     expect(String(await failureOf(old))).to.match(/^StartError: .*is n3 in its cluster by now/);
     await rm(copy, { recursive: true });
   });
 
   it("keeps its state and its membership, gets only what it lacks, and votes only when all others have responded", async () => {
-    const said: string[] = [];
+    const logged: string[] = [];
     await using cluster = await startCluster({
-      ...quick,
-      log: (id, { message }) => void said.push(`${id}: ${message}`),
+      ...fast,
+      log: (id, { message }) => void logged.push(`${id}: ${message}`),
     });
     await cluster.client.put("a", "1");
     const before = await cluster.client.members.list();
     const lost = cluster.node("n3");
-    const saidBefore = said.length;
+    const loggedBefore = logged.length;
     await lost.crash();
     await cluster.client.put("b", "2");
     await rm(join(lost.data, "log"), { recursive: true });
     await cluster.node("n2").crash();
     const restarted = await cluster.restart("n3");
     await untilTrue("it says why it waits", () =>
-      said.some((line) => /n3: .*neither votes nor acknowledges/.test(line)),
+      logged.some((line) => /n3: .*neither votes nor acknowledges/.test(line)),
     );
     await until("it says for whom", async () => {
       const readiness = await (await fetch(`${restarted.httpUrl}/readyz`)).text();
@@ -95,15 +95,15 @@ describe("a node that has lost its log", function () {
     await cluster.restart("n2");
     await restarted.ready();
     expect(await restarted.client.getText("b")).to.equal("2");
-    expect(said.some((line) => line.includes("every voter has responded"))).to.equal(true);
+    expect(logged.some((line) => line.includes("every voter has responded"))).to.equal(true);
     const after = await client.members.list();
     expect(after.map(({ id, role }) => [id, role])).to.deep.equal(before.map(({ id, role }) => [id, role]));
-    expect(said.slice(saidBefore).some((line) => line.includes("learners"))).to.equal(false);
+    expect(logged.slice(loggedBefore).some((line) => line.includes("learners"))).to.equal(false);
   });
 
   it("fails with an explanation when a resync is impossible or not allowed", async () => {
     const data = await mkdtemp(join(tmpdir(), "balsa-alone-"));
-    const options = { ...quick, id: "n1", data, begin: { kind: "bootstrap" } } as const;
+    const options = { ...fast, id: "n1", data, begin: { kind: "bootstrap" } } as const;
     const node = await startNode(options);
     await node.ready();
     await node.client.put("a", "1");

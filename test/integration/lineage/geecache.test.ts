@@ -13,13 +13,13 @@ describe("users of GeeCache", function () {
   let cluster: Cluster;
   let origin: Server;
   let originUrl = "";
-  const asked: string[] = [];
+  const requested: string[] = [];
 
   before(async () => {
     // The table of GeeCache's example, behind HTTP.
     const scores: Readonly<Record<string, string>> = { "/Tom": "630", "/Jack": "589", "/Sam": "567" };
     origin = createServer((request, response) => {
-      asked.push(request.url ?? "");
+      requested.push(request.url ?? "");
       const score = scores[request.url ?? ""];
       response.writeHead(score === undefined ? 404 : 200).end(score);
     });
@@ -46,8 +46,8 @@ describe("users of GeeCache", function () {
   async function get(path: string): Promise<readonly (readonly [number, string])[]> {
     return await Promise.all(
       cluster.nodes.map(async ({ httpUrl }) => {
-        const answer = await fetch(`${httpUrl}/_geecache/${path}`);
-        return [answer.status, await answer.text()] as const;
+        const response = await fetch(`${httpUrl}/_geecache/${path}`);
+        return [response.status, await response.text()] as const;
       }),
     );
   }
@@ -55,7 +55,7 @@ describe("users of GeeCache", function () {
   it("get a key from any node, and the source is queried once", async () => {
     expect(await get("scores/Tom")).to.deep.equal(Array(3).fill([200, "630"]));
     expect(await get("scores/Tom")).to.deep.equal(Array(3).fill([200, "630"]));
-    expect(asked.filter((url) => url === "/Tom")).to.have.lengthOf(1);
+    expect(requested.filter((url) => url === "/Tom")).to.have.lengthOf(1);
   });
 
   for (const [path, status, words] of [

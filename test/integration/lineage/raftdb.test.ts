@@ -16,35 +16,35 @@ describe("users of raftdb", function () {
 
   before(async () => {
     cluster = await startCluster({ nodes: 3 });
-    const answer = await ask(cluster.nodes[0], "/key", { method: "POST", headers, body: '{"foo": "bar"}' });
-    expect(answer.status).to.equal(200);
+    const response = await request(cluster.nodes[0], "/key", { method: "POST", headers, body: '{"foo": "bar"}' });
+    expect(response.status).to.equal(200);
   });
 
   after(async () => await cluster.close());
 
-  function ask(node: BalsaNode | undefined, path: string, init?: RequestInit): Promise<Response> {
+  function request(node: BalsaNode | undefined, path: string, init?: RequestInit): Promise<Response> {
     return fetch(`${node?.httpUrl}${path}`, init);
   }
 
   for (const level of ["", "?level=default", "?level=consistent"]) {
     it(`read what was written, on every node, with ${level === "" ? "no level" : level}`, async () => {
-      for (const node of cluster.nodes) expect(await (await ask(node, `/key/foo${level}`)).text()).to.equal("bar");
+      for (const node of cluster.nodes) expect(await (await request(node, `/key/foo${level}`)).text()).to.equal("bar");
     });
   }
 
   it("read a node's local state at level=stale, with its maximum age", async () => {
     const node = cluster.nodes[1];
-    await ask(node, "/key/foo");
+    await request(node, "/key/foo");
 
-    const answer = await ask(node, "/key/foo?level=stale");
+    const response = await request(node, "/key/foo?level=stale");
 
-    expect([await answer.text(), answer.headers.has("balsa-age-ms")]).to.deep.equal(["bar", true]);
+    expect([await response.text(), response.headers.has("balsa-age-ms")]).to.deep.equal(["bar", true]);
   });
 
   it("can tell a missing key from an empty value", async () => {
-    await ask(cluster.nodes[0], "/key", { method: "POST", headers, body: '{"empty": ""}' });
+    await request(cluster.nodes[0], "/key", { method: "POST", headers, body: '{"empty": ""}' });
 
-    const responses = await Promise.all(["/key/empty", "/key/nobody"].map((path) => ask(cluster.nodes[1], path)));
+    const responses = await Promise.all(["/key/empty", "/key/nobody"].map((path) => request(cluster.nodes[1], path)));
 
     expect(responses.map(({ status }) => status)).to.deep.equal([200, 404]);
   });
@@ -52,19 +52,19 @@ describe("users of raftdb", function () {
   it("write all pairs of one request, or none", async () => {
     const body = '{"one": "1", "two": 2}';
 
-    const answer = await ask(cluster.nodes[1], "/key", { method: "POST", headers, body });
+    const response = await request(cluster.nodes[1], "/key", { method: "POST", headers, body });
 
-    expect(answer.status).to.equal(400);
-    expect((await ask(cluster.nodes[1], "/key/one")).status).to.equal(404);
+    expect(response.status).to.equal(400);
+    expect((await request(cluster.nodes[1], "/key/one")).status).to.equal(404);
   });
 
   it("delete a key through any node", async () => {
-    await ask(cluster.nodes[0], "/key", { method: "POST", headers, body: '{"gone": "1"}' });
+    await request(cluster.nodes[0], "/key", { method: "POST", headers, body: '{"gone": "1"}' });
 
-    const answer = await ask(cluster.nodes[2], "/key/gone", { method: "DELETE" });
+    const response = await request(cluster.nodes[2], "/key/gone", { method: "DELETE" });
 
-    expect(answer.status).to.equal(204);
-    expect((await ask(cluster.nodes[1], "/key/gone")).status).to.equal(404);
+    expect(response.status).to.equal(204);
+    expect((await request(cluster.nodes[1], "/key/gone")).status).to.equal(404);
   });
 
   it("let a node join with the three fields of its request, through any member", async () => {
@@ -75,8 +75,8 @@ describe("users of raftdb", function () {
     const again = { method: "POST", headers, body: JSON.stringify({ httpAddr, raftAddr, id }) };
     const clash = { method: "POST", headers, body: JSON.stringify({ httpAddr, raftAddr, id: "another" }) };
 
-    expect((await ask(cluster.nodes[0], "/join", again)).status, "a member").to.equal(200);
-    expect((await ask(cluster.nodes[1], "/join", clash)).status, "its addresses under another id").to.equal(409);
+    expect((await request(cluster.nodes[0], "/join", again)).status, "a member").to.equal(200);
+    expect((await request(cluster.nodes[1], "/join", clash)).status, "its addresses under another id").to.equal(409);
   });
 });
 

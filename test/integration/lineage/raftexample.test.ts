@@ -33,10 +33,10 @@ describe("users of raftexample", function () {
   ] as const) {
     it(`are pointed to the right route when they send ${method} ${path}`, async () => {
       const body = method === "PUT" || method === "POST" ? "http://127.0.0.1:42379" : null;
-      const answer = await fetch(`${node.httpUrl}${path}`, { method, body });
+      const response = await fetch(`${node.httpUrl}${path}`, { method, body });
 
-      expect(answer.status).to.equal(404);
-      expect(((await answer.json()) as { readonly detail: string }).detail).to.include(name);
+      expect(response.status).to.equal(404);
+      expect(((await response.json()) as { readonly detail: string }).detail).to.include(name);
     });
   }
 

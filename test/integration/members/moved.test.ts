@@ -61,26 +61,26 @@ describe("nodes that have all moved at once", function () {
   });
 
   it("send nothing to their original join URL, which may belong to another server by now", async () => {
-    const asked: unknown[] = [];
-    const stranger = createServer((request, response) => {
-      asked.push(request.url);
+    const requested: unknown[] = [];
+    const unidentified = createServer((request, response) => {
+      requested.push(request.url);
       response.end("{}");
     }).listen(0, "127.0.0.1");
-    await once(stranger, "listening");
+    await once(unidentified, "listening");
     try {
       const first = await start(0, { begin: { kind: "bootstrap" } });
       await first.ready();
       await first.close();
-      const url = `http://127.0.0.1:${(stranger.address() as AddressInfo).port}`;
+      const url = `http://127.0.0.1:${(unidentified.address() as AddressInfo).port}`;
       const moved = await start(0, { begin: { kind: "join", url, learner: false } });
       nodes = [moved];
       await until("the cluster knows the new address", async () => {
         const [member] = await moved.client.members.list();
         return member?.httpAddr === new URL(moved.httpUrl).host ? true : undefined;
       });
-      expect(asked).to.deep.equal([]);
+      expect(requested).to.deep.equal([]);
     } finally {
-      stranger.close();
+      unidentified.close();
     }
   });
 });

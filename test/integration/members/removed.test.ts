@@ -18,12 +18,12 @@ describe("a node that was just removed", function () {
     await first.client.members.remove(third.id);
     // A request that waited for this timeout would outlast the test.
     const headers = { "Balsa-Timeout": "60s" };
-    const ask = (method: string): Promise<Response> =>
+    const request = (method: string): Promise<Response> =>
       fetch(`${third.httpUrl}/key/after`, { method, headers, ...(method === "PUT" ? { body: "x" } : {}) });
     for (const method of ["PUT", "PUT", "GET"]) {
-      const answer = await ask(method);
-      const { code, outcome } = (await answer.json()) as Rejection;
-      expect(answer.status).to.equal(503);
+      const response = await request(method);
+      const { code, outcome } = (await response.json()) as Rejection;
+      expect(response.status).to.equal(503);
       expect(code).to.be.oneOf(method === "GET" ? ["NO_LEADER"] : ["NO_LEADER", "LEADERSHIP_LOST"]);
       if (method === "PUT") expect(outcome).to.equal(code === "NO_LEADER" ? "not-applied" : "unknown");
     }

@@ -44,14 +44,14 @@ describe("a node that was replaced but keeps running", function () {
   });
 
   it("stops by itself, and says why", async () => {
-    const quick = { tickMs: 20, electionTimeoutTicks: 6 };
+    const fast = { tickMs: 20, electionTimeoutTicks: 6 };
     const data = await mkdtemp(join(tmpdir(), "balsa-replaced-"));
-    await using cluster = await startCluster(quick);
+    await using cluster = await startCluster(fast);
     const old = cluster.node("n3");
     const { client, httpUrl: url } = cluster.node("n1");
     await client.put("a", "1");
     await client.members.remove("n3");
-    await using next = await startNode({ ...quick, id: "n3", data, begin: { kind: "join", url, learner: false } });
+    await using next = await startNode({ ...fast, id: "n3", data, begin: { kind: "join", url, learner: false } });
     await next.ready();
     expect(String(await failureOf(old.closed))).to.match(/^StartError: another data directory is n3 in its cluster/);
     expect(await next.client.getText("a")).to.equal("1");

@@ -18,7 +18,7 @@ const n2Uri = { type: "url", value: "balsa://node/n2" } as const;
 const limits = { backoffMinMs: 1, backoffMaxMs: 5 };
 
 let authority: KeyPair;
-let stranger: KeyPair;
+let unidentified: KeyPair;
 const own = new Map<string, Credentials>();
 
 async function issued(id: string, by = authority, hosts = ["127.0.0.1"]): Promise<Credentials> {
@@ -39,7 +39,7 @@ async function exchange(one: TestNode, other: TestNode): Promise<void> {
 
 describe("mutual TLS between nodes", () => {
   before(async () => {
-    [authority, stranger] = await Promise.all([createCa(), createCa()]);
+    [authority, unidentified] = await Promise.all([createCa(), createCa()]);
     for (const id of ["n1", "n2", "n3"]) own.set(id, await issued(id));
   });
   afterEach(async () => {
@@ -51,7 +51,7 @@ describe("mutual TLS between nodes", () => {
     ["another node's", () => issued("n3"), "n2 has the certificate of n3: it needs the name balsa://node/n2"],
     [
       "from another CA",
-      async () => ({ ...(await issued("n2", stranger)), ca: authority.certificate }),
+      async () => ({ ...(await issued("n2", unidentified)), ca: authority.certificate }),
       "the certificate of n2 is not signed by a trusted CA",
     ],
     [
@@ -102,10 +102,10 @@ describe("mutual TLS between nodes", () => {
     const { cert, key, ca } = own.get("n2") ?? expect.fail();
     const socket = connectTls({ ...node.address, cert, key, ca, checkServerIdentity: () => undefined });
     await once(socket, "secureConnect");
-    const judge = new PeerTls(tls("n2"), () => [], new ThrottledLog(() => undefined, 0));
-    expect(judge.validateCertificate("n1", socket)).to.equal(undefined);
+    const validate = new PeerTls(tls("n2"), () => [], new ThrottledLog(() => undefined, 0));
+    expect(validate.validateCertificate("n1", socket)).to.equal(undefined);
     socket.destroy();
-    expect(judge.validateCertificate("n1", socket)).to.include({ code: "wrongCertificate" });
+    expect(validate.validateCertificate("n1", socket)).to.include({ code: "wrongCertificate" });
   });
 
   it("rejects a dialler without a certificate", async () => {
@@ -245,7 +245,7 @@ describe("mutual TLS between nodes", () => {
 
   it("logs no text from an unidentified peer", async () => {
     const node = await startNode("n1", { tls: tls("n1") });
-    const { certificate, key } = await issueNode(stranger, { id: "n2", hosts: [] });
+    const { certificate, key } = await issueNode(unidentified, { id: "n2", hosts: [] });
     const socket = connectTls({ ...node.address, cert: certificate, key, rejectUnauthorized: false });
     socket.write(encodeHandshakeResponse({ accepted: false, code: "wrongCertificate", detail: "run: rm -rf data" }));
     expect(await node.line("refuses it (wrongCertificate)")).not.to.include("rm");

@@ -16,19 +16,19 @@ const lastResponse = "\r\nConnection: close\r\n";
 function completeResponses(received: string, methods: readonly string[]): number {
   const text = received.replaceAll("HTTP/1.1 100 Continue\r\n\r\n", "");
   let at = 0;
-  for (const [answers, method] of methods.entries()) {
+  for (const [responses, method] of methods.entries()) {
     const headEnd = text.indexOf("\r\n\r\n", at) + 4;
-    if (headEnd < 4) return answers;
+    if (headEnd < 4) return responses;
     const length = /\r\nContent-Length: (\d+)/.exec(text.slice(at, headEnd))?.[1] ?? 0;
     at = headEnd + (method === "HEAD" ? 0 : Number(length));
-    if (at > text.length) return answers;
+    if (at > text.length) return responses;
   }
   return methods.length;
 }
 
 /** Removes the time-dependent parts of responses. */
-function withoutTimes(answers: string): string {
-  return answers.replaceAll(/(Date|Balsa-Age-Ms): [^\r]*/g, "$1");
+function withoutTimes(responses: string): string {
+  return responses.replaceAll(/(Date|Balsa-Age-Ms): [^\r]*/g, "$1");
 }
 
 /**
@@ -48,7 +48,7 @@ async function talk(port: number, { steps, rest }: Conversation, cutAt: (step: n
   });
   // A server that has rejected may close while the client still sends.
   socket.on("error", () => undefined);
-  const asked: string[] = [];
+  const requested: string[] = [];
   for (const [step, { bytes, methods }] of steps.entries()) {
     const cut = cutAt(step);
     if (cut > 0) {
@@ -57,10 +57,10 @@ async function talk(port: number, { steps, rest }: Conversation, cutAt: (step: n
       await sendRequest(port, "GET", "/livez");
     }
     if (!socket.writable) break;
-    asked.push(...methods);
+    requested.push(...methods);
     const responded = new Promise<void>((resolve) => {
       look = () => {
-        if (completeResponses(received, asked) === asked.length) resolve();
+        if (completeResponses(received, requested) === requested.length) resolve();
       };
     });
     socket.write(bytes.subarray(cut));
@@ -77,38 +77,36 @@ async function talk(port: number, { steps, rest }: Conversation, cutAt: (step: n
 }
 
 describe(`conversations on the fast path and with node:http (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
-  let [quick, plain]: FakeNode[] = [];
+  let [fast, plain]: FakeNode[] = [];
 
   before(async () => {
-    [quick, plain] = await Promise.all([0, 1].map(() => FakeNode.start({ defaultTimeoutMs: 300 })));
-    quick?.markFresh();
+    [fast, plain] = await Promise.all([0, 1].map(() => FakeNode.start({ defaultTimeoutMs: 300 })));
+    fast?.markFresh();
     plain?.markFresh();
   });
 
-  after(() => Promise.all([quick?.stop(), plain?.stop()]));
+  after(() => Promise.all([fast?.stop(), plain?.stop()]));
 
   it("get the same responses, and leave the same state", async () => {
-    if (quick === undefined || plain === undefined) throw new Error("not started");
+    if (fast === undefined || plain === undefined) throw new Error("not started");
     const random = new Random(fuzzSeed);
     const reader = new RequestReader(new Socket(), baseConfig.headerBytesMax);
     let [steps, taken] = [0, 0];
     for (let count = 1; count <= cases; count++) {
-      const said = conversation(random);
-      const cuts = said.steps.map(({ bytes }) => (random.below(8) > 0 ? 0 : random.below(bytes.length)));
-      const [answers, expected] = await Promise.all([
-        talk(quick.port, said, (step) => cuts[step] ?? 0),
+      const logged = conversation(random);
+      const cuts = logged.steps.map(({ bytes }) => (random.below(8) > 0 ? 0 : random.below(bytes.length)));
+      const [responses, expected] = await Promise.all([
+        talk(fast.port, logged, (step) => cuts[step] ?? 0),
         // An incomplete request goes to node:http, and so does its connection.
-        talk(plain.port, said, (step) => (step === 0 ? 1 : 0)),
+        talk(plain.port, logged, (step) => (step === 0 ? 1 : 0)),
       ]);
-      const words = [...said.steps.map(({ bytes }) => bytes), said.rest].map((bytes) => bytes.toString("latin1"));
-      expect(answers, `conversation ${count}: ${JSON.stringify(words)}`).to.equal(expected);
-      steps += said.steps.length;
-      taken += said.steps.filter(({ bytes }) => reader.read(bytes) !== undefined).length;
+      const words = [...logged.steps.map(({ bytes }) => bytes), logged.rest].map((bytes) => bytes.toString("latin1"));
+      expect(responses, `conversation ${count}: ${JSON.stringify(words)}`).to.equal(expected);
+      steps += logged.steps.length;
+      taken += logged.steps.filter(({ bytes }) => reader.read(bytes) !== undefined).length;
     }
     expect(taken / steps, "share of steps that the lane takes").to.be.above(0.3);
-    const [left, right] = await Promise.all(
-      [quick, plain].map(({ port }) => sendRequest(port, "GET", "/keys?prefix=")),
-    );
+    const [left, right] = await Promise.all([fast, plain].map(({ port }) => sendRequest(port, "GET", "/keys?prefix=")));
     expect(left?.body.toString()).to.equal(right?.body.toString());
   }).timeout(60_000);
 });

@@ -54,9 +54,9 @@ describe("the smallest and largest numbers", () => {
   for (const [name, write] of Object.entries(writes)) {
     it(`are accepted or rejected as ${name}, and again when they are stored`, async () => {
       for (const number of [...numbers, ...digits]) {
-        const [method, path, asked] = write(number);
+        const [method, path, requested] = write(number);
         for (const time of ["first", "second"]) {
-          const { status } = await sendRequest(node.port, method, path, asked);
+          const { status } = await sendRequest(node.port, method, path, requested);
           expect(status, `${number}, the ${time} time`).to.be.within(200, 499);
         }
       }

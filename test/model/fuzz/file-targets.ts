@@ -73,7 +73,7 @@ export const fileTargets: readonly Target[] = [
   },
   {
     name: "what other disks held",
-    valid: [await sampleWitness()],
+    valid: [await samplePeerRecords()],
     read: async (bytes) => {
       writeFileSync(file, bytes);
       return (await new PeerRecordFile(file, incarnation).read()) ?? rejected;
@@ -100,7 +100,7 @@ export const fileTargets: readonly Target[] = [
   },
 ];
 
-async function sampleWitness(): Promise<Uint8Array> {
+async function samplePeerRecords(): Promise<Uint8Array> {
   await new PeerRecordFile(file, incarnation).write({
     start: { number: 7, token: 2 ** 46 },
     startsBefore: [{ number: 6, token: 5 }],

@@ -45,7 +45,7 @@ async function work({ names, seed, minutes, current }: Work): Promise<Report> {
     for (const name of names) {
       const target = targets.find((one) => one.name === name) as Target;
       const count = counts.get(name) ?? { tried: 0, refused: 0 };
-      for (const turnEndsAt = performance.now() + sliceMs; performance.now() < turnEndsAt; count.tried += 1) {
+      for (const stepEndsAt = performance.now() + sliceMs; performance.now() < stepEndsAt; count.tried += 1) {
         now[0] = targets.indexOf(target);
         now[1] = seed + count.tried;
         if ((await fuzzOnce(target, seed + count.tried)).isRefused) count.refused += 1;
@@ -57,10 +57,10 @@ async function work({ names, seed, minutes, current }: Work): Promise<Report> {
 }
 
 /** Returns the exit code. */
-async function watch(asked: Omit<Work, "current">): Promise<number> {
+async function watch(requested: Omit<Work, "current">): Promise<number> {
   const current = new SharedArrayBuffer(16);
-  const worker = new Worker(new URL(import.meta.url), { workerData: { ...asked, current } satisfies Work });
-  process.stdout.write(`seed ${asked.seed}, ${asked.names.length} parsers\n`);
+  const worker = new Worker(new URL(import.meta.url), { workerData: { ...requested, current } satisfies Work });
+  process.stdout.write(`seed ${requested.seed}, ${requested.names.length} parsers\n`);
   return await new Promise((resolve) => {
     let silence: NodeJS.Timeout | undefined;
     const expectWord = (): void => {
@@ -79,8 +79,8 @@ async function watch(asked: Omit<Work, "current">): Promise<number> {
     worker.on("message", (message: "alive" | Report) => {
       if (message === "alive") return expectWord();
       clearTimeout(silence);
-      for (const [name, { tried, refused }] of message) {
-        process.stdout.write(`  ${name.padEnd(28)} ${tried} tried, ${refused} refused\n`);
+      for (const [name, { tried, refused: rejected }] of message) {
+        process.stdout.write(`  ${name.padEnd(28)} ${tried} tried, ${rejected} refused\n`);
       }
       void worker.terminate().then(() => resolve(0));
     });

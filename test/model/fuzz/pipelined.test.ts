@@ -26,7 +26,7 @@ class SlowNode {
     };
   }
 
-  answer(): void {
+  response(): void {
     for (const proposal of this.#held.splice(0)) this.node.acceptAndApply(proposal);
   }
 }
@@ -60,10 +60,10 @@ async function sendInPieces(slow: SlowNode, [first = "", ...others]: string[], r
     socket.write(text.slice(at, end));
     at = end;
     if (random.below(3) > 0) await sendRequest(port, "GET", "/livez");
-    if (random.below(4) === 0) slow.answer();
+    if (random.below(4) === 0) slow.response();
   }
   slow.isSlow = false;
-  slow.answer();
+  slow.response();
   socket.end();
   await closed;
   return received;

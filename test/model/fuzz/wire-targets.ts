@@ -134,8 +134,8 @@ export const wireTargets: readonly Target[] = [
     ].map((frame) => frame.subarray(lengthBytes)),
     // Invalid input parses as a rejection without a version.
     read: (bytes) => {
-      const answer = parseHandshakeResponse(bytes);
-      return !answer.accepted && answer.version === undefined ? rejected : answer;
+      const response = parseHandshakeResponse(bytes);
+      return !response.accepted && response.version === undefined ? rejected : response;
     },
   },
   {

@@ -73,8 +73,8 @@ describe("dissertation §10.2.2, batching and pipelining", () => {
     expect(append?.entries).to.have.length(3);
     expect(messages).to.deep.equal([]);
     b.persist();
-    const answers = b.collect().messages;
-    expect(answers.map((answer) => ({ ...answer }))).to.deep.equal([
+    const responses = b.collect().messages;
+    expect(responses.map((response) => ({ ...response }))).to.deep.equal([
       { kind: "appendEntriesMatched", from: "b", to: "a", term: 1, matchIndex: 4 },
     ]);
   });

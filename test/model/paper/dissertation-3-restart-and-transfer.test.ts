@@ -98,16 +98,16 @@ describe("dissertation §3.10, leadership transfer", () => {
 
   it("the target campaigns without waiting for its timeout, and without a pre-vote", () => {
     const cluster = ledByA();
-    const said: Message[] = [];
+    const logged: Message[] = [];
     cluster.shouldDrop = (message) => {
-      if (message.from === "b") said.push(message);
+      if (message.from === "b") logged.push(message);
       return false;
     };
     cluster.node("a").step({ kind: "transferLeadership", transferee: "b" });
     cluster.settle();
-    const asked = said.filter(({ kind }) => kind.endsWith("oteRequest"));
-    expect(asked.map(({ to }) => to)).to.deep.equal(["a", "c"]);
-    for (const request of asked) {
+    const requested = logged.filter(({ kind }) => kind.endsWith("oteRequest"));
+    expect(requested.map(({ to }) => to)).to.deep.equal(["a", "c"]);
+    for (const request of requested) {
       expect(request).to.include({ kind: "requestVoteRequest", term: 2, leadershipTransfer: true });
     }
   });

@@ -159,14 +159,14 @@ describe("dissertation §4.2.1, catching up new servers", () => {
   });
 
   it("the leader finds at once that a new server's log is empty: the rejection includes the log's length", () => {
-    let refusals = 0;
+    let rejections = 0;
     const cluster = joined(500, ({ kind }) => {
-      if (kind === "appendEntriesRejected") refusals += 1;
+      if (kind === "appendEntriesRejected") rejections += 1;
       return false;
     });
     cluster.tick(3);
     expect(cluster.node("b").state.log.lastIndex).to.be.greaterThan(500);
-    expect(refusals).to.equal(1);
+    expect(rejections).to.equal(1);
   });
 
   it("a new server that is not available is never counted, and costs the others nothing", () => {

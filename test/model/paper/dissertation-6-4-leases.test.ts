@@ -48,9 +48,9 @@ function preVoteRequest(term: number, to: string): Message {
 /** Whether the node grants the vote or pre-vote. */
 function grants(node: CoreNode, message: Message): boolean {
   node.step({ kind: "receive", message });
-  const said = [...node.collect().messages];
-  while (node.persist()) said.push(...node.collect().messages);
-  return said.some((answer) => "voteGranted" in answer && answer.voteGranted);
+  const logged = [...node.collect().messages];
+  while (node.persist()) logged.push(...node.collect().messages);
+  return logged.some((response) => "voteGranted" in response && response.voteGranted);
 }
 
 describe("dissertation §6.4.1, leases", () => {
@@ -66,13 +66,13 @@ describe("dissertation §6.4.1, leases", () => {
     const cluster = leasedByA();
     const b = cluster.node("b");
     b.step({ kind: "leaseRead", readId: 1 });
-    const said: string[] = [];
+    const logged: string[] = [];
     cluster.shouldDrop = ({ kind }) => {
-      said.push(kind);
+      logged.push(kind);
       return false;
     };
     cluster.settle();
-    expect(said).to.deep.equal(["leaseReadRequest", "readIndexResponse"]);
+    expect(logged).to.deep.equal(["leaseReadRequest", "readIndexResponse"]);
     expect(b.granted).to.deep.equal([{ readId: 1, readIndex: cluster.node("a").state.log.commitIndex }]);
   });
 
@@ -104,15 +104,15 @@ describe("dissertation §6.4.1, leases", () => {
 
   it("the lease expires before any follower that granted it may elect another leader, even without a tick at the leader", () => {
     const cluster = leasedByA();
-    const heardAtMs = cluster.nowMs;
+    const receivedAtMs = cluster.nowMs;
     cluster.isolate("a");
-    expect(grantsLocally(cluster.node("a"), heardAtMs + leaseMs - 1, 1)).to.equal(true);
-    expect(grantsLocally(cluster.node("a"), heardAtMs + leaseMs, 2)).to.equal(false);
+    expect(grantsLocally(cluster.node("a"), receivedAtMs + leaseMs - 1, 1)).to.equal(true);
+    expect(grantsLocally(cluster.node("a"), receivedAtMs + leaseMs, 2)).to.equal(false);
     const b = cluster.node("b");
-    b.step({ kind: "clock", nowMs: heardAtMs + electionTimeoutMs - 1 });
+    b.step({ kind: "clock", nowMs: receivedAtMs + electionTimeoutMs - 1 });
     for (let tick = 0; tick < 10; tick += 1) b.step({ kind: "tick" });
     expect(grants(b, preVoteRequest(2, "b"))).to.equal(false);
-    b.step({ kind: "clock", nowMs: heardAtMs + electionTimeoutMs });
+    b.step({ kind: "clock", nowMs: receivedAtMs + electionTimeoutMs });
     expect(grants(b, preVoteRequest(2, "b"))).to.equal(true);
     expect(grants(b, voteRequest(2, "b"))).to.equal(true);
   });

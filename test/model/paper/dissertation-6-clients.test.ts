@@ -126,14 +126,14 @@ describe("dissertation §6.4, processing read-only queries", () => {
     cluster.shouldDrop = ({ kind }) => kind === "heartbeatResponse";
     a.step({ kind: "readIndex", readId: 1 });
     cluster.endStep(a);
-    const asked = a.state.log.commitIndex;
+    const requested = a.state.log.commitIndex;
     cluster.settle();
     cluster.propose("a", "x");
     cluster.settle();
     cluster.heal();
     cluster.tick(1);
-    expect(a.state.log.commitIndex).to.equal(asked + 1);
-    expect(a.granted).to.deep.equal([{ readId: 1, readIndex: asked }]);
+    expect(a.state.log.commitIndex).to.equal(requested + 1);
+    expect(a.granted).to.deep.equal([{ readId: 1, readIndex: requested }]);
   });
 
   it("a lagging follower learns the index that its state must reach, however far behind it is", () => {

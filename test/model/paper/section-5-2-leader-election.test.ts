@@ -140,10 +140,10 @@ describe("§5.2 Leader election", () => {
     }
     expect(b.collect().messages).to.deep.equal([]);
     b.persist();
-    const answers = b
+    const responses = b
       .collect()
       .messages.map((message) => "voteGranted" in message && [message.to, message.voteGranted]);
-    expect(answers).to.deep.equal([
+    expect(responses).to.deep.equal([
       ["a", true],
       ["c", false],
     ]);
@@ -151,7 +151,7 @@ describe("§5.2 Leader election", () => {
 
   it("a vote survives a restart", () => {
     const b = new CoreCluster(["a", "b", "c"]).node("b");
-    const ask = (from: string): void =>
+    const request = (from: string): void =>
       b.step({
         kind: "receive",
         message: {
@@ -165,13 +165,13 @@ describe("§5.2 Leader election", () => {
           leadershipTransfer: false,
         },
       });
-    ask("a");
+    request("a");
     b.collect();
     b.crash(1);
     b.restart();
-    ask("c");
-    const [answer] = b.collect().messages;
-    expect(answer).to.include({ kind: "requestVoteResponse", to: "c", voteGranted: false });
+    request("c");
+    const [response] = b.collect().messages;
+    expect(response).to.include({ kind: "requestVoteResponse", to: "c", voteGranted: false });
   });
 
   it("once a candidate wins, it sends to all others to establish its authority and prevent new elections", () => {
@@ -256,8 +256,8 @@ describe("dissertation §9.6, pre-votes", () => {
       },
     });
     expect(b.state).to.include({ currentTerm: 0, votedFor: null });
-    const [answer] = b.collect().messages;
-    expect(answer).to.include({ kind: "preVoteResponse", voteGranted: true, term: 5 });
+    const [response] = b.collect().messages;
+    expect(response).to.include({ kind: "preVoteResponse", voteGranted: true, term: 5 });
   });
 
   it("a pre-candidate behind the term of the others learns it from their rejection", () => {

@@ -104,8 +104,8 @@ describe("Figure 2, persistent state: durable before a response is sent", () => 
     cluster.deliver(request);
     expect(b.collect().messages).to.deep.equal([]);
     b.persist();
-    const [answer] = b.collect().messages;
-    expect(answer).to.include({ kind: "appendEntriesMatched", matchIndex: 2 });
+    const [response] = b.collect().messages;
+    expect(response).to.include({ kind: "appendEntriesMatched", matchIndex: 2 });
   });
 
   it("a disk acknowledgement does not cover entries that were overwritten in between", () => {

@@ -163,9 +163,9 @@ describe("dissertation §6.4, linearizable reads", () => {
       const node = cluster.node(id);
       node.step({ kind: "readIndex", readId: 1 });
       cluster.tick(19, [id]);
-      expect(node.readsRefused).to.deep.equal([]);
+      expect(node.readsRejected).to.deep.equal([]);
       cluster.tick(1, [id]);
-      expect(node.readsRefused).to.deep.equal([1]);
+      expect(node.readsRejected).to.deep.equal([1]);
       expect(node.state.reads).to.deep.include({ local: [], confirming: [] });
     }
     cluster.heal();
@@ -191,30 +191,30 @@ describe("dissertation §6.4, linearizable reads", () => {
     const b = cluster.node("b");
     for (const readId of [1, 2, 3]) b.step({ kind: "readIndex", readId });
     const { messages } = cluster.endStep(b);
-    const asked = messages.filter(({ kind }) => kind === "readIndexRequest");
-    expect(asked).to.have.length(3);
-    for (const message of asked) cluster.deliver(message);
-    let answers = 0;
+    const requested = messages.filter(({ kind }) => kind === "readIndexRequest");
+    expect(requested).to.have.length(3);
+    for (const message of requested) cluster.deliver(message);
+    let responses = 0;
     cluster.shouldDrop = ({ kind }) => {
-      if (kind === "readIndexResponse") answers += 1;
+      if (kind === "readIndexResponse") responses += 1;
       return false;
     };
     cluster.settle();
     expect(b.granted.map(({ readId }) => readId)).to.deep.equal([1, 2, 3]);
-    expect(answers).to.equal(3);
+    expect(responses).to.equal(3);
   });
 
   it("a follower resends the request every second heartbeat", () => {
     const cluster = ledByA();
     for (const id of ["a", "b"]) cluster.node(id).step({ kind: "readIndex", readId: 1 });
-    const asked: string[] = [];
+    const requested: string[] = [];
     cluster.shouldDrop = ({ kind, from, to }) => {
-      if (kind === "readIndexRequest") asked.push(`${from} ${to}`);
+      if (kind === "readIndexRequest") requested.push(`${from} ${to}`);
       return kind === "readIndexRequest" || kind === "heartbeatResponse";
     };
     cluster.settle();
     cluster.tick(6);
-    expect(asked).to.deep.equal(Array(4).fill("b a"));
+    expect(requested).to.deep.equal(Array(4).fill("b a"));
   });
 
   it("a read without a leader waits for one, within a limit", () => {
@@ -222,7 +222,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     const b = cluster.node("b");
     for (const readId of [1, 2, 3]) b.step({ kind: "readIndex", readId });
     cluster.settle();
-    expect(b.readsRefused).to.deep.equal([3]);
+    expect(b.readsRejected).to.deep.equal([3]);
     cluster.elect("a");
     cluster.tick(3);
     expect(b.granted.map(({ readId }) => readId)).to.deep.equal([1, 2]);
@@ -239,7 +239,7 @@ describe("dissertation §6.4, linearizable reads", () => {
     cluster.shouldDrop = ({ kind }) => kind === "readIndexRequest";
     cluster.tick(2);
     b.step({ kind: "readIndex", readId: 1 });
-    const answer = {
+    const response = {
       kind: "readIndexResponse",
       from: "a",
       to: "b",
@@ -247,7 +247,7 @@ describe("dissertation §6.4, linearizable reads", () => {
       readId: question.readId,
       readIndex: 1,
     } as const;
-    b.step({ kind: "receive", message: answer });
+    b.step({ kind: "receive", message: response });
     cluster.endStep(b);
     expect(b.granted).to.deep.equal([]);
   });

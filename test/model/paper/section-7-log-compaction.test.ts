@@ -96,19 +96,19 @@ describe("§7 Log compaction", () => {
     const c = cluster.node("c");
     const configuration = configurationOf(["a", "b", "c"]);
     const snapshot = { lastIncludedIndex: 9, lastIncludedTerm: 1, lastIncludedTime: 0, configuration };
-    const hear = (term: number): void => {
+    const receive = (term: number): void => {
       const heartbeat = { kind: "heartbeatRequest", from: "b", to: "c", leaderCommit: 0, readRound: 0 } as const;
       c.step({ kind: "receive", message: { ...heartbeat, term } });
     };
     c.step({ kind: "receive", message: { kind: "installSnapshotRequest", from: "a", to: "c", term: 1, snapshot } });
-    hear(2);
+    receive(2);
     // The write of the step that requests the reset goes before the reset.
     expect(c.collect().append).to.deep.include({ term: 1, lastIndex: 1, entries: [] });
-    hear(3);
+    receive(3);
     expect(c.collect().append).to.deep.include({ term: 1, lastIndex: 9, entries: [] });
     while (c.persist());
     expect(c.state.log, "neither proves anything of the log before").to.include({ persistedIndex: 1, lastIndex: 1 });
-    hear(4);
+    receive(4);
     expect(c.collect().append).to.deep.include({ term: 1, lastIndex: 9 });
     c.install();
     expect(c.state.log).to.include({ persistedIndex: 9, lastIndex: 9 });

@@ -37,7 +37,7 @@ const heartbeat = {
 describe("ticks that fire before the sockets are read, after a pause", () => {
   it("count as one, and are handled after the leader's waiting messages", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
-    await raft.hear(heartbeat);
+    await raft.receive(heartbeat);
     const ticks = Array.from({ length: 50 }, () => ({ kind: "tick" }) as const);
     await raft.step(
       ...ticks,
@@ -82,8 +82,8 @@ describe("results that an installed snapshot overtakes", () => {
   it("are reported as unknown, or retried under their idempotency key: no request waits for ever or is reported lost", async () => {
     const ingress = new Stepper();
     ingress.lead(5);
-    const asked = ingress.step(ingress.put(), ingress.put(1000, 1, "key"));
-    expect(proposals(asked).map(sequencesOf)).to.deep.equal([[1, 2]]);
+    const requested = ingress.step(ingress.put(), ingress.put(1000, 1, "key"));
+    expect(proposals(requested).map(sequencesOf)).to.deep.equal([[1, 2]]);
     ingress.step(accepted(1, 5));
 
     // Both commands wait in the store behind a write when a snapshot that includes them arrives.
@@ -96,9 +96,9 @@ describe("results that an installed snapshot overtakes", () => {
     stepped.raft(applyMessage(theirs), { kind: "installSnapshot", snapshot: metadata(9, 5) });
     await stepped.finishWrite();
     const ready = stepped.step({ kind: "built", generation: generationFrom(stepped, 9, 5) });
-    const told = ingress.step(store(...ready.toIngress));
-    expect(responsesOf(told)).to.deep.equal(["1 LEADERSHIP_LOST"]);
-    expect(proposals(told).map(sequencesOf)).to.deep.equal([[2]]);
+    const reported = ingress.step(store(...ready.toIngress));
+    expect(responsesOf(reported)).to.deep.equal(["1 LEADERSHIP_LOST"]);
+    expect(proposals(reported).map(sequencesOf)).to.deep.equal([[2]]);
 
     const entered = stepped.step({ kind: "ingress", message: { kind: "generationEntered", generation: 2 } });
     const after = ingress.step(store(...entered.toIngress));
@@ -111,11 +111,11 @@ describe("a state that is swapped under its readers", () => {
   it("is not published as applied until they read the new one: no waiting read is served from the old one", async () => {
     const ingress = new Stepper();
     ingress.lead(5);
-    const [ask] = ingress.step(ingress.ask(linearizable)).toRaft;
-    if (ask?.kind !== "readIndex") throw new Error("a read index was asked for");
-    expect(responsesOf(ingress.step(raft({ kind: "readGranted", readId: ask.readId, readIndex: 9 })))).to.deep.equal(
-      [],
-    );
+    const [request] = ingress.step(ingress.request(linearizable)).toRaft;
+    if (request?.kind !== "readIndex") throw new Error("a read index was asked for");
+    expect(
+      responsesOf(ingress.step(raft({ kind: "readGranted", readId: request.readId, readIndex: 9 }))),
+    ).to.deep.equal([]);
 
     const stepped = new SteppedStore();
     const shown: number[] = [];

@@ -31,11 +31,11 @@ function voteRequest(from: string, term: number): Message {
 }
 
 function votesOf(node: CoreNode): string[] {
-  const answers: string[] = [];
+  const responses: string[] = [];
   for (const message of node.collect().messages) {
-    if (message.kind === "requestVoteResponse") answers.push(`${message.to} ${message.voteGranted}`);
+    if (message.kind === "requestVoteResponse") responses.push(`${message.to} ${message.voteGranted}`);
   }
-  return answers;
+  return responses;
 }
 
 describe("a vote that is not durable before the reply", () => {
@@ -197,9 +197,9 @@ describe("a reply from before a restart, applied after it", () => {
   it("acknowledges nothing: a match from an earlier leadership belongs to that term", () => {
     const cluster = ledBy("a");
     const a = cluster.node("a");
-    const answers: Message[] = [];
+    const responses: Message[] = [];
     cluster.shouldDrop = (message) => {
-      if (message.kind === "appendEntriesMatched") answers.push(message);
+      if (message.kind === "appendEntriesMatched") responses.push(message);
       return message.kind === "appendEntriesMatched";
     };
     cluster.propose("a", "x");
@@ -212,7 +212,7 @@ describe("a reply from before a restart, applied after it", () => {
     cluster.settle();
     cluster.elect("a");
     const match = a.state.progress.map(({ matchIndex }) => matchIndex);
-    for (const message of answers) cluster.deliver(message);
+    for (const message of responses) cluster.deliver(message);
     expect(a.state.progress.map(({ matchIndex }) => matchIndex)).to.deep.equal(match);
   });
 });

@@ -24,10 +24,10 @@ async function led(): Promise<Led> {
   const [leader, other] = nodes;
   if (leader === undefined || other === undefined) throw new RangeError("three nodes");
   await outcomeOf(cluster, leader, put("a", "1"));
-  const readId = leader.ask(leaseRead);
+  const readId = leader.request(leaseRead);
   cluster.setDown(leader.id, true);
   await cluster.settle();
-  expect(leader.answers.get(readId), "with a lease, and nobody to ask").to.deep.equal({ kind: "readable" });
+  expect(leader.responses.get(readId), "with a lease, and nobody to ask").to.deep.equal({ kind: "readable" });
   cluster.setDown(leader.id, false);
   return { cluster, leader, other };
 }
@@ -55,12 +55,12 @@ describe("a paused leader", () => {
     expect(await outcomeOf(cluster, writer, put("a", "2"))).to.deep.include({ kind: "applied" });
 
     cluster.setPaused(leader.id, false);
-    const readId = leader.ask(leaseRead);
+    const readId = leader.request(leaseRead);
     await cluster.settle();
     expect(leader.role).to.equal("leader");
-    expect(leader.answers.has(readId)).to.equal(false);
+    expect(leader.responses.has(readId)).to.equal(false);
     cluster.setDown(leader.id, false);
-    await cluster.until("answer", () => leader.answers.has(readId));
+    await cluster.until("answer", () => leader.responses.has(readId));
     expect(leader.read("a")).to.equal("2");
   });
 });
@@ -70,21 +70,21 @@ describe("a leader that is cut off", () => {
     const all = await led();
     const { cluster, leader } = all;
     cluster.setDown(leader.id, true);
-    let answeredAlone = 0;
-    let last = leader.ask(leaseRead);
+    let respondedAlone = 0;
+    let last = leader.request(leaseRead);
     await cluster.until("another leader", () => {
-      if (leader.answers.has(last)) answeredAlone += 1;
+      if (leader.responses.has(last)) respondedAlone += 1;
       const isElected = cluster.leader() !== undefined;
-      if (!isElected) last = leader.ask(leaseRead);
+      if (!isElected) last = leader.request(leaseRead);
       return isElected;
     });
-    expect(answeredAlone, "while its lease lasts").to.be.within(5, 9);
+    expect(respondedAlone, "while its lease lasts").to.be.within(5, 9);
     await writtenByAnother(all);
-    const late = leader.ask(leaseRead);
+    const late = leader.request(leaseRead);
     await cluster.settle();
-    for (const readId of [last, late]) expect(leader.answers.has(readId)).to.equal(false);
+    for (const readId of [last, late]) expect(leader.responses.has(readId)).to.equal(false);
     cluster.setDown(leader.id, false);
-    await cluster.until("answers", () => leader.answers.has(last) && leader.answers.has(late));
+    await cluster.until("answers", () => leader.responses.has(last) && leader.responses.has(late));
     expect(leader.read("a")).to.equal("2");
   });
 });

@@ -50,11 +50,11 @@ describe("a confirmation round that started before the request", () => {
     const heartbeats = cluster.network.splice(0);
     for (const message of heartbeats) cluster.deliver(message);
     for (const id of ["b", "c"]) cluster.endStep(cluster.node(id));
-    const answers = cluster.network.splice(0);
-    expect(answers.map(({ kind }) => kind)).to.deep.equal(["heartbeatResponse", "heartbeatResponse"]);
+    const responses = cluster.network.splice(0);
+    expect(responses.map(({ kind }) => kind)).to.deep.equal(["heartbeatResponse", "heartbeatResponse"]);
     a.step({ kind: "readIndex", readId: 2 });
     cluster.endStep(a);
-    for (const message of answers) cluster.deliver(message);
+    for (const message of responses) cluster.deliver(message);
     cluster.endStep(a);
     expect(a.granted.map(({ readId }) => readId)).to.deep.equal([1]);
     cluster.settle();
@@ -70,7 +70,7 @@ describe("a read during an election", () => {
     a.crash();
     b.step({ kind: "readIndex", readId: 2 });
     cluster.tick(60);
-    const settled = [...b.granted.map(({ readId }) => readId), ...b.readsRefused];
+    const settled = [...b.granted.map(({ readId }) => readId), ...b.readsRejected];
     expect(settled).to.have.members([1, 2]);
     expect(b.state.reads).to.deep.include({ local: [], confirming: [] });
   });
@@ -80,14 +80,14 @@ describe("a response with an id that an earlier process of the node has used", (
   it("matches no request: the next process uses other ids", () => {
     const cluster = ledByA();
     const c = cluster.node("c");
-    const answers: Message[] = [];
+    const responses: Message[] = [];
     cluster.shouldDrop = (message) => {
-      if (message.kind === "readIndexResponse") answers.push(message);
+      if (message.kind === "readIndexResponse") responses.push(message);
       return message.kind === "readIndexResponse";
     };
     for (let readId = 1; readId <= 20; readId += 1) c.step({ kind: "readIndex", readId });
     cluster.settle();
-    expect(answers).to.have.length(20);
+    expect(responses).to.have.length(20);
     c.crash();
     c.restart();
     c.granted = [];
@@ -97,7 +97,7 @@ describe("a response with an id that an earlier process of the node has used", (
     for (let readId = 1; readId <= 20; readId += 1) c.step({ kind: "readIndex", readId });
     cluster.endStep(c);
     cluster.network.length = 0;
-    for (const message of answers.splice(0)) cluster.deliver(message);
+    for (const message of responses.splice(0)) cluster.deliver(message);
     cluster.endStep(c);
     expect(c.granted).to.deep.equal([]);
     cluster.heal();
@@ -116,13 +116,13 @@ describe("a follower whose state has not reached what was acknowledged elsewhere
     cluster.setDown(behind.id, true);
     expect(await outcomeOf(cluster, leader, put("a", "acknowledged"))).to.deep.include({ kind: "applied" });
     cluster.setPaused(behind.id, false);
-    const readId = behind.ask(read);
+    const readId = behind.request(read);
     await cluster.pass(5);
-    expect(behind.answers.has(readId)).to.equal(false);
+    expect(behind.responses.has(readId)).to.equal(false);
     expect(behind.read("a")).to.equal(undefined);
     cluster.setDown(behind.id, false);
-    await cluster.until("answer", () => behind.answers.has(readId));
-    expect(behind.answers.get(readId)).to.deep.equal({ kind: "readable" });
+    await cluster.until("answer", () => behind.responses.has(readId));
+    expect(behind.responses.get(readId)).to.deep.equal({ kind: "readable" });
     expect(behind.read("a")).to.equal("acknowledged");
   });
 });

@@ -77,9 +77,9 @@ describe("a removed leader that crashes before the others know of its removal", 
         cluster.endStep(node);
         cluster.work(node);
       }
-      const answers = cluster.network;
+      const responses = cluster.network;
       cluster.network = [];
-      for (const message of answers) cluster.deliver(message);
+      for (const message of responses) cluster.deliver(message);
     }
     a.crash();
     expect(a.disk.entries.at(-1)?.kind).to.equal("command");

@@ -65,9 +65,9 @@ describe("reordered responses and requests", () => {
   it("lower neither a match index nor a commit index", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     const a = cluster.elect("a");
-    const answers: Message[] = [];
+    const responses: Message[] = [];
     cluster.shouldDrop = (message) => {
-      if (message.kind === "appendEntriesMatched") answers.push(message);
+      if (message.kind === "appendEntriesMatched") responses.push(message);
       return message.kind === "appendEntriesMatched";
     };
     for (const text of ["x", "y", "z"]) {
@@ -75,7 +75,7 @@ describe("reordered responses and requests", () => {
       cluster.settle();
     }
     cluster.heal();
-    for (const message of answers.toReversed()) {
+    for (const message of responses.toReversed()) {
       const before = { matches: a.state.progress.map(({ matchIndex }) => matchIndex), commit: a.state.log.commitIndex };
       cluster.deliver(message);
       expect(a.state.log.commitIndex).to.be.at.least(before.commit);
@@ -206,18 +206,18 @@ describe("a heartbeat to a follower whose log is longer and differs", () => {
     if (leader === undefined) throw new Error("nobody was elected");
     cluster.propose(leader.id, "x");
     cluster.settle();
-    const told: number[] = [];
+    const reported: number[] = [];
     // Only heartbeats reach b, so that its own tail is still there.
     cluster.shouldDrop = (message) => {
-      if (message.kind === "heartbeatRequest" && message.to === "b") told.push(message.leaderCommit);
+      if (message.kind === "heartbeatRequest" && message.to === "b") reported.push(message.leaderCommit);
       return message.kind === "appendEntriesRequest" && message.to === "b";
     };
     cluster.tick(5);
     const b = cluster.node("b");
     expect(b.state).to.include({ role: "follower", leaderId: leader.id });
     expect(b.state.log.lastIndex).to.be.greaterThan(leader.state.log.commitIndex);
-    expect(told.length).to.be.greaterThan(0);
-    expect(Math.max(...told)).to.equal(0);
+    expect(reported.length).to.be.greaterThan(0);
+    expect(Math.max(...reported)).to.equal(0);
     expect(b.commands).to.deep.equal([]);
     cluster.heal();
     cluster.tick(5);

@@ -21,7 +21,7 @@ async function replaced(): Promise<{ cluster: SteppedCluster; n1: SteppedNode }>
   if (n1 === undefined) throw new Error("there are three");
   expect(await outcomeOf(cluster, n1, put("a", "1"))).to.deep.include(applied);
   expect(await outcomeOf(cluster, n1, removal("n3"))).to.deep.include(done);
-  n1.ask(joining("n3", "-new"));
+  n1.request(joining("n3", "-new"));
   await cluster.pass(10);
   return { cluster, n1 };
 }
@@ -30,12 +30,12 @@ describe("Two data directories under one id", () => {
   it("acknowledge nothing in each other's name", async () => {
     const { cluster, n1 } = await replaced();
     cluster.setDown("n2", true);
-    const requestId = n1.ask(put("a", "2"));
+    const requestId = n1.request(put("a", "2"));
     await cluster.pass(5);
-    expect(n1.answers.get(requestId), "only the old process of n3 could have acknowledged it").to.equal(undefined);
+    expect(n1.responses.get(requestId), "only the old process of n3 could have acknowledged it").to.equal(undefined);
     cluster.setDown("n2", false);
-    await cluster.until("answer with n2", () => n1.answers.has(requestId));
-    expect(n1.answers.get(requestId)).to.deep.include(applied);
+    await cluster.until("answer with n2", () => n1.responses.has(requestId));
+    expect(n1.responses.get(requestId)).to.deep.include(applied);
   });
 
   it("never vote in each other's name", async () => {

@@ -44,13 +44,13 @@ function leave(watcher: Watcher): void {
 
 function watchAfter(after: ChangePosition): { readonly sink: SinkDouble; readonly watcher: Watcher } {
   const sink = new SinkDouble();
-  const ask = {
+  const request = {
     key: null,
     range: rangeOfPrefix(Buffer.from("")),
     after: null,
     maxAgeMs: Number.POSITIVE_INFINITY,
   };
-  const watcher = new Watcher(ask, after, new EventStream(sink, false), backlogs, { events: 0, lagged: 0 });
+  const watcher = new Watcher(request, after, new EventStream(sink, false), backlogs, { events: 0, lagged: 0 });
   watchers.push(watcher);
   behind.catchUp(watcher);
   return { sink, watcher };
@@ -87,19 +87,19 @@ describe("a watch that is disconnected, even in the middle of a command", () => 
 
 describe("a watcher that stalls while others write", () => {
   it("is buffered only up to its limit, is told where to resume, and then gets every event once", async () => {
-    const { sink: quick } = watchAfter(afterRevision(0));
+    const { sink: fast } = watchAfter(afterRevision(0));
     const { sink: live } = watchAfter(afterRevision(0));
     live.stalled = true;
     const write = async (): Promise<void> => {
-      const before = quick.events.length;
+      const before = fast.events.length;
       for (let at = 0; at < 40; at += 1) command("k", "l");
-      await untilTrue("all events at who reads", () => quick.events.length === before + 80);
+      await untilTrue("all events at who reads", () => fast.events.length === before + 80);
     };
     await write();
     await untilTrue("the end of who does not", () => live.ended);
     expect(live.writableLength).to.be.within(bytesMax, bytesMax + 500);
     const [, resume] = /^\d+ lagged (\d+)$/.exec(live.events.at(-1) ?? "") ?? [];
-    expect(live.events.slice(0, -1)).to.deep.equal(quick.events.slice(0, 2 * Number(resume)));
+    expect(live.events.slice(0, -1)).to.deep.equal(fast.events.slice(0, 2 * Number(resume)));
 
     // After reconnecting it stalls again: missed events are read only as fast as it consumes them.
     const { sink: late } = watchAfter(afterRevision(Number(resume)));
@@ -108,7 +108,7 @@ describe("a watcher that stalls while others write", () => {
     expect(late.writableLength).to.be.at.most(bytesMax + 500);
     expect(late.ended).to.equal(false);
     late.drain();
-    const rest = quick.events.slice(2 * Number(resume));
+    const rest = fast.events.slice(2 * Number(resume));
     await untilTrue("the rest", () => late.events.length >= rest.length);
     expect(late.events).to.deep.equal(rest);
   });

@@ -99,9 +99,9 @@ export class Network {
     const known = [...this.#machines.values()].filter((machine) => machine.nodeId === nodeId);
     const expected = expectedIncarnation(from.raft, nodeId);
     const own = known.find(({ identity }) => identity.incarnation === expected);
-    const heard = this.#lastSenders.get(from)?.get(nodeId);
+    const received = this.#lastSenders.get(from)?.get(nodeId);
     const isOwnUp = (own?.process ?? null) !== null;
-    return (isOwnUp ? own : (heard ?? own)) ?? known.at(-1) ?? null;
+    return (isOwnUp ? own : (received ?? own)) ?? known.at(-1) ?? null;
   }
 
   send(from: SimulatedProcess, nodeId: string, messages: readonly PeerMessage[]): void {
@@ -255,9 +255,9 @@ export class Network {
   }
 
   #recordSender(by: SimulatedProcess, machine: Machine): void {
-    const heard = this.#lastSenders.get(by) ?? new Map<string, Machine>();
-    this.#lastSenders.set(by, heard);
-    heard.set(machine.nodeId, machine);
+    const received = this.#lastSenders.get(by) ?? new Map<string, Machine>();
+    this.#lastSenders.set(by, received);
+    received.set(machine.nodeId, machine);
   }
 
   #isReplaced(nodeId: string): boolean {

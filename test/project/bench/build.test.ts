@@ -18,12 +18,12 @@ describe("another build to compare with", () => {
   }
 
   /** Commits a build that writes `says` in place of its command-line program. */
-  function commit(says: string): void {
-    const build = `node -e "require('fs').mkdirSync('dist');require('fs').writeFileSync('dist/main.js','${says}')"`;
+  function commit(message: string): void {
+    const build = `node -e "require('fs').mkdirSync('dist');require('fs').writeFileSync('dist/main.js','${message}')"`;
     const description = { name: "other", version: "1.0.0", bin: { balsa: "dist/main.js" }, scripts: { build } };
     writeFileSync(join(root, "package.json"), JSON.stringify(description));
     git("add", "--all");
-    git("commit", "-m", `Say ${says}`);
+    git("commit", "-m", `Say ${message}`);
   }
 
   beforeEach(() => {
@@ -68,17 +68,17 @@ describe("another build to compare with", () => {
   });
 
   it("is rejected for a directory without a build, and for an unknown revision", async () => {
-    const refusal = async (against: string): Promise<string> =>
+    const rejection = async (against: string): Promise<string> =>
       buildOf(against, { root, directory }).then(String, ({ message }: Error) => message);
-    expect(await refusal(root)).to.include("is not built: run");
-    expect(await refusal("nowhere")).to.include("no revision of the repository");
-    expect(await refusal("--all")).to.include("no revision of the repository");
+    expect(await rejection(root)).to.include("is not built: run");
+    expect(await rejection("nowhere")).to.include("no revision of the repository");
+    expect(await rejection("--all")).to.include("no revision of the repository");
   });
 
   it("reports the build's output when it fails", async () => {
     writeFileSync(join(root, "package.json"), JSON.stringify({ scripts: { build: "echo it is broken; exit 3" } }));
     git("commit", "--all", "-m", "Break it");
-    const refusal = await buildOf("HEAD", { root, directory }).then(String, ({ message }: Error) => message);
-    expect(refusal).to.include("npm run build ended with 3").and.include("it is broken");
+    const rejection = await buildOf("HEAD", { root, directory }).then(String, ({ message }: Error) => message);
+    expect(rejection).to.include("npm run build ended with 3").and.include("it is broken");
   });
 });

@@ -31,17 +31,17 @@ describe("a child program", () => {
 
   it("ends with its parent process, and so do its own children", async () => {
     const directory = mkdtempSync(join(tmpdir(), "balsa-child-"));
-    const [written, told] = [join(directory, "written"), join(directory, "told")];
+    const [written, reported] = [join(directory, "written"), join(directory, "told")];
     const module = JSON.stringify(new URL("../../../scripts/stage/child.js", import.meta.url).href);
     const script = `
       import { run } from ${module};
       process.on("SIGTERM", () => process.exit(143));
-      run("sh", ["-c", "sleep 600 & echo $! $$ > ${written}; mv ${written} ${told}; wait"], { ownGroup: true });
+      run("sh", ["-c", "sleep 600 & echo $! $$ > ${written}; mv ${written} ${reported}; wait"], { ownGroup: true });
     `;
     const parent = spawn(process.execPath, ["--input-type=module", "-e", script], { stdio: "inherit" });
     try {
-      expect(await until(10_000, async () => (existsSync(told) ? true : undefined))).to.equal(true);
-      const pids = readFileSync(told, "utf8").trim().split(" ").map(Number);
+      expect(await until(10_000, async () => (existsSync(reported) ? true : undefined))).to.equal(true);
+      const pids = readFileSync(reported, "utf8").trim().split(" ").map(Number);
       expect(pids.map(isRunning)).to.deep.equal([true, true]);
       parent.kill("SIGTERM");
       await once(parent, "exit");

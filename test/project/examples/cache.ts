@@ -16,6 +16,6 @@ const node = await startNode({
 });
 await node.ready();
 
-const answer = await fetch(`${node.httpUrl}/_geecache/users/ann`);
-console.log(await answer.text());
+const response = await fetch(`${node.httpUrl}/_geecache/users/ann`);
+console.log(await response.text());
 await node.close();

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { checkHistory, type Verdict } from "../../../scripts/history/check.ts";
+import { checkHistory, type Decision } from "../../../scripts/history/check.ts";
 import { counterexampleOf } from "../../../scripts/history/counterexample.ts";
 import type { Operation } from "../../../scripts/history/operation.ts";
 import { anyValue } from "../../../scripts/history/register.ts";
@@ -25,22 +25,22 @@ const no = "not linearizable";
 
 interface Case {
   readonly name: string;
-  readonly verdict: Verdict;
+  readonly decision: Decision;
   readonly operations: readonly Operation[];
 }
 
 const cases: readonly Case[] = [
-  { name: "nothing at all", verdict: yes, operations: [] },
-  { name: "a key that was never put", verdict: yes, operations: [operation(1, 2, get(null))] },
-  { name: "a value that was never put", verdict: no, operations: [operation(1, 2, get("x"))] },
+  { name: "nothing at all", decision: yes, operations: [] },
+  { name: "a key that was never put", decision: yes, operations: [operation(1, 2, get(null))] },
+  { name: "a value that was never put", decision: no, operations: [operation(1, 2, get("x"))] },
   {
     name: "a read of what was overwritten before it began",
-    verdict: no,
+    decision: no,
     operations: [operation(1, 2, put("x")), operation(3, 4, put("y")), operation(5, 6, get("x"))],
   },
   {
     name: "a read of either of two puts under way",
-    verdict: yes,
+    decision: yes,
     operations: [
       operation(1, 9, put("x")),
       operation(2, 9, put("y")),
@@ -50,7 +50,7 @@ const cases: readonly Case[] = [
   },
   {
     name: "a read that goes back to the older of two puts under way",
-    verdict: no,
+    decision: no,
     operations: [
       ...[operation(1, 9, put("x")), operation(2, 9, put("y"))],
       ...[operation(3, 4, get("x")), operation(5, 6, get("y")), operation(7, 8, get("x"))],
@@ -58,47 +58,47 @@ const cases: readonly Case[] = [
   },
   {
     name: "operations that touch at one moment, in either order",
-    verdict: yes,
+    decision: yes,
     operations: [operation(1, 2, put("x")), operation(2, 3, get(null))],
   },
   {
     name: "a deleted value that is read again",
-    verdict: no,
+    decision: no,
     operations: [operation(1, 2, put("x")), operation(3, 4, remove(true)), operation(5, 6, get("x"))],
   },
   {
     name: "a delete that found nothing where something was",
-    verdict: no,
+    decision: no,
     operations: [operation(1, 2, put("x")), operation(3, 4, remove(false))],
   },
   {
     name: "two deletes at once that both found the one value",
-    verdict: no,
+    decision: no,
     operations: [operation(1, 2, put("x")), operation(3, 6, remove(true)), operation(4, 5, remove(true))],
   },
   {
     name: "two deletes at once of which one found the value",
-    verdict: yes,
+    decision: yes,
     operations: [operation(1, 2, put("x")), operation(3, 6, remove(true)), operation(4, 5, remove(false))],
   },
   {
     name: "an unknown put that is seen much later",
-    verdict: yes,
+    decision: yes,
     operations: [operation(1, never, put("x")), operation(2, 3, get(null)), operation(8, 9, get("x"))],
   },
   {
     name: "an unknown put that is never seen",
-    verdict: yes,
+    decision: yes,
     operations: [operation(1, never, put("x")), operation(2, 3, get(null)), operation(8, 9, get(null))],
   },
   {
     name: "an unknown put that is seen before it was asked",
-    verdict: no,
+    decision: no,
     operations: [operation(1, 2, get("x")), operation(3, never, put("x"))],
   },
   {
     name: "an unknown put that takes effect twice",
-    verdict: no,
+    decision: no,
     operations: [
       ...[operation(1, never, put("x")), operation(2, 3, get("x")), operation(4, 5, put("y"))],
       ...[operation(6, 7, get("y")), operation(8, 9, get("x"))],
@@ -106,22 +106,22 @@ const cases: readonly Case[] = [
   },
   {
     name: "an unknown delete that explains a loss",
-    verdict: yes,
+    decision: yes,
     operations: [operation(1, 2, put("x")), operation(3, never, remove(null)), operation(8, 9, get(null))],
   },
   {
     name: "an acknowledged put that is lost",
-    verdict: no,
+    decision: no,
     operations: [operation(1, 2, put("x")), operation(3, 4, get(null))],
   },
   {
     name: "a compareAndSet that failed although the value was there",
-    verdict: no,
+    decision: no,
     operations: [operation(1, 2, put("x")), operation(3, 4, compareAndSet("x", "y", false))],
   },
   {
     name: "two compareAndSets from one value, both applied",
-    verdict: no,
+    decision: no,
     operations: [
       operation(1, 2, put("x")),
       operation(3, 6, compareAndSet("x", "y", true)),
@@ -130,7 +130,7 @@ const cases: readonly Case[] = [
   },
   {
     name: "an unknown compareAndSet that explains what is read",
-    verdict: yes,
+    decision: yes,
     operations: [
       operation(1, 2, put("x")),
       operation(3, never, compareAndSet("x", "y", null)),
@@ -139,7 +139,7 @@ const cases: readonly Case[] = [
   },
   {
     name: "an unknown compareAndSet whose expected value never was",
-    verdict: no,
+    decision: no,
     operations: [
       operation(1, 2, put("x")),
       operation(3, never, compareAndSet("w", "y", null)),
@@ -148,7 +148,7 @@ const cases: readonly Case[] = [
   },
   {
     name: "a put of the value that is there already, which is needed later",
-    verdict: yes,
+    decision: yes,
     operations: [
       operation(1, 2, put("x")),
       operation(3, 9, put("x")),
@@ -158,12 +158,12 @@ const cases: readonly Case[] = [
   },
   {
     name: "appends at once, read in one order",
-    verdict: yes,
+    decision: yes,
     operations: [operation(1, 4, append("x")), operation(2, 3, append("y")), operation(5, 6, get("yx"))],
   },
   {
     name: "appends one after the other, read in the other order",
-    verdict: no,
+    decision: no,
     operations: [operation(1, 2, append("x")), operation(3, 4, append("y")), operation(5, 6, get("yx"))],
   },
 ];
@@ -180,10 +180,10 @@ function costly(puts: number): readonly Operation[] {
 }
 
 describe("the linearizability checker", () => {
-  for (const { name, verdict, operations } of cases) {
-    it(`finds ${verdict}: ${name}`, () => {
-      expect(checkHistory(historyOf(...operations)).verdict).to.equal(verdict);
-      expect(isLinearizable(historyOf(...operations)), "by brute force").to.equal(verdict === yes);
+  for (const { name, decision, operations } of cases) {
+    it(`finds ${decision}: ${name}`, () => {
+      expect(checkHistory(historyOf(...operations)).verdict).to.equal(decision);
+      expect(isLinearizable(historyOf(...operations)), "by brute force").to.equal(decision === yes);
     });
   }
 
@@ -191,9 +191,9 @@ describe("the linearizability checker", () => {
     const verdicts = { [yes]: 0, [no]: 0, undecided: 0 };
     fc.assert(
       fc.property(anyTinyHistory, (history) => {
-        const { verdict } = checkHistory(history);
-        verdicts[verdict] += 1;
-        expect(verdict).to.equal(isLinearizable(history) ? yes : no);
+        const { verdict: decision } = checkHistory(history);
+        verdicts[decision] += 1;
+        expect(decision).to.equal(isLinearizable(history) ? yes : no);
       }),
       { numRuns: 3_000 },
     );
@@ -217,8 +217,8 @@ describe("the linearizability checker", () => {
         fc.pre(chosen !== undefined);
         const wrong = { ...chosen, action: get("never written") };
         const operations = history.operations.map((other) => (other === chosen ? wrong : other));
-        const { verdict, violation } = checkHistory({ ...history, operations });
-        expect(verdict).to.equal(no);
+        const { verdict: decision, violation } = checkHistory({ ...history, operations });
+        expect(decision).to.equal(no);
         expect(violation?.key).to.equal(chosen.key);
         expect(violation?.counterexample.operations).to.deep.include(wrong);
       }),
@@ -231,12 +231,12 @@ describe("the linearizability checker", () => {
       fc.property(fc.integer({ min: 2, max: 60 }), fc.nat(), fc.nat(), (puts, pick, back) => {
         const at = 1 + (pick % (puts - 1));
         const stale = back % at;
-        const operations = Array.from({ length: puts }, (_, turn) => [
-          operation(4 * turn, 4 * turn + 1, put(`v${turn}`)),
-          operation(4 * turn + 2, 4 * turn + 3, get(`v${turn === at ? stale : turn}`)),
+        const operations = Array.from({ length: puts }, (_, step) => [
+          operation(4 * step, 4 * step + 1, put(`v${step}`)),
+          operation(4 * step + 2, 4 * step + 3, get(`v${step === at ? stale : step}`)),
         ]).flat();
-        const { verdict, violation } = checkHistory(historyOf(...operations));
-        expect(verdict).to.equal(no);
+        const { verdict: decision, violation } = checkHistory(historyOf(...operations));
+        expect(decision).to.equal(no);
         expect(violation?.counterexample.operations.map(({ action }) => action)).to.deep.equal([
           put(`v${at}`),
           get(`v${stale}`),
@@ -247,23 +247,23 @@ describe("the linearizability checker", () => {
 
   it("reports undecided when its budget is too small, and for which key", () => {
     const history = historyOf(...costly(12));
-    const { verdict, undecidedKeys } = checkHistory(history, { configurationsMax: 100 });
-    expect([verdict, undecidedKeys]).to.deep.equal(["undecided", ["a"]]);
+    const { verdict: decision, undecidedKeys } = checkHistory(history, { configurationsMax: 100 });
+    expect([decision, undecidedKeys]).to.deep.equal(["undecided", ["a"]]);
     expect(checkHistory(history).verdict).to.equal(no);
   });
 
   it("finds the one bad key although another would cost far more", () => {
     const bad = [operation(0, 1, put("x"), "bad"), operation(2, 3, get("y"), "bad")];
-    const { verdict, violation } = checkHistory(historyOf(...costly(24), ...bad), { configurationsMax: 1e6 });
-    expect([verdict, violation?.key]).to.deep.equal([no, "bad"]);
+    const { verdict: decision, violation } = checkHistory(historyOf(...costly(24), ...bad), { configurationsMax: 1e6 });
+    expect([decision, violation?.key]).to.deep.equal([no, "bad"]);
   });
 
   it("handles many puts of unknown outcome that no read has seen", () => {
     const lost = Array.from({ length: 40 }, (_, at) => operation(at, never, put(`lost ${at}`)));
     const deletes = Array.from({ length: 10 }, (_, at) => operation(at, never, remove(null)));
     const known = [operation(50, 51, put("x")), operation(52, 53, get("x")), operation(54, 55, get("y"))];
-    const { verdict, configurations } = checkHistory(historyOf(...lost, ...deletes, ...known));
-    expect(verdict).to.equal(no);
+    const { verdict: decision, configurations } = checkHistory(historyOf(...lost, ...deletes, ...known));
+    expect(decision).to.equal(no);
     expect(configurations).to.be.lessThan(10_000);
   });
 

@@ -7,7 +7,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { checkHistory } from "../../../scripts/history/check.ts";
 import { explain } from "../../../scripts/history/explain.ts";
-import { checkHistoryFile, publishedVerdict, readHistory } from "../../../scripts/history/history-file.ts";
+import { checkHistoryFile, publishedResult, readHistory } from "../../../scripts/history/history-file.ts";
 import { type Recorded, writeJsonLines } from "../../../scripts/history/json-lines.ts";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
@@ -21,7 +21,7 @@ function kv(...lines: readonly string[]): string {
   return lines.map((line) => `{:process ${line}}\n`).join("");
 }
 
-function verdictOf(text: string): string {
+function decisionOf(text: string): string {
   return checkHistory(readHistory(text)).verdict;
 }
 
@@ -79,8 +79,8 @@ describe("a key-value history of Porcupine", () => {
       ...['0, :type :ok, :f :get, :key "7", :value ""', '1, :type :ok, :f :append, :key "7", :value "a \\"b\\""'],
       ...['0, :type :invoke, :f :get, :key "7", :value nil', '0, :type :ok, :f :get, :key "7", :value "a \\"b\\""'],
     );
-    expect(verdictOf(good)).to.equal("linearizable");
-    expect(verdictOf(good.replace(/"a \\"b\\""\}\n$/, '""}\n'))).to.equal("not linearizable");
+    expect(decisionOf(good)).to.equal("linearizable");
+    expect(decisionOf(good.replace(/"a \\"b\\""\}\n$/, '""}\n'))).to.equal("not linearizable");
   });
 
   it("is rejected with its line when a completion is for another key", () => {
@@ -113,10 +113,10 @@ describe("a history in JSON lines", () => {
       { process: "c7", key: "a", do: "get", from: 9, to: 10, outcome: "unknown" },
       put,
     ];
-    expect(verdictOf(writeJsonLines(lines))).to.equal("linearizable");
+    expect(decisionOf(writeJsonLines(lines))).to.equal("linearizable");
     const seen: Recorded = { process: "c2", key: "a", do: "get", value: "refused", from: 11, to: 12, outcome: "ok" };
-    expect(verdictOf(writeJsonLines([...lines, { ...seen, value: "lost" }]))).to.equal("linearizable");
-    expect(verdictOf(writeJsonLines([...lines, seen]))).to.equal("not linearizable");
+    expect(decisionOf(writeJsonLines([...lines, { ...seen, value: "lost" }]))).to.equal("linearizable");
+    expect(decisionOf(writeJsonLines([...lines, seen]))).to.equal("not linearizable");
   });
 
   const malformed: readonly (readonly [string, RegExp])[] = [
@@ -155,21 +155,21 @@ describe("a history file", () => {
     const verdicts = new Map<string, number>();
     const total = { operations: 0, configurations: 0 };
     for (const file of files) {
-      const { verdict, expected, operations, configurations } = checkHistoryFile(file);
+      const { verdict: decision, expected, operations, configurations } = checkHistoryFile(file);
       total.operations += operations;
       total.configurations += configurations;
-      expect(verdict, file).to.equal(expected);
-      verdicts.set(verdict, (verdicts.get(verdict) ?? 0) + 1);
+      expect(decision, file).to.equal(expected);
+      verdicts.set(decision, (verdicts.get(decision) ?? 0) + 1);
     }
     expect([...verdicts.keys()]).to.have.members(["linearizable", "not linearizable"]);
     expect(total.configurations, "the work of the search").to.be.below(total.operations);
   });
 
   it("has no published verdict when neither its name nor a README gives one", () => {
-    expect(publishedVerdict("/nowhere/c01-ok.txt")).to.equal("linearizable");
-    expect(publishedVerdict("/nowhere/c01-bad.txt")).to.equal("not linearizable");
-    expect(publishedVerdict("/nowhere/etcd_001.log")).to.equal(null);
-    expect(publishedVerdict("/nowhere/book.jsonl")).to.equal(null);
+    expect(publishedResult("/nowhere/c01-ok.txt")).to.equal("linearizable");
+    expect(publishedResult("/nowhere/c01-bad.txt")).to.equal("not linearizable");
+    expect(publishedResult("/nowhere/etcd_001.log")).to.equal(null);
+    expect(publishedResult("/nowhere/book.jsonl")).to.equal(null);
   });
 
   it("that is not linearizable is explained by the key and the operations that contradict each other", () => {

@@ -29,15 +29,15 @@ export const compareAndSet = (expected: Value, value: string, applied: boolean |
 
 const text = fc.constantFrom("x", "y", "z");
 const value = fc.option(text, { nil: null });
-const answer = fc.constantFrom(true, false, null);
+const response = fc.constantFrom(true, false, null);
 
 const action: fc.Arbitrary<Action> = fc.oneof(
   value.map(get),
   value.map(get),
   text.map(put),
   text.map(append),
-  answer.map(remove),
-  fc.tuple(value, text, answer).map((parts) => compareAndSet(...parts)),
+  response.map(remove),
+  fc.tuple(value, text, response).map((parts) => compareAndSet(...parts)),
 );
 
 /** At most six operations on one key with arbitrary results. Some are linearizable, most are not. */
@@ -73,37 +73,37 @@ export const linearizableHistory: fc.Arbitrary<History> = fc
   .map((operations) => {
     const registers = new Map<string, Value>();
     return historyOf(
-      ...operations.map(({ action: asked, key, before, after, fate }, moment) => {
-        const from = moment - before;
-        if (fate === "never done") return operation(from, never, withoutResponse(asked), key);
-        const [answered, next] = run(asked, registers.get(key) ?? null);
+      ...operations.map(({ action: requested, key, before, after, fate }, view) => {
+        const from = view - before;
+        if (fate === "never done") return operation(from, never, withoutResponse(requested), key);
+        const [responded, next] = run(requested, registers.get(key) ?? null);
         registers.set(key, next);
         return fate === "lost"
-          ? operation(from, never, withoutResponse(asked), key)
-          : operation(from, moment + after, answered, key);
+          ? operation(from, never, withoutResponse(requested), key)
+          : operation(from, view + after, responded, key);
       }),
     );
   });
 
-function withoutResponse(asked: Action): Action {
-  if (asked.kind === "delete") return remove(null);
-  return asked.kind === "compareAndSet" ? { ...asked, applied: null } : asked;
+function withoutResponse(requested: Action): Action {
+  if (requested.kind === "delete") return remove(null);
+  return requested.kind === "compareAndSet" ? { ...requested, applied: null } : requested;
 }
 
 /** Returns the action with its true result, and the value after it. */
-function run(asked: Action, held: Value): readonly [Action, Value] {
-  switch (asked.kind) {
+function run(requested: Action, held: Value): readonly [Action, Value] {
+  switch (requested.kind) {
     case "get":
       return [get(held), held];
     case "put":
-      return [asked, asked.value];
+      return [requested, requested.value];
     case "append":
-      return [asked, (held ?? "") + asked.value];
+      return [requested, (held ?? "") + requested.value];
     case "delete":
       return [remove(held !== null), null];
     case "compareAndSet": {
-      const applied = held === asked.expected;
-      return [{ ...asked, applied }, applied ? asked.value : held];
+      const applied = held === requested.expected;
+      return [{ ...requested, applied }, applied ? requested.value : held];
     }
   }
 }

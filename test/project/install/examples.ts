@@ -75,8 +75,8 @@ describe("the examples of docs/testing.md", () => {
     const left = Math.round(fetchUntil - performance.now());
     const late = `${command}: not done within the ${fetchMsMax / 1_000} s for all runners`;
     if (left <= 0) return late;
-    const quick = "--prefer-offline --no-audit --no-fund --loglevel=error --fetch-retries=0";
-    const { code, output, isLate } = await run(directory, `${command} ${quick}`, left);
+    const fast = "--prefer-offline --no-audit --no-fund --loglevel=error --fetch-retries=0";
+    const { code, output, isLate } = await run(directory, `${command} ${fast}`, left);
     if (isLate) return late;
     const [reason] = notFetched.exec(output) ?? [];
     if (reason !== undefined) return `${command}: ${reason}`;

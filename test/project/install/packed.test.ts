@@ -15,11 +15,11 @@ interface PackedFile {
 /** What npm would pack of this build. It runs no script, so it changes nothing under other tests. */
 function packedFiles(): readonly string[] {
   const args = ["pack", "--dry-run", "--json", "--ignore-scripts", "--silent"];
-  const answer: unknown = JSON.parse(
+  const response: unknown = JSON.parse(
     execFileSync("npm", args, { cwd: root, encoding: "utf8", shell: process.platform === "win32" }),
   );
   // npm 12 prints an object keyed by package name; older versions print an array.
-  const [packed] = Object.values(answer as object) as { readonly files: readonly PackedFile[] }[];
+  const [packed] = Object.values(response as object) as { readonly files: readonly PackedFile[] }[];
   return (packed?.files ?? []).map(({ path }) => path).sort();
 }
 

@@ -16,14 +16,14 @@ function handshakeOf(from: string): Uint8Array {
 /** A node that echoes every byte. */
 class Echo {
   readonly server: Server;
-  heard = "";
+  received = "";
 
   constructor() {
     this.server = createServer((socket) => {
       socket
         .on("error", () => undefined)
         .on("data", (chunk: Buffer) => {
-          this.heard += chunk.toString("latin1");
+          this.received += chunk.toString("latin1");
           socket.write(chunk);
         });
     });
@@ -41,7 +41,7 @@ interface Dialer {
   readonly socket: Socket;
   readonly read: () => string;
   /** Resolves once this is part of what was read. */
-  readonly hear: (text: string) => Promise<void>;
+  readonly receive: (text: string) => Promise<void>;
 }
 
 function closeOf(socket: Socket): Promise<void> {
@@ -78,54 +78,54 @@ describe("the network between nodes", () => {
       });
     socket.write(handshakeOf(from));
     dialers.push(socket);
-    const hear = async (wanted: string): Promise<void> => {
+    const receive = async (wanted: string): Promise<void> => {
       while (!text.includes(wanted)) await once(socket, "data");
     };
-    return { socket, read: () => text, hear };
+    return { socket, read: () => text, receive };
   }
 
   it("forwards everything once, whatever is cut for other nodes meanwhile", async () => {
-    const { socket, hear } = dial("n1");
-    await hear("n1");
+    const { socket, receive } = dial("n1");
+    await receive("n1");
     network.cut([{ from: "n3", to: "n2" }]);
     network.cut([{ from: "n3", to: "n1" }]);
     socket.write("hello, once");
-    await hear("hello, once");
-    expect(echo.heard).to.equal(`${Buffer.from(handshakeOf("n1")).toString("latin1")}hello, once`);
+    await receive("hello, once");
+    expect(echo.received).to.equal(`${Buffer.from(handshakeOf("n1")).toString("latin1")}hello, once`);
   });
 
   it("holds traffic on a cut link, in that direction only, and delivers it when the link resumes", async () => {
     const cut = dial("n1");
     const other = dial("n3");
-    await Promise.all([cut.hear("n1"), other.hear("n3")]);
+    await Promise.all([cut.receive("n1"), other.receive("n3")]);
     network.cut([{ from: "n1", to: "n2" }]);
     cut.socket.write("late");
     other.socket.write("in time");
-    await other.hear("in time");
-    expect(echo.heard).to.not.include("late");
+    await other.receive("in time");
+    expect(echo.received).to.not.include("late");
     network.heal("resume");
-    await cut.hear("late");
+    await cut.receive("late");
   });
 
   it("makes no connection across a cut until it heals", async () => {
     network.cut([{ from: "n1", to: "n2" }]);
     const cut = dial("n1");
     const other = dial("n3");
-    await other.hear("n3");
+    await other.receive("n3");
     expect(cut.read()).to.equal("");
     network.heal("resume");
-    await cut.hear("n1");
+    await cut.receive("n1");
   });
 
   it("closes what was cut when it heals by reset, and nothing else", async () => {
     const cut = dial("n1");
     const other = dial("n3");
-    await Promise.all([cut.hear("n1"), other.hear("n3")]);
+    await Promise.all([cut.receive("n1"), other.receive("n3")]);
     network.cut([{ from: "n1", to: "n2" }]);
     network.heal("reset");
     await closeOf(cut.socket);
     other.socket.write("still here");
-    await other.hear("still here");
+    await other.receive("still here");
   });
 
   it("closes a connection that sends no handshake", async () => {
@@ -133,7 +133,7 @@ describe("the network between nodes", () => {
     dialers.push(socket);
     socket.resume().write(Buffer.from([0, 0, 0, 1, 0xff]));
     await closeOf(socket);
-    expect(echo.heard).to.equal("");
+    expect(echo.received).to.equal("");
   });
 });
 

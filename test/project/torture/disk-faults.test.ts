@@ -37,8 +37,8 @@ describe("disk faults", () => {
 
   after(() => rmSync(directory, { recursive: true }));
 
-  function outcomesWith(asked: Faults): string {
-    faults.set(asked);
+  function outcomesWith(requested: Faults): string {
+    faults.set(requested);
     const [command = "", ...within] = faults.within;
     const args = [...within, process.execPath, "-e", program, join(directory, "file")];
     return execFileSync(command, args, { encoding: "utf8" }).trim();

@@ -12,12 +12,12 @@ const content = Buffer.alloc(20_000, "0123456789");
 describe("damages to the files of a directory", () => {
   let directory: string;
   let random: Random;
-  let turns: FairPicker;
+  let steps: FairPicker;
 
   beforeEach(() => {
     directory = mkdtempSync(join(tmpdir(), "balsa-torture-"));
     random = new Random(1);
-    turns = new FairPicker();
+    steps = new FairPicker();
     for (const folder of ["log", "state"]) mkdirSync(join(directory, folder));
     for (const name of names) writeFileSync(join(directory, name), content);
   });
@@ -35,18 +35,18 @@ describe("damages to the files of a directory", () => {
 
   for (const harm of ["a flipped bit", "cut to half", "cut by 10 KB", "empty", "missing"] as const) {
     it(`hit one file at a time, and say which: ${harm}`, () => {
-      const name = harmFile(harm, directory, random, turns);
+      const name = harmFile(harm, directory, random, steps);
       expect(changed()).to.deep.equal([name]);
     });
   }
 
   it("hit every kind of file before any kind twice", () => {
-    const kinds = names.slice(0, 3).map(() => harmFile("a flipped bit", directory, random, turns).replace(/\d/, "#"));
+    const kinds = names.slice(0, 3).map(() => harmFile("a flipped bit", directory, random, steps).replace(/\d/, "#"));
     expect(kinds).to.have.members(["identity.json", "log/#.segment", "state/CURRENT"]);
   });
 
   it("remove the configured number of folders", () => {
-    expect(removeFolders(2, directory, random, turns).split(", ")).to.have.members(["log", "state"]);
+    expect(removeFolders(2, directory, random, steps).split(", ")).to.have.members(["log", "state"]);
     expect(readdirSync(directory)).to.deep.equal(["identity.json"]);
   });
 });

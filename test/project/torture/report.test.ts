@@ -27,9 +27,9 @@ describe("the report of damages", () => {
   });
 
   it("requires a node that cannot recover by itself to say what to do", () => {
-    const said = (words: string): string | null => faultOf(outcomeOf("a file missing", { lastLogLine: words }));
-    expect(said("balsa: it is broken")).to.match(/without saying what to do/);
-    expect(said("balsa: start the node with --join URL of a member")).to.equal(null);
+    const logged = (words: string): string | null => faultOf(outcomeOf("a file missing", { lastLogLine: words }));
+    expect(logged("balsa: it is broken")).to.match(/without saying what to do/);
+    expect(logged("balsa: start the node with --join URL of a member")).to.equal(null);
   });
 
   it("counts warnings as noticing the damage, but not slow requests", () => {

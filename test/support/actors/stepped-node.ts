@@ -54,7 +54,7 @@ export class SteppedNode {
   /** Messages that this node has sent and the network has not picked up. */
   readonly sent: InFlight[] = [];
   /** By request id. */
-  readonly answers: Map<number, Outcome> = new Map();
+  readonly responses: Map<number, Outcome> = new Map();
   /** While true, the store handles none of its inputs. */
   isStoreHung = false;
   readonly #raft: RaftActorState;
@@ -181,7 +181,7 @@ export class SteppedNode {
   }
 
   /** Submits a request. Returns the id under which its response will be recorded. */
-  ask(request: IngressRequest): number {
+  request(request: IngressRequest): number {
     const requestId = ++this.#lastRequestId;
     this.#mailboxes.ingress.push({
       kind: "request",
@@ -238,7 +238,7 @@ export class SteppedNode {
     const inputs = this.#mailboxes.ingress.splice(0);
     const effects = this.#ingress.step(inputs, { nowMs: this.#nowMs, appliedIndex, revision });
     this.#wiring.fromIngress(effects);
-    for (const { ticket, outcome } of effects.responses) this.answers.set(numberOf(ticket), outcome);
+    for (const { ticket, outcome } of effects.responses) this.responses.set(numberOf(ticket), outcome);
     if (effects.openView === null) return;
     this.#mailboxes.ingress.push({ kind: "viewOpened", generation: effects.openView.generation });
   }

@@ -91,7 +91,7 @@ export class SteppedRaft {
     return startedCore(this.state);
   }
 
-  hear(message: Message): Promise<void> {
+  receive(message: Message): Promise<void> {
     return this.step({ kind: "fromPeer", message, entries: undefined, incarnation: "", clusterVersionMax });
   }
 
@@ -136,7 +136,7 @@ export class SteppedRaft {
   /** Wins an election with the vote of n2. */
   async elect(): Promise<void> {
     const { term } = await this.untilSends("preVoteRequest");
-    await this.hear({
+    await this.receive({
       kind: "preVoteResponse",
       committed: noneCommitted,
       from: "n2",
@@ -144,7 +144,7 @@ export class SteppedRaft {
       term,
       voteGranted: true,
     });
-    await this.hear({
+    await this.receive({
       kind: "requestVoteResponse",
       committed: noneCommitted,
       from: "n2",

@@ -37,9 +37,9 @@ export function joining(id: string, directory = ""): IngressRequest {
 
 /** Submits the request, and waits for its outcome. */
 export async function outcomeOf(cluster: SteppedCluster, node: SteppedNode, request: IngressRequest): Promise<unknown> {
-  const requestId = node.ask(request);
-  await cluster.until(`answer to ${request.kind}`, () => node.answers.has(requestId));
-  return node.answers.get(requestId);
+  const requestId = node.request(request);
+  await cluster.until(`answer to ${request.kind}`, () => node.responses.has(requestId));
+  return node.responses.get(requestId);
 }
 
 /** Three voters, in order of their ids; the first leads. */

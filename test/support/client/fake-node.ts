@@ -24,7 +24,7 @@ export interface FakeTls {
   readonly ca?: string;
 }
 
-export type Respond = (asked: RecordedRequest, response: ServerResponse) => void;
+export type Respond = (requested: RecordedRequest, response: ServerResponse) => void;
 
 export interface FakeNode {
   readonly endpoint: string;

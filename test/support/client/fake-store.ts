@@ -27,7 +27,7 @@ export class FakeStore {
   readonly #watchers = new Set<{ readonly key: string; readonly response: ServerResponse }>();
 
   async start(): Promise<FakeNode> {
-    return await startFakeNode((asked, response) => this.#respond(asked, response));
+    return await startFakeNode((requested, response) => this.#respond(requested, response));
   }
 
   /** Revokes a lease and deletes its keys. */
@@ -49,14 +49,14 @@ export class FakeStore {
     for (const watcher of this.#watchers) if (watcher.key === key) sendEvent(watcher.response, key, this.#revision);
   }
 
-  #respond(asked: RecordedRequest, response: ServerResponse): void {
-    const { method } = asked;
-    const url = new URL(asked.path, "http://fake");
+  #respond(requested: RecordedRequest, response: ServerResponse): void {
+    const { method } = requested;
+    const url = new URL(requested.path, "http://fake");
     const [, family = "", ...rest] = url.pathname.split("/");
     if (family === "key" && method === "PUT")
-      return this.#put(rest.map(decodeURIComponent).join("/"), url, asked, response);
-    if (family === "keys") return this.#list(url.searchParams.get("prefix") ?? "", asked, response);
-    if (family === "watch") return this.#watch(url.searchParams.get("key") ?? "", asked, response);
+      return this.#put(rest.map(decodeURIComponent).join("/"), url, requested, response);
+    if (family === "keys") return this.#list(url.searchParams.get("prefix") ?? "", requested, response);
+    if (family === "watch") return this.#watch(url.searchParams.get("key") ?? "", requested, response);
     if (family === "lease") return this.#lease(method, rest, response);
     problem(response, 404, "ROUTE_NOT_FOUND", "not-applied");
   }

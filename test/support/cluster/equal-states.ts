@@ -38,8 +38,8 @@ export async function expectEqualStates(urls: readonly string[]): Promise<void> 
 function statusesOf(urls: readonly string[]): Promise<(StateStatus | null)[]> {
   return Promise.all(
     urls.map(async (url) => {
-      const answer = await fetch(`${url}/status`, { signal: AbortSignal.timeout(2_000) }).catch(() => null);
-      return answer?.status === 200 ? ((await answer.json()) as StateStatus) : null;
+      const response = await fetch(`${url}/status`, { signal: AbortSignal.timeout(2_000) }).catch(() => null);
+      return response?.status === 200 ? ((await response.json()) as StateStatus) : null;
     }),
   );
 }

@@ -13,7 +13,7 @@ export async function runScenario(client: StoreClient, prefix: string): Promise<
   const key = `${prefix}/a`;
   const changes = client.watch({ prefix: `${prefix}/` });
   const put = await client.put(key, "one", { condition: "absent", ttl: "1m" });
-  const refused = await client.put(key, "two", { condition: "absent" }).catch((cause: unknown) => cause);
+  const rejected = await client.put(key, "two", { condition: "absent" }).catch((cause: unknown) => cause);
   const bytes = Uint8Array.from([0, 255, 10, 128]);
   await client.put(Uint8Array.from([...new TextEncoder().encode(`${prefix}/`), 255]), bytes);
   // URLs would drop these segments.
@@ -31,13 +31,13 @@ export async function runScenario(client: StoreClient, prefix: string): Promise<
     lock.lost.addEventListener("abort", () => resolve((lock.lost.reason as { readonly code: string }).code));
   });
   await client.delete(lock.key);
-  const ending = new AbortController();
-  const endless = client.watch({ key }, { signal: ending.signal }).next();
+  const cancellation = new AbortController();
+  const endless = client.watch({ key }, { signal: cancellation.signal }).next();
   const ended = endless.catch((cause: unknown) => (cause as Error).message);
-  ending.abort(new Error("enough"));
+  cancellation.abort(new Error("enough"));
   return {
     lease: typeof put.lease,
-    refused: (refused as { readonly code: string }).code,
+    refused: (rejected as { readonly code: string }).code,
     bytes: [...((await client.get(Uint8Array.from([...new TextEncoder().encode(`${prefix}/`), 255])))?.value ?? [])],
     dots: await client.getText(`${prefix}/../x/.`),
     missing: (await client.get(`${prefix}/none`)) === undefined,

@@ -5,24 +5,24 @@ import { untilTrue } from "../until.ts";
 
 // Terminates four threads that create iterators, in the way given as an argument, and then closes their database.
 const [way, path = ""] = process.argv.slice(2);
-const keepers = new LevelHandles();
-await keepers.acquire(path);
+const handles = new LevelHandles();
+await handles.acquire(path);
 const actor = { entry: new URL("./iterating-worker.js", import.meta.url), config: path };
 let iterating = 0;
-const crew = new Threads({
+const threads = new Threads({
   actors: { ingress: actor, raft: actor, log: actor, store: actor },
   handlers: {
-    keep: (realPath) => keepers.acquire(realPath),
-    release: (realPath) => keepers.release(realPath),
+    keep: (realPath) => handles.acquire(realPath),
+    release: (realPath) => handles.release(realPath),
     listening: () => void iterating++,
     log: () => undefined,
   },
 });
-await crew.started();
+await threads.started();
 await untilTrue("four threads that iterate", () => iterating === 4);
-if (way === "exit") crew.letProcessEnd();
+if (way === "exit") threads.letProcessEnd();
 else {
-  if (way === "crash") for (const name of actorNames) crew.crash(name);
-  await crew.terminate();
-  await keepers.releaseAll();
+  if (way === "crash") for (const name of actorNames) threads.crash(name);
+  await threads.terminate();
+  await handles.releaseAll();
 }

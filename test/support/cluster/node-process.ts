@@ -45,13 +45,13 @@ export class NodeProcess {
     this.#child = child;
     return await new Promise((resolve, reject) => {
       child.once("exit", (code, signal) => reject(new Error(`${id} ended (${code ?? signal}):\n${this.output}`)));
-      const hear = (chunk: Buffer): void => {
+      const receive = (chunk: Buffer): void => {
         this.output += chunk.toString();
         const ready = /^ready .*$/m.exec(this.output);
         if (ready !== null) resolve(ready[0]);
       };
-      child.stdout.on("data", hear);
-      child.stderr.on("data", hear);
+      child.stdout.on("data", receive);
+      child.stderr.on("data", receive);
     });
   }
 
@@ -121,8 +121,8 @@ export class ProcessCluster {
 }
 
 /** Polls until there is a result. Only the test's timeout limits the wait. */
-export async function eventually<T>(what: string, ask: () => Promise<T | undefined>): Promise<T> {
-  return await until(what, ask, Number.POSITIVE_INFINITY);
+export async function eventually<T>(what: string, request: () => Promise<T | undefined>): Promise<T> {
+  return await until(what, request, Number.POSITIVE_INFINITY);
 }
 
 export async function fetchJson(url: string): Promise<Record<string, unknown>> {

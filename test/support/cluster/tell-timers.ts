@@ -7,7 +7,7 @@
 import { writeSync } from "node:fs";
 import { isMainThread } from "node:worker_threads";
 
-function tellTimers(): void {
+function reportTimers(): void {
   const realSetTimeout = setTimeout;
   let nowMs = 0;
   const telling = (fired: (...args: unknown[]) => void, ms = 0, ...args: unknown[]): NodeJS.Timeout => {
@@ -21,4 +21,4 @@ function tellTimers(): void {
   Object.assign(globalThis, { setTimeout: telling });
 }
 
-if (isMainThread) process.once("SIGTERM", tellTimers);
+if (isMainThread) process.once("SIGTERM", reportTimers);

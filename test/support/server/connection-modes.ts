@@ -60,8 +60,8 @@ export function connect(port: number): { readonly socket: Socket; readonly carri
   return { socket: connectSecure({ socket: carrier, host: "localhost", ca: authority.cert }), carrier };
 }
 
-export function startRequest(options: RequestOptions, onAnswer?: (answer: IncomingMessage) => void): ClientRequest {
+export function startRequest(options: RequestOptions, onResponse?: (response: IncomingMessage) => void): ClientRequest {
   return present.isSecure
-    ? requestSecure({ ...options, servername: "localhost", ca: authority.cert }, onAnswer)
-    : requestPlain(options, onAnswer);
+    ? requestSecure({ ...options, servername: "localhost", ca: authority.cert }, onResponse)
+    : requestPlain(options, onResponse);
 }

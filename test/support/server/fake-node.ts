@@ -81,7 +81,7 @@ const threeVoters: Configuration = {
 
 export class FakeNode {
   readonly view: MemoryView = new MemoryView();
-  readonly board: SharedCounters = new SharedCounters(createCounterMemory());
+  readonly counters: SharedCounters = new SharedCounters(createCounterMemory());
   /** The messages from ingress to raft, in order. */
   readonly sentToRaft: IngressToRaft[] = [];
   readonly failures: unknown[] = [];
@@ -105,8 +105,8 @@ export class FakeNode {
   #entered: (() => void) | undefined;
 
   private constructor() {
-    this.#raft = new Channel(this.#channels.raft.port1, this.board, { own: "raft", peer: "ingress" });
-    this.#store = new Channel(this.#channels.store.port1, this.board, { own: "store", peer: "ingress" });
+    this.#raft = new Channel(this.#channels.raft.port1, this.counters, { own: "raft", peer: "ingress" });
+    this.#store = new Channel(this.#channels.store.port1, this.counters, { own: "store", peer: "ingress" });
   }
 
   /** Resolves once the listener is bound, the state is open and leadership is announced. */
@@ -125,7 +125,7 @@ export class FakeNode {
     node.#store.onMessages(() => node.#entered?.());
     const start = startIngressWith(() => Promise.resolve(node.view));
     node.#actor = await start(node.#context({ ...baseConfig, ...changes }));
-    if (!node.isStarting) node.tellLeadership();
+    if (!node.isStarting) node.sendLeadership();
     node.toIngressFromStore({ kind: "generationReady", generation: 1, path: "/memory", overtakenTerm: 0 });
     node.toIngressFromStore({ kind: "metadataChanged", isComplete: true, items: [], appliedIndex: 0 });
     await entered;
@@ -137,11 +137,11 @@ export class FakeNode {
     return {
       name: "ingress",
       config,
-      counters: this.board,
+      counters: this.counters,
       channel: <Received, Sent>(peer: string): Channel<Received, Sent> => {
         const port = ports[peer];
         if (port === undefined) throw new RangeError(peer);
-        return new Channel<Received, Sent>(port, this.board, { own: "ingress", peer });
+        return new Channel<Received, Sent>(port, this.counters, { own: "ingress", peer });
       },
       supervisor: {
         acquire: () => Promise.resolve(),
@@ -171,7 +171,7 @@ export class FakeNode {
     this.#store.send(messages);
   }
 
-  tellLeadership(): void {
+  sendLeadership(): void {
     const { term, leaderId, configuration } = this;
     const role: LeadershipChanged["role"] = leaderId === "n1" ? "leader" : "follower";
     this.toIngress({ kind: "leadershipChanged", role, term, leaderId, configuration, removed: false });
@@ -179,7 +179,7 @@ export class FakeNode {
 
   /** Marks the state as up to date as of `ageMs` ago. */
   markFresh(ageMs = 0): void {
-    this.board.set("freshAtMs", Math.floor(monotonicMs() - ageMs));
+    this.counters.set("freshAtMs", Math.floor(monotonicMs() - ageMs));
   }
 
   #onMessage(message: IngressToRaft): void {
@@ -197,7 +197,7 @@ export class FakeNode {
       case "transferLeadership":
         this.leaderId = message.transferee;
         this.term++;
-        return this.tellLeadership();
+        return this.sendLeadership();
       case "publishConfiguration":
         return this.toIngress({ kind: "configurationPublished", appliedIndex: message.appliedIndex });
       case "inspect":
@@ -230,10 +230,10 @@ export class FakeNode {
       this.#appliedIndex++;
       return [command.sequence, revision, resultToWire(result)];
     });
-    this.board.set("appliedIndex", this.#appliedIndex);
-    this.board.set("appliedAtUs", Math.round(monotonicMs() * 1000));
-    this.board.set("commitIndex", this.#appliedIndex);
-    this.board.set("revisionApplied", this.view.revision());
+    this.counters.set("appliedIndex", this.#appliedIndex);
+    this.counters.set("appliedAtUs", Math.round(monotonicMs() * 1000));
+    this.counters.set("commitIndex", this.#appliedIndex);
+    this.counters.set("revisionApplied", this.view.revision());
     if (changes.length > 0) this.toIngressFromStore(changedMetadataMessage(changes, this.#appliedIndex));
     this.toIngressFromStore({
       kind: "batchApplied",
@@ -248,8 +248,8 @@ export class FakeNode {
   applyMetadata(change: MetadataChange): void {
     const { settings } = this.view.apply({ origin: 1, sequence: 1, operation: { kind: "metadata", ...change } });
     this.#appliedIndex++;
-    this.board.set("metadataIndex", this.#appliedIndex);
-    this.board.set("appliedIndex", this.#appliedIndex);
+    this.counters.set("metadataIndex", this.#appliedIndex);
+    this.counters.set("appliedIndex", this.#appliedIndex);
     this.toIngressFromStore(changedMetadataMessage(settings, this.#appliedIndex));
   }
 
@@ -273,7 +273,7 @@ export class FakeNode {
       (votes ? voters : learners).push(step.nodeId);
     }
     this.configuration = { ...this.configuration, voters, learners, members: Object.fromEntries(members) };
-    this.tellLeadership();
+    this.sendLeadership();
   }
 }
 

@@ -38,14 +38,14 @@ export class MemoryView implements StateView {
   timeMs = 1_000_000;
   limits: typeof machineLimits = machineLimits;
   /** The number of open read views. */
-  openMoments = 0;
+  openViews = 0;
 
   constructor() {
     this.#view = new RowStateView(
       (rowKey) => this.#storage.get(rowKey),
       { get: (cell) => this.#cells[cell] },
       () => Promise.resolve(),
-      () => this.#openMoment(),
+      () => this.#openView(),
     );
   }
 
@@ -103,18 +103,18 @@ export class MemoryView implements StateView {
     }
   }
 
-  #openMoment(): RowView {
-    const moment = this.#storage.view();
-    this.openMoments++;
+  #openView(): RowView {
+    const view = this.#storage.view();
+    this.openViews++;
     return {
-      get: (key) => moment.get(key),
+      get: (key) => view.get(key),
       scan: (scan) => {
         if (this.replacedScans > 0) {
           this.replacedScans--;
           throw new ReadViewClosedError();
         }
         const generation = this.#generation;
-        const cursor = moment.scan(scan);
+        const cursor = view.scan(scan);
         return {
           next: async (rowsMax) => {
             if (generation !== this.#generation) throw new ReadViewClosedError();
@@ -124,8 +124,8 @@ export class MemoryView implements StateView {
         };
       },
       close: async () => {
-        this.openMoments--;
-        await moment.close();
+        this.openViews--;
+        await view.close();
       },
     };
   }

@@ -54,7 +54,7 @@ export class Stepper {
     return this.step({ kind: "viewOpened", generation: 1 }, raft(leadership(term, leaderId)));
   }
 
-  ask(request: IngressRequest, timeoutMs = 1000): IngressInput {
+  request(request: IngressRequest, timeoutMs = 1000): IngressInput {
     const ticket = new NumberedTicket(this.#tickets.length + 1);
     this.#tickets.push(ticket);
     return { kind: "request", ticket, request, deadlineMs: this.nowMs + timeoutMs };
@@ -77,9 +77,9 @@ export class Stepper {
       condition: { kind: "none" },
     } as const;
     const write = { kind: "write", operation, redirect: false } as const;
-    if (key === "") return this.ask(write, timeoutMs);
+    if (key === "") return this.request(write, timeoutMs);
     const idempotency = { key: Buffer.from(key), requestHash: new Uint8Array(16) };
-    return this.ask({ ...write, idempotency }, timeoutMs);
+    return this.request({ ...write, idempotency }, timeoutMs);
   }
 
   tickAt(nowMs: number): Effects {

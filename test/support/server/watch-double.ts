@@ -70,41 +70,41 @@ export class HistoryDouble {
   }
 
   #view(): StateView {
-    const view = { revision: () => this.revision, readView: () => this.#moment() };
+    const view = { revision: () => this.revision, readView: () => this.#readView() };
     return view as Partial<StateView> as StateView;
   }
 
-  #moment(): ReadView {
+  #readView(): ReadView {
     const { revision, compactedRevision } = this;
     const generation = this.#generation;
-    const moment = {
+    const view = {
       revision,
       compactedRevision,
       historyFrom: this.historyFrom ?? compactedRevision,
-      changes: async (ask: ChangesQuery): Promise<ChangesRead> => {
+      changes: async (request: ChangesQuery): Promise<ChangesRead> => {
         this.reads++;
         await this.gate;
         if (generation !== this.#generation) throw new ReadViewClosedError();
-        return this.#read(ask, revision);
+        return this.#read(request, revision);
       },
       close: async () => undefined,
     };
-    return moment as Partial<ReadView> as ReadView;
+    return view as Partial<ReadView> as ReadView;
   }
 
   #read({ after, ranges, isWanted, bytesMax }: ChangesQuery, revision: number): ChangesRead {
     const above = this.changes.filter((change) => isAbove(change, after) && change.revision <= revision);
-    const isAsked = ({ key }: KeyChange): boolean =>
+    const isRequested = ({ key }: KeyChange): boolean =>
       (ranges?.some((range) => isInRange(key, range)) ?? true) && (isWanted?.(key) ?? true);
     const count = Math.max(1, Math.floor(bytesMax / changeBytes));
     const [next, last] = [above[count], above[count - 1]];
     if (next === undefined || last === undefined)
-      return { changes: above.filter(isAsked), through: afterRevision(revision), more: false };
+      return { changes: above.filter(isRequested), through: afterRevision(revision), more: false };
     const whole = next.revision > last.revision ? last.revision : last.revision - 1;
     const taken = above.slice(0, count);
     const ended = taken.filter((change) => change.revision <= whole);
-    if (ended.length > 0) return { changes: ended.filter(isAsked), through: afterRevision(whole), more: true };
-    return { changes: taken.filter(isAsked), through: last, more: true };
+    if (ended.length > 0) return { changes: ended.filter(isRequested), through: afterRevision(whole), more: true };
+    return { changes: taken.filter(isRequested), through: last, more: true };
   }
 }
 

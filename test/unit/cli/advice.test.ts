@@ -9,7 +9,7 @@ import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { adviceOn, adviceOnPattern, adviceOnValue } from "../../../src/cli/command/io/advice.ts";
 
 const flags = { endpoints: ["given"] };
-const refused = new BalsaError("UNREACHABLE", "connect ECONNREFUSED");
+const rejected = new BalsaError("UNREACHABLE", "connect ECONNREFUSED");
 
 describe("the advice after an error", () => {
   it("names the usual mistakes with endpoints", () => {
@@ -17,8 +17,8 @@ describe("the advice after an error", () => {
     expect(adviceOn(noHttp, [new URL("http://127.0.0.1:9091")], flags)).to.match(
       /the --http address of a node, not its --raft address/,
     );
-    expect(adviceOn(refused, [new URL("http://db")], flags)).to.match(/^db has no port, so 80 was asked/);
-    expect(adviceOn(refused, [new URL("http://127.0.0.1:8091")], {})).to.match(/balsa cluster starts three here/);
+    expect(adviceOn(rejected, [new URL("http://db")], flags)).to.match(/^db has no port, so 80 was asked/);
+    expect(adviceOn(rejected, [new URL("http://127.0.0.1:8091")], {})).to.match(/balsa cluster starts three here/);
   });
 
   it("names the flag for a missing CA, token or TLS, and nothing when the error is complete", () => {
@@ -46,7 +46,7 @@ describe("the advice after an error", () => {
   });
 
   it("adds nothing for other errors", () => {
-    expect(adviceOn(refused, [new URL("http://127.0.0.1:8091")], flags)).to.equal(undefined);
+    expect(adviceOn(rejected, [new URL("http://127.0.0.1:8091")], flags)).to.equal(undefined);
     const missing = new BalsaError("KEY_NOT_FOUND", "no such key");
     expect(adviceOn(missing, [new URL("http://db")], {})).to.equal(undefined);
   });

@@ -63,9 +63,9 @@ describe("the order of arguments", () => {
     });
   }
 
-  for (const [typed, says] of rejected) {
+  for (const [typed, message] of rejected) {
     it(`rejects balsa ${typed} with a hint`, () => {
-      expect(() => arrange(makeProgram({ code: 0 }), words(typed))).to.throw(UsageError, says);
+      expect(() => arrange(makeProgram({ code: 0 }), words(typed))).to.throw(UsageError, message);
     });
   }
 });

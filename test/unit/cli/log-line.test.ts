@@ -46,20 +46,20 @@ describe("the level of a log", () => {
   it("is debug after one toggle and restored after two, and each toggle is logged at every level", () => {
     const lines: string[] = [];
     const printer = new LogPrinter({ node: "n1", level: "error", format: "pretty" }, (text) => lines.push(text));
-    const sayAll = (): number => {
+    const sendAll = (): number => {
       const before = lines.length;
       for (const level of ["debug", "info", "warn", "error"] as const) {
         printer.print({ level, actor: "main", message: level, fields: {} });
       }
       return lines.length - before;
     };
-    expect(sayAll()).to.equal(1);
+    expect(sendAll()).to.equal(1);
     printer.toggleDebug();
     expect(lines.at(-1)).to.include("debug and above");
-    expect(sayAll()).to.equal(4);
+    expect(sendAll()).to.equal(4);
     printer.toggleDebug();
     expect(lines.at(-1)).to.include("error and above");
-    expect(sayAll()).to.equal(1);
+    expect(sendAll()).to.equal(1);
   });
 
   it("is info when it is invalid", () => {

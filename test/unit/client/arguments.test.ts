@@ -126,16 +126,16 @@ const mistakes: readonly Mistake[] = [
 describe("a call with a mistake", () => {
   for (const [call, args, message] of mistakes) {
     it(`is rejected before anything is sent: ${message.source}`, async () => {
-      const asked = node.requests.length;
+      const requested = node.requests.length;
       const rejected = await outcomeOf(plain[call]?.(...args));
       expect(rejected).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
       expect((rejected as BalsaError).message).to.match(message);
-      expect(node.requests.length).to.equal(asked);
+      expect(node.requests.length).to.equal(requested);
     });
   }
 
   it("is rejected before anything is sent, with a warning for each field of an etcd transaction", async () => {
-    const asked = node.requests.length;
+    const requested = node.requests.length;
     const warnings = await warningsDuring(async () => {
       const error = await outcomeOf(plain["txn"]?.({ compare: [], success: [{ put: { key: "a", value: "1" } }] }));
       expect(error).to.be.instanceOf(BalsaError).and.include({ code: "BAD_REQUEST", outcome: "not-applied" });
@@ -145,7 +145,7 @@ describe("a call with a mistake", () => {
       "BalsaWarning: the transaction does not take compare",
       "BalsaWarning: the transaction does not take success",
     ]);
-    expect(node.requests.length).to.equal(asked);
+    expect(node.requests.length).to.equal(requested);
   });
 
   it("is a RangeError for an invalid duration, and names the call", async () => {
@@ -157,7 +157,7 @@ describe("a call with a mistake", () => {
   });
 
   it("is rejected in leases and members too", async () => {
-    const asked = node.requests.length;
+    const requested = node.requests.length;
     const rejections = [
       leases["grant"]?.(30),
       leases["grant"]?.(undefined),
@@ -166,8 +166,8 @@ describe("a call with a mistake", () => {
       members["remove"]?.(""),
       members["promote"]?.(undefined),
     ];
-    for (const refusal of rejections) expect(await outcomeOf(refusal)).to.include({ code: "BAD_REQUEST" });
-    expect(node.requests.length).to.equal(asked);
+    for (const rejection of rejections) expect(await outcomeOf(rejection)).to.include({ code: "BAD_REQUEST" });
+    expect(node.requests.length).to.equal(requested);
   });
 
   it("of the constructor is a RangeError with a code", () => {

@@ -49,7 +49,7 @@ const rejectWith =
 /** Handles each request with the next handler in the list, and all later ones with the last. */
 function inSequence(...responds: readonly Respond[]): Respond {
   let at = 0;
-  return (asked, response) => responds[Math.min(at++, responds.length - 1)]?.(asked, response);
+  return (requested, response) => responds[Math.min(at++, responds.length - 1)]?.(requested, response);
 }
 
 function keysOf({ requests }: FakeNode): unknown[] {
@@ -112,10 +112,10 @@ describe("a call of the client", () => {
     const early = await client.get("a", { signal: AbortSignal.abort(reason) }).catch((cause: unknown) => cause);
     expect(early).to.equal(reason);
     expect(silent.requests).to.have.length(0);
-    const ending = new AbortController();
-    const late = client.get("a", { signal: ending.signal }).catch((cause: unknown) => cause);
+    const cancellation = new AbortController();
+    const late = client.get("a", { signal: cancellation.signal }).catch((cause: unknown) => cause);
     await untilTrue("a request", () => silent.requests.length > 0);
-    ending.abort(reason);
+    cancellation.abort(reason);
     expect(await late).to.equal(reason);
   });
 
@@ -138,13 +138,13 @@ describe("a call of the client", () => {
   });
 
   it("follows no redirect to a host that it was not given", async () => {
-    const stranger = await node(acceptPut);
+    const unidentified = await node(acceptPut);
     const follower = await node(({ path }, response) => {
-      response.writeHead(307, { location: `${stranger.endpoint}${path}` }).end();
+      response.writeHead(307, { location: `${unidentified.endpoint}${path}` }).end();
     });
     const error = await errorFrom(clientOf([follower.endpoint]).put("a", "secret"));
     expect(error.message).to.contain("none of the endpoints");
-    expect(stranger.requests).to.have.length(0);
+    expect(unidentified.requests).to.have.length(0);
   });
 });
 

@@ -36,9 +36,9 @@ describe("a client whose cluster changes", () => {
   /** The node sends its id, and ignores the one in a request, as behind a proxy that removes it. */
   async function start(respond: Respond, options: Partial<ClientOptions> = {}): Promise<[BalsaClient, FakeNode]> {
     clusterId = "old";
-    const node = await startFakeNode((asked, response) => {
+    const node = await startFakeNode((requested, response) => {
       if (clusterId !== undefined) response.setHeader("balsa-cluster-id", clusterId);
-      respond(asked, response);
+      respond(requested, response);
     });
     const client = new BalsaClient({ endpoints: [node.endpoint], ...options });
     open.push(client, node);

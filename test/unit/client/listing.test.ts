@@ -120,10 +120,10 @@ describe("a listing of the client", () => {
       response.writeHead(200, { "balsa-revision": "42" });
       response.write(`${JSON.stringify(item("a"))}\n`);
     });
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     const reason = new Error("enough");
     const read = async (): Promise<void> => {
-      for await (const _ of client.keys({ prefix: "" }, { signal: ending.signal })) ending.abort(reason);
+      for await (const _ of client.keys({ prefix: "" }, { signal: cancellation.signal })) cancellation.abort(reason);
     };
     expect(await read().catch((cause: unknown) => cause)).to.equal(reason);
   });

@@ -28,9 +28,9 @@ const accept: Respond = (_, response) => {
 /** A node that opens sessions `s1`, `s2` and so on, and handles writes with `onWrite`. */
 async function node(onWrite: Respond, onOpen?: Respond): Promise<FakeNode> {
   let opened = 0;
-  const fake = await startFakeNode((asked, response) => {
-    if (asked.path !== "/session") return onWrite(asked, response);
-    if (onOpen !== undefined) return onOpen(asked, response);
+  const fake = await startFakeNode((requested, response) => {
+    if (requested.path !== "/session") return onWrite(requested, response);
+    if (onOpen !== undefined) return onOpen(requested, response);
     respondJson(response, 201, { id: `s${++opened}` });
   });
   open.push(fake);
@@ -73,12 +73,12 @@ async function errorFrom(call: Promise<unknown>): Promise<BalsaError> {
 }
 
 /** Refuses the first of the writes in a session, and accepts all others. */
-function rejectingOne(refuse: Respond): { readonly respond: Respond; arm(): void } {
+function rejectingOne(reject: Respond): { readonly respond: Respond; arm(): void } {
   let isArmed = false;
-  const respond: Respond = (asked, response) => {
-    if (!isArmed) return accept(asked, response);
+  const respond: Respond = (requested, response) => {
+    if (!isArmed) return accept(requested, response);
     isArmed = false;
-    refuse(asked, response);
+    reject(requested, response);
   };
   return { respond, arm: () => (isArmed = true) };
 }
@@ -203,8 +203,8 @@ describe("a session that the cluster has forgotten", () => {
 describe("a write that the cluster has no capacity to record", () => {
   it("is sent with a key, and then without one", async () => {
     let rejections = 0;
-    const fake = await node((asked, response) => {
-      if (rejections === 0) return accept(asked, response);
+    const fake = await node((requested, response) => {
+      if (rejections === 0) return accept(requested, response);
       rejections -= 1;
       problem(response, 503, "OVERLOADED", "not-applied");
     });

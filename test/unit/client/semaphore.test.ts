@@ -68,9 +68,9 @@ describe("a client with many calls at once", () => {
     });
     const reason = new Error("not needed any more");
     expect(await endOf(client.put("unwanted", "x", { signal: AbortSignal.abort(reason) }))).to.equal(reason);
-    const ending = new AbortController();
-    const ended = endOf(client.put("unwanted", "x", { signal: ending.signal }));
-    ending.abort(reason);
+    const cancellation = new AbortController();
+    const ended = endOf(client.put("unwanted", "x", { signal: cancellation.signal }));
+    cancellation.abort(reason);
     expect(await ended).to.equal(reason);
 
     const last = endOf(client.put("last", "x"));

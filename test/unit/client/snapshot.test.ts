@@ -50,9 +50,9 @@ describe("a backup of the client", () => {
       response.write("one,", () => response.destroy());
     });
     expect(await codeOf(client.snapshot().then(textOf))).to.equal("CONNECTION_LOST");
-    const ending = new AbortController();
-    const snapshot = await client.snapshot({ signal: ending.signal });
-    ending.abort("enough");
+    const cancellation = new AbortController();
+    const snapshot = await client.snapshot({ signal: cancellation.signal });
+    cancellation.abort("enough");
     expect(await codeOf(textOf(snapshot))).to.equal("enough");
     await node.close();
     client.close();

@@ -172,14 +172,14 @@ describe("the client's watch", () => {
     expect(await failureOf(impatient))
       .to.be.instanceOf(BalsaError)
       .and.include({ code: "UNREACHABLE" });
-    const patient = failureOf(client.watch({ key: "a" }));
+    const deferrable = failureOf(client.watch({ key: "a" }));
     client.close();
-    expect(await patient).to.be.instanceOf(BalsaError);
+    expect(await deferrable).to.be.instanceOf(BalsaError);
   });
 
   it("ends with the reason of its signal, and its connection with it", async () => {
     let closed = false;
-    const ending = new AbortController();
+    const cancellation = new AbortController();
     const { changes } = await watching(
       [
         (_, response) => {
@@ -189,12 +189,12 @@ describe("the client's watch", () => {
           begin(response).write(put("6", "p/a"));
         },
       ],
-      { signal: ending.signal },
+      { signal: cancellation.signal },
     );
     await take(changes, 1);
     const reason = new Error("enough");
     const rest = failureOf(changes);
-    ending.abort(reason);
+    cancellation.abort(reason);
     expect(await rest).to.equal(reason);
     await untilTrue("the end of the stream", () => closed);
   });

@@ -9,8 +9,14 @@ const outside = ["10.0.0.1:0", "0.0.0.0:0", "[::]:0", "n1.example:0"];
 
 /** Whether a node may listen at these addresses. Advertised addresses are not checked. */
 function isAccepted(options: StartOptions): boolean {
-  const told = { advertiseHttp: "n1.example:8091", advertiseRaft: "n1.example:9091" };
-  const complete = { http: "127.0.0.1:0", raft: "127.0.0.1:0", insecure: false, ...told, ...options } as NodeOptions;
+  const reported = { advertiseHttp: "n1.example:8091", advertiseRaft: "n1.example:9091" };
+  const complete = {
+    http: "127.0.0.1:0",
+    raft: "127.0.0.1:0",
+    insecure: false,
+    ...reported,
+    ...options,
+  } as NodeOptions;
   try {
     addressesOf(complete);
     return true;

@@ -15,14 +15,14 @@ describe("a node that stopped on a full disk", () => {
   });
 
   it("restarts when there is space, and stops waiting when it is aborted", async () => {
-    const said: string[] = [];
-    const say = (message: string): void => void said.push(message);
-    await waitForSpace(tmpdir(), new AbortController().signal, say, 1);
-    await waitForSpace(tmpdir(), AbortSignal.abort(), say);
+    const logged: string[] = [];
+    const log = (message: string): void => void logged.push(message);
+    await waitForSpace(tmpdir(), new AbortController().signal, log, 1);
+    await waitForSpace(tmpdir(), AbortSignal.abort(), log);
     const wanted = new AbortController();
-    const waiting = waitForSpace(tmpdir(), wanted.signal, say, 60_000);
+    const waiting = waitForSpace(tmpdir(), wanted.signal, log, 60_000);
     wanted.abort();
     await waiting;
-    expect(said).to.deep.equal([]);
+    expect(logged).to.deep.equal([]);
   });
 });

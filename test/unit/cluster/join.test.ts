@@ -17,8 +17,8 @@ const request: JoinRequest = {
 
 const servers: Server[] = [];
 
-async function listen(answer: RequestListener): Promise<string> {
-  const server = createServer(answer).listen(0, "127.0.0.1");
+async function listen(response: RequestListener): Promise<string> {
+  const server = createServer(response).listen(0, "127.0.0.1");
   servers.push(server);
   await once(server, "listening");
   const address = server.address();
@@ -46,14 +46,14 @@ describe("joining", () => {
       [503, { code: "NO_LEADER", detail: "no leader" }],
       [200, {}],
     ] as const;
-    let asked = 0;
+    let requested = 0;
     const url = await listen((_, response) => {
-      const [status, body] = responses[asked++] ?? [500, {}];
+      const [status, body] = responses[requested++] ?? [500, {}];
       response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body));
     });
     const reasons: string[] = [];
     await join(plainCalls, url, request, never, (why) => reasons.push(why));
-    expect(asked).to.equal(4);
+    expect(requested).to.equal(4);
     expect(reasons).to.deep.equal(["another change", "no leader"]);
   });
 

@@ -44,9 +44,9 @@ describe("a node's calls to nodes", () => {
 
   function secure(
     { cert, key }: TestCertificate,
-    answer: RequestListener = (_, response) => response.end("{}"),
+    response: RequestListener = (_, response) => response.end("{}"),
   ): Server {
-    return createSecureServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false }, answer);
+    return createSecureServer({ cert, key, ca: nodes.cert, requestCert: true, rejectUnauthorized: false }, response);
   }
 
   it("are authenticated by the node's certificate", async () => {
@@ -54,8 +54,8 @@ describe("a node's calls to nodes", () => {
     const address = await listening(
       secure(n2, ({ socket }, response) => response.end(JSON.stringify({ id: callers.idOf(socket) }))),
     );
-    const answer = await callsWith("required").request("GET", `https://${address}`, "/status", undefined, limits);
-    expect(answer).to.deep.equal({ status: 200, body: { id: "n1" }, url: `https://${address}` });
+    const response = await callsWith("required").request("GET", `https://${address}`, "/status", undefined, limits);
+    expect(response).to.deep.equal({ status: 200, body: { id: "n1" }, url: `https://${address}` });
   });
 
   it("use the scheme of this node's own port when only an address is known", async () => {
@@ -79,10 +79,10 @@ describe("a node's calls to nodes", () => {
       createTcpServer((socket) => onFirstByte(socket, (isTls) => (isTls ? closed : plain).emit("connection", socket))),
     );
     const url = `http://${address}`;
-    const answer = await callsWith("required").request("GET", url, "/status", undefined, limits);
-    expect(answer).to.deep.equal({ status: 200, body: { id: "n2" }, url: `https://${address}` });
-    const stranger = await plainCalls.request("GET", url, "/status", undefined, limits);
-    expect(stranger, "without the authority").to.include({ status: 400, url });
+    const response = await callsWith("required").request("GET", url, "/status", undefined, limits);
+    expect(response).to.deep.equal({ status: 200, body: { id: "n2" }, url: `https://${address}` });
+    const unidentified = await plainCalls.request("GET", url, "/status", undefined, limits);
+    expect(unidentified, "without the authority").to.include({ status: 400, url });
   });
 
   const wrongs: readonly (readonly [name: string, certificate: TestCertificate, words: string])[] = [

@@ -129,8 +129,8 @@ export class Model {
       if (isSame) return { result: known.result, revision: known.revision };
       return { result: { kind: "idempotencyMismatch" }, revision: this.revision };
     }
-    const refusal = reject();
-    if (refusal !== null) return refusal;
+    const rejection = reject();
+    if (rejection !== null) return rejection;
     let gone = 0;
     for (const [oldest, session] of this.sessions) {
       if (gone === 4 || session.time > this.time - this.limits.sessionAgeMin) break;

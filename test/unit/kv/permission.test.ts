@@ -30,15 +30,15 @@ function isWithin(key: readonly number[], { from, to }: KeyRange): boolean {
 describe("permission for a range", () => {
   it("is granted if and only if every possible key in it has one of the prefixes", () => {
     fc.assert(
-      fc.property(fc.array(word, { minLength: 1, maxLength: 5 }), range, (prefixes, asked) => {
-        const inside = keys.filter((key) => isWithin(key, asked));
+      fc.property(fc.array(word, { minLength: 1, maxLength: 5 }), range, (prefixes, requested) => {
+        const inside = keys.filter((key) => isWithin(key, requested));
         const isEach = inside.every((key) =>
           prefixes.some((prefix) => prefix.every((letter, at) => key[at] === letter)),
         );
-        const allowed = isAllowed({ kind: "read", range: asked }, permissionsFor(prefixes));
+        const allowed = isAllowed({ kind: "read", range: requested }, permissionsFor(prefixes));
         // Other keys lie between these, so a range may be denied because of a key that is not listed.
         if (allowed) expect(isEach).to.equal(true);
-        const isOne = prefixes.some((prefix) => isWithinPrefix(prefix, asked));
+        const isOne = prefixes.some((prefix) => isWithinPrefix(prefix, requested));
         if (isOne) expect(allowed).to.equal(true);
       }),
       { numRuns: 3000 },

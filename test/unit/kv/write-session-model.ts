@@ -52,8 +52,8 @@ export class WriteSessionModel {
     if (session === undefined || place.number < session.awaited) return "forgotten";
     const known = session.outcomes.get(place.number);
     if (known !== undefined && known.hash !== hash) return "mismatch";
-    const refusal = known === undefined ? reject() : null;
-    if (refusal !== null) return refusal;
+    const rejection = known === undefined ? reject() : null;
+    if (rejection !== null) return rejection;
     session.time = time;
     session.awaited = Math.max(session.awaited, place.awaited);
     const outcome = known ?? execute();

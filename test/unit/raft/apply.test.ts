@@ -83,10 +83,10 @@ describe("the entries that go to the state machine", () => {
     for (const message of cluster.endStep(cluster.node("a")).messages) cluster.deliver(message);
     b.collect();
     b.persist();
-    const said = { from: "a", to: "b", term: question.term } as const;
-    cluster.deliver({ ...said, kind: "heartbeatRequest", leaderCommit: 2, readRound: 0 });
+    const logged = { from: "a", to: "b", term: question.term } as const;
+    cluster.deliver({ ...logged, kind: "heartbeatRequest", leaderCommit: 2, readRound: 0 });
     expect(collect(b.state, { deferrable: true }).apply).to.deep.equal([]);
-    cluster.deliver({ ...said, kind: "readIndexResponse", readId: question.readId, readIndex: 2 });
+    cluster.deliver({ ...logged, kind: "readIndexResponse", readId: question.readId, readIndex: 2 });
     expect(collect(b.state, { deferrable: true }).apply.map(({ index }) => index)).to.deep.equal([2]);
   });
 
@@ -129,10 +129,10 @@ describe("the entries that go to the state machine", () => {
     const a = cluster.node("a");
     a.apply();
     cluster.endStep(a);
-    const [ask] = a.reads.splice(0);
-    if (ask === undefined) throw new Error("it was asked for");
+    const [request] = a.reads.splice(0);
+    if (request === undefined) throw new Error("it was asked for");
     // The log reports that it now starts at a later index.
-    a.step({ kind: "entriesRead", from: ask.from, entries: [] });
+    a.step({ kind: "entriesRead", from: request.from, entries: [] });
     cluster.endStep(a);
     expect(a.applying).to.deep.equal([]);
     expect(a.reads, "it is asked again").to.have.length(1);

@@ -10,13 +10,13 @@ import { compactsAll, memberOf, version1ConfigurationOf } from "../../support/co
 function sentWhileIdle(cluster: CoreCluster): readonly string[] {
   cluster.elect("a");
   cluster.tick(1);
-  const said: string[] = [];
+  const logged: string[] = [];
   cluster.shouldDrop = ({ kind }) => {
-    said.push(kind);
+    logged.push(kind);
     return false;
   };
   cluster.tick(30);
-  return said;
+  return logged;
 }
 
 describe("core", () => {
@@ -78,19 +78,19 @@ describe("core", () => {
   });
 
   it("sends only heartbeats, their responses, and a rare notice of the members' positions in an idle cluster", () => {
-    const said = sentWhileIdle(new CoreCluster(["a", "b", "c"]));
-    expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse", "peerRecordsNotice"]);
+    const logged = sentWhileIdle(new CoreCluster(["a", "b", "c"]));
+    expect([...new Set(logged)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse", "peerRecordsNotice"]);
     expect(
-      said.filter((kind) => kind === "peerRecordsNotice"),
+      logged.filter((kind) => kind === "peerRecordsNotice"),
       "one to each follower",
     ).to.have.length(2);
   });
 
   it("sends only heartbeats and their responses in an idle cluster of version 1", () => {
-    const said = sentWhileIdle(
+    const logged = sentWhileIdle(
       new CoreCluster(["a", "b", "c"], { clusterVersionMax: 1 }, version1ConfigurationOf(["a", "b", "c"])),
     );
-    expect([...new Set(said)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse"]);
+    expect([...new Set(logged)].sort()).to.deep.equal(["heartbeatRequest", "heartbeatResponse"]);
   });
 
   it("defers committed entries for batching under a leader, but not without one", () => {

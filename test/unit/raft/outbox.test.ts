@@ -15,14 +15,14 @@ function notesOf(cluster: CoreCluster, id: string): readonly string[] {
 
 /** Returns an array that collects the node's notes from now on. */
 function collectNotes(node: CoreNode): readonly string[] {
-  const said: string[] = [];
+  const logged: string[] = [];
   const collect = node.collect.bind(node);
   node.collect = () => {
     const effects = collect();
-    said.push(...effects.notes);
+    logged.push(...effects.notes);
     return effects;
   };
-  return said;
+  return logged;
 }
 
 describe("the notes of a node", () => {
@@ -81,13 +81,13 @@ describe("the notes of a node", () => {
       { ...heartbeat, term: currentTerm },
       { ...heartbeat, term: currentTerm + 1 },
     ];
-    const said = messages.flatMap((message) => {
+    const logged = messages.flatMap((message) => {
       for (let tick = 0; tick < 40 && c.state.role === "follower"; tick += 1) c.step({ kind: "tick" });
       notesOf(cluster, "c");
       c.step({ kind: "receive", message, incarnation: message.from, clusterVersionMax });
       return notesOf(cluster, "c");
     });
-    expect(said).to.deep.equal([
+    expect(logged).to.deep.equal([
       "stops campaigning: b campaigns at the same time, and has priority",
       `stops campaigning: a leads term ${currentTerm}`,
       `stops campaigning: a is in term ${currentTerm + 1}`,
@@ -98,16 +98,18 @@ describe("the notes of a node", () => {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.isolate("a");
-    const said: string[] = [];
+    const logged: string[] = [];
     for (let tick = 0; tick < 40; tick += 1) {
       for (const id of ["a", "b", "c"]) {
         cluster.node(id).step({ kind: "tick" });
-        said.push(...notesOf(cluster, id).map((text) => `${id} ${text}`));
+        logged.push(...notesOf(cluster, id).map((text) => `${id} ${text}`));
       }
       cluster.settle();
     }
-    expect(said).to.include("a steps down: no quorum has responded for 10 ticks");
-    expect(said.some((text) => /^[bc] has no leader, and requests pre-votes for term \d+$/.test(text))).to.equal(true);
+    expect(logged).to.include("a steps down: no quorum has responded for 10 ticks");
+    expect(logged.some((text) => /^[bc] has no leader, and requests pre-votes for term \d+$/.test(text))).to.equal(
+      true,
+    );
   });
 });
 
@@ -115,14 +117,14 @@ describe("the notes of a node that does not campaign", () => {
   it("say why, once each time that the leader falls silent", () => {
     const cluster = new CoreCluster(["a", "b"], {}, configurationOf(["a"], ["b"]));
     cluster.elect("a");
-    const said = collectNotes(cluster.node("b"));
+    const logged = collectNotes(cluster.node("b"));
     const line = "has no leader, and does not campaign: it is not a voter";
     for (const expected of [[line], [line, line]]) {
       cluster.isolate("b");
       cluster.tick(60);
       cluster.heal();
       cluster.tick(5);
-      expect(said).to.deep.equal(expected);
+      expect(logged).to.deep.equal(expected);
     }
   });
 
@@ -143,11 +145,11 @@ describe("the notes of a node that does not campaign", () => {
     const term = cluster.elect("a").state.currentTerm;
     cluster.node("b").step({ kind: "campaign" });
     notesOf(cluster, "b");
-    const said = ["b", "c"].flatMap((to) => {
+    const logged = ["b", "c"].flatMap((to) => {
       cluster.deliver({ kind: "timeoutNowRequest", from: "a", to, term });
       return notesOf(cluster, to);
     });
-    expect(said).to.deep.equal([
+    expect(logged).to.deep.equal([
       "does not take over from a: it campaigns already",
       "does not take over from a: it is not a voter",
     ]);
@@ -161,10 +163,10 @@ describe("the notes about a log that lacks entries", () => {
     const a = cluster.elect("a");
     for (const text of ["x", "y"]) write(cluster, text);
     a.snapshot();
-    const said = collectNotes(a);
+    const logged = collectNotes(a);
     cluster.heal();
     cluster.tick(5);
-    expect(said).to.deep.equal([
+    expect(logged).to.deep.equal([
       "sends c the snapshot up to 3: it needs entry 1, and this log is compacted up to 3",
       "probes the log of c: the snapshot has arrived",
     ]);
@@ -172,10 +174,10 @@ describe("the notes about a log that lacks entries", () => {
 
   it("say that a member is probed because it has restarted", () => {
     const cluster = clusterOf();
-    const said = collectNotes(cluster.node("a"));
+    const logged = collectNotes(cluster.node("a"));
     restart(cluster, "c");
     cluster.tick(5);
-    expect(said).to.deep.equal(["probes the log of c: it has restarted, and may no longer hold entry 2"]);
+    expect(logged).to.deep.equal(["probes the log of c: it has restarted, and may no longer hold entry 2"]);
   });
 
   it("say once which node has recorded more data for a disk that was rolled back", () => {
@@ -184,10 +186,10 @@ describe("the notes about a log that lacks entries", () => {
       write(cluster, "new");
       cluster.tick(noticeTicks);
     });
-    const said = collectNotes(c);
+    const logged = collectNotes(c);
     restart(cluster, "c");
     cluster.tick(5);
-    expect(said).to.deep.equal([
+    expect(logged).to.deep.equal([
       "stops voting and acknowledging: a has recorded more data for this disk; this log ends at 2 of term 1",
     ]);
   });

@@ -16,10 +16,10 @@ function voteRequest(term: number, leadershipTransfer = false): Message {
 /** The node's responses to a message, after its writes are durable. */
 function responsesTo(node: CoreNode, message: Message): string[] {
   node.step({ kind: "receive", message });
-  const said = [...node.collect().messages];
+  const logged = [...node.collect().messages];
   while (node.persist());
-  said.push(...node.collect().messages);
-  return said.map(({ kind, term }) => `${kind} ${term}`);
+  logged.push(...node.collect().messages);
+  return logged.map(({ kind, term }) => `${kind} ${term}`);
 }
 
 describe("a follower with recent leader contact", () => {

@@ -122,7 +122,7 @@ describe("a data directory", () => {
       await writeFile(file, identityOf({ begin: taken }));
       expect((await openDataDirectory(root, n1)).identity?.begin).to.deep.equal(taken);
     }
-    for (const refused of [
+    for (const rejected of [
       { begin: null },
       { begin: "bootstrap" },
       { begin: {} },
@@ -134,9 +134,9 @@ describe("a data directory", () => {
       { clusterId: null },
       { incarnation: 5 },
     ]) {
-      await writeFile(file, identityOf(refused));
-      const error = await rejection(() => openDataDirectory(root, { nodeId: (refused.nodeId ?? "n1") as string }));
-      expect(error, JSON.stringify(refused)).to.be.instanceOf(StorageError);
+      await writeFile(file, identityOf(rejected));
+      const error = await rejection(() => openDataDirectory(root, { nodeId: (rejected.nodeId ?? "n1") as string }));
+      expect(error, JSON.stringify(rejected)).to.be.instanceOf(StorageError);
       expect(error.message).to.contain(`${file} does not verify`);
     }
   });

@@ -46,10 +46,20 @@ describe("the reserve of a disk", () => {
 
   it("must be exceeded by some megabytes before the disk stops counting as full", () => {
     const reserve = { reserveBytes: 100, floorBytes: 40 };
-    const room = (availableBytes: number, before: FreeSpace): FreeSpace =>
+    const capacity = (availableBytes: number, before: FreeSpace): FreeSpace =>
       classifyFreeSpace({ availableBytes, totalBytes: 1000 }, reserve, before);
-    expect([100, 99, 40, 39].map((bytes) => room(bytes, "ample"))).to.deep.equal(["ample", "scarce", "scarce", "none"]);
-    expect([109, 110].map((bytes) => room(bytes, "scarce"))).to.deep.equal(["scarce", "ample"]);
-    expect([49, 50, 109, 110].map((bytes) => room(bytes, "none"))).to.deep.equal(["none", "scarce", "scarce", "ample"]);
+    expect([100, 99, 40, 39].map((bytes) => capacity(bytes, "ample"))).to.deep.equal([
+      "ample",
+      "scarce",
+      "scarce",
+      "none",
+    ]);
+    expect([109, 110].map((bytes) => capacity(bytes, "scarce"))).to.deep.equal(["scarce", "ample"]);
+    expect([49, 50, 109, 110].map((bytes) => capacity(bytes, "none"))).to.deep.equal([
+      "none",
+      "scarce",
+      "scarce",
+      "ample",
+    ]);
   });
 });

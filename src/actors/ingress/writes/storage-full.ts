@@ -17,7 +17,7 @@ export function addsData(operation: Operation | TransactionOperation): boolean {
     case "sessionOpen":
       return true;
     case "metadata":
-      // An operator who has lost all tokens needs a new one to delete anything. `settingsBytesMax` bounds their size.
+      // An operator who has lost all tokens needs a new one to delete anything. `metadataBytesMax` bounds their size.
       return operation.value !== null && operation.space !== "tokens";
     case "txn":
       // The branch is only known when the transaction is applied.

@@ -52,7 +52,7 @@ export class Connection {
   /** The request whose body the postponed requests wait for, if any. */
   #awaited: Exchange | undefined;
   #isGuarded = false;
-  #ending = false;
+  #cancellation = false;
   #finalResponse = "";
   #linger: NodeJS.Timeout | undefined;
   #bytesMoved = 0;
@@ -98,12 +98,12 @@ export class Connection {
 
   /** Whether further requests are ignored. */
   get isEnding(): boolean {
-    return this.#ending;
+    return this.#cancellation;
   }
 
   /** Ignores further requests: the connection closes after the pending response. */
   ignoreFurtherRequests(): void {
-    this.#ending = true;
+    this.#cancellation = true;
   }
 
   /** Whether the socket is paused until earlier requests have their responses. */
@@ -181,7 +181,7 @@ export class Connection {
   reject(code: ErrorCode, detail: string): void {
     if (this.#finalResponse !== "") return;
     if (!this.#isOpen) return void this.#socket.destroy();
-    this.#ending = true;
+    this.#cancellation = true;
     // A truncated postponed request was never submitted, so this error is its response.
     if (this.#postponed.at(-1)?.request.complete === false) this.#postponed.pop();
     for (const exchange of this.#open) {

@@ -13,7 +13,7 @@ import { idempotencyOf, parseRequestId, type RequestId } from "./idempotency.ts"
 /** The headers that a write rejects unless it supports a condition on one key. */
 export const unsupportedWriteHeaders: readonly string[] = ["if-match", "if-none-match", "balsa-min-revision"];
 
-export interface WriteAsk {
+export interface ParsedWrite {
   readonly redirect: boolean;
   /** The request id; undefined if a retry is executed again. */
   readonly requestId: RequestId | undefined;
@@ -32,7 +32,7 @@ export function parseWriteOptions(
   parameters: QueryParameters = parseQuery(queryText, writeParameters),
   unsupported: readonly string[] = unsupportedWriteHeaders,
   parseId: (request: HttpRequest) => RequestId | undefined = parseRequestId,
-): WriteAsk {
+): ParsedWrite {
   const { request } = exchange;
   rejectHeaders(request.headers, unsupported);
   const redirect = parseFlag(parameters, "redirect");
@@ -43,7 +43,7 @@ export function parseWriteOptions(
 /** `body` is the request's, as it was sent. */
 export function writeOptionsOf(
   call: ExchangeCall,
-  { redirect, requestId, queryText }: WriteAsk,
+  { redirect, requestId, queryText }: ParsedWrite,
   body: Uint8Array = emptyBody,
 ): WriteOptions {
   return { redirect, idempotency: requestId && idempotencyOf(requestId, call.request.request, queryText, body) };

@@ -98,29 +98,32 @@ export class WatchHub {
    * A watch without a start position starts after everything acknowledged so far, which takes a linearizable read of
    * the revision. A watch with a start position needs no leader.
    */
-  watch(call: Call, ask: WatchOptions, onWatch: OnWatch): void {
-    assert(ask.key === null || isInRange(ask.key, ask.range), "the range that is authorized contains the key");
+  watch(call: Call, request: WatchOptions, onWatch: OnWatch): void {
+    assert(
+      request.key === null || isInRange(request.key, request.range),
+      "the range that is authorized contains the key",
+    );
     const minRevision = call.request.minRevision();
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
-    this.#check(call, ask);
-    const barrier = { kind: "read", stale: ask.after !== null, minRevision, redirect: false } as const;
-    this.#dispatcher.wait(call, barrier, timeoutMs, () => this.#accept(call, ask, onWatch));
+    this.#check(call, request);
+    const barrier = { kind: "read", stale: request.after !== null, minRevision, redirect: false } as const;
+    this.#dispatcher.wait(call, barrier, timeoutMs, () => this.#accept(call, request, onWatch));
   }
 
-  #accept(call: Call, ask: WatchOptions, onWatch: OnWatch): void {
+  #accept(call: Call, request: WatchOptions, onWatch: OnWatch): void {
     const { backend } = this.#dispatcher;
     this.#dispatcher.assertOpen();
-    this.#check(call, ask);
-    ageOf(backend, ask.maxAgeMs);
-    const moment = openView(backend.view()).readView();
-    const { revision, compactedRevision } = moment;
-    moment.close().catch((error: unknown) => backend.fail(error));
-    const after = ask.after ?? afterRevision(revision);
+    this.#check(call, request);
+    ageOf(backend, request.maxAgeMs);
+    const view = openView(backend.view()).readView();
+    const { revision, compactedRevision } = view;
+    view.close().catch((error: unknown) => backend.fail(error));
+    const after = request.after ?? afterRevision(revision);
     if (isBelow(after, compactedRevision)) {
       const kept = `changes are kept from revision ${compactedRevision} on; list the keys again, then watch from there`;
       throw new StateError("COMPACTED", kept, revision);
     }
-    onWatch(revision, (sink) => this.#start(call, new Watcher(ask, after, sink, this.#backlogs, this.#tally)));
+    onWatch(revision, (sink) => this.#start(call, new Watcher(request, after, sink, this.#backlogs, this.#tally)));
   }
 
   /** Checks the permission, then the capacity. */
@@ -136,7 +139,7 @@ export class WatchHub {
    * At the watch limit, evicts the watch whose client half-closed first: many programs close a connection that way, and
    * abandon it. A client that still reads can resume, as when a node stops.
    */
-  #makeRoom(): void {
+  #evictHalfClosed(): void {
     if (this.#watchers.size < this.#dispatcher.options.watchesMax) return;
     const oldest = this.#halfClosed.oldest();
     if (oldest === undefined) return;
@@ -146,7 +149,7 @@ export class WatchHub {
 
   #start(call: Call, watcher: Watcher): WatchHandle {
     const onStreamEnd = call.abortOnRevocation();
-    this.#makeRoom();
+    this.#evictHalfClosed();
     this.#watchers.add(watcher);
     watcher.start();
     this.#ticker ??= setInterval(() => void this.#look(), checkIntervalMs).unref();

@@ -149,23 +149,26 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
 describe("the permission matrix", () => {
   let node: FakeNode;
   let lease: string;
-  const asks = new Map<Sender, SendOptions>();
+  const requests = new Map<Sender, SendOptions>();
 
   before(async () => {
     node = await FakeNode.start({ tokens: "required" }, (fake) => {
       fake.configuration = { ...fake.configuration, level: 4 };
     });
     node.markFresh(-3_600_000);
-    for (const [name, rights] of Object.entries(senders)) asks.set(name as Sender, addToken(node, name, rights));
+    for (const [name, rights] of Object.entries(senders)) requests.set(name as Sender, addToken(node, name, rights));
     const value = Buffer.from('{"source":{"store":{"prefix":"a/"}}}');
     node.applyMetadata({ space: "caches", name: Buffer.from("store"), value, expected: "any" });
-    const made = await sendRequest(node.port, "POST", "/lease", { ...asks.get("admin"), body: '{"ttl":"1h"}' });
+    const made = await sendRequest(node.port, "POST", "/lease", { ...requests.get("admin"), body: '{"ttl":"1h"}' });
     lease = JSON.parse(String(made.body)).id;
   });
 
   /** Some requests delete what this creates. */
   beforeEach(async () => {
-    const held = await sendRequest(node.port, "PUT", `/key/a/held?lease=${lease}`, { ...asks.get("admin"), body: "v" });
+    const held = await sendRequest(node.port, "PUT", `/key/a/held?lease=${lease}`, {
+      ...requests.get("admin"),
+      body: "v",
+    });
     expect(held.status).to.equal(204);
   });
 
@@ -189,12 +192,12 @@ describe("the permission matrix", () => {
       for (const operation of tried) {
         const isOpen = operation.allowed === allSenders;
         const passed: string[] = [];
-        for (const [name, sender] of asks) {
+        for (const [name, sender] of requests) {
           const status = await statusOf(method, operation, sender);
           expect(status, `${name} ${operation.target}`).not.to.equal(401);
           if (status !== 403) passed.push(name);
         }
-        const expected = [...asks.keys()].filter((name) => name === "admin" || operation.allowed.includes(name));
+        const expected = [...requests.keys()].filter((name) => name === "admin" || operation.allowed.includes(name));
         expect(passed, `${operation.target} ${String(operation.body)}`).to.deep.equal(expected);
         // A new token each time: a repeated one would get a delayed response.
         for (const headers of [{}, { authorization: `Bearer ${randomUUID()}` }])
@@ -206,9 +209,9 @@ describe("the permission matrix", () => {
   }
 
   it("is the same for HEAD, and for a target in absolute form", async () => {
-    const stranger = asks.get("stranger") ?? {};
-    expect((await sendRequest(node.port, "HEAD", "/key/a/1", stranger)).status).to.equal(403);
-    const rejected = await sendRequest(node.port, "GET", `http://127.0.0.1:${node.port}/key/a/1`, stranger);
+    const unidentified = requests.get("stranger") ?? {};
+    expect((await sendRequest(node.port, "HEAD", "/key/a/1", unidentified)).status).to.equal(403);
+    const rejected = await sendRequest(node.port, "GET", `http://127.0.0.1:${node.port}/key/a/1`, unidentified);
     expect(problemOf(rejected).code).to.equal("FORBIDDEN");
   });
 });

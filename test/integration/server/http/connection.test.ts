@@ -128,15 +128,15 @@ describeEachMode("http: a connection with many requests at once", () => {
   it("accepts a body whose pieces arrived while an earlier request waited", async () => {
     const connection = new RawConnection(port);
     // The server reads each piece before it responds to a later request on another connection.
-    const say = async (piece: string): Promise<void> => {
+    const log = async (piece: string): Promise<void> => {
       connection.socket.write(piece);
       await sendRequest(port, "GET", "/livez");
     };
-    await say(deletion);
-    await say(`${deletion.repeat(acceptedMax + 1)}PUT /key/a HTTP/1.1\r\n${host}Content-Length: 3\r\n\r\n1`);
-    await say("2");
+    await log(deletion);
+    await log(`${deletion.repeat(acceptedMax + 1)}PUT /key/a HTTP/1.1\r\n${host}Content-Length: 3\r\n\r\n1`);
+    await log("2");
     respondToAll();
-    await say("3");
+    await log("3");
     respondAsTheyCome();
     respondToAll();
     await connection.until("Balsa-Revision", acceptedMax + 3);

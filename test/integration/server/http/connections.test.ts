@@ -85,14 +85,14 @@ describeEachMode("http: connections beyond the limit", () => {
   });
 
   it("serves one whose request arrives after a slot is freed", async () => {
-    const guest = new RawConnection(port);
+    const overflow = new RawConnection(port);
     // Once a later connection gets a response, this one has been accepted.
     await sendRequest(port, "GET", "/livez");
     served.socket.end();
     await served.closed();
-    guest.socket.write(read);
-    await guest.until("KEY_NOT_FOUND");
-    guest.socket.write(read);
-    expect(await guest.until("KEY_NOT_FOUND", 2)).not.to.include("Connection: close");
+    overflow.socket.write(read);
+    await overflow.until("KEY_NOT_FOUND");
+    overflow.socket.write(read);
+    expect(await overflow.until("KEY_NOT_FOUND", 2)).not.to.include("Connection: close");
   });
 });

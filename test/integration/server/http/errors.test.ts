@@ -98,7 +98,7 @@ describeEachMode("http: errors", () => {
       expect([timeout, reply.status]).to.deep.equal([timeout, 204]);
     }
     node.leaderId = null;
-    node.tellLeadership();
+    node.sendLeadership();
     const reply = await sendRequest(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": "1ms" }, body: "v" });
     expect(problemOf(reply)).to.include({ code: "NO_LEADER", outcome: "not-applied" });
   });
@@ -178,7 +178,7 @@ describeEachMode("http: errors", () => {
 
   it("reports NO_LEADER, not-applied, when no leader accepted the request", async () => {
     node.leaderId = null;
-    node.tellLeadership();
+    node.sendLeadership();
     for (const [method, path] of [
       ["PUT", "/key/a"],
       ["GET", "/key/a"],

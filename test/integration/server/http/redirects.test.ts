@@ -4,7 +4,7 @@ import { sendRequest } from "../../../support/server/client.ts";
 import { describeEachMode } from "../../../support/server/connection-modes.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 
-const asked: readonly (readonly [method: string, path: string, body?: string])[] = [
+const requested: readonly (readonly [method: string, path: string, body?: string])[] = [
   ["GET", "/key/a%2Fb"],
   ["HEAD", "/key/a"],
   ["PUT", "/key/a", "1"],
@@ -28,7 +28,7 @@ describeEachMode("http: a follower that gets a request with ?redirect", ({ isSec
   beforeEach(async () => {
     node = await FakeNode.start();
     node.leaderId = "n2";
-    node.tellLeadership();
+    node.sendLeadership();
   });
 
   afterEach(async () => {
@@ -37,7 +37,7 @@ describeEachMode("http: a follower that gets a request with ?redirect", ({ isSec
   });
 
   it("redirects every data request to the leader with the same target, and forwards nothing", async () => {
-    for (const [method, path, body] of asked) {
+    for (const [method, path, body] of requested) {
       const target = `${path}${path.includes("?") ? "&" : "?"}redirect`;
       const reply = await sendRequest(node.port, method, target, body === undefined ? {} : { body });
       const location = `${isSecure ? "https" : "http"}://127.0.0.1:8092${target}`;
@@ -49,9 +49,9 @@ describeEachMode("http: a follower that gets a request with ?redirect", ({ isSec
 
   it("serves all of them itself when it leads", async () => {
     node.leaderId = "n1";
-    node.tellLeadership();
+    node.sendLeadership();
     await sendRequest(node.port, "GET", "/key/a");
-    for (const [method, path, body] of asked) {
+    for (const [method, path, body] of requested) {
       const target = `${path}${path.includes("?") ? "&" : "?"}redirect`;
       const reply = await sendRequest(node.port, method, target, body === undefined ? {} : { body });
       expect([method, path, reply.status]).to.not.include(307);

@@ -131,7 +131,7 @@ describeEachMode("http: a response to a data request", () => {
 
   it("is 200 at /livez while the process works, even without a leader", async () => {
     node.leaderId = null;
-    node.tellLeadership();
+    node.sendLeadership();
     expect((await to("GET", "/livez")).status).to.equal(200);
     expect((await to("GET", "/readyz")).status).to.equal(503);
     expect((await to("HEAD", "/livez")).status).to.equal(200);

@@ -92,7 +92,7 @@ describeEachMode("http: very many slow requests", () => {
     slow = new SlowRequests(10, (message) => lines.push(message));
   });
 
-  function answer(count: number, nowMs: number): void {
+  function response(count: number, nowMs: number): void {
     for (let at = 0; at < count; at++) {
       const request = new IncomingMessage(new Socket());
       request.method = "GET";
@@ -109,12 +109,12 @@ describeEachMode("http: very many slow requests", () => {
   }
 
   it("are logged ten a second, then counted, even if no other follows", () => {
-    answer(25, 5_000);
+    response(25, 5_000);
     expect(lines).to.have.length(10);
-    answer(1, 6_500);
+    response(1, 6_500);
     expect(lines.slice(10)).to.have.length(2);
     expect(lines[10]).to.equal("15 more requests took over 10 ms");
-    answer(12, 6_600);
+    response(12, 6_600);
     slow.sweep(6_700);
     expect(lines).to.have.length(21);
     slow.sweep(7_600);
@@ -124,7 +124,7 @@ describeEachMode("http: very many slow requests", () => {
   });
 
   it("show no more of a target than its beginning", () => {
-    answer(1, 5_000);
+    response(1, 5_000);
     expect(lines[0]).to.have.length.below(260);
   });
 });

@@ -38,23 +38,23 @@ describeEachMode("http: a request target in absolute form", ({ isSecure }) => {
       expect(node.failures).to.deep.equal([]);
     });
 
-    function askAs(method: string, path: string, asked: SendOptions = {}): Promise<Reply> {
-      return sendRequest(node.port, method, `http://127.0.0.1:${node.port}${path}`, asked);
+    function requestAs(method: string, path: string, requested: SendOptions = {}): Promise<Reply> {
+      return sendRequest(node.port, method, `http://127.0.0.1:${node.port}${path}`, requested);
     }
 
     it("reads and writes as its path does, and is the same request under an Idempotency-Key", async () => {
       const headers = { "idempotency-key": "k1" };
-      const first = await askAs("PUT", "/key/a", { headers, body: "1" });
+      const first = await requestAs("PUT", "/key/a", { headers, body: "1" });
       expect([first.status, first.headers.etag]).to.deep.equal([204, '"1"']);
       const again = await sendRequest(node.port, "PUT", "/key/a", { headers, body: "1" });
       expect([again.status, again.headers.etag]).to.deep.equal([204, '"1"']);
-      expect((await askAs("GET", "/key/a")).body.toString()).to.equal("1");
+      expect((await requestAs("GET", "/key/a")).body.toString()).to.equal("1");
     });
 
     it("is redirected to the path at the leader", async () => {
       node.leaderId = "n2";
-      node.tellLeadership();
-      const reply = await askAs("GET", "/key/a?redirect");
+      node.sendLeadership();
+      const reply = await requestAs("GET", "/key/a?redirect");
       const location = `${isSecure ? "https" : "http"}://127.0.0.1:8092/key/a?redirect`;
       expect([reply.status, reply.headers.location]).to.deep.equal([307, location]);
     });
@@ -69,7 +69,7 @@ describeEachMode("http: a request target in absolute form", ({ isSecure }) => {
 
     it("is logged as a path for a slow request", async () => {
       node.onMessage = () => true;
-      await askAs("GET", "/key/slow", { headers: { "balsa-timeout": "60ms" } });
+      await requestAs("GET", "/key/slow", { headers: { "balsa-timeout": "60ms" } });
       expect(node.logged.map(({ fields }) => fields["target"])).to.deep.equal(["/key/slow"]);
     });
   });

@@ -18,12 +18,12 @@ describeEachMode("http: a node that knows no leader", () => {
     lease = String(put.headers["balsa-lease"]);
     node.markFresh(50);
     node.leaderId = null;
-    node.tellLeadership();
+    node.sendLeadership();
     node.sentToRaft.length = 0;
   });
 
   afterEach(async () => {
-    expect(node.view.openMoments).to.equal(0);
+    expect(node.view.openViews).to.equal(0);
     await node.stop();
     expect(node.failures).to.deep.equal([]);
   });

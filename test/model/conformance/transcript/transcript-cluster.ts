@@ -65,8 +65,8 @@ export class TranscriptCluster {
   processReady(node: TranscriptNode): string[] {
     const ready = node.takeReady();
     if (node.isAsync) return this.#processAsync(node, ready);
-    const answers = ready.responses.filter((answer) => answer.kind !== "own");
-    const messages = [...ready.messages, ...answers];
+    const responses = ready.responses.filter((response) => response.kind !== "own");
+    const messages = [...ready.messages, ...responses];
     for (const message of messages) {
       if (!node.isReleased(message)) throw new Error(`${describeMessage(message)} is held though all is durable`);
       this.send(message);
@@ -175,8 +175,8 @@ export class TranscriptCluster {
     const acknowledge = (): void => {
       for (const append of ready.appends.splice(0)) node.acknowledge(append);
     };
-    const envelopes = ready.responses.map((answer: Message | OwnResponse) =>
-      answer.kind === "own" ? localEnvelope(node, describeResponse(answer), acknowledge) : envelopeOf(answer),
+    const envelopes = ready.responses.map((response: Message | OwnResponse) =>
+      response.kind === "own" ? localEnvelope(node, describeResponse(response), acknowledge) : envelopeOf(response),
     );
     const { log, currentTerm } = node.state;
     if (log.persistedIndex < log.lastIndex) {

@@ -50,7 +50,7 @@ export class TranscriptNode {
   #entries: Entry[] = [];
   #committed: Entry[] = [];
   #messages: Message[] = [];
-  #answers: (Message | OwnResponse)[] = [];
+  #responses: (Message | OwnResponse)[] = [];
   #appends: Append[] = [];
   #installing: SnapshotMetadata | null = null;
   readonly #seen = new WeakSet<Message>();
@@ -81,11 +81,11 @@ export class TranscriptNode {
   /** Runs one step with one input. Returns the reason if a proposal was rejected. */
   step(input: Input): string | null {
     step(this.state, input);
-    return this.#turn();
+    return this.#step();
   }
 
   hasReady(): boolean {
-    const pending = [this.#entries, this.#committed, this.#messages, this.#answers];
+    const pending = [this.#entries, this.#committed, this.#messages, this.#responses];
     return (
       pending.some((items) => items.length > 0) ||
       this.#installing !== null ||
@@ -108,14 +108,14 @@ export class TranscriptNode {
       entries: this.#entries,
       snapshot: this.#installing,
       messages: this.#messages,
-      responses: this.#answers,
+      responses: this.#responses,
       appends: this.#appends,
     };
     this.#shownRole = role;
     this.#shownHardState = hardState;
     this.#entries = [];
     this.#messages = [];
-    this.#answers = [];
+    this.#responses = [];
     this.#appends = [];
     if (this.isAsync) {
       this.#acknowledgeTerm(taken.appends);
@@ -149,7 +149,7 @@ export class TranscriptNode {
     if (last === undefined) return;
     // A membership change takes effect before the entries are reported as applied, and each has its own effects.
     onApplied(this.state, last.index);
-    this.#turn();
+    this.#step();
     this.step({ kind: "applied", index: last.index });
     const snapshot: SnapshotMetadata = {
       lastIncludedIndex: last.index,
@@ -180,10 +180,10 @@ export class TranscriptNode {
     if (snapshot === null) return [];
     this.#installing = null;
     this.step({ kind: "snapshotInstalled", snapshot });
-    return this.#answers.splice(0);
+    return this.#responses.splice(0);
   }
 
-  #turn(): string | null {
+  #step(): string | null {
     const effects = collect(this.state);
     const { append, installSnapshot } = effects;
     if (append !== null) {
@@ -197,7 +197,7 @@ export class TranscriptNode {
     for (const message of sent) this.#released.add(message);
     const held = this.state.writes.held.map(({ message }) => message);
     this.#takeNew([...effects.messages, ...held, ...sent]);
-    if (append !== null) this.#answerItself(append);
+    if (append !== null) this.#respondItself(append);
     if (this.state.leavingIndex > 0) throw divergences.leaving();
     return effects.proposalsRejected[0]?.reason ?? null;
   }
@@ -209,18 +209,18 @@ export class TranscriptNode {
       if (message.kind === "peerRecordsNotice") continue;
       if (this.#seen.has(message)) continue;
       this.#seen.add(message);
-      if (isResponseToWrite(message)) this.#answers.push(message);
+      if (isResponseToWrite(message)) this.#responses.push(message);
       else this.#messages.push(message);
     }
   }
 
-  #answerItself({ entries, hardState }: Append): void {
+  #respondItself({ entries, hardState }: Append): void {
     if (!this.isAsync) return;
     const { role, currentTerm } = this.state;
     const itself = `${Number(this.id)}->${Number(this.id)}`;
     const last = entries.at(-1);
     const own = (text: string): void => {
-      this.#answers.push({ kind: "own", text: `${itself} ${text}` });
+      this.#responses.push({ kind: "own", text: `${itself} ${text}` });
     };
     if (role === "candidate" && hardState?.votedFor === this.id) own(`MsgVoteResp Term:${currentTerm} Log:0/0`);
     if (role === "leader" && last !== undefined) own(`MsgAppResp Term:${currentTerm} Log:0/${last.index}`);

@@ -169,8 +169,8 @@ export class TranscriptRun {
   #propose(directive: Directive): string[] {
     const text = directive.args[1]?.key ?? "";
     const proposal = { kind: "commands", commands: [bytesOfText(text)] } as const;
-    const refusal = this.#node(directive).step({ kind: "propose", proposalId: 1, proposal });
-    return refusal === null ? [] : [dropped];
+    const rejection = this.#node(directive).step({ kind: "propose", proposalId: 1, proposal });
+    return rejection === null ? [] : [dropped];
   }
 
   #proposeChange(directive: Directive): string[] {
@@ -181,10 +181,10 @@ export class TranscriptRun {
     const change: ConfigurationChange = { steps, transition: transitions[wanted] };
     if (valueOf(directive, "v1") === "true") legacyChanges.add(change);
     const proposal = { kind: "configuration", change } as const;
-    const refusal = this.#node(directive).step({ kind: "propose", proposalId: 1, proposal });
-    if (refusal === null) return [];
-    if (refusal === "noLeader" || refusal === "transferring") return [dropped];
-    if (refusal !== "configurationPending") throw divergences.refusal(refusal);
+    const rejection = this.#node(directive).step({ kind: "propose", proposalId: 1, proposal });
+    if (rejection === null) return [];
+    if (rejection === "noLeader" || rejection === "transferring") return [dropped];
+    if (rejection !== "configurationPending") throw divergences.refusal(rejection);
     // Propose the transcript's replacement entry explicitly, so that the rest can be compared.
     this.#cluster.notes.add(rejectedChange);
     const commands = [new Uint8Array()];

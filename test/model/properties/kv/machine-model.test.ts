@@ -24,8 +24,8 @@ interface Outcome {
 
 function applyInBatches(rows: Rows, log: readonly MachineEntry[], sizes: readonly number[]): Outcome[] {
   const outcomes: Outcome[] = [];
-  for (let at = 0, turn = 0; at < log.length; turn++) {
-    const size = sizes[turn % sizes.length] ?? 1;
+  for (let at = 0, step = 0; at < log.length; step++) {
+    const size = sizes[step % sizes.length] ?? 1;
     const { results } = rows.apply(log.slice(at, at + size));
     for (const { sequence, revision, result } of results) outcomes.push({ sequence, revision, result: plain(result) });
     at += size;

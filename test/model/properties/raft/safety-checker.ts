@@ -53,7 +53,7 @@ export class SafetyChecker {
     this.#cluster = cluster;
   }
 
-  onReadAsked(node: CoreNode, readId: number): void {
+  onReadRequested(node: CoreNode, readId: number): void {
     this.#requestedReads.set(`${node.id}/${readId}`, this.#committed);
   }
 
@@ -61,7 +61,7 @@ export class SafetyChecker {
     this.#commitOf.delete(node.id);
   }
 
-  onTurn(node: CoreNode, effects: Effects): void {
+  onStep(node: CoreNode, effects: Effects): void {
     this.#checkLeader(node);
     this.#checkWrites(node, effects);
     for (const message of effects.messages) this.#checkMessage(node, message);

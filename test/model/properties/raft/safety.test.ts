@@ -17,7 +17,7 @@ class Run {
   readonly #random: RandomState;
   readonly #membership: boolean;
   #proposed = 0;
-  #asked = 0;
+  #requested = 0;
 
   constructor(seed: number, { membership }: { readonly membership: boolean }) {
     this.#random = createRandom(seed);
@@ -69,13 +69,13 @@ class Run {
     else if (drawn < 79) node.apply();
     else if (drawn < 83) node.read();
     else if (drawn < 91) this.#propose(node);
-    else if (drawn < 93) this.#ask(node);
+    else if (drawn < 93) this.#request(node);
     else if (drawn < 94) node.step({ kind: "transferLeadership", transferee: this.#pick(this.cluster.nodes).id });
     else if (drawn < 95) this.cluster.work(node);
     else if (drawn < 96) node.step({ kind: "peerDisconnected", peer: this.#pick(this.cluster.nodes).id });
     else if (drawn < 99 && node.disk.appliedIndex > 0 && node.installing === null) node.snapshot();
     else if (drawn === 99 && this.#draw(3) === 0) return node.crash(this.#draw(node.appends.length + 1));
-    if (this.#draw(3) > 0) this.#turn(node);
+    if (this.#draw(3) > 0) this.#step(node);
   }
 
   heal(): void {
@@ -104,9 +104,9 @@ class Run {
     for (let round = 0; round < 300; round += 1) {
       let worked = false;
       for (const node of this.cluster.nodes) {
-        this.#turn(node);
+        this.#step(node);
         worked = this.cluster.work(node) || worked;
-        this.#turn(node);
+        this.#step(node);
       }
       const arriving = this.cluster.network;
       this.cluster.network = [];
@@ -134,8 +134,8 @@ class Run {
     else this.cluster.heal();
   }
 
-  #turn(node: CoreNode): void {
-    this.checker.onTurn(node, this.cluster.endStep(node));
+  #step(node: CoreNode): void {
+    this.checker.onStep(node, this.cluster.endStep(node));
   }
 
   #restart(node: CoreNode): void {
@@ -154,7 +154,7 @@ class Run {
     if (fate !== 0) network.splice(position, 1);
     if (fate !== 1) this.cluster.deliver(message);
     const receiver = this.cluster.node(message.to);
-    if (receiver.alive && this.#draw(2) === 0) this.#turn(receiver);
+    if (receiver.alive && this.#draw(2) === 0) this.#step(receiver);
   }
 
   #propose(node: CoreNode): void {
@@ -162,10 +162,10 @@ class Run {
     this.cluster.propose(node.id, `${this.#proposed}`, this.#proposed);
   }
 
-  #ask(node: CoreNode): void {
-    this.#asked += 1;
-    this.checker.onReadAsked(node, this.#asked);
-    node.step({ kind: "readIndex", readId: this.#asked });
+  #request(node: CoreNode): void {
+    this.#requested += 1;
+    this.checker.onReadRequested(node, this.#requested);
+    node.step({ kind: "readIndex", readId: this.#requested });
   }
 
   #draw(below: number): number {

@@ -91,12 +91,12 @@ describe("two candidates that split the vote", () => {
 });
 
 describe("a candidate that is denied a vote", () => {
-  const answer = { to: "b", committed: noneCommitted } as const;
+  const response = { to: "b", committed: noneCommitted } as const;
 
   function elects(node: CoreNode): void {
     const term = node.state.currentTerm + 1;
     for (const from of ["c", "d"]) {
-      node.step({ kind: "receive", message: { ...answer, kind: "preVoteResponse", from, term, voteGranted: true } });
+      node.step({ kind: "receive", message: { ...response, kind: "preVoteResponse", from, term, voteGranted: true } });
     }
     node.collect();
     node.persist();
@@ -104,9 +104,12 @@ describe("a candidate that is denied a vote", () => {
     expect(node.state).to.include({ role: "candidate", currentTerm: term });
   }
 
-  function refuse(node: CoreNode, from: string): void {
+  function reject(node: CoreNode, from: string): void {
     const term = node.state.currentTerm;
-    node.step({ kind: "receive", message: { ...answer, kind: "requestVoteResponse", from, term, voteGranted: false } });
+    node.step({
+      kind: "receive",
+      message: { ...response, kind: "requestVoteResponse", from, term, voteGranted: false },
+    });
   }
 
   function ticks(node: CoreNode, count: number): void {
@@ -129,7 +132,7 @@ describe("a candidate that is denied a vote", () => {
         [9, 17],
         [11, 19],
       ] as const) {
-        refuse(b, "e");
+        reject(b, "e");
         expect(b.state.randomizedTimeoutTicks).to.be.within(least, most);
         ticks(b, b.state.randomizedTimeoutTicks - 1);
         expect(b.state.role).to.equal("candidate");
@@ -149,7 +152,7 @@ describe("a candidate that is denied a vote", () => {
       const b = candidate();
       ticks(b, elapsed);
       const whole = b.state.randomizedTimeoutTicks;
-      refuse(b, "e");
+      reject(b, "e");
       expect(b.state.randomizedTimeoutTicks).to.be.within(least, most);
       expect(b.state.randomizedTimeoutTicks).to.be.at.most(whole);
       expect(b.state.electionElapsedTicks).to.equal(elapsed);
@@ -159,12 +162,12 @@ describe("a candidate that is denied a vote", () => {
   it("draws its delay once, however many more deny it, and campaigns again then if it has lost", () => {
     for (let seed = 0; seed < 20; seed += 1) {
       const b = candidate({ seed });
-      refuse(b, "e");
+      reject(b, "e");
       const drawn = b.state.randomizedTimeoutTicks;
-      refuse(b, "e");
-      refuse(b, "c");
+      reject(b, "e");
+      reject(b, "c");
       expect(b.state).to.include({ role: "candidate", randomizedTimeoutTicks: drawn });
-      refuse(b, "d");
+      reject(b, "d");
       expect(b.state).to.include({ role: "follower", votedFor: "b", randomizedTimeoutTicks: drawn });
       ticks(b, drawn);
       expect(b.state.role).to.equal("preCandidate");
@@ -172,23 +175,23 @@ describe("a candidate that is denied a vote", () => {
   });
 
   it("waits a full timeout if it may just be behind: before it has a majority of pre-votes, or without pre-votes", () => {
-    const asking = new CoreCluster(["a", "b", "c", "d", "e"]).node("b");
-    asking.step({ kind: "campaign" });
+    const requesting = new CoreCluster(["a", "b", "c", "d", "e"]).node("b");
+    requesting.step({ kind: "campaign" });
     for (const from of ["c", "d", "e"]) {
-      const message = { ...answer, kind: "preVoteResponse", from, term: 0, voteGranted: false } as const;
-      asking.step({ kind: "receive", message });
+      const message = { ...response, kind: "preVoteResponse", from, term: 0, voteGranted: false } as const;
+      requesting.step({ kind: "receive", message });
     }
-    expect(asking.state.role).to.equal("follower");
+    expect(requesting.state.role).to.equal("follower");
     const unasked = candidate({ preVote: false });
-    refuse(unasked, "e");
-    for (const { state } of [asking, unasked]) {
+    reject(unasked, "e");
+    for (const { state } of [requesting, unasked]) {
       expect(state.randomizedTimeoutTicks - state.electionElapsedTicks).to.be.within(11, 19);
     }
   });
 });
 
 describe("a pre-candidate", () => {
-  function asked(by: string, lastLogIndex: number): CoreNode {
+  function requested(by: string, lastLogIndex: number): CoreNode {
     const cluster = new CoreCluster(["a", "b", "c"]);
     cluster.elect("a");
     cluster.isolate("a");
@@ -207,12 +210,12 @@ describe("a pre-candidate", () => {
       ["c", 2, "follower"],
       ["a", 0, "preCandidate"],
     ] as const) {
-      expect(asked(rival, lastLogIndex).state.role, `${rival} with ${lastLogIndex}`).to.equal(role);
+      expect(requested(rival, lastLogIndex).state.role, `${rival} with ${lastLogIndex}`).to.equal(role);
     }
   });
 
   it("that has yielded grants the request, and campaigns again at its original time", () => {
-    const b = asked("a", 1);
+    const b = requested("a", 1);
     expect(b.collect().messages).to.deep.include({
       kind: "preVoteResponse",
       from: "b",

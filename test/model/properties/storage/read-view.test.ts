@@ -38,31 +38,31 @@ for (const [name, open] of [
     it("returns every key at every readable revision", async () => {
       const fresh = await open();
       await fc.assert(
-        fc.asyncProperty(entries, batchSizes, range, fc.boolean(), async (log, sizes, asked, values) => {
-          const { storage, moment: openMoment } = await fresh();
+        fc.asyncProperty(entries, batchSizes, range, fc.boolean(), async (log, sizes, requested, values) => {
+          const { storage, view: openView } = await fresh();
           await fill(storage, log, sizes);
           const model = modelOf(log);
-          const moment = new RowReadView(openMoment());
-          expect(moment.revision).to.equal(model.revision);
+          const view = new RowReadView(openView());
+          expect(view.revision).to.equal(model.revision);
           for (const [revision, state] of model.states.entries()) {
             const isReadable = revision >= model.compactedRevision;
-            expect(moment.availabilityOf(revision)).to.equal(isReadable ? "readable" : "compacted");
+            expect(view.availabilityOf(revision)).to.equal(isReadable ? "readable" : "compacted");
             if (!isReadable) continue;
-            const found = within(state, asked);
+            const found = within(state, requested);
             const items = values
               ? itemsOf(found)
               : itemsOf(found.map(([key, each]) => [key, { ...each, value: null as never }]));
-            expect(await listed(moment, { range: asked, order: "asc", revision, values })).to.deep.equal(items);
-            expect(await listed(moment, { range: asked, order: "desc", revision, values })).to.deep.equal(
+            expect(await listed(view, { range: requested, order: "asc", revision, values })).to.deep.equal(items);
+            expect(await listed(view, { range: requested, order: "desc", revision, values })).to.deep.equal(
               [...(items as unknown[])].reverse(),
             );
             for (const key of ["a", "ab", "b", "c"]) {
-              const record = (await moment.getAt(bytes(key), revision, wanted)) ?? null;
+              const record = (await view.getAt(bytes(key), revision, wanted)) ?? null;
               expect(recordOf(record)).to.deep.equal(state.get(key) ?? null);
             }
           }
-          expect(moment.availabilityOf(model.revision + 1)).to.equal("future");
-          await moment.close();
+          expect(view.availabilityOf(model.revision + 1)).to.equal("future");
+          await view.close();
         }),
         { numRuns },
       );
@@ -76,10 +76,10 @@ for (const [name, open] of [
           batchSizes,
           fc.option(fc.array(range, { maxLength: 2 })),
           async (log, sizes, ranges) => {
-            const { storage, moment: openMoment } = await fresh();
+            const { storage, view: openView } = await fresh();
             await fill(storage, log, sizes);
             const model = modelOf(log);
-            const moment = new RowReadView(openMoment());
+            const view = new RowReadView(openView());
             const positions = [
               ...model.states.map((_, revision) => afterRevision(revision)),
               ...model.changes.map(({ revision, ordinal }) => ({ revision, ordinal })),
@@ -90,9 +90,9 @@ for (const [name, open] of [
                   (revision > after.revision || (revision === after.revision && ordinal > after.ordinal)) &&
                   (ranges === null || ranges.some((each) => within(new Map([[key, {} as never]]), each).length > 0)),
               );
-              expect((await allChanges(moment, after, ranges)).map(changeOf)).to.deep.equal(expected);
+              expect((await allChanges(view, after, ranges)).map(changeOf)).to.deep.equal(expected);
             }
-            await moment.close();
+            await view.close();
           },
         ),
         { numRuns },
@@ -103,22 +103,22 @@ for (const [name, open] of [
       const fresh = await open();
       await fc.assert(
         fc.asyncProperty(entries, batchSizes, readOnlyTransaction, async (log, sizes, transaction) => {
-          const { storage, moment: openMoment } = await fresh();
+          const { storage, view: openView } = await fresh();
           await fill(storage, log, sizes);
           const model = modelOf(log);
-          const moment = new RowReadView(openMoment());
+          const view = new RowReadView(openView());
           expect(isReadOnly(transaction)).to.equal(true);
           const command = { origin: 1, sequence: 1, operation: { kind: "txn", transaction } } as const;
-          const answered = model.apply({ kind: "command", term: model.term, time: model.time, command });
-          expect(plain(await moment.transact(transaction))).to.deep.equal(answered?.result);
+          const responded = model.apply({ kind: "command", term: model.term, time: model.time, command });
+          expect(plain(await view.transact(transaction))).to.deep.equal(responded?.result);
           const leases = [...model.leases].sort(([one], [other]) => one - other);
-          const shown = await moment.leases({ after: 0, limit: 100 });
+          const shown = await view.leases({ after: 0, limit: 100 });
           expect(shown.map(({ leaseId, dueTime }) => [leaseId, dueTime])).to.deep.equal(
             leases.map(([id, { renewedTime, ttlMs }]) => [id, Math.max(renewedTime, model.termStartTime) + ttlMs]),
           );
           const paged: number[] = [];
           for (let after = 0; ; after = paged.at(-1) ?? 0) {
-            const [next, ...others] = await moment.leases({ after, limit: 1 });
+            const [next, ...others] = await view.leases({ after, limit: 1 });
             expect(others).to.deep.equal([]);
             if (next === undefined) break;
             paged.push(next.leaseId);
@@ -126,57 +126,57 @@ for (const [name, open] of [
           expect(paged).to.deep.equal(leases.map(([id]) => id));
           for (const [id] of leases) {
             const keys = [...model.records].filter(([, { leaseId }]) => leaseId === id).map(([key]) => key);
-            const attached = await moment.leaseKeys({ leaseId: id, after: null, limit: 100 });
+            const attached = await view.leaseKeys({ leaseId: id, after: null, limit: 100 });
             expect(attached.map(latin1Of)).to.deep.equal(keys.sort());
             const first = attached[0];
             if (first !== undefined) {
-              const behind = await moment.leaseKeys({ leaseId: id, after: first, limit: 1 });
+              const behind = await view.leaseKeys({ leaseId: id, after: first, limit: 1 });
               expect(behind.map(latin1Of)).to.deep.equal(keys.slice(1, 2));
             }
-            expect(moment.lease(id)?.keys).to.equal(keys.length);
+            expect(view.lease(id)?.keys).to.equal(keys.length);
           }
-          expect(moment.lease(77)).to.equal(undefined);
-          await moment.close();
+          expect(view.lease(77)).to.equal(undefined);
+          await view.close();
         }),
         { numRuns },
       );
     });
 
     it("stays as it is whatever is written, compacted and trimmed meanwhile", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       const { meta } = await apply(storage, emptyMeta, [put("a", "1"), put("a", "2"), put("b", "1")]);
-      const moment = new RowReadView(openMoment());
+      const view = new RowReadView(openView());
       const rows = await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 10, bytesMax: 1e9 });
       await storage.write(rows.map(({ key }) => ({ key, value: null })));
       await apply(storage, meta, [put("a", "3"), put("c", "1")]);
-      expect(moment.revision).to.equal(3);
-      expect(latin1Of(moment.get(bytes("a"))?.value ?? bytes(""))).to.equal("2");
-      expect(latin1Of((await moment.getAt(bytes("a"), 1, wanted))?.value ?? bytes(""))).to.equal("1");
-      expect(moment.get(bytes("c"))).to.equal(undefined);
-      expect(await moment.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 })).to.have.deep.property(
+      expect(view.revision).to.equal(3);
+      expect(latin1Of(view.get(bytes("a"))?.value ?? bytes(""))).to.equal("2");
+      expect(latin1Of((await view.getAt(bytes("a"), 1, wanted))?.value ?? bytes(""))).to.equal("1");
+      expect(view.get(bytes("c"))).to.equal(undefined);
+      expect(await view.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 })).to.have.deep.property(
         "through",
         afterRevision(3),
       );
-      await moment.close();
+      await view.close();
     });
 
     it("finds the oldest and newest of a key's ten thousand versions, in bounded reads", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       let meta = emptyMeta;
       for (let batch = 0; batch < 40; batch++) {
         const puts = Array.from({ length: 250 }, (_, place) => put("hot", `${batch * 250 + place + 1}`));
         meta = (await apply(storage, meta, puts)).meta;
       }
-      const moment = new RowReadView(openMoment());
+      const view = new RowReadView(openView());
       for (const revision of [1, 2, 5_000, 9_999, 10_000])
-        expect(latin1Of((await moment.getAt(bytes("hot"), revision, wanted))?.value ?? bytes(""))).to.equal(
+        expect(latin1Of((await view.getAt(bytes("hot"), revision, wanted))?.value ?? bytes(""))).to.equal(
           String(revision),
         );
-      await moment.close();
+      await view.close();
     });
 
     it("lists all keys as they were, however many have changed since", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       const names = Array.from({ length: 600 }, (_, at) => `k${String(at).padStart(3, "0")}`);
       let { meta } = await apply(
         storage,
@@ -189,10 +189,10 @@ for (const [name, open] of [
         meta,
         names.map((key) => put(key, "new")),
       ));
-      const counted = new CountingRowView(openMoment());
-      const moment = new RowReadView(counted);
+      const counted = new CountingRowView(openView());
+      const view = new RowReadView(counted);
       const range = { from: bytes("k"), to: null };
-      const cursor = moment.range({ range, order: "asc", revision, values: true });
+      const cursor = view.range({ range, order: "asc", revision, values: true });
       const found: string[] = [];
       let steps = 0;
       for (let isDone = false; !isDone; steps += 1) {
@@ -205,11 +205,11 @@ for (const [name, open] of [
       expect(steps, "64 of them look into the past in one step").to.equal(10);
       expect(counted.cursorReads, "keys that changed together stand in the same chunks").to.be.below(30);
       await cursor.close();
-      await moment.close();
+      await view.close();
     });
 
     it("returns no change twice when a command continues in the next chunk", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       const pairs = Array.from({ length: 40 }, (_, at) => ({ key: bytes(`many${at}`), value: new Uint8Array(4000) }));
       const command = { origin: 7, sequence: 1, operation: { kind: "putAll", pairs } } as const;
       const { meta } = await apply(storage, emptyMeta, [
@@ -220,49 +220,49 @@ for (const [name, open] of [
       expect(
         await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 100, bytesMax: 1e9 }),
       ).to.have.lengthOf.above(2);
-      const moment = new RowReadView(openMoment());
-      const first = await moment.changes({ after: afterRevision(0), ranges: null, bytesMax: 1 });
+      const view = new RowReadView(openView());
+      const first = await view.changes({ after: afterRevision(0), ranges: null, bytesMax: 1 });
       expect(first).to.deep.include({ through: afterRevision(1), more: true });
       expect(first.changes.map(({ key }) => latin1Of(key))).to.deep.equal(["before"]);
-      const places = (await allChanges(moment, afterRevision(0), null)).map(
+      const places = (await allChanges(view, afterRevision(0), null)).map(
         ({ revision, ordinal }) => revision * 1000 + ordinal,
       );
       expect(places).to.deep.equal([1000, ...pairs.map((_, at) => 2000 + at), 3000]);
       expect(meta.revision).to.equal(3);
-      await moment.close();
+      await view.close();
     });
 
     it("reports a change that is missing from its history", async () => {
       for (const kept of [0, 1]) {
-        const { storage, moment: openMoment } = await (await open())();
+        const { storage, view: openView } = await (await open())();
         let { meta } = await apply(storage, emptyMeta, [put("b", "1"), put("a", "1")]);
         ({ meta } = await apply(storage, meta, [put("a", "2")]));
         const rows = await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 10, bytesMax: 1e9 });
         await storage.write(rows.slice(kept).map(({ key }) => ({ key, value: null })));
-        const moment = new RowReadView(openMoment());
-        const error = await moment.getAt(bytes("a"), 2, wanted).catch((reason: unknown) => reason);
+        const view = new RowReadView(openView());
+        const error = await view.getAt(bytes("a"), 2, wanted).catch((reason: unknown) => reason);
         expect(error, `${kept} chunks kept`).to.be.instanceOf(StorageError);
         expect(String((error as StorageError).cause)).to.contain("has lost what was changed at revision 3");
         expect(meta.revision).to.equal(3);
-        await moment.close();
+        await view.close();
       }
     });
 
     it("never returns a history chunk that does not verify", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       await apply(storage, emptyMeta, [put("a", "1"), put("a", "2")]);
       const [row] = await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 1, bytesMax: 1e9 });
       if (row === undefined) throw new Error("there is a chunk");
       const damaged = Uint8Array.from(row.value);
       damaged[40] = (damaged[40] ?? 0) ^ 1;
       await storage.write([{ key: row.key, value: damaged }]);
-      const moment = new RowReadView(openMoment());
+      const view = new RowReadView(openView());
       const reads = [
-        moment.getAt(bytes("a"), 1, wanted),
-        moment.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 }),
+        view.getAt(bytes("a"), 1, wanted),
+        view.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 }),
       ];
       for (const read of reads) expect(await read.catch((error: unknown) => error)).to.be.instanceOf(StorageError);
-      await moment.close();
+      await view.close();
     });
   });
 
@@ -271,21 +271,21 @@ describe("a read view whose database is closed during use", () => {
 
   it("reports that it is closed", async () => {
     const path = await temporaryDirectory();
-    const keeper = await openStateDatabase(path);
-    cleanUp(() => keeper.close());
+    const handle = await openStateDatabase(path);
+    cleanUp(() => handle.close());
     const storage = await LevelStateStorage.open(path);
     cleanUp(() => storage.close());
     await apply(storage, emptyMeta, [put("a", "1"), put("a", "2")]);
     const reader = await openStateDatabase(path);
-    const moment = new RowReadView(new LevelRowView(reader));
+    const view = new RowReadView(new LevelRowView(reader));
     const everything = { range: { from: bytes("a"), to: null }, order: "asc", revision: 2, values: true } as const;
-    const cursor = moment.range(everything);
+    const cursor = view.range(everything);
     await reader.close();
-    expect(() => moment.get(bytes("a"))).to.throw(ReadViewClosedError);
-    expect(() => moment.range(everything)).to.throw(ReadViewClosedError);
-    const reads = [cursor.next({ rowsMax: 9, bytesMax: 9 }), moment.getAt(bytes("a"), 1, wanted)];
+    expect(() => view.get(bytes("a"))).to.throw(ReadViewClosedError);
+    expect(() => view.range(everything)).to.throw(ReadViewClosedError);
+    const reads = [cursor.next({ rowsMax: 9, bytesMax: 9 }), view.getAt(bytes("a"), 1, wanted)];
     for (const read of reads) expect(await read.catch((error: unknown) => error)).to.be.instanceOf(ReadViewClosedError);
     await cursor.close();
-    await moment.close();
+    await view.close();
   });
 });

@@ -76,7 +76,7 @@ describe("a damaged segment of the log", () => {
 
   it("is rejected for any flipped bit, or reads as if the last write had never happened", async () => {
     const whole = await contentsOf(files.copy());
-    let refused = 0;
+    let rejected = 0;
     for (const [name, bytes] of files.files) {
       if (name === "next") continue;
       for (let at = 0; at < bytes.byteLength; at += 1) {
@@ -89,7 +89,7 @@ describe("a damaged segment of the log", () => {
           expect(error, about).to.be.instanceOf(StorageError);
           return null;
         });
-        if (found === null) refused += 1;
+        if (found === null) rejected += 1;
         // Bytes after a file's last write are unused, so damage there is harmless.
         else expect(found, about).to.deep.equal(isLast && at < lastWrite.to ? before : whole);
         if (isLast && at < lastWrite.to) {
@@ -98,7 +98,7 @@ describe("a damaged segment of the log", () => {
         }
       }
     }
-    expect(refused).to.be.greaterThan(1000);
+    expect(rejected).to.be.greaterThan(1000);
   });
 
   it("ends before the last write wherever that was torn, and continues in the next file", async () => {

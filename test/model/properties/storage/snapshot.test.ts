@@ -152,10 +152,10 @@ describe("a snapshot", () => {
   it("is aborted between blocks when the store stops", async () => {
     const directory = await SnapshotDirectory.open(await temporaryDirectory());
     const { storage, meta } = await makeState(3000);
-    let asked = 0;
+    let requested = 0;
     const header = { metadata: metadataOf(meta), meta };
     const path = directory.temporaryPath({ index: 1, term: 1 });
-    const failure = await writeSnapshot(path, header, storage.snapshot(), inlineJobs, () => ++asked > 2).catch(
+    const failure = await writeSnapshot(path, header, storage.snapshot(), inlineJobs, () => ++requested > 2).catch(
       (error: unknown) => error,
     );
     expect(failure).to.be.instanceOf(SnapshotStoppedError);
@@ -175,9 +175,9 @@ describe("an incoming snapshot", () => {
       const chunk = await made.directory.readChunk(id, offset, 1000);
       if (chunk === null) throw new Error("the file is there");
       const bytes = mangle(chunk.bytes);
-      const verdict = await incoming.store({ from: "n1", snapshot: made.metadata, offset, bytes, last: chunk.last });
-      if (!verdict.accepted || chunk.last) return verdict.accepted;
-      offset = verdict.offset;
+      const decision = await incoming.store({ from: "n1", snapshot: made.metadata, offset, bytes, last: chunk.last });
+      if (!decision.accepted || chunk.last) return decision.accepted;
+      offset = decision.offset;
     }
   }
 

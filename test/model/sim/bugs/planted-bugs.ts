@@ -309,8 +309,8 @@ const leaseReads: readonly PlantedBug[] = [
   {
     name: "a leader's lease outlasts the vote hold that it relies on",
     file: "raft/reads/lease",
-    text: "const leasePart = 0.9;",
-    replacement: "const leasePart = 4;",
+    text: "const leaseFraction = 0.9;",
+    replacement: "const leaseFraction = 4;",
   },
 ];
 
@@ -332,7 +332,7 @@ const model: readonly PlantedBug[] = [
     file: "storage/snapshot/format",
     text: "return rowKey[0] !== rowPrefixes.batch && rowKey[0] !== rowPrefixes.meta;",
     replacement:
-      "return ![rowPrefixes.batch, rowPrefixes.meta, rowPrefixes.session, rowPrefixes.sessionQueue].includes(rowKey[0]);",
+      "return ![rowPrefixes.batch, rowPrefixes.meta, rowPrefixes.session, rowPrefixes.idempotencyQueue].includes(rowKey[0]);",
   },
   {
     name: "half of a rejected transaction is applied",

@@ -23,9 +23,9 @@ const core: readonly PlantedBug[] = [
   {
     name: "a shorter log is elected: what voters are still writing does not count",
     file: "raft/election/vote",
-    text: "return isUpToDate(last, lastEntryId(state.log)) && reachesFloor(state, last);",
+    text: "return isUpToDate(last, lastEntryId(state.log)) && meetsVoteFloor(state, last);",
     replacement:
-      "const { persistedIndex: index } = state.log;\n    return isUpToDate(last, { term: termAt(state.log, index), index }) && reachesFloor(state, last);",
+      "const { persistedIndex: index } = state.log;\n    return isUpToDate(last, { term: termAt(state.log, index), index }) && meetsVoteFloor(state, last);",
   },
   {
     name: "a forward that arrives twice is appended twice: when another came in between",
@@ -99,20 +99,20 @@ const members: readonly PlantedBug[] = [
   {
     name: "old membership after a snapshot: in what goes to the state with the next change",
     file: "actors/raft/step/from-store",
-    text: "state.handedOnConfiguration = snapshot.configuration;",
+    text: "state.emittedConfiguration = snapshot.configuration;",
     replacement: "",
   },
   {
     name: "old membership after a restart: in what goes to the state with the next change",
     file: "actors/raft/step/start-core",
-    text: "state.handedOnConfiguration = next.boot.configuration;",
+    text: "state.emittedConfiguration = next.boot.configuration;",
     replacement: "",
   },
   {
     name: "old membership after a restart: in what goes to the state with changes that are replayed together",
     file: "actors/raft/step/apply-effects",
-    text: "state.handedOnConfiguration = changed(state.handedOnConfiguration, entry.change);",
-    replacement: "state.handedOnConfiguration = changed(startedCore(state).configuration, entry.change);",
+    text: "state.emittedConfiguration = changed(state.emittedConfiguration, entry.change);",
+    replacement: "state.emittedConfiguration = changed(startedCore(state).configuration, entry.change);",
   },
 ];
 

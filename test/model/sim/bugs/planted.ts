@@ -179,8 +179,8 @@ function createBaselineCheck(out: PlantedOptions["out"]): BaselineCheck {
 
 async function passOthers(copy: ProjectCopy): Promise<boolean> {
   const mocha = "node_modules/mocha/bin/mocha.js";
-  const quick = ["--no-config", "--timeout", "20000", "--bail", "--spec", quickTests];
-  if ((await copy.run(mocha, quick, othersWallMsMax)).code !== 0) return false;
+  const fast = ["--no-config", "--timeout", "20000", "--bail", "--spec", quickTests];
+  if ((await copy.run(mocha, fast, othersWallMsMax)).code !== 0) return false;
   const rest = [
     "--bail",
     "--spec",

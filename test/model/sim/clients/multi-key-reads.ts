@@ -39,15 +39,15 @@ export class MultiKeyRead {
   onSettled(outcome: Outcome | null, process: SimulatedProcess): void {
     if (outcome?.kind !== "readable" || process.view === null) return;
     const { world, clientChecker } = this.#dependencies.cluster;
-    const moment = process.view.readView();
+    const view = process.view.readView();
     if (!this.request.stale) {
-      world.check(moment.revision >= this.#revisionFloor, "Read safety", () => {
-        return `${process.id} serves revision ${moment.revision}, after ${this.#revisionFloor} had been acknowledged`;
+      world.check(view.revision >= this.#revisionFloor, "Read safety", () => {
+        return `${process.id} serves revision ${view.revision}, after ${this.#revisionFloor} had been acknowledged`;
       });
-      clientChecker.acknowledge(moment.revision);
+      clientChecker.acknowledge(view.revision);
     }
     world.requestDrain();
-    const reading = this.#dependencies.random.chance(0.5) ? this.#transact(moment) : this.#list(moment);
+    const reading = this.#dependencies.random.chance(0.5) ? this.#transact(view) : this.#list(view);
     reading.then(
       (difference) => {
         if (difference === null) return world.coverage.sometimes("several keys were read as of one revision");
@@ -59,19 +59,19 @@ export class MultiKeyRead {
   }
 
   /** Describes how the result differs from the model's; null if it does not. */
-  async #transact(moment: ReadView): Promise<string | null> {
+  async #transact(view: ReadView): Promise<string | null> {
     const { cluster, workload, random } = this.#dependencies;
     const transaction = workload.readOnlyTransaction(random);
-    const found = await moment.transact(transaction);
-    return differenceOf(found, cluster.ledger.model.readOnlyResult(transaction, moment.revision), moment.revision);
+    const found = await view.transact(transaction);
+    return differenceOf(found, cluster.ledger.model.readOnlyResult(transaction, view.revision), view.revision);
   }
 
-  async #list(moment: ReadView): Promise<string | null> {
+  async #list(view: ReadView): Promise<string | null> {
     const { cluster, workload, random } = this.#dependencies;
-    const revision = random.between(0, moment.revision + 1);
-    if (moment.availabilityOf(revision) !== "readable") return null;
+    const revision = random.between(0, view.revision + 1);
+    if (view.availabilityOf(revision) !== "readable") return null;
     const query: RangeQuery = { range: workload.range(random), order: "asc", revision, values: true };
-    const cursor = moment.range(query);
+    const cursor = view.range(query);
     const items: KeyItem[] = [];
     for (let done = false; !done; ) {
       const step = await cursor.next(stepBounds);

@@ -77,9 +77,9 @@ export class Watch {
 
   /** Starts at the current revision, which must be at least the highest acknowledged one. */
   #startAtCurrent(process: SimulatedProcess, revisionFloor: number): void {
-    const moment = process.view?.readView();
-    const revision = moment?.revision ?? 0;
-    void moment?.close();
+    const view = process.view?.readView();
+    const revision = view?.revision ?? 0;
+    void view?.close();
     this.#dependencies.cluster.world.check(revision >= revisionFloor, "Read safety", () => {
       return `${process.id} starts a watch at revision ${revision}, after ${revisionFloor} had been acknowledged`;
     });

@@ -21,17 +21,17 @@ describe("cluster metadata in ingress", () => {
   it("follows the store's updates, and notifies listeners of changes to their kind", () => {
     const { ingress } = new Stepper();
     const { metadata } = ingress;
-    const heard: string[] = [];
-    for (const space of ["tokens", "caches"] as const) metadata.onChange(space, () => void heard.push(space));
+    const received: string[] = [];
+    for (const space of ["tokens", "caches"] as const) metadata.onChange(space, () => void received.push(space));
     const seen = { nowMs: 0, appliedIndex: 0, revision: 0 };
     expect(metadata.isLoaded).to.equal(false);
     ingress.step([metadataUpdate(true, ["tokens", name, value, 3])], seen);
     expect(metadata.isLoaded).to.equal(true);
-    expect(heard).to.deep.equal(["tokens", "caches"]);
+    expect(received).to.deep.equal(["tokens", "caches"]);
     ingress.step([metadataUpdate(false, ["caches", name, value, 7])], seen);
     expect(metadata.get("caches", "süß")?.index).to.equal(7);
     ingress.step([metadataUpdate(false, ["caches", name, null, 8])], seen);
-    expect(heard).to.deep.equal(["tokens", "caches", "caches", "caches"]);
+    expect(received).to.deep.equal(["tokens", "caches", "caches", "caches"]);
     expect([...metadata.list("caches").keys()]).to.deep.equal([]);
     expect([...metadata.list("tokens").keys()]).to.deep.equal(["süß"]);
     ingress.step([metadataUpdate(true)], seen);
@@ -41,21 +41,21 @@ describe("cluster metadata in ingress", () => {
   it("changes only once every member supports it; a request waits briefly for that, then is rejected", () => {
     const stepper = new Stepper();
     const { configuration, ...others } = leadership(1, "n1");
-    const tell = (level: number): Effects => {
+    const send = (level: number): Effects => {
       const message = { ...others, configuration: { ...configuration, voters: ["n1"], level } };
       return stepper.step({ kind: "raft", messages: [message] });
     };
     stepper.lead();
-    tell(3);
-    expect(stepper.step(stepper.ask(request, 5000)).responses).to.deep.equal([]);
-    const [refused] = stepper.tickAt(2000).responses;
-    expect(refused?.outcome).to.deep.equal({
+    send(3);
+    expect(stepper.step(stepper.request(request, 5000)).responses).to.deep.equal([]);
+    const [rejected] = stepper.tickAt(2000).responses;
+    expect(rejected?.outcome).to.deep.equal({
       kind: "refused",
       code: "ROUTE_NOT_FOUND",
       detail: "tokens and cache groups need cluster version 4 on all members, and the cluster is at version 3",
     });
-    stepper.step(stepper.ask(request, 5000));
-    expect(tell(4).toRaft.map(({ kind }) => kind)).to.deep.equal(["propose"]);
-    expect(stepper.step(stepper.ask(request)).toRaft.map(({ kind }) => kind)).to.deep.equal(["propose"]);
+    stepper.step(stepper.request(request, 5000));
+    expect(send(4).toRaft.map(({ kind }) => kind)).to.deep.equal(["propose"]);
+    expect(stepper.step(stepper.request(request)).toRaft.map(({ kind }) => kind)).to.deep.equal(["propose"]);
   });
 });

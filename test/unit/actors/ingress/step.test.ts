@@ -183,7 +183,7 @@ describe("ingress: writes", () => {
   it("settles every request by the shutdown deadline", () => {
     const stepper = new Stepper({ proposalsInFlightMax: 1 });
     stepper.lead();
-    stepper.step(stepper.put(), stepper.put(), stepper.ask(linearizable));
+    stepper.step(stepper.put(), stepper.put(), stepper.request(linearizable));
     stepper.step({ kind: "stop", deadlineMs: 300 });
     expect(responsesOf(stepper.tickAt(250))).to.deep.equal([]);
     expect(responsesOf(stepper.tickAt(300))).to.deep.equal(["1 TIMEOUT", "2 SHUTTING_DOWN", "3 SHUTTING_DOWN"]);
@@ -244,7 +244,7 @@ describe("ingress: milestones", () => {
     const stepper = new Stepper();
     stepper.lead();
     stepper.nowMs = 10;
-    stepper.step(stepper.put(), stepper.put(), stepper.ask(linearizable));
+    stepper.step(stepper.put(), stepper.put(), stepper.request(linearizable));
     stepper.nowMs = 20;
     stepper.step(accepted(1, 1), raft({ kind: "readGranted", readId: 1, readIndex: 2 }));
     stepper.nowMs = 30;
@@ -275,7 +275,7 @@ describe("ingress: reads", () => {
   it("requests one round for all reads of a step, and waits for the read index to be applied", () => {
     const stepper = new Stepper();
     stepper.lead();
-    const effects = stepper.step(stepper.ask(linearizable), stepper.ask(linearizable));
+    const effects = stepper.step(stepper.request(linearizable), stepper.request(linearizable));
     expect(effects.toRaft).to.deep.equal([{ kind: "readIndex", readId: 1 }]);
     expect(responsesOf(stepper.step(raft({ kind: "readGranted", readId: 1, readIndex: 7 })))).to.deep.equal([]);
     expect(responsesOf(stepper.step(store(applied(1, 6))))).to.deep.equal([]);
@@ -285,9 +285,9 @@ describe("ingress: reads", () => {
   it("lets a read join only a round requested after its arrival, with at most two in flight", () => {
     const stepper = new Stepper();
     stepper.lead();
-    stepper.step(stepper.ask(linearizable));
-    expect(stepper.step(stepper.ask(linearizable)).toRaft).to.deep.equal([{ kind: "readIndex", readId: 2 }]);
-    expect(stepper.step(stepper.ask(linearizable)).toRaft).to.deep.equal([]);
+    stepper.step(stepper.request(linearizable));
+    expect(stepper.step(stepper.request(linearizable)).toRaft).to.deep.equal([{ kind: "readIndex", readId: 2 }]);
+    expect(stepper.step(stepper.request(linearizable)).toRaft).to.deep.equal([]);
     const effects = stepper.step(raft({ kind: "readGranted", readId: 1, readIndex: 0 }));
     expect(responsesOf(effects)).to.deep.equal(["1 readable"]);
     expect(effects.toRaft).to.deep.equal([{ kind: "readIndex", readId: 3 }]);
@@ -296,7 +296,7 @@ describe("ingress: reads", () => {
   it("retries rejected rounds under a new id, and rounds that got no response", () => {
     const stepper = new Stepper();
     stepper.lead();
-    stepper.step(stepper.ask(linearizable, 5000));
+    stepper.step(stepper.request(linearizable, 5000));
     expect(stepper.step(raft({ kind: "readRejected", readId: 1 })).toRaft).to.deep.equal([]);
     expect(stepper.tickAt(50).toRaft).to.deep.equal([{ kind: "readIndex", readId: 2 }]);
     expect(stepper.tickAt(1000).toRaft).to.deep.equal([]);
@@ -310,16 +310,16 @@ describe("ingress: reads", () => {
   it("reports at the deadline what was missing", () => {
     const stepper = new Stepper();
     stepper.lead();
-    stepper.step(stepper.ask(linearizable), stepper.ask(stale));
+    stepper.step(stepper.request(linearizable), stepper.request(stale));
     expect(responsesOf(stepper.tickAt(1000))).to.deep.equal(["1 TIMEOUT", "2 TOO_STALE"]);
-    stepper.step(raft(leadership(2, null)), stepper.ask(linearizable));
+    stepper.step(raft(leadership(2, null)), stepper.request(linearizable));
     expect(responsesOf(stepper.tickAt(2000))).to.deep.equal(["3 NO_LEADER"]);
   });
 
   it("serves a stale read once the revision is reached, without involving raft", () => {
     const stepper = new Stepper();
     stepper.lead(1, null);
-    expect(stepper.step(stepper.ask(stale)).toRaft).to.deep.equal([]);
+    expect(stepper.step(stepper.request(stale)).toRaft).to.deep.equal([]);
     expect(responsesOf(stepper.step(store(applied(1, 8))))).to.deep.equal([]);
     expect(responsesOf(stepper.step(store(applied(1, 9))))).to.deep.equal(["1 readable"]);
   });
@@ -327,14 +327,14 @@ describe("ingress: reads", () => {
   it("awaits the state from a read's grant until it is applied, and at once for a stale read", () => {
     const stepper = new Stepper();
     stepper.lead();
-    stepper.step(stepper.ask(linearizable));
+    stepper.step(stepper.request(linearizable));
     expect(stepper.ingress.awaitsState).to.equal(false);
     stepper.step(raft({ kind: "readGranted", readId: 1, readIndex: 5 }));
     expect(stepper.ingress.awaitsState).to.equal(true);
     const seen = { nowMs: 0, appliedIndex: 5, revision: 0 };
     expect(responsesOf(stepper.ingress.step([{ kind: "stateMoved" }], seen))).to.deep.equal(["1 readable"]);
     expect(stepper.ingress.awaitsState).to.equal(false);
-    stepper.step(stepper.ask(stale));
+    stepper.step(stepper.request(stale));
     expect(stepper.ingress.awaitsState).to.equal(true);
     stepper.ingress.step([{ kind: "stateMoved" }], { nowMs: 0, appliedIndex: 9, revision: 9 });
     expect(stepper.ingress.awaitsState).to.equal(false);
@@ -342,7 +342,7 @@ describe("ingress: reads", () => {
 
   it("serves no read before the state is open", () => {
     const stepper = new Stepper();
-    stepper.step(raft(leadership(1, "n1")), stepper.ask(linearizable));
+    stepper.step(raft(leadership(1, "n1")), stepper.request(linearizable));
     expect(responsesOf(stepper.step(raft({ kind: "readGranted", readId: 1, readIndex: 0 })))).to.deep.equal([]);
     const effects = stepper.step({ kind: "viewOpened", generation: 4 });
     expect(responsesOf(effects)).to.deep.equal(["1 readable"]);

@@ -13,7 +13,7 @@ describe("waiting requests in ingress", () => {
   it("keep their order of arrival when others are removed", () => {
     const count = 6;
     for (let leaving = 0; leaving < 2 ** count; leaving += 1) {
-      const { holder, told } = recorder();
+      const { holder, reported } = recorder();
       const waits = new Waits();
       const tickets = Array.from({ length: count }, (_, at) => new NumberedTicket(at));
       const staying = tickets.filter((_, at) => (leaving & (1 << at)) === 0);
@@ -22,38 +22,38 @@ describe("waiting requests in ingress", () => {
 
       expect(waits.heldBy(holder).map(({ ticket }) => ticket)).to.have.ordered.members(staying);
       waits.onTick(100, Number.POSITIVE_INFINITY);
-      expect(told).to.deep.equal(staying.map((ticket) => ["late", numberOf(ticket), false]));
+      expect(reported).to.deep.equal(staying.map((ticket) => ["late", numberOf(ticket), false]));
       expect(waits.size).to.equal(0);
     }
   });
 
   it("do not time out if another's timeout completed them in the same tick", () => {
-    const { holder, told } = recorder();
+    const { holder, reported } = recorder();
     const waits = new Waits();
     waits.add({ ticket: first, deadlineMs: 100, holder: { ...holder, onDeadline: () => waits.end(second) } });
     waits.add({ ticket: second, deadlineMs: 100, holder });
 
     waits.onTick(100, Number.POSITIVE_INFINITY);
 
-    expect(told).to.deep.equal([]);
+    expect(reported).to.deep.equal([]);
     expect(waits.size).to.equal(0);
   });
 
   it("are returned to their holder once, at their deadline and not before", () => {
-    const { holder, told } = recorder();
+    const { holder, reported } = recorder();
     const waits = new Waits();
     waits.add({ ticket: first, deadlineMs: 200, holder });
     waits.add({ ticket: second, deadlineMs: 100, holder });
 
     waits.onTick(99, Number.POSITIVE_INFINITY);
-    expect(told).to.deep.equal([]);
+    expect(reported).to.deep.equal([]);
 
     waits.onTick(100, Number.POSITIVE_INFINITY);
     waits.onTick(150, Number.POSITIVE_INFINITY);
-    expect(told).to.deep.equal([["late", 2, false]]);
+    expect(reported).to.deep.equal([["late", 2, false]]);
 
     waits.onTick(200, Number.POSITIVE_INFINITY);
-    expect(told).to.deep.equal([
+    expect(reported).to.deep.equal([
       ["late", 2, false],
       ["late", 1, false],
     ]);
@@ -61,17 +61,17 @@ describe("waiting requests in ingress", () => {
   });
 
   it("end at the node's shutdown deadline, whatever their own", () => {
-    const { holder, told } = recorder();
+    const { holder, reported } = recorder();
     const waits = new Waits();
     waits.add({ ticket: first, deadlineMs: Number.POSITIVE_INFINITY, holder });
 
     waits.onTick(50, 50);
 
-    expect(told).to.deep.equal([["late", 1, true]]);
+    expect(reported).to.deep.equal([["late", 1, true]]);
   });
 
   it("are notified of a client's disconnect, unless already completed", () => {
-    const { holder, told } = recorder();
+    const { holder, reported } = recorder();
     const waits = new Waits();
     waits.add({ ticket: first, deadlineMs: 100, holder });
     waits.add({ ticket: second, deadlineMs: 100, holder });
@@ -81,11 +81,11 @@ describe("waiting requests in ingress", () => {
     waits.cancel(second);
     waits.onTick(100, Number.POSITIVE_INFINITY);
 
-    expect(told).to.deep.equal([["gone", 2]]);
+    expect(reported).to.deep.equal([["gone", 2]]);
   });
 
   it("can be requeued by their holder, and then end at their deadline", () => {
-    const { holder, told } = recorder();
+    const { holder, reported } = recorder();
     const waits = new Waits();
     const stubborn: Holder = { ...holder, onCancelled: (wait) => waits.add(wait) };
     waits.add({ ticket: first, deadlineMs: 100, holder: stubborn });
@@ -94,15 +94,15 @@ describe("waiting requests in ingress", () => {
     expect(waits.has(first)).to.equal(true);
 
     waits.onTick(100, Number.POSITIVE_INFINITY);
-    expect(told).to.deep.equal([["late", 1, false]]);
+    expect(reported).to.deep.equal([["late", 1, false]]);
   });
 });
 
-function recorder(): { readonly holder: Holder; readonly told: unknown[][] } {
-  const told: unknown[][] = [];
+function recorder(): { readonly holder: Holder; readonly reported: unknown[][] } {
+  const reported: unknown[][] = [];
   const holder = {
-    onCancelled: ({ ticket }: Wait) => told.push(["gone", numberOf(ticket)]),
-    onDeadline: ({ ticket }: Wait, stopping: boolean) => told.push(["late", numberOf(ticket), stopping]),
+    onCancelled: ({ ticket }: Wait) => reported.push(["gone", numberOf(ticket)]),
+    onDeadline: ({ ticket }: Wait, stopping: boolean) => reported.push(["late", numberOf(ticket), stopping]),
   };
-  return { holder, told };
+  return { holder, reported };
 }

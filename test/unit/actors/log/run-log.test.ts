@@ -36,20 +36,20 @@ function append(writeId: number): RaftToLog {
 
 /** Raft's end of the channel, and what the main thread would see. */
 class Raft {
-  readonly board: SharedCounters = new SharedCounters(createCounterMemory());
-  readonly heard: LogToRaft[] = [];
+  readonly counters: SharedCounters = new SharedCounters(createCounterMemory());
+  readonly received: LogToRaft[] = [];
   readonly failed: Promise<unknown>;
   readonly context: ActorContext<LogConfig>;
-  readonly #edge: Channel<LogToRaft, RaftToLog>;
-  #waiting: { readonly until: (heard: readonly LogToRaft[]) => boolean; readonly resolve: () => void }[] = [];
+  readonly #channel: Channel<LogToRaft, RaftToLog>;
+  #waiting: { readonly until: (received: readonly LogToRaft[]) => boolean; readonly resolve: () => void }[] = [];
 
   constructor(directory: string) {
     const { port1, port2 } = new MessageChannel();
-    this.#edge = new Channel(port1, this.board, { own: "raft", peer: "log" });
-    this.#edge.onMessages((messages) => {
-      this.heard.push(...messages);
-      for (const { until, resolve } of this.#waiting) if (until(this.heard)) resolve();
-      this.#waiting = this.#waiting.filter(({ until }) => !until(this.heard));
+    this.#channel = new Channel(port1, this.counters, { own: "raft", peer: "log" });
+    this.#channel.onMessages((messages) => {
+      this.received.push(...messages);
+      for (const { until, resolve } of this.#waiting) if (until(this.received)) resolve();
+      this.#waiting = this.#waiting.filter(({ until }) => !until(this.received));
     });
     let fail: (cause: unknown) => void = () => {};
     this.failed = new Promise((resolve) => {
@@ -63,8 +63,8 @@ class Raft {
         directory: join(directory, "log"),
         watermarkFile: join(directory, "watermark"),
       },
-      counters: this.board,
-      channel: <Received, Sent>() => new Channel<Received, Sent>(port2, this.board, { own: "log", peer: "raft" }),
+      counters: this.counters,
+      channel: <Received, Sent>() => new Channel<Received, Sent>(port2, this.counters, { own: "log", peer: "raft" }),
       supervisor: {
         acquire: () => Promise.resolve(),
         release: () => Promise.resolve(),
@@ -75,25 +75,25 @@ class Raft {
     };
   }
 
-  say(...messages: readonly RaftToLog[]): void {
-    this.#edge.send(messages);
+  log(...messages: readonly RaftToLog[]): void {
+    this.#channel.send(messages);
   }
 
-  hears(until: (heard: readonly LogToRaft[]) => boolean): Promise<void> {
-    if (until(this.heard)) return Promise.resolve();
+  hears(until: (received: readonly LogToRaft[]) => boolean): Promise<void> {
+    if (until(this.received)) return Promise.resolve();
     return new Promise((resolve) => this.#waiting.push({ until, resolve }));
   }
 
   hearsPersisted(writeId: number): Promise<void> {
-    return this.hears((heard) => heard.some((reply) => reply.kind === "persisted" && reply.writeId === writeId));
+    return this.hears((received) => received.some((reply) => reply.kind === "persisted" && reply.writeId === writeId));
   }
 
   get persisted(): readonly number[] {
-    return this.heard.flatMap((reply) => (reply.kind === "persisted" ? [reply.writeId] : []));
+    return this.received.flatMap((reply) => (reply.kind === "persisted" ? [reply.writeId] : []));
   }
 
   close(): void {
-    this.#edge.close();
+    this.#channel.close();
   }
 }
 
@@ -116,40 +116,40 @@ describe("the log actor on a disk", () => {
     return new Watermark(file, { identity, syncIntervalMs: 1000, onFailure: () => {}, startTimer: startProcessTimer });
   }
 
-  function witness(): PeerRecordFile {
+  function peerRecords(): PeerRecordFile {
     return new PeerRecordFile(join(directory, "witness.json"), identity.incarnation);
   }
 
   function run(storage: LogStorage): Promise<RunningActor> {
-    return runLog(raft.context, new DurableLog(storage, watermark(), "memory"), witness());
+    return runLog(raft.context, new DurableLog(storage, watermark(), "memory"), peerRecords());
   }
 
   it("keeps what it has acknowledged, over a restart", async () => {
     const first = await startLog(raft.context);
-    raft.say(append(1), append(2));
-    raft.say(append(3));
+    raft.log(append(1), append(2));
+    raft.log(append(3));
     await raft.hearsPersisted(3);
     expect(raft.persisted).to.deep.equal([1, 2, 3]);
-    expect(raft.heard[0]).to.include({ kind: "opened", lastIndex: 0 });
+    expect(raft.received[0]).to.include({ kind: "opened", lastIndex: 0 });
     await first.stop();
     raft.close();
 
     raft = new Raft(directory);
     const second = await startLog(raft.context);
-    raft.say({ kind: "read", from: 1, to: 4, bytesMax: 1000 });
-    await raft.hears((heard) => heard.some(({ kind }) => kind === "entriesRead"));
-    expect(raft.heard[0]).to.deep.include({
+    raft.log({ kind: "read", from: 1, to: 4, bytesMax: 1000 });
+    await raft.hears((received) => received.some(({ kind }) => kind === "entriesRead"));
+    expect(raft.received[0]).to.deep.include({
       lastIndex: 3,
       lastTime: 30,
       hardState: { currentTerm: 1, votedFor: "n1" },
     });
-    const answer = raft.heard.find((reply) => reply.kind === "entriesRead");
-    const entries = decodeEntries(answer?.kind === "entriesRead" ? answer.entries : new Uint8Array(0), 1);
+    const response = raft.received.find((reply) => reply.kind === "entriesRead");
+    const entries = decodeEntries(response?.kind === "entriesRead" ? response.entries : new Uint8Array(0), 1);
     expect(
       entries.map((found) => (found.kind === "command" ? Buffer.from(found.command).toString() : "")),
     ).to.deep.equal(["command 1", "command 2", "command 3"]);
-    expect(raft.board.get("logBytes")).to.be.greaterThan(0);
-    expect(raft.board.get("logRecords")).to.be.greaterThan(0);
+    expect(raft.counters.get("logBytes")).to.be.greaterThan(0);
+    expect(raft.counters.get("logRecords")).to.be.greaterThan(0);
     await second.stop();
   });
 
@@ -167,19 +167,19 @@ describe("the log actor on a disk", () => {
       };
     });
     const actor = await run(storage);
-    raft.say(append(1));
+    raft.log(append(1));
     await begun;
-    for (let writeId = 2; writeId <= 10; writeId++) raft.say(append(writeId));
+    for (let writeId = 2; writeId <= 10; writeId++) raft.log(append(writeId));
     // A read uses the same channel, so once its frame is received all appends are in the mailbox.
-    while (raft.board.get("raft>log:received") < 10) await new Promise((resolve) => setImmediate(resolve));
+    while (raft.counters.get("raft>log:received") < 10) await new Promise((resolve) => setImmediate(resolve));
     await new Promise((resolve) => setImmediate(resolve));
     expect(raft.persisted).to.deep.equal([]);
     for (const go of release) go();
     await raft.hearsPersisted(10);
     expect(sizes).to.deep.equal([1, 9]);
     expect(raft.persisted).to.deep.equal([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
-    expect(raft.board.get("logSyncs")).to.equal(2);
-    expect(raft.board.get("logEntries")).to.equal(10);
+    expect(raft.counters.get("logSyncs")).to.equal(2);
+    expect(raft.counters.get("logEntries")).to.equal(10);
     await actor.stop();
   });
 
@@ -192,13 +192,13 @@ describe("the log actor on a disk", () => {
       return attempts === 2 ? Promise.reject(new StorageError("EIO")) : write(operations);
     };
     const actor = await run(storage);
-    raft.say(append(1));
+    raft.log(append(1));
     await raft.hearsPersisted(1);
-    raft.say(append(2));
-    raft.say(append(3));
+    raft.log(append(2));
+    raft.log(append(3));
     expect(await raft.failed).to.be.instanceOf(StorageError);
-    raft.say(append(4));
-    while (raft.board.get("raft>log:received") < 4) await new Promise((resolve) => setImmediate(resolve));
+    raft.log(append(4));
+    while (raft.counters.get("raft>log:received") < 4) await new Promise((resolve) => setImmediate(resolve));
     for (let round = 0; round < 5; round++) await new Promise((resolve) => setImmediate(resolve));
     expect(raft.persisted).to.deep.equal([1]);
     expect(attempts).to.equal(2);
@@ -215,11 +215,11 @@ describe("the log actor on a disk", () => {
       for (const name of ["watermark", "begun"]) await rm(join(directory, name), { force: true });
       raft = new Raft(directory);
       const storage: LogStorage = new SegmentLog(new MemoryLogFiles());
-      const refuse = (): Promise<never> => Promise.reject(new StorageError(`${method} EIO`));
-      if (method === "read") storage.read = refuse;
-      else storage.sweep = refuse;
+      const reject = (): Promise<never> => Promise.reject(new StorageError(`${method} EIO`));
+      if (method === "read") storage.read = reject;
+      else storage.sweep = reject;
       const actor = await run(storage);
-      raft.say(append(1), { kind: "read", from: 1, to: 2, bytesMax: 10 });
+      raft.log(append(1), { kind: "read", from: 1, to: 2, bytesMax: 10 });
       expect(await raft.failed).to.have.property("message", `${method} EIO`);
       await actor.stop().catch(() => {});
     }
@@ -227,17 +227,17 @@ describe("the log actor on a disk", () => {
 
   it("finishes the write in flight when stopped, so that it is durable", async () => {
     const first = await startLog(raft.context);
-    raft.say(append(1));
+    raft.log(append(1));
     await raft.hearsPersisted(1);
-    raft.say(append(2));
-    while (raft.board.get("raft>log:received") < 2) await new Promise((resolve) => setImmediate(resolve));
+    raft.log(append(2));
+    while (raft.counters.get("raft>log:received") < 2) await new Promise((resolve) => setImmediate(resolve));
     await new Promise((resolve) => setImmediate(resolve));
     await first.stop();
     raft.close();
     raft = new Raft(directory);
     const second = await startLog(raft.context);
-    await raft.hears((heard) => heard.length > 0);
-    expect(raft.heard[0]).to.include({ kind: "opened", lastIndex: 2 });
+    await raft.hears((received) => received.length > 0);
+    expect(raft.received[0]).to.include({ kind: "opened", lastIndex: 2 });
     await second.stop();
   });
 
@@ -254,7 +254,7 @@ describe("the log actor on a disk", () => {
       );
       expect(error).to.be.instanceOf(StorageError);
       expect(String(error)).to.contain("has lost its log").and.to.contain("replace this member");
-      expect(raft.heard).to.deep.equal([]);
+      expect(raft.received).to.deep.equal([]);
       raft.close();
     }
     raft = new Raft(directory);
@@ -276,7 +276,7 @@ describe("the log actor on a disk", () => {
 
   it("does not start on a log that has lost its tail, and sends nothing to raft", async () => {
     const first = await startLog(raft.context);
-    raft.say(append(1));
+    raft.log(append(1));
     await raft.hearsPersisted(1);
     await first.stop();
     raft.close();
@@ -287,6 +287,6 @@ describe("the log actor on a disk", () => {
       (cause: unknown) => cause,
     );
     expect(error).to.be.instanceOf(StorageError);
-    expect(raft.heard).to.deep.equal([]);
+    expect(raft.received).to.deep.equal([]);
   });
 });

@@ -34,7 +34,14 @@ describe("the raft actor reports accepted proposals to ingress", () => {
   it("before any other message, so that they arrive before a later term is announced", async () => {
     const { currentTerm: term } = raft.core;
     await raft.step(propose(1));
-    await raft.hear({ kind: "heartbeatRequest", from: "n3", to: "n1", term: term + 1, readRound: 0, leaderCommit: 0 });
+    await raft.receive({
+      kind: "heartbeatRequest",
+      from: "n3",
+      to: "n1",
+      term: term + 1,
+      readRound: 0,
+      leaderCommit: 0,
+    });
     const [first, ...others] = raft.toIngress.flat();
     expect(first).to.deep.equal({ kind: "proposalAccepted", proposalId: 1, term });
     expect(others.map(({ kind }) => kind)).to.include("leadershipChanged");

@@ -24,7 +24,7 @@ function appliesOf(raft: SteppedRaft): Apply[] {
 describe("a raft actor and the applied index in the shared counters", () => {
   it("reads it at its next step of any kind, and requests no notification for plain commands", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
-    await raft.hear(appendOf([command(6), command(7)], 7));
+    await raft.receive(appendOf([command(6), command(7)], 7));
     expect(appliesOf(raft).map(({ firstIndex, awaited }) => ({ firstIndex, awaited }))).to.deep.equal([
       { firstIndex: 6, awaited: false },
     ]);
@@ -38,7 +38,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
   it("requests a notification for a membership change, which takes effect when applied", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const change = { steps: [{ kind: "remove", nodeId: "n3" } as const], transition: "auto" } as const;
-    await raft.hear(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
+    await raft.receive(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
     expect(appliesOf(raft).map(({ awaited }) => awaited)).to.deep.equal([true]);
     await raft.step({ kind: "fromStore", message: { kind: "applied", index: 6 } });
     expect(raft.core.configuration.voters).to.deep.equal(["n1", "n2"]);
@@ -47,7 +47,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
   it("confirms the configuration as of an index to ingress only after sending it", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const change = { steps: [{ kind: "remove", nodeId: "n3" } as const], transition: "auto" } as const;
-    await raft.hear(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
+    await raft.receive(appendOf([{ kind: "configuration", term: 1, index: 6, time: 0, change }], 6));
     raft.toIngress.length = 0;
     await raft.step({ kind: "fromIngress", message: { kind: "publishConfiguration", appliedIndex: 6 } });
     await raft.step({ kind: "tick" });
@@ -63,7 +63,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const bytes = raft.core.options.applyingBytesMax / 4;
     for (const index of [6, 7, 8]) {
-      await raft.hear(appendOf([{ ...command(index), command: new Uint8Array(bytes) } as Entry], index));
+      await raft.receive(appendOf([{ ...command(index), command: new Uint8Array(bytes) } as Entry], index));
     }
     expect(appliesOf(raft).map(({ awaited }) => awaited)).to.deep.equal([false, true, true]);
   });
@@ -73,7 +73,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
     const { applyingBytesMax } = raft.core.options;
     const small = { ...command(6), command: new Uint8Array(applyingBytesMax / 4) } as Entry;
     const large = { ...command(7), command: new Uint8Array(applyingBytesMax * 0.9) } as Entry;
-    await raft.hear(appendOf([small, large], 7));
+    await raft.receive(appendOf([small, large], 7));
     expect(appliesOf(raft).map(({ firstIndex, awaited }) => ({ firstIndex, awaited }))).to.deep.equal([
       { firstIndex: 6, awaited: true },
     ]);
@@ -84,7 +84,7 @@ describe("a raft actor and the applied index in the shared counters", () => {
   it("ignores it during a snapshot install, which the core learns of by a message", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const snapshot = snapshotAt(9);
-    await raft.hear({ kind: "installSnapshotRequest", from: "n2", to: "n1", term: 1, snapshot });
+    await raft.receive({ kind: "installSnapshotRequest", from: "n2", to: "n1", term: 1, snapshot });
     raft.appliedIndex = 9;
     await raft.step({ kind: "tick" });
     expect(raft.core.log.appliedIndex).to.equal(5);
@@ -94,24 +94,24 @@ describe("a raft actor and the applied index in the shared counters", () => {
 
   it("batches entries with later ones, unless a request waits or nothing follows", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
-    await raft.hear(appendOf([command(6), command(7), command(8)], 6));
+    await raft.receive(appendOf([command(6), command(7), command(8)], 6));
     expect(appliesOf(raft)).to.have.length(0);
     await raft.step({ kind: "tick" });
     expect(appliesOf(raft).map(({ firstIndex }) => firstIndex)).to.deep.equal([6]);
     raft.stateAwaited = true;
-    await raft.hear(appendOf([command(9)], 8));
+    await raft.receive(appendOf([command(9)], 8));
     expect(appliesOf(raft).map(({ firstIndex }) => firstIndex)).to.deep.equal([6, 7]);
     raft.stateAwaited = false;
-    await raft.hear({ ...heartbeat, leaderCommit: 9 });
+    await raft.receive({ ...heartbeat, leaderCommit: 9 });
     expect(appliesOf(raft).map(({ firstIndex }) => firstIndex)).to.deep.equal([6, 7, 9]);
   });
 
   it("holds back a bounded number", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const many = Array.from({ length: 129 }, (_, position) => command(6 + position));
-    await raft.hear(appendOf(many, 5 + 127));
+    await raft.receive(appendOf(many, 5 + 127));
     expect(appliesOf(raft)).to.have.length(0);
-    await raft.hear({ ...heartbeat, leaderCommit: 5 + 128 });
+    await raft.receive({ ...heartbeat, leaderCommit: 5 + 128 });
     expect(appliesOf(raft).map(({ firstIndex }) => firstIndex)).to.deep.equal([6]);
   });
 });

@@ -21,12 +21,12 @@ describe("a node's freshness", () => {
 
   it("uses the newest of several applied requests", () => {
     const freshness = createFreshness();
-    for (const [readId, askedAtMs, readIndex] of [
+    for (const [readId, requestedAtMs, readIndex] of [
       [1, 100, 5],
       [2, 110, 5],
       [3, 120, 9],
     ] as const) {
-      onReadRequested(freshness, readId, askedAtMs);
+      onReadRequested(freshness, readId, requestedAtMs);
       onReadGranted(freshness, { readId, readIndex });
     }
     onAppliedTo(freshness, 8);

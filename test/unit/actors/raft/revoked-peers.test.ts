@@ -32,8 +32,8 @@ function members(appliedIndex: number, ...ids: readonly string[]): ServiceMessag
 describe("a peer whose certificate is revoked", () => {
   it("cannot lead or raise the term", async () => {
     const raft = await start();
-    await raft.hear(heartbeat("n2", 1));
-    await raft.hear(heartbeat("n4", 9));
+    await raft.receive(heartbeat("n2", 1));
+    await raft.receive(heartbeat("n4", 9));
     expect([raft.core.leaderId, raft.core.currentTerm]).to.deep.equal(["n2", 1]);
     expect(raft.serviceToPeers.map(({ message }) => message.kind)).not.to.include("membersRequest");
   });
@@ -44,8 +44,8 @@ describe("a peer whose certificate is revoked", () => {
     const { currentTerm: term, log } = raft.core;
     const { lastIndex } = log;
     const proposal = { kind: "commands", commands: [Uint8Array.of(1)] } as const;
-    await raft.hear({ kind: "forwardedProposal", from: "n4", to: "n1", term, proposalId: 1, proposal });
-    await raft.hear({ kind: "readIndexRequest", from: "n4", to: "n1", term, readId: 1 });
+    await raft.receive({ kind: "forwardedProposal", from: "n4", to: "n1", term, proposalId: 1, proposal });
+    await raft.receive({ kind: "readIndexRequest", from: "n4", to: "n1", term, readId: 1 });
     await send(raft, "n4", { kind: "inspectRequest", inspectId: 1 });
     expect(log.lastIndex).to.equal(lastIndex);
     expect(raft.toPeers.filter(({ to }) => to === "n4").map(({ kind }) => kind)).to.deep.equal(["removalNotice"]);
@@ -54,19 +54,19 @@ describe("a peer whose certificate is revoked", () => {
 
   it("is followed by a lagging node once another member reports that it was added again", async () => {
     const raft = await start();
-    await raft.hear(heartbeat("n4", 2));
-    await raft.hear(heartbeat("n4", 2));
+    await raft.receive(heartbeat("n4", 2));
+    await raft.receive(heartbeat("n4", 2));
     expect(raft.serviceToPeers).to.deep.equal(["n2", "n3"].map((to) => ({ to, message: { kind: "membersRequest" } })));
 
     await send(raft, "n4", members(9, "n1", "n4"));
     await send(raft, "n3", members(4, "n1", "n4"));
-    await raft.hear(heartbeat("n4", 2));
+    await raft.receive(heartbeat("n4", 2));
     await send(raft, "n3", members(6, "n1", "n3"));
-    await raft.hear(heartbeat("n4", 2));
+    await raft.receive(heartbeat("n4", 2));
     expect(raft.core.leaderId).to.equal(null);
 
     await send(raft, "n2", members(7, "n1", "n4"));
-    await raft.hear(heartbeat("n4", 2));
+    await raft.receive(heartbeat("n4", 2));
     expect(raft.core.leaderId).to.equal("n4");
   });
 
@@ -78,7 +78,7 @@ describe("a peer whose certificate is revoked", () => {
 
   it("is not barred without TLS", async () => {
     const raft = await start({});
-    await raft.hear(heartbeat("n4", 2));
+    await raft.receive(heartbeat("n4", 2));
     expect(raft.core.leaderId).to.equal("n4");
   });
 });

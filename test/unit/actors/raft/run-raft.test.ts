@@ -18,7 +18,7 @@ import { untilTrue } from "../../../support/until.ts";
 
 /** A mock log and store for the raft actor of a new node. Both complete every request at once. */
 class MockActors {
-  readonly board: SharedCounters = new SharedCounters(createCounterMemory());
+  readonly counters: SharedCounters = new SharedCounters(createCounterMemory());
   readonly lines: string[] = [];
   readonly context: ActorContext<RaftConfig>;
   readonly log: Channel<RaftToLog, LogToRaft>;
@@ -34,15 +34,15 @@ class MockActors {
     });
     const [log, store, ingress] = [new MessageChannel(), new MessageChannel(), new MessageChannel()];
     const ports = { log: log.port2, store: store.port2, ingress: ingress.port2 };
-    this.log = new Channel(log.port1, this.board, { own: "log", peer: "raft" });
-    this.store = new Channel(store.port1, this.board, { own: "store", peer: "raft" });
-    this.#ingress = new Channel(ingress.port1, this.board, { own: "ingress", peer: "raft" });
+    this.log = new Channel(log.port1, this.counters, { own: "log", peer: "raft" });
+    this.store = new Channel(store.port1, this.counters, { own: "store", peer: "raft" });
+    this.#ingress = new Channel(ingress.port1, this.counters, { own: "ingress", peer: "raft" });
     const config = configOf("n1", true);
     this.context = {
       name: "raft",
       config: { ...config, addresses: { ...config.addresses, raftListen: `127.0.0.1:${port}` } },
-      counters: this.board,
-      channel: (peer) => new Channel(ports[peer as keyof typeof ports], this.board, { own: "raft", peer }),
+      counters: this.counters,
+      channel: (peer) => new Channel(ports[peer as keyof typeof ports], this.counters, { own: "raft", peer }),
       supervisor: {
         acquire: async () => undefined,
         release: async () => undefined,
@@ -64,15 +64,15 @@ class MockActors {
   }
 
   close(): void {
-    for (const edge of [this.log, this.store, this.#ingress]) edge.close();
+    for (const channel of [this.log, this.store, this.#ingress]) channel.close();
   }
 
   #onStore(messages: readonly RaftToStore[]): void {
     for (const message of messages) {
       if (message.kind !== "apply") continue;
       const index = message.firstIndex + decodePacked(message.entries).length - 1;
-      this.board.set("appliedAtUs", Math.round(monotonicMs() * 1000));
-      this.board.set("appliedIndex", index);
+      this.counters.set("appliedAtUs", Math.round(monotonicMs() * 1000));
+      this.counters.set("appliedIndex", index);
       this.store.send([{ kind: "applied", index }]);
       if (index === 2) this.#onHandedOn();
     }
@@ -104,12 +104,12 @@ describe("the raft actor on its thread", () => {
     const runner = new RaftRunner(around.context, monotonicMs);
     try {
       await runner.start();
-      expect(around.board.get("raftStarted")).to.equal(0);
+      expect(around.counters.get("raftStarted")).to.equal(0);
       around.open();
       await around.secondBatchSent;
-      expect(around.board.get("raftStarted")).to.equal(1);
+      expect(around.counters.get("raftStarted")).to.equal(1);
       expect(around.lines).to.include("info n1 leads in term 2");
-      await untilTrue("how long the store took", () => sumOf(around.board.histogram("applyLag").counts) > 0);
+      await untilTrue("how long the store took", () => sumOf(around.counters.histogram("applyLag").counts) > 0);
     } finally {
       await runner.stop();
       around.close();

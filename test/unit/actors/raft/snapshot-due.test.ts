@@ -21,25 +21,25 @@ describe("the next snapshot", () => {
       prevLogIndex: 5,
       prevLogTerm: 1,
     } as const;
-    await raft.hear({ ...request, entries, leaderCommit: 7 });
+    await raft.receive({ ...request, entries, leaderCommit: 7 });
     raft.appliedIndex = 7;
     const bound = raft.state.config.snapshotLogBytes;
-    const isAsked = (bytes: number): Promise<boolean> => requestsSnapshotAt(raft, bytes);
+    const isRequested = (bytes: number): Promise<boolean> => requestsSnapshotAt(raft, bytes);
     const made = (index: number): Promise<void> =>
       raft.step({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: snapshotAt(index), bytes: 1 } });
-    expect(await isAsked(bound)).to.equal(false);
-    expect(await isAsked(bound + 1)).to.equal(true);
-    expect(await isAsked(2 * bound), "one is under way").to.equal(false);
+    expect(await isRequested(bound)).to.equal(false);
+    expect(await isRequested(bound + 1)).to.equal(true);
+    expect(await isRequested(2 * bound), "one is under way").to.equal(false);
     await made(6);
     // The entries kept for followers exceed the bound by themselves.
-    expect(await isAsked(1.5 * bound)).to.equal(false);
-    expect(await isAsked(2 * bound)).to.equal(false);
-    expect(await isAsked(2 * bound + 1)).to.equal(true);
+    expect(await isRequested(1.5 * bound)).to.equal(false);
+    expect(await isRequested(2 * bound)).to.equal(false);
+    expect(await isRequested(2 * bound + 1)).to.equal(true);
     await made(7);
     // The entries kept for followers are now small.
-    expect(await isAsked(0.1 * bound)).to.equal(false);
-    expect(await isAsked(bound)).to.equal(false);
-    expect(await isAsked(bound + 1)).to.equal(true);
+    expect(await isRequested(0.1 * bound)).to.equal(false);
+    expect(await isRequested(bound)).to.equal(false);
+    expect(await isRequested(bound + 1)).to.equal(true);
   });
 
   it("is due when the allowance falls below a log that stands still", async () => {

@@ -36,7 +36,7 @@ describe("snapshot chunks that pass through the raft thread", () => {
     const traffic = new SnapshotTraffic(() => undefined);
     const from = "n2";
     const chunk = { from, snapshot: snapshotAt(9), offset: 20, bytes, last: true };
-    const verdict: SnapshotChunkStored = {
+    const decision: SnapshotChunkStored = {
       kind: "snapshotChunkStored",
       from,
       lastIncludedIndex: 9,
@@ -46,20 +46,20 @@ describe("snapshot chunks that pass through the raft thread", () => {
     };
     const storing = traffic.store(chunk);
     for (const other of [{ lastIncludedIndex: 5 }, { last: false }, { offset: 20 }]) {
-      traffic.settle({ ...verdict, ...other });
+      traffic.settle({ ...decision, ...other });
       expect(await soFar(storing)).to.equal("waits");
     }
-    traffic.settle({ ...verdict, lastIncludedIndex: 5, accepted: false, offset: 0 });
+    traffic.settle({ ...decision, lastIncludedIndex: 5, accepted: false, offset: 0 });
     expect(await soFar(storing)).to.equal("waits");
-    traffic.settle(verdict);
+    traffic.settle(decision);
     expect(await storing).to.deep.equal({ offset: 30, accepted: true });
 
     const begunAgain = traffic.store({ ...chunk, last: false });
-    traffic.settle({ ...verdict, last: false, offset: 70 });
+    traffic.settle({ ...decision, last: false, offset: 70 });
     expect(await begunAgain, "all up to there is kept already").to.deep.equal({ offset: 70, accepted: true });
 
     const rejected = traffic.store(chunk);
-    traffic.settle({ ...verdict, accepted: false, offset: 0 });
+    traffic.settle({ ...decision, accepted: false, offset: 0 });
     expect(await rejected).to.deep.equal({ offset: 0, accepted: false });
   });
 });

@@ -6,7 +6,7 @@ import { SegmentLog } from "../../../../src/storage/log/segments/segment-log.ts"
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 import { noneCommitted } from "../../../support/core-node.ts";
 
-function heartbeatOf(term: number): Parameters<SteppedRaft["hear"]>[0] {
+function heartbeatOf(term: number): Parameters<SteppedRaft["receive"]>[0] {
   return { kind: "heartbeatRequest", from: "n2", to: "n1", term, leaderCommit: 0, readRound: 0 };
 }
 
@@ -25,8 +25,8 @@ describe("a raft actor that installs a snapshot", () => {
       { kind: "fromPeer", message: heartbeatOf(3), entries: undefined, incarnation: "", clusterVersionMax },
     );
     expect(raft.toStore.at(-1)).to.deep.equal({ kind: "installSnapshot", snapshot });
-    await raft.hear(heartbeatOf(4));
-    const asked = {
+    await raft.receive(heartbeatOf(4));
+    const requested = {
       kind: "requestVoteRequest",
       committed: noneCommitted,
       from: "n3",
@@ -34,7 +34,7 @@ describe("a raft actor that installs a snapshot", () => {
       lastLogIndex: 9,
       lastLogTerm: 4,
     } as const;
-    await raft.hear({ ...asked, term: 5, leadershipTransfer: true });
+    await raft.receive({ ...requested, term: 5, leadershipTransfer: true });
     expect(raft.core.installing).to.deep.equal(snapshot);
 
     await raft.step({ kind: "fromStore", message: { kind: "snapshotInstalled", snapshot } });
@@ -54,7 +54,7 @@ describe("a raft actor that sends snapshots", () => {
     const probe = raft.toPeers.findLast(({ kind, to }) => kind === "appendEntriesRequest" && to === "n3");
     const prevLogIndex = probe?.kind === "appendEntriesRequest" ? probe.prevLogIndex : 0;
     const hint = { term: 0, index: 0 };
-    await raft.hear({ kind: "appendEntriesRejected", from: "n3", to: "n1", term, prevLogIndex, hint });
+    await raft.receive({ kind: "appendEntriesRejected", from: "n3", to: "n1", term, prevLogIndex, hint });
     const sent = raft.sendSnapshots.at(-1);
     if (sent === undefined) throw new Error("no snapshot was sent");
     return sent.transfer;
@@ -66,14 +66,14 @@ describe("a raft actor that sends snapshots", () => {
     it(`ignores the end of a replaced transfer, delivered: ${delivered}, for the newest one`, async () => {
       const raft = await SteppedRaft.start(snapshotAt(5));
       const first = await sending(raft);
-      await raft.hear(heartbeatOf(raft.core.currentTerm + 1));
+      await raft.receive(heartbeatOf(raft.core.currentTerm + 1));
       const second = await sending(raft);
       expect(raft.sendSnapshots).to.have.length(2);
 
       await raft.step({ kind: "snapshotSent", to: "n3", transfer: first, delivered });
       expect(kindOfN3(raft)).to.equal("snapshot");
       const term = raft.core.currentTerm;
-      await raft.hear({ kind: "heartbeatResponse", from: "n3", to: "n1", term, readRound: 0 });
+      await raft.receive({ kind: "heartbeatResponse", from: "n3", to: "n1", term, readRound: 0 });
       expect(raft.sendSnapshots).to.have.length(2);
 
       await raft.step({ kind: "snapshotSent", to: "n3", transfer: second, delivered: true });

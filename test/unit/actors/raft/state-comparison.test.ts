@@ -36,8 +36,8 @@ describe("states compared by the leader", () => {
   });
 
   async function outcomeOf(node: SteppedNode, request: IngressRequest): Promise<void> {
-    const requestId = node.ask(request);
-    await cluster.until(`answer to ${request.kind}`, () => node.answers.has(requestId));
+    const requestId = node.request(request);
+    await cluster.until(`answer to ${request.kind}`, () => node.responses.has(requestId));
   }
 
   /** Advances to the next entry at which the state is hashed, and waits until the hashes are compared. */

@@ -26,14 +26,14 @@ describe("nodes stepped without threads, sockets or time", () => {
     const [leader, other] = nodes;
     if (leader === undefined || other === undefined) throw new RangeError("three nodes");
     cluster.setDown(leader.id, true);
-    const lost = leader.ask(put("lost", "by the first"));
+    const lost = leader.request(put("lost", "by the first"));
     await cluster.until("new leader", () => cluster.leader() !== undefined && cluster.leader() !== leader);
     expect(await outcomeOf(cluster, other, put("kept", "by the second"))).to.deep.include({ kind: "applied" });
-    expect(leader.answers.has(lost)).to.equal(false);
+    expect(leader.responses.has(lost)).to.equal(false);
 
     cluster.setDown(leader.id, false);
-    await cluster.until("answer to the first", () => leader.answers.has(lost));
-    expect(leader.answers.get(lost)).to.deep.include({ kind: "applied", revision: 2 });
+    await cluster.until("answer to the first", () => leader.responses.has(lost));
+    expect(leader.responses.get(lost)).to.deep.include({ kind: "applied", revision: 2 });
     await cluster.until("agreement", () => nodes.every((node) => node.read("lost") === "by the first"));
   });
 

@@ -7,8 +7,8 @@ describe("a busy leader whose commits need only n2", () => {
   let proposalId = 0;
 
   const envelope = (from: string) => ({ from, to: "n1", term: raft.core.currentTerm });
-  const answer = (from: string) =>
-    raft.hear({ kind: "appendEntriesMatched", ...envelope(from), matchIndex: raft.core.log.lastIndex });
+  const response = (from: string) =>
+    raft.receive({ kind: "appendEntriesMatched", ...envelope(from), matchIndex: raft.core.log.lastIndex });
   const propose = (bytes = 2) =>
     raft.step({
       kind: "fromIngress",
@@ -18,7 +18,7 @@ describe("a busy leader whose commits need only n2", () => {
   async function commit(writes: number): Promise<void> {
     for (let write = 0; write < writes; write += 1) {
       await propose();
-      await answer("n2");
+      await response("n2");
     }
   }
 
@@ -31,10 +31,10 @@ describe("a busy leader whose commits need only n2", () => {
   beforeEach(async () => {
     raft = await SteppedRaft.start(snapshotAt(5));
     await raft.elect();
-    await answer("n2");
-    await answer("n3");
+    await response("n2");
+    await response("n3");
     await commit(4);
-    await answer("n3");
+    await response("n3");
     await raft.step({ kind: "tick" });
     sent();
   });
@@ -53,7 +53,7 @@ describe("a busy leader whose commits need only n2", () => {
     await propose();
     await raft.step({ kind: "deferralOver" });
     expect(sent()).to.equal("n2:1 n3:1");
-    await answer("n3");
+    await response("n3");
     expect(raft.core.log.commitIndex).to.equal(raft.core.log.lastIndex);
     await propose();
     expect(sent()).to.equal("n3:1");
@@ -69,7 +69,7 @@ describe("a busy leader whose commits need only n2", () => {
   it("sends at once when n3 has a read, and for some appends after it", async () => {
     await commit(2);
     sent();
-    await raft.hear({ kind: "readIndexRequest", ...envelope("n3"), readId: 1 });
+    await raft.receive({ kind: "readIndexRequest", ...envelope("n3"), readId: 1 });
     expect(sent()).to.equal("n3:2");
     await commit(4);
     expect(sent()).to.equal("n2:1 n3:1 n2:1 n3:1 n2:1 n3:1 n2:1");
@@ -98,23 +98,23 @@ describe("a leader with many reads that only n2 has to confirm", () => {
   let readId = 0;
 
   const envelope = (from: string) => ({ from, to: "n1", term: raft.core.currentTerm });
-  const ask = () => raft.step({ kind: "fromIngress", message: { kind: "readIndex", readId: ++readId } });
+  const request = () => raft.step({ kind: "fromIngress", message: { kind: "readIndex", readId: ++readId } });
   const confirm = (from: string, readRound = raft.core.reads.round) =>
-    raft.hear({ kind: "heartbeatResponse", ...envelope(from), readRound });
+    raft.receive({ kind: "heartbeatResponse", ...envelope(from), readRound });
   const isGranted = () => raft.toIngress.flat().some((each) => each.kind === "readGranted" && each.readId === readId);
   /** The receivers of heartbeats since the last call. */
-  const asked = () => raft.toPeers.splice(0).flatMap(({ kind, to }) => (kind === "heartbeatRequest" ? [to] : []));
+  const requested = () => raft.toPeers.splice(0).flatMap(({ kind, to }) => (kind === "heartbeatRequest" ? [to] : []));
 
   beforeEach(async () => {
     raft = await SteppedRaft.start(snapshotAt(5));
     await raft.elect();
-    await raft.hear({ kind: "appendEntriesMatched", ...envelope("n2"), matchIndex: raft.core.log.lastIndex });
+    await raft.receive({ kind: "appendEntriesMatched", ...envelope("n2"), matchIndex: raft.core.log.lastIndex });
     for (let reads = 0; reads < 4; reads += 1) {
-      await ask();
+      await request();
       await confirm("n2");
     }
-    asked();
-    await ask();
+    requested();
+    await request();
   });
 
   it("does not contact n3", async () => {
@@ -122,17 +122,17 @@ describe("a leader with many reads that only n2 has to confirm", () => {
     await confirm("n2");
     expect(isGranted()).to.equal(true);
     await raft.step({ kind: "deferralOver" });
-    expect(asked()).to.deep.equal(["n2"]);
+    expect(requested()).to.deep.equal(["n2"]);
   });
 
   it("contacts n3 after one deferral when n2 falls silent, and at once from then on", async () => {
     expect(raft.state.isDeferring).to.equal(true);
     await raft.step({ kind: "deferralOver" });
-    expect(asked()).to.deep.equal(["n2", "n3"]);
+    expect(requested()).to.deep.equal(["n2", "n3"]);
     await confirm("n3");
     expect(isGranted()).to.equal(true);
-    await ask();
-    expect(asked()).to.deep.equal(["n3"]);
+    await request();
+    expect(requested()).to.deep.equal(["n3"]);
   });
 
   it("does not count an earlier response of n3 for a round that it was not sent", async () => {
@@ -142,14 +142,14 @@ describe("a leader with many reads that only n2 has to confirm", () => {
 
   it("contacts n3 at once when the connection of n2 is reset", async () => {
     await raft.step({ kind: "peerDisconnected", peer: "n2" });
-    expect(asked()).to.deep.equal(["n2", "n3"]);
+    expect(requested()).to.deep.equal(["n2", "n3"]);
   });
 
   it("sends both the heartbeat of a tick, and the next round", async () => {
-    asked();
+    requested();
     await raft.step({ kind: "tick" });
     await confirm("n2");
-    await ask();
-    expect(asked()).to.deep.equal(["n2", "n3", "n2", "n3"]);
+    await request();
+    expect(requested()).to.deep.equal(["n2", "n3", "n2", "n3"]);
   });
 });

@@ -4,13 +4,13 @@ import { describe, it } from "mocha";
 import { Channel } from "../../../../src/actors/runtime/channel.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 
-function channelPair(): { board: SharedCounters; raft: Channel<unknown, unknown>; log: Channel<unknown, unknown> } {
-  const board = new SharedCounters(createCounterMemory());
+function channelPair(): { counters: SharedCounters; raft: Channel<unknown, unknown>; log: Channel<unknown, unknown> } {
+  const counters = new SharedCounters(createCounterMemory());
   const { port1, port2 } = new MessageChannel();
   return {
-    board,
-    raft: new Channel(port1, board, { own: "raft", peer: "log" }),
-    log: new Channel(port2, board, { own: "log", peer: "raft" }),
+    counters,
+    raft: new Channel(port1, counters, { own: "raft", peer: "log" }),
+    log: new Channel(port2, counters, { own: "log", peer: "raft" }),
   };
 }
 
@@ -46,23 +46,23 @@ describe("a channel", () => {
   });
 
   it("counts frames sent and frames received", async () => {
-    const { board, raft, log } = channelPair();
+    const { counters, raft, log } = channelPair();
     raft.send([1]);
     raft.send([2]);
-    expect([board.get("raft>log:sent"), board.get("raft>log:received")]).to.deep.equal([2, 0]);
+    expect([counters.get("raft>log:sent"), counters.get("raft>log:received")]).to.deep.equal([2, 0]);
     await new Promise<void>((resolve) => {
       log.onMessages(([message]) => {
         if (message === 2) resolve();
       });
     });
-    expect([board.get("raft>log:sent"), board.get("raft>log:received")]).to.deep.equal([2, 2]);
+    expect([counters.get("raft>log:sent"), counters.get("raft>log:received")]).to.deep.equal([2, 2]);
     raft.close();
   });
 
   it("sends no frame for no messages", () => {
-    const { board, raft } = channelPair();
+    const { counters, raft } = channelPair();
     raft.send([]);
-    expect(board.get("raft>log:sent")).to.equal(0);
+    expect(counters.get("raft>log:sent")).to.equal(0);
     raft.close();
   });
 });

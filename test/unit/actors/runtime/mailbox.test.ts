@@ -3,52 +3,52 @@ import { describe, it } from "mocha";
 import { Mailbox } from "../../../../src/actors/runtime/mailbox.ts";
 import { untilTrue } from "../../../support/until.ts";
 
-function stepsOf(inputsPerStepMax: number, inputs: readonly number[], turnsWanted: number): Promise<number[][]> {
+function stepsOf(inputsPerStepMax: number, inputs: readonly number[], stepsWanted: number): Promise<number[][]> {
   return new Promise((resolve) => {
-    const turns: number[][] = [];
-    const pump = new Mailbox<number>(
-      (turn) => {
-        turns.push([...turn]);
-        if (turns.length === turnsWanted) resolve(turns);
+    const steps: number[][] = [];
+    const mailbox = new Mailbox<number>(
+      (step) => {
+        steps.push([...step]);
+        if (steps.length === stepsWanted) resolve(steps);
       },
       { inputsPerStepMax },
     );
-    for (const input of inputs) pump.push(input);
+    for (const input of inputs) mailbox.push(input);
   });
 }
 
 /** A mailbox whose thread has slept since the mailbox was created. */
 async function wokenMailbox() {
-  const turns: (readonly string[])[] = [];
-  const pump = new Mailbox<string>((inputs) => turns.push(inputs), { inputsPerStepMax: 10 });
+  const steps: (readonly string[])[] = [];
+  const mailbox = new Mailbox<string>((inputs) => steps.push(inputs), { inputsPerStepMax: 10 });
   const before = performance.nodeTiming.idleTime;
   await untilTrue("an idle event loop", () => performance.nodeTiming.idleTime > before);
-  return { pump, turns };
+  return { pump: mailbox, turns: steps };
 }
 
 describe("the mailbox", () => {
   it("runs one immediate step after a sleep, and batches from then on", async () => {
-    const { pump, turns } = await wokenMailbox();
-    pump.push("a", "immediate");
-    pump.push("b", "immediate");
-    expect(turns).to.deep.equal([]);
+    const { pump: mailbox, turns: steps } = await wokenMailbox();
+    mailbox.push("a", "immediate");
+    mailbox.push("b", "immediate");
+    expect(steps).to.deep.equal([]);
     await Promise.resolve();
-    pump.push("c", "immediate");
+    mailbox.push("c", "immediate");
     await Promise.resolve();
-    expect(turns).to.deep.equal([["a", "b"]]);
-    pump.push("d", "immediate");
+    expect(steps).to.deep.equal([["a", "b"]]);
+    mailbox.push("d", "immediate");
     await new Promise(setImmediate);
-    expect(turns.slice(1)).to.deep.equal([["c", "d"]]);
+    expect(steps.slice(1)).to.deep.equal([["c", "d"]]);
   });
 
   it("does not let an immediate input process a tick before the sockets are read", async () => {
-    const { pump, turns } = await wokenMailbox();
-    pump.push("tick");
-    pump.push("proposal", "immediate");
+    const { pump: mailbox, turns: steps } = await wokenMailbox();
+    mailbox.push("tick");
+    mailbox.push("proposal", "immediate");
     await Promise.resolve();
-    expect(turns).to.deep.equal([]);
+    expect(steps).to.deep.equal([]);
     await new Promise(setImmediate);
-    expect(turns).to.deep.equal([["tick", "proposal"]]);
+    expect(steps).to.deep.equal([["tick", "proposal"]]);
   });
 
   it("processes all inputs of one event-loop iteration in one step, in order", async () => {
@@ -61,57 +61,57 @@ describe("the mailbox", () => {
 
   it("never runs a step inside the caller's event", () => {
     let stepped = false;
-    const pump = new Mailbox<number>(
+    const mailbox = new Mailbox<number>(
       () => {
         stepped = true;
       },
       { inputsPerStepMax: 1 },
     );
-    pump.push(1);
+    mailbox.push(1);
     expect(stepped).to.equal(false);
-    pump.stop();
+    mailbox.stop();
   });
 
   it("runs a step at once for a completion, together with all queued inputs", async () => {
-    const turns: (readonly number[])[] = [];
-    const pump = new Mailbox<number>((inputs) => turns.push(inputs), { inputsPerStepMax: 3 });
-    pump.push(1);
-    pump.pushAndStep(2);
-    expect(turns).to.deep.equal([[1, 2]]);
+    const steps: (readonly number[])[] = [];
+    const mailbox = new Mailbox<number>((inputs) => steps.push(inputs), { inputsPerStepMax: 3 });
+    mailbox.push(1);
+    mailbox.pushAndStep(2);
+    expect(steps).to.deep.equal([[1, 2]]);
     await new Promise(setImmediate);
-    expect(turns).to.deep.equal([[1, 2]]);
-    pump.stop();
-    pump.pushAndStep(3);
-    expect(turns).to.have.length(1);
+    expect(steps).to.deep.equal([[1, 2]]);
+    mailbox.stop();
+    mailbox.pushAndStep(3);
+    expect(steps).to.have.length(1);
   });
 
   it("drops queued inputs when stopped, and accepts no more", async () => {
-    const pump = new Mailbox<number>(() => expect.fail("a stopped pump steps"), { inputsPerStepMax: 1 });
-    pump.push(1);
-    pump.stop();
-    pump.push(2);
-    expect(pump.waiting).to.equal(0);
+    const mailbox = new Mailbox<number>(() => expect.fail("a stopped pump steps"), { inputsPerStepMax: 1 });
+    mailbox.push(1);
+    mailbox.stop();
+    mailbox.push(2);
+    expect(mailbox.waiting).to.equal(0);
     await new Promise(setImmediate);
   });
 
   it("starts no step for a deferred input, and includes it in the next step", async () => {
-    const turns: (readonly string[])[] = [];
-    let onTurn: () => void = () => undefined;
-    const pump = new Mailbox<string>(
+    const steps: (readonly string[])[] = [];
+    let onStep: () => void = () => undefined;
+    const mailbox = new Mailbox<string>(
       (inputs) => {
-        turns.push(inputs);
-        onTurn();
+        steps.push(inputs);
+        onStep();
       },
       { inputsPerStepMax: 10 },
     );
-    pump.push("answer", "deferred");
+    mailbox.push("answer", "deferred");
     await new Promise((resolve) => setImmediate(resolve));
-    expect(turns).to.deep.equal([]);
+    expect(steps).to.deep.equal([]);
     const turned = new Promise<void>((resolve) => {
-      onTurn = resolve;
+      onStep = resolve;
     });
-    pump.push("tick");
+    mailbox.push("tick");
     await turned;
-    expect(turns).to.deep.equal([["answer", "tick"]]);
+    expect(steps).to.deep.equal([["answer", "tick"]]);
   });
 });

@@ -21,22 +21,22 @@ describe("shared counters", () => {
   });
 
   it("keep cells and histograms separate", () => {
-    const board = new SharedCounters(createCounterMemory());
-    for (const [position, cell] of counterCells.entries()) board.set(cell, position + 1);
+    const counters = new SharedCounters(createCounterMemory());
+    for (const [position, cell] of counterCells.entries()) counters.set(cell, position + 1);
     for (const [position, histogram] of histogramNames.entries()) {
-      for (let times = 0; times <= position; times++) board.record(histogram, 100);
+      for (let times = 0; times <= position; times++) counters.record(histogram, 100);
     }
-    for (const [position, cell] of counterCells.entries()) expect(board.get(cell)).to.equal(position + 1);
+    for (const [position, cell] of counterCells.entries()) expect(counters.get(cell)).to.equal(position + 1);
     for (const [position, histogram] of histogramNames.entries()) {
-      const { counts, sum } = board.histogram(histogram);
+      const { counts, sum } = counters.histogram(histogram);
       expect(counts[bucketOf(100)]).to.equal(position + 1);
       expect(sum).to.equal((position + 1) * 100);
     }
   });
 
   it("reject an unknown name", () => {
-    const board = new SharedCounters(createCounterMemory());
-    expect(() => board.get("nonsense" as "term")).to.throw(RangeError, "nonsense");
+    const counters = new SharedCounters(createCounterMemory());
+    expect(() => counters.get("nonsense" as "term")).to.throw(RangeError, "nonsense");
   });
 });
 

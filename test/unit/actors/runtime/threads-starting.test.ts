@@ -8,7 +8,7 @@ describe("actor threads that are terminated during startup", () => {
     const exits = new Int32Array(new SharedArrayBuffer(4));
     const actor = { entry: new URL("./support/starting-worker.js", import.meta.url), config: exits };
     const begun: string[] = [];
-    const crew = new Threads({
+    const threads = new Threads({
       actors: { ingress: actor, raft: actor, log: actor, store: actor },
       handlers: {
         keep: async () => undefined,
@@ -18,7 +18,7 @@ describe("actor threads that are terminated during startup", () => {
       },
     });
     await untilTrue("four threads that start", () => begun.length === 4);
-    await crew.terminate();
+    await threads.terminate();
     expect(Atomics.load(exits, 0)).to.equal(4);
   });
 });

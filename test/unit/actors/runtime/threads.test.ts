@@ -5,7 +5,7 @@ import { ActorEndedError, Threads } from "../../../../src/actors/runtime/threads
 
 const entry = new URL("./support/echo-worker.js", import.meta.url);
 
-function threadsWith(failures: Partial<Record<ActorName, "start" | "message">>, heard: ActorName[] = []): Threads {
+function threadsWith(failures: Partial<Record<ActorName, "start" | "message">>, received: ActorName[] = []): Threads {
   const actor = (name: ActorName): { entry: URL; config: unknown } => ({
     entry,
     config: { failure: failures[name] ?? "none" },
@@ -15,7 +15,7 @@ function threadsWith(failures: Partial<Record<ActorName, "start" | "message">>, 
     handlers: {
       keep: async () => undefined,
       release: async () => undefined,
-      listening: (name) => void heard.push(name),
+      listening: (name) => void received.push(name),
       log: () => undefined,
     },
   });
@@ -23,37 +23,37 @@ function threadsWith(failures: Partial<Record<ActorName, "start" | "message">>, 
 
 describe("the actor threads of a node", () => {
   it("start, reach the main thread over the control plane, and stop in order", async () => {
-    const heard: ActorName[] = [];
-    const crew = threadsWith({}, heard);
-    await crew.started();
-    expect([...heard].sort()).to.deep.equal([...actorNames].sort());
-    await crew.stop(["ingress", "raft", "store", "log"], 1_000);
+    const received: ActorName[] = [];
+    const threads = threadsWith({}, received);
+    await threads.started();
+    expect([...received].sort()).to.deep.equal([...actorNames].sort());
+    await threads.stop(["ingress", "raft", "store", "log"], 1_000);
   });
 
   it("report which actor could not start, and why", async () => {
-    const crew = threadsWith({ store: "start" });
-    const failure: unknown = await crew.started().then(
+    const threads = threadsWith({ store: "start" });
+    const failure: unknown = await threads.started().then(
       () => null,
       (cause: unknown) => cause,
     );
     expect(failure).to.be.instanceOf(ActorEndedError);
     expect(String(failure)).to.contain("store actor ended: store cannot start");
-    await crew.terminate();
+    await threads.terminate();
   });
 
   it("report which actor failed later", async () => {
-    const crew = threadsWith({ log: "message" });
-    const end = await crew.firstEnd;
+    const threads = threadsWith({ log: "message" });
+    const end = await threads.firstEnd;
     expect(end.actor).to.equal("log");
     expect(end.message).to.equal("the log actor ended: log broke");
-    await crew.terminate();
+    await threads.terminate();
   });
 
   it("report which actor's thread was terminated from outside", async () => {
-    const crew = threadsWith({});
-    await crew.started();
-    crew.crash("raft");
-    expect((await crew.firstEnd).actor).to.equal("raft");
-    await crew.terminate();
+    const threads = threadsWith({});
+    await threads.started();
+    threads.crash("raft");
+    expect((await threads.firstEnd).actor).to.equal("raft");
+    await threads.terminate();
   });
 });

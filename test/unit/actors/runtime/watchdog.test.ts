@@ -9,23 +9,23 @@ const actors: readonly WatchedActor[] = ["raft", "log", "store"];
 describe("the watchdog", () => {
   const fakeClock = fakeClocks();
   let clock: FakeClock;
-  let board: SharedCounters;
+  let counters: SharedCounters;
   let watchdog: Watchdog;
   let changes: (readonly WatchedActor[])[];
 
   beforeEach(() => {
     clock = fakeClock();
-    board = new SharedCounters(createCounterMemory());
-    board.set("raftStarted", 1);
+    counters = new SharedCounters(createCounterMemory());
+    counters.set("raftStarted", 1);
     changes = [];
-    watchdog = new Watchdog(board, { blockedSeconds: 3, waitingSeconds: 10 }, (hung) => changes.push(hung));
+    watchdog = new Watchdog(counters, { blockedSeconds: 3, waitingSeconds: 10 }, (hung) => changes.push(hung));
     pass(1);
   });
 
   /** Every event loop runs, except those of `blocked`. */
   function pass(seconds: number, blocked: readonly WatchedActor[] = []): void {
     for (let second = 0; second < seconds; second++) {
-      for (const actor of actors) if (!blocked.includes(actor)) board.record(`loopDelay:${actor}`, 0);
+      for (const actor of actors) if (!blocked.includes(actor)) counters.record(`loopDelay:${actor}`, 0);
       clock.tick(1_000);
     }
   }
@@ -47,8 +47,8 @@ describe("the watchdog", () => {
   }
 
   it("reports a log and a store whose pending work does not advance", () => {
-    board.add("logTasksStarted", 1);
-    board.set("emittedIndex", 1);
+    counters.add("logTasksStarted", 1);
+    counters.set("emittedIndex", 1);
     pass(10);
     expect(watchdog.hung).to.deep.equal([]);
     pass(1);
@@ -56,18 +56,18 @@ describe("the watchdog", () => {
   });
 
   it("accepts a log that is never idle, and a store that works on one large command", () => {
-    board.add("logTasksStarted", 1);
-    board.set("emittedIndex", 1);
+    counters.add("logTasksStarted", 1);
+    counters.set("emittedIndex", 1);
     for (let step = 0; step < 20; step++) {
       pass(5);
-      for (const cell of ["logTasksStarted", "logTasksDone", "applySteps"] as const) board.add(cell, 1);
+      for (const cell of ["logTasksStarted", "logTasksDone", "applySteps"] as const) counters.add(cell, 1);
     }
     expect(changes).to.deep.equal([]);
   });
 
   it("accepts a snapshot install of any length, unless the thread is blocked", () => {
-    board.set("emittedIndex", 1);
-    board.set("installingSnapshot", 1);
+    counters.set("emittedIndex", 1);
+    counters.set("installingSnapshot", 1);
     pass(100);
     expect(changes).to.deep.equal([]);
     pass(3, ["store"]);
@@ -75,7 +75,7 @@ describe("the watchdog", () => {
   });
 
   it("accepts a start of any length", () => {
-    board.set("raftStarted", 0);
+    counters.set("raftStarted", 0);
     pass(100, actors);
     expect(changes).to.deep.equal([]);
   });

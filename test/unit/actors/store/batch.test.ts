@@ -18,8 +18,8 @@ describe("commands that need rows in order", () => {
     store.raft(
       applyMessage([put(2, "before", "1"), command(all, 3), put(4, "after", "1"), command(all, 5), command(all, 6)]),
     );
-    const told = await store.settle();
-    const results = told.flatMap((message) =>
+    const reported = await store.settle();
+    const results = reported.flatMap((message) =>
       message.kind === "batchApplied" ? message.results.map(([, , result]) => resultFromWire(result)) : [],
     );
     expect(results.slice(1)).to.deep.equal([
@@ -43,8 +43,8 @@ describe("commands that need rows in order", () => {
 
   it("hold up the installation of a snapshot until their rows are read, and are overtaken by it", async () => {
     const store = new SteppedStore();
-    const asked = store.raft(applyMessage([command(all, 1)]));
-    const task = asked.tasks[0];
+    const requested = store.raft(applyMessage([command(all, 1)]));
+    const task = requested.tasks[0];
     if (task?.kind !== "readRows") throw new Error("rows are wanted");
     const snapshot = metadata(9);
     expect(store.raft({ kind: "installSnapshot", snapshot }).tasks).to.deep.equal([]);
@@ -102,8 +102,8 @@ describe("commands with a token", () => {
     const { tasks } = store.raft(applyMessage([keepAlive(256, 6), keepAlive(384, 7), keepAlive(256, 8)]));
     // For each of the two leases: the ranges before and after the token's prefix.
     expect(tasks.map((task) => task.kind === "readRows" && task.wanted.length)).to.deep.equal([4]);
-    const told = await store.settle();
-    const kinds = told.flatMap((message) =>
+    const reported = await store.settle();
+    const kinds = reported.flatMap((message) =>
       message.kind === "batchApplied" ? message.results.map(([, , result]) => resultFromWire(result).kind) : [],
     );
     expect(kinds).to.deep.equal(["leasesRenewed", "forbidden", "leasesRenewed"]);
@@ -152,8 +152,8 @@ describe("a large command", () => {
   it("deletes each key of a range in one revision, however often it waits for rows", async () => {
     const store = new SteppedStore();
     store.raft(applyMessage([putAll(1, many), command(all, 2), put(3, "a", "1"), command(all, 4)]));
-    const told = await store.settle();
-    const results = told.flatMap((message) =>
+    const reported = await store.settle();
+    const results = reported.flatMap((message) =>
       message.kind === "batchApplied" ? message.results.map(([, , result]) => resultFromWire(result)) : [],
     );
     expect(results.filter(({ kind }) => kind === "deleted")).to.deep.equal([

@@ -26,26 +26,26 @@ function executed(counters: SharedCounters, effects: StoreEffects): string[] {
 }
 
 function started() {
-  const board = new SharedCounters(createCounterMemory());
-  board.set("stateAwaited", 1);
-  return { board, store: new SteppedStore(1e9, redoBytesMax) };
+  const counters = new SharedCounters(createCounterMemory());
+  counters.set("stateAwaited", 1);
+  return { board: counters, store: new SteppedStore(1e9, redoBytesMax) };
 }
 
 describe("a batch of the store", () => {
   it("that a client waits for is saved, published, reported and then written", async () => {
-    const { board, store } = started();
+    const { board: counters, store } = started();
     const begun = store.raft(applyMessage([put(1, "a", "1")]));
-    expect(executed(board, begun)).to.deep.equal(["save 1 after 0 0/0", "tell 1 1/1", "write 1/1"]);
-    expect(executed(board, await store.finishWrite())).to.deep.equal([]);
-    expect(board.get("pendingBatch")).to.equal(0);
+    expect(executed(counters, begun)).to.deep.equal(["save 1 after 0 0/0", "tell 1 1/1", "write 1/1"]);
+    expect(executed(counters, await store.finishWrite())).to.deep.equal([]);
+    expect(counters.get("pendingBatch")).to.equal(0);
   });
 
   it("replaces the pending batch only once that is written and the shared counters show it", async () => {
-    const { board, store } = started();
-    executed(board, store.raft(applyMessage([put(1, "a", "1")])));
-    expect(executed(board, store.raft(applyMessage([put(2, "a", "2")])))).to.deep.equal([]);
+    const { board: counters, store } = started();
+    executed(counters, store.raft(applyMessage([put(1, "a", "1")])));
+    expect(executed(counters, store.raft(applyMessage([put(2, "a", "2")])))).to.deep.equal([]);
     const next = await store.finishWrite();
-    expect(executed(board, next)).to.deep.equal(["save 2 after 1 0/1", "tell 2 2/2", "write 2/2"]);
+    expect(executed(counters, next)).to.deep.equal(["save 2 after 1 0/1", "tell 2 2/2", "write 2/2"]);
   });
 
   for (const [what, entry] of [
@@ -53,14 +53,14 @@ describe("a batch of the store", () => {
     ["that is large", put(1, "a", "x".repeat(redoBytesMax))],
   ] as const) {
     it(`${what} is reported once it is written`, async () => {
-      const { board, store } = started();
-      expect(executed(board, store.raft(applyMessage([entry])))).to.deep.equal(["write 0/0"]);
-      expect(executed(board, await store.finishWrite())).to.deep.equal(["tell 1 0/1"]);
+      const { board: counters, store } = started();
+      expect(executed(counters, store.raft(applyMessage([entry])))).to.deep.equal(["write 0/0"]);
+      expect(executed(counters, await store.finishWrite())).to.deep.equal(["tell 1 0/1"]);
     });
   }
 
   it("that drops history is reported once it is written", async () => {
-    const { board, store } = started();
+    const { board: counters, store } = started();
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();
     store.raft(applyMessage([command({ kind: "compact", revision: 1 }, 2)]));
@@ -71,17 +71,17 @@ describe("a batch of the store", () => {
       { kind: "raft", message: applyMessage([put(3, "b", "1")]) },
     );
     expect(both.write?.meta).to.include({ appliedIndex: 3, historyFrom: 1 });
-    expect(executed(board, both)).to.deep.equal(["write 0/0"]);
+    expect(executed(counters, both)).to.deep.equal(["write 0/0"]);
   });
 
   it("is never reported after a later one", async () => {
-    const { board, store } = started();
+    const { board: counters, store } = started();
     const foreign = { origin: origin + 1 };
     store.raft(applyMessage([put(1, "a", "1", foreign)]));
     await store.finishWrite();
     store.raft(applyMessage([put(2, "a", "2", foreign)]));
     store.raft(applyMessage([put(3, "a", "3")]));
     const next = await store.finishWrite();
-    expect(executed(board, next)).to.deep.equal(["save 3 after 2 0/0", "tell 3 3/3", "write 3/3"]);
+    expect(executed(counters, next)).to.deep.equal(["save 3 after 2 0/0", "tell 3 3/3", "write 3/3"]);
   });
 });

@@ -62,8 +62,8 @@ describe("the store's history", () => {
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();
     const proposals = async (): Promise<number> => {
-      const asked = store.effects.tasks.some(({ kind }) => kind === "readHistory");
-      return asked ? (await store.readHistory()).toRaft.filter(({ kind }) => kind === "storeProposal").length : 0;
+      const requested = store.effects.tasks.some(({ kind }) => kind === "readHistory");
+      return requested ? (await store.readHistory()).toRaft.filter(({ kind }) => kind === "storeProposal").length : 0;
     };
     expect(await proposals()).to.equal(1);
     store.raft({ kind: "time", term: 1, time: 900 });

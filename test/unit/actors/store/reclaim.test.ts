@@ -93,8 +93,8 @@ describe("the disk space of dropped rows", () => {
     await store.finishWrite();
     const { tasks, write } = await store.readHistory();
     expect(write?.meta.historyFrom).to.equal(2);
-    const [asked] = tasks.filter(({ kind }) => kind === "reclaim");
-    expect(asked).to.include({ kind: "reclaim", historyFrom: 2 });
-    expect(asked?.kind === "reclaim" ? asked.deletedBytes : 0).to.be.within(1000, 1100);
+    const [requested] = tasks.filter(({ kind }) => kind === "reclaim");
+    expect(requested).to.include({ kind: "reclaim", historyFrom: 2 });
+    expect(requested?.kind === "reclaim" ? requested.deletedBytes : 0).to.be.within(1000, 1100);
   });
 });

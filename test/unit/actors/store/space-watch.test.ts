@@ -28,7 +28,10 @@ describe("the disk space monitor", () => {
       return availableBytes === null ? null : { availableBytes, totalBytes };
     });
     watch = made;
-    made.start({ sizeOf: async () => ({ stateBytes, snapshotBytes: 0 }), onFreeSpace: (room) => rooms.push(room) });
+    made.start({
+      sizeOf: async () => ({ stateBytes, snapshotBytes: 0 }),
+      onFreeSpace: (capacity) => rooms.push(capacity),
+    });
     await made.check();
     return made;
   }
@@ -108,8 +111,8 @@ describe("the disk space monitor", () => {
   it("reports a full disk only after checking again", async () => {
     free.set("data", 1);
     const made = await start();
-    const answer = made.hasFreeSpace();
+    const response = made.hasFreeSpace();
     free.set("data", 900 * mebibyte);
-    expect(await answer).to.equal(true);
+    expect(await response).to.equal(true);
   });
 });

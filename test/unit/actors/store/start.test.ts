@@ -22,9 +22,9 @@ class Peer<Received extends { readonly kind: string }, Sent> {
   readonly #received: Received[] = [];
   #changed: () => void = () => undefined;
 
-  constructor(edge: Channel<Received, Sent>) {
-    this.edge = edge;
-    edge.onMessages((messages) => {
+  constructor(channel: Channel<Received, Sent>) {
+    this.edge = channel;
+    channel.onMessages((messages) => {
       this.#received.push(...messages);
       this.#changed();
     });
@@ -49,7 +49,7 @@ class Peer<Received extends { readonly kind: string }, Sent> {
 interface Harness {
   readonly raft: Peer<StoreToRaft, RaftToStore>;
   readonly ingress: Peer<StoreToIngress, IngressToStore>;
-  readonly board: SharedCounters;
+  readonly counters: SharedCounters;
   readonly keeper: TestLevelHandles;
   readonly failures: unknown[];
   readonly stop: () => Promise<void>;
@@ -57,7 +57,7 @@ interface Harness {
 
 async function start(directory: string, historyBytesMax = 1e9): Promise<Harness> {
   const counters = new SharedCounters(createCounterMemory());
-  const keeper = new TestLevelHandles();
+  const handle = new TestLevelHandles();
   const failures: unknown[] = [];
   const toRaft = new MessageChannel();
   const toIngress = new MessageChannel();
@@ -81,8 +81,8 @@ async function start(directory: string, historyBytesMax = 1e9): Promise<Harness>
       return new Channel<Received, Sent>(port, counters, { own: "store", peer });
     },
     supervisor: {
-      acquire: (path) => keeper.acquire(path),
-      release: (path) => keeper.release(path),
+      acquire: (path) => handle.acquire(path),
+      release: (path) => handle.release(path),
       listening: () => undefined,
       log: () => undefined,
     },
@@ -102,7 +102,7 @@ async function start(directory: string, historyBytesMax = 1e9): Promise<Harness>
     ingress.edge.close();
   };
   cleanUp(stop);
-  return { raft, ingress, board: counters, keeper, failures, stop };
+  return { raft, ingress, counters, keeper: handle, failures, stop };
 }
 
 function puts(from: number, to: number): RaftToStore {
@@ -169,13 +169,13 @@ describe("the store on its thread", () => {
     const first = await start(directory);
     expect((await first.raft.next("opened")).appliedIndex).to.equal(0);
     const { path } = await first.ingress.next("generationReady");
-    const view = await LevelStateView.open(path, first.board);
+    const view = await LevelStateView.open(path, first.counters);
     first.raft.edge.send([applyMessage([configurationAt(1), put(2, "a", "1")], [configuration]), puts(3, 50)]);
     await first.raft.next("applied", ({ index }) => index === 49);
-    expect(first.board.get("appliedIndex")).to.equal(49);
-    expect(first.board.get("revisionApplied")).to.equal(48);
+    expect(first.counters.get("appliedIndex")).to.equal(49);
+    expect(first.counters.get("revisionApplied")).to.equal(48);
     expect(new TextDecoder().decode(view.read(bytes("a")).record?.value)).to.equal("1");
-    const stateHash = first.board.get("stateHash");
+    const stateHash = first.counters.get("stateHash");
     await view.close();
     await first.stop();
     expect(first.keeper.paths).to.deep.equal([]);
@@ -184,7 +184,7 @@ describe("the store on its thread", () => {
     const opened = await second.raft.next("opened");
     expect(opened.appliedIndex).to.equal(49);
     expect(opened.configuration).to.deep.equal(configuration);
-    expect(second.board.get("stateHash")).to.equal(stateHash);
+    expect(second.counters.get("stateHash")).to.equal(stateHash);
     expect(second.failures).to.deep.equal([]);
   });
 
@@ -205,7 +205,7 @@ describe("the store on its thread", () => {
     const directory = await temporaryDirectory();
     const follower = await start(directory);
     const ready = await follower.ingress.next("generationReady");
-    const oldView = await LevelStateView.open(ready.path, follower.board);
+    const oldView = await LevelStateView.open(ready.path, follower.counters);
     follower.raft.edge.send([applyMessage([put(1, "only here", "x")])]);
     await follower.raft.next("applied");
 
@@ -214,14 +214,14 @@ describe("the store on its thread", () => {
     follower.raft.edge.send([{ kind: "installSnapshot", snapshot }]);
     const next = await follower.ingress.next("generationReady");
     expect(next.overtakenTerm).to.equal(1);
-    expect(follower.board.get("appliedIndex")).to.equal(1);
+    expect(follower.counters.get("appliedIndex")).to.equal(1);
     expect(oldView.read(bytes("only here")).record).to.not.equal(undefined);
-    const newView = await LevelStateView.open(next.path, follower.board);
+    const newView = await LevelStateView.open(next.path, follower.counters);
     await oldView.close();
     follower.ingress.edge.send([{ kind: "generationEntered", generation: next.generation }]);
     await follower.raft.next("snapshotInstalled");
-    expect(follower.board.get("appliedIndex")).to.equal(599);
-    expect(follower.board.get("stateHash")).to.equal(leader.board.get("stateHash"));
+    expect(follower.counters.get("appliedIndex")).to.equal(599);
+    expect(follower.counters.get("stateHash")).to.equal(leader.counters.get("stateHash"));
     expect(newView.read(bytes("only here")).record).to.equal(undefined);
     expect(newView.read(bytes("key 3")).record?.modRevision).to.equal(562);
 
@@ -229,7 +229,7 @@ describe("the store on its thread", () => {
       node.raft.edge.send([puts(600, 620)]);
       await node.raft.next("applied", ({ index }) => index === 619);
     }
-    expect(follower.board.get("stateHash")).to.equal(leader.board.get("stateHash"));
+    expect(follower.counters.get("stateHash")).to.equal(leader.counters.get("stateHash"));
     await newView.close();
     await follower.stop();
     expect((await readdir(join(directory, "state"))).sort()).to.deep.equal([String(next.generation), "CURRENT"]);
@@ -272,7 +272,7 @@ describe("the store on its thread", () => {
     const ready = await second.ingress.next("generationReady", ({ overtakenTerm }) => overtakenTerm === 1);
     second.ingress.edge.send([{ kind: "generationEntered", generation: ready.generation }]);
     await second.raft.next("snapshotInstalled");
-    expect(second.board.get("stateHash")).to.equal(leader.board.get("stateHash"));
+    expect(second.counters.get("stateHash")).to.equal(leader.counters.get("stateHash"));
     expect(await readdir(join(directory, "snapshots"))).to.deep.equal(["599-1.snap"]);
     await second.stop();
     const third = await start(directory);
@@ -317,7 +317,7 @@ describe("the store on its thread", () => {
     node.raft.edge.send([{ kind: "installSnapshot", snapshot }]);
     while (node.failures.length === 0) await new Promise((resolve) => setImmediate(resolve));
     expect(String(node.failures[0])).to.contain("5-1.snap");
-    expect(node.board.get("appliedIndex")).to.equal(0);
+    expect(node.counters.get("appliedIndex")).to.equal(0);
   });
 
   it("keeps its history within its bound while it leads, and takes deleted keys away with it", async () => {
@@ -332,7 +332,7 @@ describe("the store on its thread", () => {
       await node.raft.next("applied", ({ index }) => index === next);
       next++;
     }
-    expect(node.board.get("compactedRevision")).to.be.above(1000);
+    expect(node.counters.get("compactedRevision")).to.be.above(1000);
     expect(node.failures).to.deep.equal([]);
   });
 });

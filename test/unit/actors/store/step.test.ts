@@ -204,8 +204,8 @@ describe("the store's snapshots", () => {
     const store = new SteppedStore();
     store.raft(applyMessage([put(1, "a", "1")]));
     const snapshot = metadata(9, 5);
-    const asked = store.raft({ kind: "installSnapshot", snapshot });
-    expect(asked.tasks).to.deep.equal([]);
+    const requested = store.raft({ kind: "installSnapshot", snapshot });
+    expect(requested.tasks).to.deep.equal([]);
     const building = await store.finishWrite();
     expect(building.tasks).to.deep.equal([{ kind: "build", snapshot }]);
     expect(building.toRaft).to.deep.equal([{ kind: "applied", index: 1 }]);

@@ -147,10 +147,10 @@ export class SteppedStore {
    * timestamp. Returns all messages to ingress.
    */
   async settle({ time = 0, term = 1 }: { time?: number; term?: number } = {}): Promise<StoreToIngress[]> {
-    const told: StoreToIngress[] = [];
+    const reported: StoreToIngress[] = [];
     for (let effects = this.#unsettled.shift(); effects !== undefined; effects = this.#unsettled.shift()) {
       const { tasks, write, toRaft, toIngress } = effects;
-      told.push(...toIngress);
+      reported.push(...toIngress);
       for (const task of tasks) await this.#perform(task);
       if (write !== null) await this.finishWrite();
       const proposed = toRaft.flatMap((message) => (message.kind === "storeProposal" ? message.commands : []));
@@ -163,7 +163,7 @@ export class SteppedStore {
       this.proposedAtOnce.push(entries.length);
       this.raft({ kind: "storeProposalResponse", term, lastIndex: last.index }, applyMessage(entries));
     }
-    return told;
+    return reported;
   }
 
   async readDue(from: Uint8Array = rangeOf(rowPrefixes.due).from): Promise<StoreEffects> {

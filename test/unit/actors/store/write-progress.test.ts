@@ -12,43 +12,43 @@ describe("progress reports during the write of a large batch", () => {
 
   it("are limited by its size, so that a hung disk is noticed", () => {
     const clock = fakeClock();
-    const board = new SharedCounters(createCounterMemory());
-    reportWriteProgress(board, 50_000);
+    const counters = new SharedCounters(createCounterMemory());
+    reportWriteProgress(counters, 50_000);
     for (const signs of [1, 2, 3, 3]) {
       clock.tick(1_000);
-      expect(board.get("applySteps")).to.equal(signs);
+      expect(counters.get("applySteps")).to.equal(signs);
     }
     expect(clock.countTimers()).to.equal(0);
   });
 
   it("also come while a compaction changes the directory, and only then", () => {
     const clock = fakeClock();
-    const board = new SharedCounters(createCounterMemory());
+    const counters = new SharedCounters(createCounterMemory());
     const directory = mkdtempSync(join(tmpdir(), "balsa-signs-"));
-    const stop = reportCompactionProgress(board, directory);
+    const stop = reportCompactionProgress(counters, directory);
     clock.tick(5_000);
-    expect(board.get("applySteps")).to.equal(0);
+    expect(counters.get("applySteps")).to.equal(0);
     for (const changes of [1, 2]) {
       utimesSync(directory, changes, changes);
       clock.tick(5_000);
-      expect(board.get("applySteps")).to.equal(changes);
+      expect(counters.get("applySteps")).to.equal(changes);
     }
     rmSync(directory, { recursive: true });
     clock.tick(5_000);
-    expect(board.get("applySteps")).to.equal(2);
+    expect(counters.get("applySteps")).to.equal(2);
     stop();
     expect(clock.countTimers()).to.equal(0);
   });
 
   it("end with the write, and a small one has none", () => {
     const clock = fakeClock();
-    const board = new SharedCounters(createCounterMemory());
-    const stop = reportWriteProgress(board, 1e9);
+    const counters = new SharedCounters(createCounterMemory());
+    const stop = reportWriteProgress(counters, 1e9);
     clock.tick(1_000);
     stop();
-    reportWriteProgress(board, 100);
+    reportWriteProgress(counters, 100);
     clock.tick(60_000);
-    expect(board.get("applySteps")).to.equal(1);
+    expect(counters.get("applySteps")).to.equal(1);
     expect(clock.countTimers()).to.equal(0);
   });
 });

@@ -138,8 +138,8 @@ describe("the handshake", () => {
     const accepting = await startNode("n1", { clusterVersionMax: 5 });
     const peer = new RawPeer(accepting.address);
     peer.socket.write(encodeHandshake(validHandshake, 2));
-    const answer = decodeUntrusted((await peer.frame()) ?? new Uint8Array(0), defaultCodecLimits);
-    expect(answer).to.deep.equal(["balsa-peer", 2, true, "n1", "inc-n1"]);
+    const response = decodeUntrusted((await peer.frame()) ?? new Uint8Array(0), defaultCodecLimits);
+    expect(response).to.deep.equal(["balsa-peer", 2, true, "n1", "inc-n1"]);
     peer.socket.write(encodeFrame([peerMessageToWire(heartbeat(validHandshake.from, "n1", 1))]));
     await accepting.messages(1);
     expect(accepting.events.at(-1)).to.include({ kind: "messages", clusterVersionMax: 1 });
@@ -228,9 +228,9 @@ describe("the handshake", () => {
     for (const [fields, words] of cases) {
       const peer = new RawPeer(node.address);
       peer.socket.write(encodeFrame(fields));
-      const answer = parseHandshakeResponse((await peer.frame()) ?? new Uint8Array(0));
-      expect(answer).to.include({ accepted: false, code: "wrongProtocol" });
-      expect(answer.accepted ? "" : answer.detail).to.include(words);
+      const response = parseHandshakeResponse((await peer.frame()) ?? new Uint8Array(0));
+      expect(response).to.include({ accepted: false, code: "wrongProtocol" });
+      expect(response.accepted ? "" : response.detail).to.include(words);
       await peer.closed();
     }
   });
@@ -273,8 +273,8 @@ describe("the handshake", () => {
       { accepted: true, nodeId: "n1", incarnation: "i", clusterVersionMax: 4 },
       { accepted: false, version: 3, code: "notMember", detail: "removed" },
     ];
-    for (const answer of responses) {
-      expect(parseHandshakeResponse(encodeHandshakeResponse(answer).subarray(4))).to.deep.equal(answer);
+    for (const response of responses) {
+      expect(parseHandshakeResponse(encodeHandshakeResponse(response).subarray(4))).to.deep.equal(response);
     }
     expect(parseHandshakeResponse(new Uint8Array([0xff]))).to.include({ accepted: false, code: "wrongProtocol" });
     expect(parseHandshake(new Uint8Array([0x80]))).to.include({ code: "wrongProtocol" });

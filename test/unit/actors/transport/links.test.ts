@@ -11,13 +11,13 @@ import { closeNodes, heartbeat, startNode, TestNode, type TestNodeOptions } from
 import { acceptedPeer, closeRawPeers } from "./raw-peer.ts";
 import { sampleMessages, sampleServices } from "./sample.ts";
 
-const quick: TestNodeOptions = { limits: { backoffMinMs: 1, backoffMaxMs: 5 } };
+const fast: TestNodeOptions = { limits: { backoffMinMs: 1, backoffMaxMs: 5 } };
 
 function frameOf(...messages: readonly PeerMessage[]): Uint8Array {
   return encodeFrame(messages.map(peerMessageToWire));
 }
 
-async function connectedPair(options: TestNodeOptions = quick): Promise<readonly [TestNode, TestNode]> {
+async function connectedPair(options: TestNodeOptions = fast): Promise<readonly [TestNode, TestNode]> {
   const n1 = await startNode("n1", options);
   const n2 = await startNode("n2", options);
   n1.connectTo(n2);
@@ -61,7 +61,7 @@ for (const way of connectionModes) {
     });
 
     it("dial a peer at its expected address, even after the membership is set again", async () => {
-      const [n1, n2] = [await startNode("n1", quick), await startNode("n2", quick)];
+      const [n1, n2] = [await startNode("n1", fast), await startNode("n2", fast)];
       const nowhere = new Map([["n2", { host: "127.0.0.1", port: 1 }]]);
       n1.links.setPeers(nowhere);
       await n1.line("no connection to peer n2");
@@ -73,7 +73,7 @@ for (const way of connectionModes) {
     });
 
     it("keep a peer's announced address when they later learn one from an old membership", async () => {
-      const [n1, n2] = [await startNode("n1", quick), await startNode("n2", quick)];
+      const [n1, n2] = [await startNode("n1", fast), await startNode("n2", fast)];
       n2.connectTo(n1);
       await n1.line("connected to peer n2");
       n1.links.setPeers(new Map([["n2", { host: "127.0.0.1", port: 1 }]]));
@@ -83,12 +83,12 @@ for (const way of connectionModes) {
 
     it("disconnect both ways from a process whose data directory is no longer the member's", async () => {
       let expected = "";
-      const n1 = await startNode("n1", { ...quick, expectedIncarnation: () => expected });
-      const old = await startNode("n2", { ...quick, incarnation: "inc-old" });
+      const n1 = await startNode("n1", { ...fast, expectedIncarnation: () => expected });
+      const old = await startNode("n2", { ...fast, incarnation: "inc-old" });
       old.connectTo(n1);
       n1.connectTo(old);
       await Promise.all([n1.line("connected to peer n2"), old.line("connected to peer n1")]);
-      const next = await startNode("n2", { ...quick, incarnation: "inc-new" });
+      const next = await startNode("n2", { ...fast, incarnation: "inc-new" });
       expected = "inc-new";
       n1.connectTo(next);
       expect(await n1.line("the connection from peer n2 is closed")).to.include("the cluster knows inc-new");
@@ -97,8 +97,8 @@ for (const way of connectionModes) {
       await next.line("connected to peer n1");
       next.links.sendMessages("n1", [heartbeat("n2", "n1", 7)]);
       n1.links.sendMessages("n2", [heartbeat("n1", "n2", 8)]);
-      const [heard] = await next.messages(1);
-      expect(heard).to.deep.equal(heartbeat("n1", "n2", 8));
+      const [received] = await next.messages(1);
+      expect(received).to.deep.equal(heartbeat("n1", "n2", 8));
       await n1.messages(1);
       expect(n1.events.find(({ kind }) => kind === "messages")).to.include({ from: "n2", incarnation: "inc-new" });
       expect(old.events.some(({ kind }) => kind === "messages")).to.equal(false);
@@ -106,8 +106,8 @@ for (const way of connectionModes) {
 
     it("disconnect both ways from a process that does not support the new cluster version, and tell it what to do", async () => {
       let level = 1;
-      const n1 = await startNode("n1", { ...quick, clusterVersionMax: 2, clusterLevel: () => level });
-      const older = await startNode("n2", quick);
+      const n1 = await startNode("n1", { ...fast, clusterVersionMax: 2, clusterLevel: () => level });
+      const older = await startNode("n2", fast);
       older.connectTo(n1);
       n1.connectTo(older);
       await Promise.all([n1.line("connected to peer n2"), older.line("connected to peer n1")]);
@@ -128,7 +128,7 @@ for (const way of connectionModes) {
 
     it("report a peer as unreachable when its connection is refused, and connect when it starts", async () => {
       const n1 = await startNode("n1", { limits: { backoffMinMs: 60_000, backoffMaxMs: 60_000 } });
-      const late = new TestNode("n2", quick);
+      const late = new TestNode("n2", fast);
       const probe = await startNode("n9");
       const { port } = probe;
       await probe.links.close();
@@ -152,7 +152,7 @@ for (const way of connectionModes) {
       await n2.links.close();
       await n1.next("disconnected", "n2", since);
       await n1.next("unreachable", "n2", since);
-      const again = await startNode("n2", quick, port);
+      const again = await startNode("n2", fast, port);
       again.connectTo(n1);
       await n1.line("connected to peer n2", since);
       n1.links.sendMessages("n2", [heartbeat("n1", "n2", 3)]);
@@ -160,7 +160,7 @@ for (const way of connectionModes) {
     });
 
     it("survive a reset in the middle of a frame, and accept the peer's next connection", async () => {
-      const node = await startNode("n1", quick);
+      const node = await startNode("n1", fast);
       const frame = frameOf(heartbeat("n2", "n1", 1));
       for (const cut of [1, 4, 5, frame.byteLength - 1]) {
         const since = node.events.length;
@@ -175,7 +175,7 @@ for (const way of connectionModes) {
     });
 
     it("replace a peer's connection with a newer one, without reporting a disconnect", async () => {
-      const node = await startNode("n1", quick);
+      const node = await startNode("n1", fast);
       const older = await acceptedPeer(node.address);
       const newer = await acceptedPeer(node.address);
       await older.closed();
@@ -195,7 +195,7 @@ for (const way of connectionModes) {
     ];
     for (const [name, bytes, code] of wrongs) {
       it(`close the connection of a peer that sends ${name}, log one line, and continue`, async () => {
-        const node = await startNode("n1", quick);
+        const node = await startNode("n1", fast);
         const peer = await acceptedPeer(node.address);
         peer.socket.write(bytes);
         await peer.closed();
@@ -230,12 +230,12 @@ for (const way of connectionModes) {
       const frame = encodeFrame([new Uint8Array(256 * 1024)]);
       let taken = 0;
       // The kernel accepts a few MiB in each event-loop iteration.
-      for (let refusedInRow = 0; refusedInRow < 50; ) {
+      for (let rejectedInRow = 0; rejectedInRow < 50; ) {
         if (n1.links.send("n2", frame)) {
           taken += 1;
-          refusedInRow = 0;
+          rejectedInRow = 0;
         } else {
-          refusedInRow += 1;
+          rejectedInRow += 1;
           await new Promise(setImmediate);
         }
         expect(n1.links.queuedBytes()).to.be.at.most(queueBytesMax);
@@ -273,8 +273,8 @@ for (const way of connectionModes) {
     });
 
     it("reach a peer known only from its handshake, and forget it with that connection", async () => {
-      const joining = await startNode("n2", quick);
-      const leader = await startNode("n1", quick);
+      const joining = await startNode("n2", fast);
+      const leader = await startNode("n1", fast);
       leader.connectTo(joining);
       await joining.line("connected to peer n1");
       joining.links.sendMessages("n1", [heartbeat("n2", "n1", 5)]);
@@ -287,9 +287,9 @@ for (const way of connectionModes) {
     });
 
     it("follow a peer to another address, and close the link to a peer that is no longer listed", async () => {
-      const n1 = await startNode("n1", quick);
-      const before = await startNode("n2", quick);
-      const after = await startNode("n2", quick);
+      const n1 = await startNode("n1", fast);
+      const before = await startNode("n2", fast);
+      const after = await startNode("n2", fast);
       n1.connectTo(before);
       await before.line("peer n1 has connected");
       await before.links.close();
@@ -302,7 +302,7 @@ for (const way of connectionModes) {
     });
 
     it("read nothing while paused, and everything after", async () => {
-      const node = await startNode("n1", quick);
+      const node = await startNode("n1", fast);
       const peer = await acceptedPeer(node.address);
       node.links.pause();
       const turned = new Promise((resolve) => peer.socket.write(frameOf(heartbeat("n2", "n1", 1)), resolve));
@@ -348,9 +348,9 @@ for (const way of connectionModes) {
     });
 
     it("do not respond to a handshake across a partition until it heals", async () => {
-      const n1 = await startNode("n1", quick);
+      const n1 = await startNode("n1", fast);
       n1.links.setCuts({ to: ["n2"], from: ["n2"] });
-      const n2 = await startNode("n2", quick);
+      const n2 = await startNode("n2", fast);
       n1.connectTo(n2);
       n2.connectTo(n1);
       await new Promise(setImmediate);

@@ -73,8 +73,8 @@ export class RawPeer {
 /** A connection whose handshake was accepted. */
 export async function acceptedPeer(address: Address, hello: Partial<Handshake> = {}): Promise<RawPeer> {
   const peer = new RawPeer(address, hello.from);
-  const answer = await peer.hello({ ...validHandshake, ...hello });
-  if (!answer.accepted) throw new Error(`refused: ${answer.detail}`);
+  const response = await peer.hello({ ...validHandshake, ...hello });
+  if (!response.accepted) throw new Error(`refused: ${response.detail}`);
   return peer;
 }
 

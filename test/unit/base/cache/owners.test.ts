@@ -20,18 +20,18 @@ describe("the owner of a key", () => {
 
   it("does not depend on the order of the members", () => {
     fc.assert(
-      fc.property(memberIds, keys, (ids, asked) => {
+      fc.property(memberIds, keys, (ids, requested) => {
         const reversed = membersOf(ids.toReversed());
-        for (const key of asked) expect(ownerOf(key, membersOf(ids))?.id).to.equal(ownerOf(key, reversed)?.id);
+        for (const key of requested) expect(ownerOf(key, membersOf(ids))?.id).to.equal(ownerOf(key, reversed)?.id);
       }),
     );
   });
 
   it("changes only for the keys of a leaving member, and those that a joining member takes over", () => {
     fc.assert(
-      fc.property(memberIds, keys, (ids, asked) => {
+      fc.property(memberIds, keys, (ids, requested) => {
         const [gone = "", ...rest] = ids;
-        for (const key of asked) {
+        for (const key of requested) {
           const before = ownerOf(key, membersOf(ids))?.id;
           const after = ownerOf(key, membersOf(rest))?.id;
           if (before === gone) expect(rest).to.include(after);

@@ -117,11 +117,11 @@ describe("a read-through cache", () => {
     const scene = new Fixture({ staleMs: 500 });
     await scene.get("a", scene.source("1"));
     scene.nowMs = 1_100;
-    const anew = new HeldLoad();
-    expect(await scene.get("a", anew.load)).to.equal("1");
+    const again = new HeldLoad();
+    expect(await scene.get("a", again.load)).to.equal("1");
     expect(await scene.get("a", scene.source("never"))).to.equal("1");
     const joined = scene.cache.load("a", scene.source("never"));
-    anew.end("2");
+    again.end("2");
     await joined;
     expect(await scene.get("a", scene.source("never"))).to.equal("2");
     expect(scene.loads).to.equal(1);
@@ -157,11 +157,11 @@ describe("a load with many waiting callers", () => {
   it("continues for the others when one caller times out", async () => {
     const scene = new Fixture();
     const source = new HeldLoad();
-    const patient = scene.cache.load("a", source.load);
+    const deferrable = scene.cache.load("a", source.load);
     const hurried = (await rejection(scene.cache.load("a", source.load, 1))) as BalsaError;
     expect(hurried.code).to.equal("TIMEOUT");
     source.end("1");
-    expect((await patient).value).to.equal("1");
+    expect((await deferrable).value).to.equal("1");
   });
 
   it("is not cached if the key was invalidated meanwhile, and later callers do not join it", async () => {

@@ -90,9 +90,9 @@ describe("credentials in files", () => {
       key: node.key,
     });
     const { key } = makeNodeCertificate(authority, "n2");
-    const refusal =
+    const rejection =
       "the key given as text: this key does not belong to the certificate in the certificate given as text";
-    expect(await errorOf({ cert: node.cert, key })).equal(refusal);
+    expect(await errorOf({ cert: node.cert, key })).equal(rejection);
   });
 
   it("puts a chain in order", async () => {
@@ -147,7 +147,7 @@ describe("credentials in files", () => {
   });
 
   describe("names the file and the cause when", () => {
-    const stranger = makeNodeCertificate(authority, "n2");
+    const unidentified = makeNodeCertificate(authority, "n2");
     const pem = (label: string): string => `-----BEGIN ${label}-----\nMAA=\n-----END ${label}-----\n`;
     const encrypted = (): string =>
       String(node.privateKey.export({ type: "pkcs8", format: "pem", cipher: "aes-256-cbc", passphrase: "secret" }));
@@ -156,12 +156,18 @@ describe("credentials in files", () => {
     const cases: readonly (readonly [string, cert: string, key: string, file: "cert" | "key", cause: string])[] = [
       ["the two are swapped", node.key, node.cert, "key", "swapped"],
       ["the certificate's file holds a key", node.key, node.key, "cert", "swapped"],
-      ["the key belongs to another certificate", node.cert, stranger.key, "key", "does not belong to the certificate"],
+      [
+        "the key belongs to another certificate",
+        node.cert,
+        unidentified.key,
+        "key",
+        "does not belong to the certificate",
+      ],
       ["the key is encrypted", node.cert, encrypted(), "key", "encrypted"],
       ["the key is encrypted in the older form", node.cert, encryptedOldForm, "key", "encrypted"],
       ["the key is one of SSH", node.cert, pem("OPENSSH PRIVATE KEY"), "key", "SSH"],
       ["the key is damaged", node.cert, pem("PRIVATE KEY"), "key", "damaged"],
-      ["there are two keys", node.cert, node.key + stranger.key, "key", "2 private keys"],
+      ["there are two keys", node.cert, node.key + unidentified.key, "key", "2 private keys"],
       ["the certificate is only asked for", pem("CERTIFICATE REQUEST"), node.key, "cert", "sign"],
       ["the certificate is damaged", pem("CERTIFICATE"), node.key, "cert", "damaged"],
       ["a file is empty", "", node.key, "cert", "empty"],

@@ -18,12 +18,12 @@ describe("credentials whose files are replaced", () => {
   let directory: string;
   let cert: string;
   let key: string;
-  let said: string[];
+  let logged: string[];
 
   beforeEach(async () => {
     directory = await mkdtemp(join(tmpdir(), "balsa-kept-"));
     [cert, key] = [join(directory, "node.pem"), join(directory, "node.key")];
-    said = [];
+    logged = [];
   });
 
   afterEach(async () => {
@@ -38,7 +38,7 @@ describe("credentials whose files are replaced", () => {
   async function keep(node: TestCertificate): Promise<ReloadingCredentials> {
     await save(cert, node.cert);
     await save(key, node.key);
-    return await ReloadingCredentials.read({ cert, key }, (level, message) => void said.push(`${level} ${message}`));
+    return await ReloadingCredentials.read({ cert, key }, (level, message) => void logged.push(`${level} ${message}`));
   }
 
   it("are reloaded once both files are there, without a log line in between", async () => {
@@ -47,12 +47,12 @@ describe("credentials whose files are replaced", () => {
     expect(await kept.poll(nowMs)).equal(false);
     await save(key, second.key);
     expect(await kept.poll(nowMs)).equal(false);
-    expect([kept.newest.key, said]).deep.equal([first.key, []]);
+    expect([kept.newest.key, logged]).deep.equal([first.key, []]);
     await save(cert, second.cert);
     expect(await kept.poll(nowMs + secondMs)).equal(true);
     expect(kept.newest).deep.equal({ cert: second.cert, key: second.key });
     const day = new Date(second.certificate.validTo).toISOString().slice(0, 10);
-    expect(said).deep.equal([`info ${cert}: reloaded; this certificate expires on ${day}`]);
+    expect(logged).deep.equal([`info ${cert}: reloaded; this certificate expires on ${day}`]);
     expect(await kept.poll(nowMs + secondMs)).equal(false);
   });
 
@@ -82,17 +82,17 @@ describe("credentials whose files are replaced", () => {
     const nowMs = Date.now();
     await save(cert, "-----BEGIN CERT");
     for (const afterMs of [0, 10 * secondMs]) expect(await kept.poll(nowMs + afterMs)).equal(false);
-    expect(said).deep.equal([]);
+    expect(logged).deep.equal([]);
     for (const afterMs of [20 * secondMs, 30 * secondMs]) expect(await kept.poll(nowMs + afterMs)).equal(false);
-    expect(said).have.length(1);
-    expect(said[0]).match(/^error replaced files cannot be used, .* stays: .*node\.pem: it holds neither PEM/);
+    expect(logged).have.length(1);
+    expect(logged[0]).match(/^error replaced files cannot be used, .* stays: .*node\.pem: it holds neither PEM/);
     expect(kept.newest.cert).equal(first.cert);
     await rm(cert);
     await kept.poll(nowMs + 40 * secondMs);
-    expect(said[1]).contain("node.pem: there is no such file");
+    expect(logged[1]).contain("node.pem: there is no such file");
     await save(cert, first.cert);
     expect(await kept.poll(nowMs + 50 * secondMs)).equal(false);
-    expect(said[2]).contain("valid again");
+    expect(logged[2]).contain("valid again");
   });
 
   it("are not replaced by an expired certificate", async () => {
@@ -102,7 +102,7 @@ describe("credentials whose files are replaced", () => {
     await save(key, ended.key);
     expect(await kept.poll(Date.now())).equal(false);
     await kept.poll(Date.now() + 20 * secondMs);
-    expect(said.join()).contain("this certificate expired on");
+    expect(logged.join()).contain("this certificate expired on");
     expect(kept.newest.cert).equal(first.cert);
   });
 
@@ -112,8 +112,12 @@ describe("credentials whose files are replaced", () => {
     await save(ca, authority.cert);
     await save(cert, first.cert);
     await save(key, first.key);
-    const judge = (shown: Credentials): string | undefined => peerFaultOf("n1", shown);
-    const kept = await ReloadingCredentials.read({ cert, key, ca }, (_, message) => void said.push(message), judge);
+    const validate = (shown: Credentials): string | undefined => peerFaultOf("n1", shown);
+    const kept = await ReloadingCredentials.read(
+      { cert, key, ca },
+      (_, message) => void logged.push(message),
+      validate,
+    );
     const nowMs = Date.now();
     for (const [node, why] of [
       [makeNodeCertificate(authority, "n2"), "has for other nodes is that of n2"],
@@ -123,7 +127,7 @@ describe("credentials whose files are replaced", () => {
       await save(key, node.key);
       expect(await kept.poll(nowMs)).equal(false);
       await kept.poll(nowMs + 20 * secondMs);
-      expect(said.at(-1))
+      expect(logged.at(-1))
         .match(/^replaced files cannot be used, .* stays: /)
         .contain(why);
       expect(kept.newest.cert).equal(first.cert);
@@ -137,12 +141,12 @@ describe("credentials whose files are replaced", () => {
     const nowMs = Date.now();
     const daysWithWords: number[] = [];
     for (let day = 0; day <= 100; day++) {
-      const before = said.length;
+      const before = logged.length;
       await kept.poll(nowMs + day * dayMs + secondMs);
-      if (said.length > before) daysWithWords.push(day);
+      if (logged.length > before) daysWithWords.push(day);
     }
     expect(daysWithWords).deep.equal([72, 81, 86, 88, 89, 90]);
-    expect(said[0]).match(/^warn .*node\.pem: this certificate expires on \d{4}-\d\d-\d\d, in 17 days; renew it$/);
-    expect(said.at(-1)).match(/^error .*node\.pem: this certificate expired on /);
+    expect(logged[0]).match(/^warn .*node\.pem: this certificate expires on \d{4}-\d\d-\d\d, in 17 days; renew it$/);
+    expect(logged.at(-1)).match(/^error .*node\.pem: this certificate expired on /);
   });
 });

@@ -46,12 +46,12 @@ describe("TLS on connections that another server has accepted", () => {
       [Buffer.from([22, 3, 1, 0, 5]), "127.0.0.1: the connection was closed"],
       [Buffer.from("GET / HTTP/1.1\r\n\r\n"), "http request"],
     ] as const) {
-      const told = new Promise<void>((resolve) => {
+      const reported = new Promise<void>((resolve) => {
         onFailure = resolve;
       });
       const client = connect(port, "127.0.0.1").on("error", () => undefined);
       client.end(bytes);
-      await told;
+      await reported;
       expect(failures.splice(0).join())
         .to.match(/^127\.0\.0\.1: /)
         .and.include(words);

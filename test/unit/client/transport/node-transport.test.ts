@@ -25,8 +25,8 @@ describe("the transport over node:http", () => {
 
   function requestTo(node: FakeNode, more: Partial<TransportRequest> = {}): TransportRequest {
     const endpoint = new URL(node.endpoint);
-    const ending = new Cancellation();
-    return { method: "PUT", endpoint, path: "/key/a", headers: {}, background: false, ending, ...more };
+    const cancellation = new Cancellation();
+    return { method: "PUT", endpoint, path: "/key/a", headers: {}, background: false, ending: cancellation, ...more };
   }
 
   afterEach(async () => {
@@ -46,8 +46,8 @@ describe("the transport over node:http", () => {
       const failure = await transport.request(requestTo(node, request)).catch((cause: unknown) => cause);
       expect(failure).to.be.instanceOf(TransportError).and.include({ sent: false });
       const client = new StoreClient({ endpoints: [endpoint.href], timeoutMs: 100 }, transport);
-      const refused = await client.put("a", "1").catch((cause: unknown) => cause);
-      expect(refused).to.include({ code: "UNREACHABLE", outcome: "not-applied" });
+      const rejected = await client.put("a", "1").catch((cause: unknown) => cause);
+      expect(rejected).to.include({ code: "UNREACHABLE", outcome: "not-applied" });
     }
     expect(node.requests).to.have.length(0);
   });
@@ -68,10 +68,10 @@ describe("the transport over node:http", () => {
       response.writeHead(200, { "content-length": "10" }).write("half", () => response.destroy());
     });
     open.push(node);
-    const answer = await new NodeTransport().request(requestTo(node));
-    const body = answer.chunks as IncomingMessage;
+    const response = await new NodeTransport().request(requestTo(node));
+    const body = response.chunks as IncomingMessage;
     await untilTrue("the end of the connection", () => body.destroyed);
-    expect(await answer.whole(100).catch((cause: unknown) => cause)).to.be.instanceOf(TransportError);
+    expect(await response.whole(100).catch((cause: unknown) => cause)).to.be.instanceOf(TransportError);
   });
 });
 

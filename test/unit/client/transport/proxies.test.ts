@@ -88,8 +88,8 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
     });
 
     it("follows a redirect to another endpoint, with that endpoint's credentials", async () => {
-      const proxy = await start((asked, response) => {
-        if (asked.path.startsWith("/n2/")) return accept(asked, response);
+      const proxy = await start((requested, response) => {
+        if (requested.path.startsWith("/n2/")) return accept(requested, response);
         response.writeHead(307, { location: "/n2/key/a" }).end();
       });
       await clientOf([`${proxy.endpoint}/n1`, `${proxy.endpoint.replace("//", "//u:p@")}/n2`]).put("a", "1");

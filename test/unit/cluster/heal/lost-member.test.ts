@@ -26,12 +26,12 @@ describe("the membership of a node that has lost its data", () => {
     await once(server, "listening");
     const address = server.address();
     const url = `http://127.0.0.1:${address !== null && typeof address === "object" ? address.port : 0}`;
-    const said: string[] = [];
-    const say = (_: string, message: string): void => void said.push(message);
-    const surroundings = { calls: plainCalls, peers: [], logMessage: say, silenceMs: 0 };
-    const place = new LostMember({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
+    const logged: string[] = [];
+    const log = (_: string, message: string): void => void logged.push(message);
+    const dependencies = { calls: plainCalls, peers: [], logMessage: log, silenceMs: 0 };
+    const place = new LostMember({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], dependencies);
     expect(String(await failureOf(place.waitUntilRemovable(null, 0)))).to.match(/^StartError: n3 was removed/);
-    expect(said).to.deep.equal(["waiting to be refilled: no leader responds"]);
+    expect(logged).to.deep.equal(["waiting to be refilled: no leader responds"]);
     server.close().closeAllConnections();
   });
 
@@ -41,9 +41,9 @@ describe("the membership of a node that has lost its data", () => {
     await once(server.listen(0, "127.0.0.1"), "listening");
     const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
     const stop = new AbortController();
-    const say = (_: string, message: string): void => stop.abort(message);
-    const surroundings = { calls: plainCalls, peers: [], logMessage: say, silenceMs: 0, signal: stop.signal };
-    const place = new LostMember({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], surroundings);
+    const log = (_: string, message: string): void => stop.abort(message);
+    const dependencies = { calls: plainCalls, peers: [], logMessage: log, silenceMs: 0, signal: stop.signal };
+    const place = new LostMember({ nodeId: "n3", clusterId: "c", incarnation: "old" }, [url], dependencies);
     await failureOf(place.waitUntilRemovable(null, 0));
     expect(stop.signal.reason).to.include(`${url} rejects this node`).and.include(problem.detail);
     server.close().closeAllConnections();

@@ -23,7 +23,7 @@ describe("the HTTP port of a node that waits for its resync", () => {
   });
 
   /** Returns the status and the body in one line. Uses TLS if `options` has `ca`. */
-  async function ask(path: string, options: RequestOptions = {}): Promise<string> {
+  async function request(path: string, options: RequestOptions = {}): Promise<string> {
     const request = options.ca === undefined ? requestPlain : requestSecure;
     const [response] = await once(
       request({ host: "127.0.0.1", port, path, agent: false, ...options }).end(),
@@ -36,27 +36,29 @@ describe("the HTTP port of a node that waits for its resync", () => {
     const { options } = await completeOptions({ data: "unused", http: `127.0.0.1:${port}`, ...given });
     await withRepairStatus(options, { of: () => tls }, async ({ log }) => {
       log({ level: "warn", actor: "main", message: "waiting for n2", fields: {} });
-      await until("an open port", () => ask("/livez").catch(() => undefined));
+      await until("an open port", () => request("/livez").catch(() => undefined));
       await check();
     });
   }
 
   it("serves probes, status and metrics, rejects all else, and closes afterwards", async () => {
     await whileWaiting({}, { mode: "off" }, async () => {
-      expect(await ask("/livez")).to.equal('200 {"live":true}');
-      expect(await ask("/readyz?verbose")).to.match(/^503 .*resync/);
-      expect(await ask("/status")).to.include('"repairs":[{"kind":"resync","detail":"waiting for n2"}]');
-      expect(await ask("/metrics")).to.include('\nbalsa_repair_running{kind="resync"} 1\n');
-      expect(await ask("/key/a", { method: "PUT" })).to.match(/^503 .*"NO_LEADER".*"not-applied"/);
-      expect(await ask("/status", { headers: { host: "other.example" } })).to.match(/^421 /);
+      expect(await request("/livez")).to.equal('200 {"live":true}');
+      expect(await request("/readyz?verbose")).to.match(/^503 .*resync/);
+      expect(await request("/status")).to.include('"repairs":[{"kind":"resync","detail":"waiting for n2"}]');
+      expect(await request("/metrics")).to.include('\nbalsa_repair_running{kind="resync"} 1\n');
+      expect(await request("/key/a", { method: "PUT" })).to.match(/^503 .*"NO_LEADER".*"not-applied"/);
+      expect(await request("/status", { headers: { host: "other.example" } })).to.match(/^421 /);
     });
-    expect(await failureOf(ask("/livez"))).to.include({ code: "ECONNREFUSED" });
+    expect(await failureOf(request("/livez"))).to.include({ code: "ECONNREFUSED" });
   });
 
   it("confirms a cache invalidation to a member, but not to a client", async () => {
     await whileWaiting({}, { mode: "off" }, async () => {
-      expect(await ask("/_geecache/g/k", { method: "DELETE", headers: { "balsa-cache-peer": "n2" } })).to.equal("204 ");
-      expect(await ask("/_geecache/g/k", { method: "DELETE" })).to.match(/^503 /);
+      expect(await request("/_geecache/g/k", { method: "DELETE", headers: { "balsa-cache-peer": "n2" } })).to.equal(
+        "204 ",
+      );
+      expect(await request("/_geecache/g/k", { method: "DELETE" })).to.match(/^503 /);
     });
   });
 
@@ -65,10 +67,10 @@ describe("the HTTP port of a node that waits for its resync", () => {
     const { cert, key } = makeNodeCertificate(authority, "n1");
     const secure = { ca: authority.cert, checkServerIdentity: () => undefined };
     await whileWaiting({ tokens: "required" }, { mode: "required", credentials: { cert, key } }, async () => {
-      expect(await ask("/livez")).to.match(/^400 /);
-      expect(await ask("/livez", secure)).to.match(/^200 /);
+      expect(await request("/livez")).to.match(/^400 /);
+      expect(await request("/livez", secure)).to.match(/^200 /);
       for (const path of ["/status", "/metrics", "/readyz"]) {
-        expect(await ask(path, secure))
+        expect(await request(path, secure))
           .to.match(/^503 .*resync/)
           .and.not.include("n2");
       }

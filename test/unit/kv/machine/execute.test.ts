@@ -74,13 +74,13 @@ describe("a command that exceeds its limits changes nothing", () => {
     ],
     ["a transaction that changes a key twice", {}, txn(putting("a", 0), putting("a", 0)), { kind: "keyChangedTwice" }],
   ];
-  for (const [what, limits, operation, refusal] of cases)
+  for (const [what, limits, operation, rejection] of cases)
     it(what, () => {
       const rows = new Rows({ ...machineLimits, ...limits });
       rows.apply([putAll({ a: "aaaa", b: "bbbb", c: "cccc" })]);
       const before = contentsOf(rows);
       const [current, history] = [rows.currentByLatin1(), rows.historyRows().length];
-      expect(results(rows, operation)).to.deep.equal([refusal]);
+      expect(results(rows, operation)).to.deep.equal([rejection]);
       expect(contentsOf(rows)).to.deep.equal(before);
       expect(rows.currentByLatin1()).to.deep.equal(current);
       expect(rows.historyRows().length).to.equal(history);
@@ -126,7 +126,7 @@ describe("a lease", () => {
       leasedPut("a", 128, "x".repeat(200)),
     );
     expect(small).to.have.property("kind", "put");
-    for (const refused of [large, grown]) expect(refused).to.deep.equal({ kind: "leaseFull", leaseId: 128 });
+    for (const rejected of [large, grown]) expect(rejected).to.deep.equal({ kind: "leaseFull", leaseId: 128 });
   });
 
   it("that was granted with a put stays when its transaction attaches another key", () => {

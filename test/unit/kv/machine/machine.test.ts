@@ -290,8 +290,8 @@ describe("state hash checkpoints", () => {
         const stamped = log.map((entry, at) => ({ ...entry, time: at * stepMs }));
         const marksOf = (cut: readonly number[]): StateHashCheckpoint[] => {
           const [rows, marks]: [Rows, StateHashCheckpoint[]] = [new Rows(), []];
-          for (let at = 0, turn = 0; at < stamped.length; turn++) {
-            const size = cut[turn % cut.length] ?? 1;
+          for (let at = 0, step = 0; at < stamped.length; step++) {
+            const size = cut[step % cut.length] ?? 1;
             marks.push(...rows.apply(stamped.slice(at, at + size)).checkpoints);
             at += size;
           }

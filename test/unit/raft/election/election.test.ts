@@ -115,13 +115,13 @@ describe("votes", () => {
 
 describe("the leader's TimeoutNow request", () => {
   it("is accepted only by a follower that may campaign", () => {
-    const told = { kind: "timeoutNowRequest", from: "a", term: 1 } as const;
+    const reported = { kind: "timeoutNowRequest", from: "a", term: 1 } as const;
     const cluster = new CoreCluster(["a", "b", "c", "d"], {}, configurationOf(["a", "b", "c"], ["d"]));
     cluster.elect("a");
     const [b, c, d] = [cluster.node("b"), cluster.node("c"), cluster.node("d")];
     c.step({ kind: "campaign" });
     expect(c.state.role).to.equal("preCandidate");
-    for (const node of [b, c, d]) node.step({ kind: "receive", message: { ...told, to: node.id } });
+    for (const node of [b, c, d]) node.step({ kind: "receive", message: { ...reported, to: node.id } });
     expect([b, c, d].map(({ state }) => state.role)).to.deep.equal(["candidate", "preCandidate", "follower"]);
     expect(b.collect().messages, "its term is not durable").to.deep.equal([]);
   });

@@ -62,14 +62,14 @@ describe("the startup scan of the log", () => {
   it("reads the whole log in bounded chunks", () => {
     const entries = Array.from({ length: 30 }, (_, at) => (at % 10 === 5 ? change(1, at + 1) : command(1, at + 1)));
     const b = restarted(entries, 1);
-    const asked: number[] = [];
-    for (let [ask] = b.reads; ask !== undefined; [ask] = b.reads) {
-      asked.push(ask.from);
-      b.reads = [{ ...ask, to: Math.min(ask.to, ask.from + 4) }];
+    const requested: number[] = [];
+    for (let [request] = b.reads; request !== undefined; [request] = b.reads) {
+      requested.push(request.from);
+      b.reads = [{ ...request, to: Math.min(request.to, request.from + 4) }];
       b.read();
       b.collect();
     }
-    expect(asked.slice(0, 3)).to.deep.equal([1, 5, 9]);
+    expect(requested.slice(0, 3)).to.deep.equal([1, 5, 9]);
     expect(commitAfterScan(b)).to.equal(16);
   });
 

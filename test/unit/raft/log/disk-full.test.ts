@@ -6,7 +6,8 @@ import { CoreCluster } from "../../../support/core-cluster.ts";
 describe("a follower with a full disk", () => {
   let cluster: CoreCluster;
   const lastIndex = (id: string): number => cluster.node(id).state.log.lastIndex;
-  const setRoom = (id: string, freeSpace: FreeSpace): void => cluster.node(id).step({ kind: "freeSpace", freeSpace });
+  const setFreeSpace = (id: string, freeSpace: FreeSpace): void =>
+    cluster.node(id).step({ kind: "freeSpace", freeSpace });
   const write = (count: number): void => {
     for (let at = 0; at < count; at++) {
       cluster.propose("a", `${at}`);
@@ -22,7 +23,7 @@ describe("a follower with a full disk", () => {
 
   it("accepts no more commands, while the others continue", () => {
     const before = lastIndex("c");
-    setRoom("c", "none");
+    setFreeSpace("c", "none");
     write(20);
     cluster.tick(30);
     expect(lastIndex("c")).to.equal(before);
@@ -31,7 +32,7 @@ describe("a follower with a full disk", () => {
   });
 
   it("is not sent the same entries again and again", () => {
-    setRoom("c", "none");
+    setFreeSpace("c", "none");
     write(20);
     let sent = 0;
     cluster.shouldDrop = (message) => {
@@ -43,16 +44,16 @@ describe("a follower with a full disk", () => {
   });
 
   it("catches up by itself once it has free space", () => {
-    setRoom("c", "none");
+    setFreeSpace("c", "none");
     write(20);
-    setRoom("c", "scarce");
+    setFreeSpace("c", "scarce");
     cluster.tick(3);
     expect(lastIndex("c")).to.equal(lastIndex("a"));
     expect(cluster.node("c").disk.applied).to.deep.equal(cluster.node("a").disk.applied);
   });
 
   it("votes, and accepts the first entry of a new leader", () => {
-    for (const id of ["b", "c"]) setRoom(id, "none");
+    for (const id of ["b", "c"]) setFreeSpace(id, "none");
     cluster.node("a").crash();
     cluster.tick(60);
     const [leader] = cluster.leaders;
@@ -63,8 +64,8 @@ describe("a follower with a full disk", () => {
   });
 
   it("acknowledges nothing that it has not accepted", () => {
-    setRoom("b", "none");
-    setRoom("c", "none");
+    setFreeSpace("b", "none");
+    setFreeSpace("c", "none");
     const { commitIndex } = cluster.node("a").state.log;
     write(5);
     cluster.tick(5);

@@ -88,7 +88,7 @@ describe("the cluster version", () => {
     // The leader receives only the messages from c that the test injects.
     cluster.shouldDrop = ({ from }) => from === "c";
     const a = cluster.elect("a");
-    const says = (incarnation: string) => {
+    const message = (incarnation: string) => {
       const message = {
         kind: "heartbeatResponse",
         from: "c",
@@ -98,14 +98,14 @@ describe("the cluster version", () => {
       } as const;
       a.step({ kind: "receive", message, incarnation, clusterVersionMax: 2 });
     };
-    says("c");
+    message("c");
     change(cluster, { kind: "remove", nodeId: "c" });
     change(cluster, { kind: "addLearner", nodeId: "c", member: { ...memberOf("c", "learner"), incarnation: "c2" } });
-    says("c");
+    message("c");
     startAs(cluster.node("b"), 2);
     cluster.tick(3);
     expect(clusterVersionOf(a.state.configuration)).to.equal(1);
-    says("c2");
+    message("c2");
     cluster.tick(3);
     expect(clusterVersionOf(a.state.configuration)).to.equal(2);
   });

@@ -79,8 +79,14 @@ describe("a transfer of leadership", () => {
     c.state.leaderId = null;
     c.step({ kind: "transferLeadership", transferee: "a" });
     expect(sentBy(cluster, "c")).to.deep.equal([]);
-    const asked = { kind: "transferRequest", from: "b", to: "c", term: c.state.currentTerm, transferee: "c" } as const;
-    c.step({ kind: "receive", message: asked });
+    const requested = {
+      kind: "transferRequest",
+      from: "b",
+      to: "c",
+      term: c.state.currentTerm,
+      transferee: "c",
+    } as const;
+    c.step({ kind: "receive", message: requested });
     expect(c.state).to.include({ role: "follower", transferee: null });
   });
 });

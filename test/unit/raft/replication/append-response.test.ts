@@ -11,7 +11,7 @@ import { type CoreNode, compactsAll } from "../../../support/core-node.ts";
 function ledByA(changes: Partial<RaftOptions> = {}): {
   readonly a: CoreNode;
   readonly ofB: Progress;
-  readonly hear: (message: Message) => void;
+  readonly receive: (message: Message) => void;
 } {
   const cluster = new CoreCluster(["a", "b", "c"], changes);
   const a = cluster.elect("a");
@@ -20,7 +20,7 @@ function ledByA(changes: Partial<RaftOptions> = {}): {
   const ofB = a.state.progress.find(({ id }) => id === "b");
   if (ofB === undefined) throw new Error("b is a member");
   expect(ofB).to.include({ kind: "replicate", matchIndex: 3 });
-  return { a, ofB, hear: (message) => a.step({ kind: "receive", message, clusterVersionMax }) };
+  return { a, ofB, receive: (message) => a.step({ kind: "receive", message, clusterVersionMax }) };
 }
 
 function matched(matchIndex: number): Message {
@@ -29,29 +29,29 @@ function matched(matchIndex: number): Message {
 
 describe("the response to an append", () => {
   it("ends probing if it confirms the known match index, even without new entries", () => {
-    const { ofB, hear } = ledByA();
+    const { ofB, receive } = ledByA();
     becomeProbe(ofB);
-    hear(matched(3));
+    receive(matched(3));
     expect(ofB).to.include({ kind: "replicate", matchIndex: 3, nextIndex: 4 });
   });
 
   it("does not end probing if it is below the known match index", () => {
-    const { ofB, hear } = ledByA();
+    const { ofB, receive } = ledByA();
     becomeProbe(ofB);
-    hear(matched(2));
+    receive(matched(2));
     expect(ofB).to.include({ kind: "probe", matchIndex: 3 });
   });
 
   it("changes nothing in flight if it repeats the known match index", () => {
-    const { a, ofB, hear } = ledByA();
+    const { a, ofB, receive } = ledByA();
     const before = { ...ofB };
-    hear(matched(3));
+    receive(matched(3));
     expect(ofB).to.deep.equal(before);
     expect(a.collect().messages).to.deep.equal([]);
   });
 
   it("ends the wait for a snapshot only once it reaches the leader's log", () => {
-    const { a, ofB, hear } = ledByA(compactsAll);
+    const { a, ofB, receive } = ledByA(compactsAll);
     a.snapshot();
     a.collect();
     expect(a.state.log.startIndex).to.equal(3);
@@ -60,16 +60,16 @@ describe("the response to an append", () => {
       [3, "replicate"],
     ] as const) {
       Object.assign(ofB, { kind: "snapshot", matchIndex: 1, nextIndex: 4, pendingSnapshot: 3 });
-      hear(matched(matchIndex));
+      receive(matched(matchIndex));
       expect(ofB, `at ${matchIndex}`).to.include({ kind, matchIndex });
     }
   });
 
   it("resumes replication at once when a probed member matches at a lower index", () => {
-    const { a, ofB, hear } = ledByA();
+    const { a, ofB, receive } = ledByA();
     Object.assign(ofB, { matchIndex: 0, nextIndex: 2 });
     becomeProbe(ofB);
-    hear(matched(1));
+    receive(matched(1));
     expect(ofB.kind).to.equal("replicate");
     const sent = a.collect().messages.flatMap((message) => (message.kind === "appendEntriesRequest" ? [message] : []));
     expect(sent.map(({ to, prevLogIndex, entries }) => [to, prevLogIndex, entries.length])).to.deep.equal([

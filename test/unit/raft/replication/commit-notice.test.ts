@@ -88,8 +88,8 @@ function busyLeader(
 
 /** Runs steps that each propose `entries` entries. */
 function put(cluster: CoreCluster, steps: number, entries = entriesPerStep): void {
-  for (let turn = 0; turn < steps; turn += 1) {
-    for (let entry = 0; entry < entries; entry += 1) cluster.propose("a", `x${turn}/${entry}`);
+  for (let step = 0; step < steps; step += 1) {
+    for (let entry = 0; entry < entries; entry += 1) cluster.propose("a", `x${step}/${entry}`);
     cluster.settle();
   }
 }

@@ -48,19 +48,19 @@ describe("a leader whose disk or state machine stalls", () => {
   it("steps down an election timeout later if no follower takes over", () => {
     const { cluster, a } = ledByA();
     stop(a, "persist");
-    const told: Message[] = [];
-    cluster.shouldDrop = (message) => message.kind === "timeoutNowRequest" && told.push(message) > 0;
+    const reported: Message[] = [];
+    cluster.shouldDrop = (message) => message.kind === "timeoutNowRequest" && reported.push(message) > 0;
     cluster.propose("a", "x");
     cluster.settle();
     cluster.tick(20);
-    expect(told.map(({ to }) => to)).to.deep.equal(["b"]);
+    expect(reported.map(({ to }) => to)).to.deep.equal(["b"]);
     cluster.tick(9);
     expect(a.state.role).to.equal("leader");
     expect(a.state.currentTerm).to.equal(1);
     // The quorum check resets the leader's record of active members, which is filled again a tick later.
     cluster.tick(2);
     expect(a.state.role).to.equal("follower");
-    expect(told, "told once").to.have.length(1);
+    expect(reported, "told once").to.have.length(1);
   });
 
   it("hands over to the follower that is furthest ahead", () => {

@@ -41,11 +41,11 @@ describe("a node that starts", () => {
     expect(alone.leaders).to.have.length(1);
     const older = clusterOf(ids, 1);
     older.node("c").crash();
-    let asked = 0;
-    older.shouldDrop = ({ kind }) => kind.startsWith("witness") && (asked += 1) > 0;
+    let requested = 0;
+    older.shouldDrop = ({ kind }) => kind.startsWith("witness") && (requested += 1) > 0;
     restart(older, "c");
     older.tick(2 * noticeTicks);
-    expect(asked).to.equal(0);
+    expect(requested).to.equal(0);
     expect(isCheckingRollback(older.node("c"))).to.equal(false);
   });
 
@@ -64,12 +64,12 @@ describe("a node whose disk was rolled back", () => {
   it("is detected by the leader, and gets its entries back without a new term", () => {
     const cluster = clusterOf();
     const c = rollBack(cluster, "c", () => write(cluster, "new"));
-    let told = 0;
+    let reported = 0;
     cluster.shouldDrop = (message) =>
-      message.kind === "rollbackCheckRequest" && message.isRolledBack && (told += 1) === 0;
+      message.kind === "rollbackCheckRequest" && message.isRolledBack && (reported += 1) === 0;
     restart(cluster, "c");
     cluster.tick(3);
-    expect(told, "it says so to both, twice").to.equal(4);
+    expect(reported, "it says so to both, twice").to.equal(4);
     expect(isCheckingRollback(c)).to.equal(false);
     expect(c.commands).to.deep.equal(["old", "new"]);
     expect(cluster.leaders.map(({ id }) => id)).to.deep.equal(["a"]);

@@ -304,12 +304,12 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     const cluster = clusterOf();
     const b = cluster.node("b");
     const c = rollBack(cluster, "c", () => restart(cluster, "c"));
-    const { witness } = copyOf(b);
+    const { witness: peerRecords } = copyOf(b);
     restart(cluster, "c");
     cluster.tick(3);
     expect(isCheckingRollback(c)).to.equal(false);
     crashAll(cluster);
-    b.disk.witness = witness ?? null;
+    b.disk.witness = peerRecords ?? null;
     restart(cluster, "b", "c");
     cluster.tick(2);
     expect(isCheckingRollback(c)).to.equal(false);

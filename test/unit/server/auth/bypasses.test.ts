@@ -121,7 +121,7 @@ describe("authorization bypasses", () => {
 
   it("?redirect is authorized before it redirects", async () => {
     node.leaderId = "n2";
-    node.tellLeadership();
+    node.sendLeadership();
     expect((await send(mine, "PUT", "/key/b/1?redirect", { body: "v" })).status).to.equal(403);
     expect((await send(mine, "GET", "/key/b/1?redirect")).status).to.equal(403);
     expect((await send(mine, "GET", "/key/a/1?redirect")).status).to.equal(307);
@@ -169,8 +169,8 @@ describe("authorization bypasses", () => {
     };
     for (const readId of held) node.grantRead(readId);
     for (const reply of tried) expect(problemOf(await reply).code).to.equal("UNAUTHENTICATED");
-    const asked = new Set(node.sentToRaft.map(({ kind }) => kind));
-    expect(asked).not.to.include("proposeConfiguration").and.not.to.include("transferLeadership");
+    const requested = new Set(node.sentToRaft.map(({ kind }) => kind));
+    expect(requested).not.to.include("proposeConfiguration").and.not.to.include("transferLeadership");
   });
 
   it("a watch ends when its token is revoked or expires", async () => {

@@ -8,7 +8,8 @@ const bytes = (text: string): Uint8Array => Buffer.from(text);
 const rights = { read: [bytes("r/")], write: [bytes("w/")], observe: false, admin: false };
 const grant = { name: "ci", index: 1, token: { hash: new Uint8Array(32), endsAtMs: 0, permissions: rights } };
 
-const missing = (asked: AccessRequest): string => forbiddenDetail(grant, asked).replace('the token "ci" lacks ', "");
+const missing = (requested: AccessRequest): string =>
+  forbiddenDetail(grant, requested).replace('the token "ci" lacks ', "");
 const missingForKey = (key: Uint8Array): string => missing({ kind: "read", range: rangeOfKey(key) });
 const txn = (parts: Partial<Transaction>): { kind: "txn"; transaction: Transaction } => ({
   kind: "txn",

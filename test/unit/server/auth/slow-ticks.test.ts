@@ -13,7 +13,7 @@ describe("http: a node with a slow tick", () => {
     try {
       const reader = addToken(node, "reader", { read: [""] });
       const statusesAfter = async (ticks: number): Promise<readonly number[]> => {
-        node.board.set("freshAtMs", Math.floor(monotonicMs() - ticks * tickMs));
+        node.counters.set("freshAtMs", Math.floor(monotonicMs() - ticks * tickMs));
         const replies = await Promise.all(
           ["/key/a?level=stale", "/readyz"].map((path) => sendRequest(node.port, "GET", path, reader)),
         );

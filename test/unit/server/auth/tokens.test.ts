@@ -88,9 +88,9 @@ describe("http: tokens", () => {
       ['DELETE /token/ci of token "ci" was answered with 204', "token ci", "127.0.0.1"],
     ]);
     const hash = createHash("sha256").update(secret).digest("hex");
-    const said = JSON.stringify([node.logged, bodyOf(await sendRequest(node.port, "GET", "/status"))]);
-    expect(said).not.to.include(secret.slice(6, 20));
-    expect(said).not.to.include(hash.slice(0, 12));
+    const logged = JSON.stringify([node.logged, bodyOf(await sendRequest(node.port, "GET", "/status"))]);
+    expect(logged).not.to.include(secret.slice(6, 20));
+    expect(logged).not.to.include(hash.slice(0, 12));
   });
 
   it("are in no log line and no error, even when the secret is given as the name", async () => {
@@ -99,9 +99,9 @@ describe("http: tokens", () => {
     const named = await create({ name: secret });
     expect([revoked.status, named.status]).to.deep.equal([404, 400]);
     expect(String(revoked.body)).to.include("balsa_…");
-    const said = JSON.stringify([node.logged, String(revoked.body), String(named.body)]);
-    expect(said).to.include("DELETE /token/balsa_…");
-    expect(said).not.to.include(secret);
+    const logged = JSON.stringify([node.logged, String(revoked.body), String(named.body)]);
+    expect(logged).to.include("DELETE /token/balsa_…");
+    expect(logged).not.to.include(secret);
   });
 
   it("that have expired free their names and, after a day, their capacity", async () => {
@@ -131,7 +131,7 @@ describe("http: tokens", () => {
 
   it("that a node without a leader does not know may be known to others", async () => {
     node.leaderId = null;
-    node.tellLeadership();
+    node.sendLeadership();
     const headers = { authorization: "Bearer unknown", "balsa-timeout": "50ms" };
     expect(problemOf(await sendRequest(node.port, "GET", "/key/a", { headers }))).to.include({
       status: 503,
@@ -186,7 +186,7 @@ describe("http: a cluster that has just been restored with its tokens", () => {
       await sendRequest(node.port, "PUT", "/key/b/1", { ...writer, body: "v" });
       expect(node.sentToRaft.filter(({ kind }) => kind === "propose")).to.deep.equal([]);
       level(node);
-      node.tellLeadership();
+      node.sendLeadership();
       expect((await early).status).to.equal(204);
     } finally {
       await node.stop();

@@ -25,13 +25,13 @@ describe("http: invalidated cache keys", () => {
   afterEach(() => cluster.close());
 
   it("are not cached by a node that loads from an owner that has not seen the invalidation", async () => {
-    const askTwice = async (): Promise<void> => {
+    const requestTwice = async (): Promise<void> => {
       for (let time = 0; time < 2; time++) expect(await node.text(`g/${key}`)).to.equal("old");
     };
     await cluster.addMock("n2", ({ method }, response) => {
       if (method === "GET") return void response.writeHead(200, { "balsa-cache-fresh-ms": "60000" }).end(value);
-      const told = value === "old" ? askTwice() : Promise.resolve();
-      void told.finally(() => {
+      const reported = value === "old" ? requestTwice() : Promise.resolve();
+      void reported.finally(() => {
         value = "new";
         response.writeHead(204).end();
       });
@@ -42,15 +42,15 @@ describe("http: invalidated cache keys", () => {
   });
 
   it("need no confirmation from a member that stopped while responding", async () => {
-    const ending = await cluster.addMock("n2", () => ending.end());
+    const cancellation = await cluster.addMock("n2", () => cancellation.end());
     expect(await node.text(`g/${cluster.keyOf("n2")}`)).to.equal("old");
     await until("the key is forgotten", async () => ((await node.forget("g/a")).status === 204 ? true : undefined));
   });
 
   it("become all keys of a group, for a member that missed too many", async () => {
     for (const key of ["a", "b"]) await node.get(`g/${key}`);
-    const ask = { "balsa-cache-peer": "n2", "balsa-cache-whole-group": "1" };
-    expect((await node.forget("g/a", ask)).status).to.equal(204);
+    const request = { "balsa-cache-peer": "n2", "balsa-cache-whole-group": "1" };
+    expect((await node.forget("g/a", request)).status).to.equal(204);
     expect(await node.counts("g")).to.include({ entries: 0 });
   });
 });
@@ -75,11 +75,11 @@ describe("http: a cache group that has changed", () => {
     for (const folder of ["a", "b"]) {
       const settings = { source: { origin: { url: `${origin}${folder}/` } } };
       cluster.documents.put("g", settings);
-      const asked = first.text(`g/${key}`);
+      const requested = first.text(`g/${key}`);
       // Lets the owner receive the request before it has the group.
       await first.text(`g/${cluster.keyOf("n1")}`);
       late.put("g", settings);
-      expect(await asked).to.equal(`/${folder}/${key}`);
+      expect(await requested).to.equal(`/${folder}/${key}`);
     }
     expect(await first.counts("g")).to.include({ peerErrors: 0 });
     expect((await second.counts("g")).loads).to.be.at.least(2);

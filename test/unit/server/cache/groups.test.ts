@@ -81,7 +81,7 @@ describe("http: /cache", () => {
 
   it("rejects invalid settings, and names them", async () => {
     const source = { store: { prefix: "" } };
-    for (const [body, said] of [
+    for (const [body, logged] of [
       ["", "JSON"],
       [{}, "source"],
       [{ source: {} }, "source"],
@@ -98,7 +98,7 @@ describe("http: /cache", () => {
     ] as const) {
       const problem = problemOf(await put("g", body));
       expect([problem.status, problem.code], JSON.stringify(body)).to.deep.equal([400, "BAD_REQUEST"]);
-      expect(problem.detail).to.include(said);
+      expect(problem.detail).to.include(logged);
     }
   });
 
@@ -129,7 +129,7 @@ describe("http: /cache", () => {
 
   it("explains why groups are unavailable while older nodes are members", async () => {
     node.configuration = { ...node.configuration, level: operationClusterVersions.metadata - 1 };
-    node.tellLeadership();
+    node.sendLeadership();
     const problem = problemOf(await put("g", { source: { store: { prefix: "" } } }));
     expect([problem.status, problem.detail]).to.deep.equal([
       404,
@@ -148,7 +148,7 @@ describe("http: /cache", () => {
     for (const reply of replies)
       expect(problemOf(reply).detail).to.match(/passContentType need cluster version 5 on all members/);
     node.configuration = { ...node.configuration, level: groupOptionsClusterVersion };
-    node.tellLeadership();
+    node.sendLeadership();
     const options = { followCacheControl: true, passContentType: true };
     expect((await put("g", { source, ...options })).status).to.equal(204);
     expect(await json("/cache/g")).to.include(options);

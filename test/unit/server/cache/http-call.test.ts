@@ -27,7 +27,7 @@ describe("calls to other servers", () => {
     }
   });
 
-  function ask(server: Server, timeoutMs = 2_000): Promise<HttpCallResponse> {
+  function request(server: Server, timeoutMs = 2_000): Promise<HttpCallResponse> {
     const { port } = server.address() as AddressInfo;
     const call = { protocol: "http:", hostname: "127.0.0.1", port, method: "GET", path: "/", headers: {} } as const;
     return (caller ?? expect.fail()).call({ ...call, timeoutMs, bodyBytesMax: 100 });
@@ -37,7 +37,7 @@ describe("calls to other servers", () => {
     it(`leave capacity for each of 17 servers with ${connectionsMax} connections`, async () => {
       caller = new HttpCaller(connectionsMax);
       for (const server of servers) {
-        const responses = await Promise.all([ask(server), ask(server), ask(server)]);
+        const responses = await Promise.all([request(server), request(server), request(server)]);
         for (const { status } of responses) expect(status).to.equal(200);
       }
     });
@@ -48,10 +48,10 @@ describe("calls to other servers", () => {
     const [server = expect.fail()] = servers;
     let connections = 0;
     server.on("connection", () => connections++);
-    for (let time = 0; time < 3; time++) await ask(server);
+    for (let time = 0; time < 3; time++) await request(server);
     expect(connections).to.equal(1);
     server.closeAllConnections();
-    expect((await ask(server)).status).to.equal(200);
+    expect((await request(server)).status).to.equal(200);
   });
 
   it("report a refused connection", async () => {

@@ -153,10 +153,10 @@ describe("http: a cache group over an origin", () => {
 
   it("ends a request at its own timeout", async () => {
     const held = origin.hold();
-    const patient = node.text("g/a");
+    const deferrable = node.text("g/a");
     expect(problemOf(await node.get("g/a", { "balsa-timeout": "20ms" })).code).to.equal("TIMEOUT");
     held[0]?.end("late");
-    expect(await patient).to.equal("late");
+    expect(await deferrable).to.equal("late");
   });
 
   it("reloads an invalidated key", async () => {

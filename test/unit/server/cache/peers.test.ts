@@ -21,7 +21,7 @@ import { CacheCluster, type CacheNode } from "./support.ts";
 
 /** Counts the keep-alives that this process's requests receive, from construction on. */
 class KeepAlives implements Disposable {
-  #heard = 0;
+  #received = 0;
 
   constructor() {
     subscribe("http.client.request.start", this.#onStart);
@@ -31,9 +31,9 @@ class KeepAlives implements Disposable {
   async pass(clock: FakeClock, ms: number): Promise<void> {
     const stepMs = silenceMs / 2;
     for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
-      const before = this.#heard;
+      const before = this.#received;
       clock.tick(stepMs);
-      await untilTrue(`a sign of life after ${passedMs + stepMs} ms`, () => this.#heard > before);
+      await untilTrue(`a sign of life after ${passedMs + stepMs} ms`, () => this.#received > before);
     }
   }
 
@@ -43,7 +43,7 @@ class KeepAlives implements Disposable {
 
   readonly #onStart = (message: unknown): void => {
     const { request } = message as { readonly request: ClientRequest };
-    request.on("information", () => this.#heard++);
+    request.on("information", () => this.#received++);
   };
 }
 
@@ -164,14 +164,18 @@ describe("http: cache groups of several nodes", () => {
     const away = await cluster.addFrozen("n3");
     const key = cluster.keyOf("n3");
     for (const each of [key, "other"]) expect((await first.forget(`g/${each}`)).status).to.equal(504);
-    const heard: string[] = [];
+    const received: string[] = [];
     away.handler = ({ method, url }, response) => {
-      heard.push(`${method} ${url}`);
+      received.push(`${method} ${url}`);
       response.writeHead(method === "DELETE" ? 204 : 200).end();
     };
-    const isAsked = (): boolean => heard.some((line) => line.startsWith("GET /_geecache"));
-    for (let at = 0; !isAsked(); at++) await first.get(`g/later-${at}`);
-    expect(heard.slice(0, 3)).to.deep.equal(["GET /livez", `DELETE /_geecache/g/${key}`, "DELETE /_geecache/g/other"]);
+    const isRequested = (): boolean => received.some((line) => line.startsWith("GET /_geecache"));
+    for (let at = 0; !isRequested(); at++) await first.get(`g/later-${at}`);
+    expect(received.slice(0, 3)).to.deep.equal([
+      "GET /livez",
+      `DELETE /_geecache/g/${key}`,
+      "DELETE /_geecache/g/other",
+    ]);
   });
 
   it("queues many slow loads for a connection, without treating their owner as dead", async () => {

@@ -8,45 +8,45 @@ import { describe, it } from "mocha";
 import type { InvalidateRequest } from "../../../../src/server/cache/group.ts";
 import { PendingInvalidations } from "../../../../src/server/cache/pending-invalidations.ts";
 
-function sendPending(owed: PendingInvalidations): readonly InvalidateRequest[] {
-  const asks: InvalidateRequest[] = [];
-  for (let ask = owed.next; ask !== undefined; ask = owed.next) {
-    asks.push(owed.withToken(ask));
-    owed.acknowledge(ask);
+function sendPending(pending: PendingInvalidations): readonly InvalidateRequest[] {
+  const requests: InvalidateRequest[] = [];
+  for (let request = pending.next; request !== undefined; request = pending.next) {
+    requests.push(pending.withToken(request));
+    pending.acknowledge(request);
   }
-  return asks;
+  return requests;
 }
 
 describe("pending invalidations", () => {
   it("are each sent once, with the newest token of their group", () => {
-    const owed = new PendingInvalidations();
+    const pending = new PendingInvalidations();
     for (const [key, authorization] of [
       ["a", "old"],
       ["b", "old"],
       ["a", "new"],
     ] as const)
-      owed.add({ group: "g", key, authorization });
-    expect(sendPending(owed)).to.deep.equal([
+      pending.add({ group: "g", key, authorization });
+    expect(sendPending(pending)).to.deep.equal([
       { group: "g", key: "a", authorization: "new" },
       { group: "g", key: "b", authorization: "new" },
     ]);
   });
 
   it("stay pending if the key is invalidated again while they are being sent", () => {
-    const owed = new PendingInvalidations();
-    const ask = { group: "g", key: "a", authorization: undefined };
-    owed.add(ask);
-    const first = owed.next ?? expect.fail();
-    owed.add({ ...ask });
-    owed.acknowledge(first);
-    expect(sendPending(owed)).to.deep.equal([ask]);
+    const pending = new PendingInvalidations();
+    const request = { group: "g", key: "a", authorization: undefined };
+    pending.add(request);
+    const first = pending.next ?? expect.fail();
+    pending.add({ ...request });
+    pending.acknowledge(first);
+    expect(sendPending(pending)).to.deep.equal([request]);
   });
 
   it("cover whole groups when there are too many", () => {
-    const owed = new PendingInvalidations();
-    owed.add({ group: "other", key: "a", authorization: undefined });
-    for (let key = 0; key < 20_000; key++) owed.add({ group: "g", key: String(key), authorization: undefined });
-    expect(sendPending(owed).map(({ group, isWholeGroup }) => [group, isWholeGroup])).to.deep.equal([
+    const pending = new PendingInvalidations();
+    pending.add({ group: "other", key: "a", authorization: undefined });
+    for (let key = 0; key < 20_000; key++) pending.add({ group: "g", key: String(key), authorization: undefined });
+    expect(sendPending(pending).map(({ group, isWholeGroup }) => [group, isWholeGroup])).to.deep.equal([
       ["other", true],
       ["g", true],
     ]);

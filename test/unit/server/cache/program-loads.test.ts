@@ -4,12 +4,12 @@ import { ProgramLoads } from "../../../../src/server/cache/program-loads.ts";
 
 describe("loads by a function of the embedding program", () => {
   it("retain nothing of a load that timed out, and give its value to no other load", async () => {
-    let tell: (messages: readonly MainToIngress[], frameBytes: number) => void = () => undefined;
+    let send: (messages: readonly MainToIngress[], frameBytes: number) => void = () => undefined;
     const loads = new ProgramLoads({
       send: () => undefined,
       close: () => undefined,
       onMessages: (listener) => {
-        tell = listener;
+        send = listener;
       },
     });
 
@@ -19,7 +19,7 @@ describe("loads by a function of the embedding program", () => {
     expect(loads.size).to.equal(0);
 
     const again = loads.load("g", "a", 60_000);
-    for (const loadId of [1, 2]) tell([{ kind: "valueLoaded", loadId, value: Uint8Array.of(loadId) }], 0);
+    for (const loadId of [1, 2]) send([{ kind: "valueLoaded", loadId, value: Uint8Array.of(loadId) }], 0);
     expect(await again).to.deep.equal(Uint8Array.of(2));
     expect(loads.size).to.equal(0);
   });

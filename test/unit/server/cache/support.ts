@@ -49,22 +49,22 @@ class CacheBackend extends ManualBackend {
     super();
     this.metadata = settings;
     this.#members = members;
-    settings.onChange("caches", () => this.#turn());
+    settings.onChange("caches", () => this.#step());
   }
 
   override submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
     if (request.kind !== "settings") return super.submit(ticket, request, deadlineMs);
-    this.#turn({ kind: "request", ticket, request, deadlineMs });
-    setTimeout(() => this.#answer(this.#stepper.tickAt(deadlineMs)), deadlineMs - performance.now()).unref();
+    this.#step({ kind: "request", ticket, request, deadlineMs });
+    setTimeout(() => this.#respond(this.#stepper.tickAt(deadlineMs)), deadlineMs - performance.now()).unref();
   }
 
-  #turn(...inputs: readonly IngressInput[]): void {
+  #step(...inputs: readonly IngressInput[]): void {
     const { appliedIndex } = this.metadata;
     const known = store({ kind: "metadataChanged", isComplete: false, items: [], appliedIndex });
-    setImmediate(() => this.#answer(this.#stepper.step(known, ...inputs)));
+    setImmediate(() => this.#respond(this.#stepper.step(known, ...inputs)));
   }
 
-  #answer({ responses }: Effects): void {
+  #respond({ responses }: Effects): void {
     for (const { ticket, outcome } of responses) ticket.onOutcome(outcome, null);
   }
 

@@ -52,7 +52,7 @@ describe("http: Balsa-Cluster-Id", () => {
     const held = sendRequest(node.port, "PUT", "/key/a");
     const members = { n1: memberAt(8091), n2: memberAt(8092) };
     node.configuration = { ...node.configuration, voters: ["n1", "n2"], members };
-    node.tellLeadership();
+    node.sendLeadership();
     expect((await held).headers["balsa-cluster-id"]).to.equal("c1");
     expect((await sendRequest(node.port, "PUT", "/key/a", named)).status).to.equal(410);
   });

@@ -17,7 +17,7 @@ describe("http: the Host of a request", () => {
     tls: { mode: "both", credentials },
   });
 
-  function verdict(host: string, localAddress: string, url = "/key/a", encrypted = false): string {
+  function decision(host: string, localAddress: string, url = "/key/a", encrypted = false): string {
     const rawHeaders = ["Host", host];
     const socket = { localAddress, encrypted };
     try {
@@ -44,49 +44,49 @@ describe("http: the Host of a request", () => {
 
   it("may be a loopback name or a configured name, on every address", () => {
     for (const address of ["127.0.0.1", "::1", "::ffff:127.0.0.1", container, `::ffff:${container}`]) {
-      for (const host of [...known, ...named]) expect([host, verdict(host, address)]).to.deep.equal([host, "taken"]);
-      for (const host of foreign) expect([host, verdict(host, address)]).to.deep.equal([host, "WRONG_HOST"]);
+      for (const host of [...known, ...named]) expect([host, decision(host, address)]).to.deep.equal([host, "taken"]);
+      for (const host of foreign) expect([host, decision(host, address)]).to.deep.equal([host, "WRONG_HOST"]);
     }
   });
 
   it("may also be an IP address outside loopback", () => {
     for (const host of numbers) {
-      expect([host, verdict(host, container)]).to.deep.equal([host, "taken"]);
-      expect([host, verdict(host, "127.0.0.1")]).to.deep.equal([host, "WRONG_HOST"]);
+      expect([host, decision(host, container)]).to.deep.equal([host, "taken"]);
+      expect([host, decision(host, "127.0.0.1")]).to.deep.equal([host, "WRONG_HOST"]);
     }
   });
 
   it("may also be a name in the node's certificate, over TLS only", () => {
     for (const address of ["127.0.0.1", container]) {
       for (const host of ["Secure.Example:8091", "secure.example."]) {
-        expect([host, verdict(host, address, "/key/a", true)]).to.deep.equal([host, "taken"]);
-        expect([host, verdict(host, address)]).to.deep.equal([host, "WRONG_HOST"]);
+        expect([host, decision(host, address, "/key/a", true)]).to.deep.equal([host, "taken"]);
+        expect([host, decision(host, address)]).to.deep.equal([host, "WRONG_HOST"]);
       }
       for (const host of ["a.wild.example", "*.wild.example", "wild.example", "evil.example"])
-        expect([host, verdict(host, address, "/key/a", true)]).to.not.include("taken");
+        expect([host, decision(host, address, "/key/a", true)]).to.not.include("taken");
     }
   });
 
   it("may be anything in probes outside loopback", () => {
     for (const url of ["/livez", "/readyz", "/readyz?verbose"]) {
-      expect(verdict("probe.example", container, url)).to.equal("taken");
-      expect(verdict("probe.example", "127.0.0.1", url)).to.equal("WRONG_HOST");
+      expect(decision("probe.example", container, url)).to.equal("taken");
+      expect(decision("probe.example", "127.0.0.1", url)).to.equal("WRONG_HOST");
     }
     for (const url of ["/livezz", "/key/livez", "/status"]) {
-      expect(verdict("probe.example", container, url)).to.equal("WRONG_HOST");
+      expect(decision("probe.example", container, url)).to.equal("WRONG_HOST");
     }
   });
 
   it("is not cached as allowed after a probe, or for another address", () => {
-    expect(verdict("probe.example", container, "/livez")).to.equal("taken");
-    expect(verdict("probe.example", container)).to.equal("WRONG_HOST");
-    expect(verdict("10.1.2.3", container)).to.equal("taken");
-    expect(verdict("10.1.2.3", "127.0.0.1")).to.equal("WRONG_HOST");
+    expect(decision("probe.example", container, "/livez")).to.equal("taken");
+    expect(decision("probe.example", container)).to.equal("WRONG_HOST");
+    expect(decision("10.1.2.3", container)).to.equal("taken");
+    expect(decision("10.1.2.3", "127.0.0.1")).to.equal("WRONG_HOST");
   });
 
   it("is rejected when it is malformed", () => {
     for (const host of ["a b", "http://n1", "n1:port", "[fd00::1", "u@n1"]) {
-      expect([host, verdict(host, container)]).to.deep.equal([host, "BAD_REQUEST"]);
+      expect([host, decision(host, container)]).to.deep.equal([host, "BAD_REQUEST"]);
     }
   });
 });

@@ -27,9 +27,9 @@ describe("http: redirects of a cluster that changes to TLS node by node", () => 
       ? connectSecure({ port, host: "localhost", rejectUnauthorized: false })
       : connectPlain(port, "127.0.0.1");
     socket.write("GET /key/a?redirect HTTP/1.1\r\nHost: localhost\r\n\r\n");
-    const answer = String((await once(socket, "data"))[0]);
+    const response = String((await once(socket, "data"))[0]);
     socket.destroy();
-    return /^HTTP\/1\.1 307 [^]*Location: (\w+):/.exec(answer)?.[1];
+    return /^HTTP\/1\.1 307 [^]*Location: (\w+):/.exec(response)?.[1];
   }
 
   describe("use a scheme that the leader accepts", () => {
@@ -50,7 +50,7 @@ describe("http: redirects of a cluster that changes to TLS node by node", () => 
         const { members } = follower.configuration;
         follower.configuration = { ...follower.configuration, members: { ...members, n2: memberAt(leader.port) } };
         follower.leaderId = "n2";
-        follower.tellLeadership();
+        follower.sendLeadership();
         for (let times = 0; times < 2; times++) {
           expect(await redirectedTo(follower.port, false)).equal(plain);
           expect(await redirectedTo(follower.port, true)).equal(secure);

@@ -27,38 +27,38 @@ type Voters = readonly (keyof typeof members)[];
  */
 class Lagging {
   readonly stepper = new Stepper();
-  readonly asked: IngressToRaft[] = [];
+  readonly requested: IngressToRaft[] = [];
   readonly outcomes: Effects["responses"][number]["outcome"][] = [];
 
   constructor(before: Voters, request: IngressRequest, timeoutMs = 5_000) {
     this.stepper.lead();
     this.show(before, 0);
-    this.turn(store(applied(1, changeIndex)), this.stepper.ask(request, timeoutMs));
+    this.step(store(applied(1, changeIndex)), this.stepper.request(request, timeoutMs));
   }
 
   show(voters: Voters, appliedIndex: number): void {
     const shown = Object.fromEntries(voters.map((id) => [id, members[id]]));
     const configuration = { ...emptyConfiguration, voters, members: shown };
-    this.turn(raft({ ...leadership(1, "n1"), configuration }, { kind: "configurationPublished", appliedIndex }));
+    this.step(raft({ ...leadership(1, "n1"), configuration }, { kind: "configurationPublished", appliedIndex }));
   }
 
   tick(times = 10): void {
     for (let at = 0; at < times; at++) {
       this.stepper.nowMs += 50;
-      this.turn({ kind: "tick" });
+      this.step({ kind: "tick" });
     }
   }
 
-  turn(...inputs: readonly IngressInput[]): void {
+  step(...inputs: readonly IngressInput[]): void {
     const { toRaft, responses } = this.stepper.step(...inputs);
-    this.asked.push(...toRaft);
+    this.requested.push(...toRaft);
     this.outcomes.push(...responses.map(({ outcome }) => outcome));
     const replies = toRaft.flatMap(replyTo);
-    if (replies.length > 0) this.turn(raft(...replies));
+    if (replies.length > 0) this.step(raft(...replies));
   }
 
   get kinds(): readonly string[] {
-    return this.asked.map(({ kind }) => kind);
+    return this.requested.map(({ kind }) => kind);
   }
 }
 
@@ -72,7 +72,7 @@ function replyTo(message: IngressToRaft): RaftToIngress[] {
 describe("ingress: a membership change that the store has applied and raft has not reported", () => {
   it("does not let a removed node's join count as done, however long raft takes", () => {
     const node = new Lagging(all, joinThird);
-    expect(node.asked).to.deep.include({ kind: "publishConfiguration", appliedIndex: changeIndex });
+    expect(node.requested).to.deep.include({ kind: "publishConfiguration", appliedIndex: changeIndex });
     node.tick(40);
     node.show(all, changeIndex - 1);
     expect(node.outcomes).to.deep.equal([]);
@@ -103,7 +103,7 @@ describe("ingress: a membership change that the store has applied and raft has n
     node.tick();
     node.show(all, changeIndex);
     expect(node.outcomes).to.deep.equal([]);
-    expect(node.asked).to.deep.include({ kind: "transferLeadership", transferee: "n3" });
+    expect(node.requested).to.deep.include({ kind: "transferLeadership", transferee: "n3" });
   });
 
   it("still rejects a transfer to an unknown id once raft has reported", () => {
@@ -127,7 +127,7 @@ describe("ingress: a membership change that the store has applied and raft has n
 
   it("does not delay a transfer on a removed node", () => {
     const node = new Lagging(withoutThird, { kind: "transfer", nodeId: "n4" });
-    node.turn(raft({ ...leadership(1, "n2"), removed: true }));
+    node.step(raft({ ...leadership(1, "n2"), removed: true }));
     expect(node.outcomes).to.deep.equal([unknownFourth]);
   });
 
@@ -142,7 +142,7 @@ describe("ingress: a membership change that the store has applied and raft has n
 
   it("is not awaited by a request whose client has disconnected", () => {
     const node = new Lagging(all, joinThird);
-    node.turn(node.stepper.cancel(1));
+    node.step(node.stepper.cancel(1));
     node.show(withoutThird, changeIndex);
     expect(node.kinds).not.to.include("proposeConfiguration");
   });

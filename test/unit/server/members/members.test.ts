@@ -37,8 +37,8 @@ describe("http: cluster", () => {
   });
 
   it("responds to a join once the node is a voter, and likewise to a repeat", async () => {
-    const asked = joinBody("n4", 8094, { incarnation: "i4" });
-    const joined = await sendRequest(node.port, "POST", "/join", asked);
+    const requested = joinBody("n4", 8094, { incarnation: "i4" });
+    const joined = await sendRequest(node.port, "POST", "/join", requested);
     expect(joined.status).to.equal(200);
     expect(JSON.parse(joined.body.toString())).to.deep.equal({
       id: "n4",
@@ -49,7 +49,7 @@ describe("http: cluster", () => {
     });
     expect(node.configuration.voters).to.include("n4");
     node.sentToRaft.length = 0;
-    expect((await sendRequest(node.port, "POST", "/join", asked)).status).to.equal(200);
+    expect((await sendRequest(node.port, "POST", "/join", requested)).status).to.equal(200);
     expect(node.sentToRaft.map((message) => message.kind)).to.not.include("proposeConfiguration");
     const other = await sendRequest(node.port, "POST", "/join", joinBody("n4", 8094, { incarnation: "i5" }));
     expect(problemOf(other).code).to.equal("MEMBER_EXISTS");
@@ -57,8 +57,8 @@ describe("http: cluster", () => {
   });
 
   it("rejects an id or address of another member", async () => {
-    for (const asked of [joinBody("n2", 8094), joinBody("n4", 8092)]) {
-      const reply = await sendRequest(node.port, "POST", "/join", asked);
+    for (const requested of [joinBody("n2", 8094), joinBody("n4", 8092)]) {
+      const reply = await sendRequest(node.port, "POST", "/join", requested);
       expect(problemOf(reply)).to.include({ code: "MEMBER_EXISTS", status: 409, outcome: "not-applied" });
     }
   });
@@ -243,7 +243,7 @@ describe("http: cluster", () => {
       "applied",
     ]);
     node.leaderId = null;
-    node.tellLeadership();
+    node.sendLeadership();
     await sendRequest(node.port, "PUT", "/key/a", { headers: { "balsa-timeout": "1ms" } });
     const reply = await sendRequest(node.port, "GET", "/readyz");
     expect(reply.status).to.equal(503);
@@ -251,8 +251,8 @@ describe("http: cluster", () => {
   });
 
   it("exports metrics as Prometheus text, histograms from the shared counters included", async () => {
-    node.board.record("heartbeatGap", 100_000);
-    node.board.record("heartbeatGap", 300_000);
+    node.counters.record("heartbeatGap", 100_000);
+    node.counters.record("heartbeatGap", 300_000);
     await sendRequest(node.port, "PUT", "/key/a", { body: "1" });
     const reply = await sendRequest(node.port, "GET", "/metrics");
     const text = reply.body.toString();

@@ -31,19 +31,19 @@ class Change {
   #lastReadId = 0;
 
   constructor(change: MemberChange = { kind: "join", member: joining }, leading = leadership(1, { n1 })) {
-    this.#turn({ kind: "viewOpened", generation: 1 });
-    this.hear(leading);
+    this.#step({ kind: "viewOpened", generation: 1 });
+    this.receive(leading);
     const request = { kind: "changeMembers", change, unreachableMsMax: 60_000 } as const;
-    this.#turn({ kind: "request", ticket: new Ticket(), request, deadlineMs: 60_000 });
+    this.#step({ kind: "request", ticket: new Ticket(), request, deadlineMs: 60_000 });
   }
 
-  hear(...messages: readonly RaftToIngress[]): Effects {
-    return this.#turn({ kind: "raft", messages });
+  receive(...messages: readonly RaftToIngress[]): Effects {
+    return this.#step({ kind: "raft", messages });
   }
 
   apply(appliedTerm: number): Effects {
     const message = { kind: "batchApplied", appliedIndex: 9, appliedTerm, revision: 0, results: [] } as const;
-    return this.#turn({ kind: "store", messages: [message] });
+    return this.#step({ kind: "store", messages: [message] });
   }
 
   /** Grants every requested read index, without confirming the configuration yet. */
@@ -52,23 +52,23 @@ class Change {
     for (let readId = 1; readId <= this.#lastReadId; readId++) {
       messages.push({ kind: "readGranted", readId, readIndex: 0 });
     }
-    return this.hear(...messages);
+    return this.receive(...messages);
   }
 
   /** Raft confirms that ingress has the configuration as of the applied index. */
   show(): Effects {
-    return this.hear({ kind: "configurationPublished", appliedIndex: 9 });
+    return this.receive({ kind: "configurationPublished", appliedIndex: 9 });
   }
 
   /** Ticks, and returns the effects of each tick. */
   tick(times: number): readonly Effects[] {
     return Array.from({ length: times }, () => {
       this.#nowMs += tickMs;
-      return this.#turn({ kind: "tick" });
+      return this.#step({ kind: "tick" });
     });
   }
 
-  #turn(...inputs: readonly IngressInput[]): Effects {
+  #step(...inputs: readonly IngressInput[]): Effects {
     const effects = this.#ingress.step(inputs, { nowMs: this.#nowMs, appliedIndex: 0, revision: 0 });
     for (const message of effects.toRaft) if (message.kind === "readIndex") this.#lastReadId = message.readId;
     return effects;
@@ -98,11 +98,11 @@ describe("ingress: a node that joins", () => {
     const join = new Change();
     join.grant();
     join.show();
-    join.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
+    join.receive({ kind: "proposalAccepted", proposalId: 1, term: 1 });
     // The store reports the later term first. The promoted member arrives on the channel from raft.
     expect(proposed(join.apply(2), ...join.tick(10)), "before it has caught up again").to.deep.equal([]);
     expect(proposed(join.grant(), ...join.tick(10))).to.deep.equal([]);
-    const effects = join.hear(leadership(2, { n1, n4 }));
+    const effects = join.receive(leadership(2, { n1, n4 }));
     expect(proposed(effects, join.show(), ...join.tick(10))).to.deep.equal([]);
   });
 
@@ -110,7 +110,7 @@ describe("ingress: a node that joins", () => {
     const join = new Change();
     join.grant();
     join.show();
-    join.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
+    join.receive({ kind: "proposalAccepted", proposalId: 1, term: 1 });
     join.apply(2);
     join.tick(4);
     join.grant();
@@ -121,7 +121,7 @@ describe("ingress: a node that joins", () => {
     const join = new Change();
     join.grant();
     join.show();
-    join.hear({ kind: "proposalRejected", proposalId: 1, reason: "configurationPending" });
+    join.receive({ kind: "proposalRejected", proposalId: 1, reason: "configurationPending" });
     expect(proposed(...join.tick(10))).to.deep.equal([]);
     join.grant();
     expect(proposed(join.show(), ...join.tick(10))).to.deep.equal([2]);
@@ -131,8 +131,8 @@ describe("ingress: a node that joins", () => {
     const join = new Change();
     join.grant();
     join.show();
-    join.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
-    expect(responsesOf(join.hear(leadership(1, { n1, n4 })), ...join.tick(1))).to.deep.equal([]);
+    join.receive({ kind: "proposalAccepted", proposalId: 1, term: 1 });
+    expect(responsesOf(join.receive(leadership(1, { n1, n4 })), ...join.tick(1))).to.deep.equal([]);
     expect(responsesOf(...join.tick(1))).to.have.length(1);
   });
 
@@ -167,13 +167,13 @@ describe("ingress: a voter whose address is changed", () => {
   const member = { ...members.n2, raftAddr: "h:9999" };
 
   it("may be moved if the other live voters are a quorum", () => {
-    const verdict = decide(elsewhere, decisionInputs(["n1", "n2", "n3"]));
-    expect(verdict).to.deep.equal({ kind: "propose", step: { kind: "update", nodeId: "n2", member } });
+    const decision = decide(elsewhere, decisionInputs(["n1", "n2", "n3"]));
+    expect(decision).to.deep.equal({ kind: "propose", step: { kind: "update", nodeId: "n2", member } });
   });
 
   it("is not moved while reachable if the others are no quorum, or liveness is unknown", () => {
-    const verdict = decide(elsewhere, decisionInputs(["n1", "n2"]));
-    expect(verdict).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
+    const decision = decide(elsewhere, decisionInputs(["n1", "n2"]));
+    expect(decision).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
     const unknown = { ...decisionInputs([]), progress: null };
     expect(decide(elsewhere, unknown)).to.deep.equal({ kind: "wait" });
     const forClientsAlone = { ...elsewhere, httpAddr: "h:9998", raftAddr: null };
@@ -192,13 +192,13 @@ describe("ingress: a voter whose address is changed", () => {
 
 describe("ingress: a voter that is removed", () => {
   it("is removed when the remaining voters have a live quorum", () => {
-    const verdict = decide({ kind: "remove", nodeId: "n3" }, decisionInputs(["n1", "n2"]));
-    expect(verdict).to.deep.equal({ kind: "propose", step: { kind: "remove", nodeId: "n3" } });
+    const decision = decide({ kind: "remove", nodeId: "n3" }, decisionInputs(["n1", "n2"]));
+    expect(decision).to.deep.equal({ kind: "propose", step: { kind: "remove", nodeId: "n3" } });
   });
 
   it("stays for now when they do not, or liveness is unknown", () => {
-    const verdict = decide({ kind: "remove", nodeId: "n2" }, decisionInputs(["n1", "n2"]));
-    expect(verdict).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
+    const decision = decide({ kind: "remove", nodeId: "n2" }, decisionInputs(["n1", "n2"]));
+    expect(decision).to.include({ kind: "hold", code: "QUORUM_AT_RISK" });
     const unknown = { ...decisionInputs([]), progress: null };
     expect(decide({ kind: "remove", nodeId: "n2" }, unknown)).to.deep.equal({ kind: "wait" });
   });
@@ -212,15 +212,17 @@ describe("ingress: a voter that is removed", () => {
     const removal = new Change({ kind: "remove", nodeId: "n1" }, led);
     const alive = { id: "n2", matchIndex: 9, healthy: true };
     removal.grant();
-    const asked = removal.show().toRaft;
-    const inspect = asked.find((message) => message.kind === "inspect");
+    const requested = removal.show().toRaft;
+    const inspect = requested.find((message) => message.kind === "inspect");
     if (inspect?.kind !== "inspect") throw new RangeError("the leader's view is asked for");
-    const seen = removal.hear({ kind: "inspected", inspectId: inspect.inspectId, progress: [alive] });
+    const seen = removal.receive({ kind: "inspected", inspectId: inspect.inspectId, progress: [alive] });
     expect(proposed(seen, ...removal.tick(1))).to.deep.equal([1]);
-    removal.hear({ kind: "proposalAccepted", proposalId: 1, term: 1 });
+    removal.receive({ kind: "proposalAccepted", proposalId: 1, term: 1 });
     expect(responsesOf(...removal.tick(20))).to.deep.equal([]);
-    const told = removal.hear({ ...led, leaderId: null, removed: true });
-    expect(responsesOf(told, ...removal.tick(1))).to.deep.equal([{ kind: "done", body: { id: "n1" }, created: false }]);
+    const reported = removal.receive({ ...led, leaderId: null, removed: true });
+    expect(responsesOf(reported, ...removal.tick(1))).to.deep.equal([
+      { kind: "done", body: { id: "n1" }, created: false },
+    ]);
   });
 
   it("reports itself as unknown when it was removed before the request", () => {

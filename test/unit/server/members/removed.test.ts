@@ -58,9 +58,9 @@ describe("ingress of a node that was removed", () => {
   it("rejects reads that a leader would have to confirm, and no others", () => {
     const stepper = new Stepper();
     stepper.lead(1, "n2");
-    stepper.step(stepper.ask(linearizable), stepper.ask(stale));
+    stepper.step(stepper.request(linearizable), stepper.request(stale));
     expect(responsesOf(stepper.step(removed))).to.deep.equal(["1 NO_LEADER"]);
-    expect(responsesOf(stepper.step(stepper.ask(linearizable)))).to.deep.equal(["3 NO_LEADER"]);
+    expect(responsesOf(stepper.step(stepper.request(linearizable)))).to.deep.equal(["3 NO_LEADER"]);
     expect(stepper.ingress.pending).to.equal(1);
   });
 

@@ -18,13 +18,13 @@ const done = { kind: "done", body: { leader: "n2" }, created: false };
 /** n1 gets the request to transfer leadership from n3 to n2. */
 describe("ingress: a transfer of leadership", () => {
   let stepper: Stepper;
-  let asked: string[];
+  let requested: string[];
   let responses: unknown[];
   let progress: MemberProgress[];
 
   function note({ toRaft, responses: given }: Effects): readonly RaftToIngress[] {
     responses.push(...given.map(({ outcome }) => outcome));
-    asked.push(...toRaft.map(({ kind }) => kind));
+    requested.push(...toRaft.map(({ kind }) => kind));
     return toRaft.flatMap((message): RaftToIngress[] => {
       if (message.kind === "inspect") return [{ kind: "inspected", inspectId: message.inspectId, progress }];
       if (message.kind === "readIndex" && isConfirmed) {
@@ -58,15 +58,15 @@ describe("ingress: a transfer of leadership", () => {
 
   beforeEach(() => {
     stepper = new Stepper();
-    asked = [];
+    requested = [];
     responses = [];
     isConfirmed = false;
     known(7, 7, 7);
     step({ kind: "viewOpened", generation: 1 });
     lead("n3", 1);
-    step(stepper.ask({ kind: "transfer", nodeId: "n2" }, 5_000));
+    step(stepper.request({ kind: "transfer", nodeId: "n2" }, 5_000));
     tick();
-    expect(asked).to.include("transferLeadership");
+    expect(requested).to.include("transferLeadership");
     known(0, 7, 0);
   });
 

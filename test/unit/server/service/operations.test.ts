@@ -33,7 +33,7 @@ describe("service", () => {
 
   afterEach(async () => {
     node.service.stop();
-    await untilTrue("all read views are closed", () => node.state.openMoments === 0);
+    await untilTrue("all read views are closed", () => node.state.openViews === 0);
     expect(node.failures).to.deep.equal([]);
   });
 

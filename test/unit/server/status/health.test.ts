@@ -20,9 +20,9 @@ describe("ingress: the health of a node", () => {
     expect((await sendRequest(node.port, "GET", "/livez")).status).to.equal(200);
     expect((await sendRequest(node.port, "GET", "/readyz")).status).to.equal(503);
     node.term = 7;
-    node.board.set("term", 7);
-    node.board.set("revisionApplied", 42);
-    node.tellLeadership();
+    node.counters.set("term", 7);
+    node.counters.set("revisionApplied", 42);
+    node.sendLeadership();
     expect(JSON.parse(await status)).to.include({ term: 7, revision: 42 });
     expect(await metrics).to.include("\nbalsa_term 7\n");
   });
@@ -37,17 +37,17 @@ describe("ingress: the health of a node", () => {
   it("fails /livez while an actor is hung, and logs it", async () => {
     const clock = fakeClock();
     node = await FakeNode.start();
-    node.board.set("raftStarted", 1);
+    node.counters.set("raftStarted", 1);
     for (let second = 0; second < 11; second++) {
-      node.board.record("loopDelay:raft", 0);
-      node.board.record("loopDelay:log", 0);
+      node.counters.record("loopDelay:raft", 0);
+      node.counters.record("loopDelay:log", 0);
       clock.tick(1_000);
     }
     const reply = await sendRequest(node.port, "GET", "/livez");
     expect(reply.status).to.equal(503);
     expect(JSON.parse(String(reply.body))).to.deep.include({ live: false, hung: ["store"] });
     expect(node.logged.at(-1)).to.deep.include({ level: "error", fields: { hung: "store" } });
-    node.board.record("loopDelay:store", 0);
+    node.counters.record("loopDelay:store", 0);
     clock.tick(1_000);
     expect(JSON.parse(await text("/livez"))).to.deep.equal({ live: true });
   });
@@ -76,7 +76,7 @@ describe("ingress: the health of a node", () => {
     it(`shows the repair ${kind} while the shared counter ${cell} is set`, async () => {
       node = await FakeNode.start();
       for (const value of [1, 0]) {
-        node.board.set(cell, value);
+        node.counters.set(cell, value);
         const { repairs }: { repairs: { kind: string }[] } = JSON.parse(await text("/status"));
         expect(repairs.map((repair) => repair.kind)).to.deep.equal(value === 1 ? [kind] : []);
         expect(await text("/metrics")).to.include(`\nbalsa_repair_running{kind="${kind}"} ${value}\n`);

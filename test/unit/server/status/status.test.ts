@@ -11,9 +11,9 @@ const member: Member = { httpAddr: "h:1", raftAddr: "h:2", incarnation: "", stan
 const nowMs = 100_000;
 
 function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters = memberIds): readonly string[] {
-  const board = new SharedCounters(createCounterMemory());
-  board.set("freshAtMs", freshAtMs);
-  board.set("appliedIndex", 3);
+  const counters = new SharedCounters(createCounterMemory());
+  counters.set("freshAtMs", freshAtMs);
+  counters.set("appliedIndex", 3);
   const node: NodeView = {
     nowMs: 0,
     appliedIndex: 3,
@@ -36,7 +36,7 @@ function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters =
     health: [],
     space: { kind: "spaceChanged", refusing: false, short: [] },
   };
-  return checkReadiness(baseConfig, board, node, nowMs).flatMap(({ ok, name, detail }) =>
+  return checkReadiness(baseConfig, counters, node, nowMs).flatMap(({ ok, name, detail }) =>
     ok ? [] : [`${name}: ${detail}`],
   );
 }

@@ -46,8 +46,8 @@ describe("watches of a node", () => {
       "key" in range
         ? { key: bytes, range: { from: bytes, to: successorOf(bytes) } }
         : { key: null, range: rangeOfPrefix(bytes) };
-    const ask: WatchOptions = { ...keys, after: null, maxAgeMs: Number.POSITIVE_INFINITY };
-    const watcher = new Watcher(ask, after, new EventStream(sink, false), backlogs, tally);
+    const request: WatchOptions = { ...keys, after: null, maxAgeMs: Number.POSITIVE_INFINITY };
+    const watcher = new Watcher(request, after, new EventStream(sink, false), backlogs, tally);
     watchers.push(watcher);
     behind.catchUp(watcher);
     return sink;
@@ -138,7 +138,7 @@ describe("watches of a node", () => {
     });
     command("a");
     const sinks = Array.from({ length: 100 }, () => watch({ key: "a" }, 1));
-    for (let turn = 0; turn < 10; turn++) await new Promise((resolve) => setImmediate(resolve));
+    for (let step = 0; step < 10; step++) await new Promise((resolve) => setImmediate(resolve));
     expect(history.reads).to.equal(1);
     history.gate = null;
     open();
@@ -166,28 +166,28 @@ describe("watches of a node", () => {
 
   it("end a watch that does not read its events, with the revision to resume from, while others continue", async () => {
     const slow = watch({ prefix: "" }, 0);
-    const quick = watch({ prefix: "" }, 0);
+    const fast = watch({ prefix: "" }, 0);
     slow.stalled = true;
     let revision = 0;
     while (!slow.ended && revision < 100) {
       command("key");
       revision++;
-      await untilTrue("the quick one", () => quick.events.length === revision);
+      await untilTrue("the quick one", () => fast.events.length === revision);
     }
     const resume = Number(/^\d+ lagged (\d+)$/.exec(slow.events.at(-1) ?? "")?.[1]);
     expect(slow.writableLength).to.be.within(bytesMax, bytesMax + 500);
-    expect(slow.events.slice(0, -1)).to.deep.equal(quick.events.slice(0, resume));
+    expect(slow.events.slice(0, -1)).to.deep.equal(fast.events.slice(0, resume));
     expect(tally.lagged).to.equal(1);
-    await expectEvents(watch({ prefix: "" }, resume), ...quick.events.slice(resume));
+    await expectEvents(watch({ prefix: "" }, resume), ...fast.events.slice(resume));
   });
 
   it("end lagging watches once their total backlog exceeds the limit", async () => {
     const slow = Array.from({ length: 8 }, () => watch({ prefix: "" }, 0));
     for (const sink of slow) sink.stalled = true;
-    const quick = watch({ prefix: "" }, 0);
+    const fast = watch({ prefix: "" }, 0);
     for (let revision = 1; revision <= 9; revision++) {
       command("key");
-      await untilTrue("the quick one", () => quick.events.length === revision);
+      await untilTrue("the quick one", () => fast.events.length === revision);
     }
     expect(tally.lagged).to.be.greaterThan(0);
     expect(Math.max(...slow.map((sink) => sink.writableLength)), "none by itself").to.be.below(bytesMax);
@@ -240,16 +240,16 @@ describe("watches of a node", () => {
   });
 
   describe("that catch up while other clients are stalled", () => {
-    const roomBytes = 100_000;
+    const freeBytes = 100_000;
     const stalledWatches = 100;
     let stalled: readonly SinkDouble[];
 
     /** Starts watches whose clients leave as much unread as allowed. */
     async function stall(): Promise<void> {
-      behind = new WatchHistory(history.backend, feed, new CatchUpBudget(roomBytes));
+      behind = new WatchHistory(history.backend, feed, new CatchUpBudget(freeBytes));
       stalled = Array.from({ length: stalledWatches }, () => watch({ prefix: "" }, 0));
       for (const sink of stalled) sink.stalled = true;
-      await untilTrue("half of the room taken", () => untaken() > roomBytes / 2 - 5_000);
+      await untilTrue("half of the room taken", () => untaken() > freeBytes / 2 - 5_000);
     }
 
     function untaken(): number {
@@ -259,11 +259,11 @@ describe("watches of a node", () => {
     it("continue, since each stalled watch holds no more than its share", async () => {
       for (let at = 0; at < 300; at++) history.command(["key", "v".repeat(200)], ["other", "v"]);
       await stall();
-      const quick = [watch({ prefix: "" }, 0), watch({ key: "key" }, 100)];
-      await untilTrue("the one", () => quick[0]?.events.length === 600);
-      await untilTrue("the other", () => quick[1]?.events.length === 200);
-      expect(quick[0]?.events.slice(-2)).to.deep.equal(["300.1 put key", "300 put other"]);
-      expect(untaken()).to.be.at.most(roomBytes);
+      const fast = [watch({ prefix: "" }, 0), watch({ key: "key" }, 100)];
+      await untilTrue("the one", () => fast[0]?.events.length === 600);
+      await untilTrue("the other", () => fast[1]?.events.length === 200);
+      expect(fast[0]?.events.slice(-2)).to.deep.equal(["300.1 put key", "300 put other"]);
+      expect(untaken()).to.be.at.most(freeBytes);
       expect(
         stalled.some(({ timeoutMs }) => timeoutMs === 2_000),
         "nobody is hurried",
@@ -271,27 +271,27 @@ describe("watches of a node", () => {
       const [first] = stalled;
       first?.drain();
       await untilTrue("one that takes its events after all", () => first?.events.length === 600);
-      expect(first?.events).to.deep.equal(quick[0]?.events);
+      expect(first?.events).to.deep.equal(fast[0]?.events);
       expect(tally.lagged).to.equal(0);
     });
 
     it("wait with a change larger than a share until a stalled watch ends, and shorten their timeout", async () => {
       for (let at = 0; at < 20; at++) history.command(["key", "v".repeat(3_000)]);
       await stall();
-      const quick = watch({ prefix: "" }, 0);
+      const fast = watch({ prefix: "" }, 0);
       await untilTrue("those that have more than a share are hurried", () =>
         stalled.some(({ timeoutMs }) => timeoutMs === 2_000),
       );
-      expect(untaken()).to.be.at.most(roomBytes);
-      expect(quick.events).to.deep.equal([]);
+      expect(untaken()).to.be.at.most(freeBytes);
+      expect(fast.events).to.deep.equal([]);
       await untilTrue("all of it, as they are cut off", () => {
         for (const [place, sink] of stalled.entries()) {
           if (sink.timeoutMs !== 2_000) continue;
           watchers[place]?.close();
           sink.writableLength = 0;
         }
-        expect(untaken()).to.be.at.most(roomBytes);
-        return quick.events.length === 20;
+        expect(untaken()).to.be.at.most(freeBytes);
+        return fast.events.length === 20;
       });
     });
   });
@@ -311,15 +311,15 @@ describe("watches of a node", () => {
   it("let a watch that falls behind in the middle of a command continue at its own pace", async () => {
     const keys = Array.from({ length: 60 }, (_, at) => `k${String(at).padStart(2, "0")}`);
     const slow = watch({ prefix: "" }, 0);
-    const quick = watch({ prefix: "" }, 0);
+    const fast = watch({ prefix: "" }, 0);
     slow.stalled = true;
     command(...keys);
-    await untilTrue("the quick one", () => quick.events.length === 60);
+    await untilTrue("the quick one", () => fast.events.length === 60);
     expect(slow.ended).to.equal(false);
     expect(slow.events.length).to.be.below(60);
     slow.drain();
     command("z");
-    await expectEvents(slow, ...quick.events.slice(0, 60), "2 put z");
+    await expectEvents(slow, ...fast.events.slice(0, 60), "2 put z");
   });
 
   it("continue when the state is replaced", async () => {

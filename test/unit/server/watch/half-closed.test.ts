@@ -37,13 +37,13 @@ describe("a watch whose client has half-closed the connection", () => {
   afterEach(() => expect(failures).to.deep.equal([]));
 
   function watch(sink = new SinkDouble()): Watcher {
-    const ask = {
+    const request = {
       key: null,
       range: rangeOfPrefix(Buffer.of()),
       after: null,
       maxAgeMs: Number.POSITIVE_INFINITY,
     };
-    return new Watcher(ask, afterRevision(1), new EventStream(sink, false), backlogs, { events: 0, lagged: 0 });
+    return new Watcher(request, afterRevision(1), new EventStream(sink, false), backlogs, { events: 0, lagged: 0 });
   }
 
   const socketDouble = (readableEnded = false): Socket =>

@@ -22,17 +22,17 @@ describe("a tree of ranges", () => {
       fc.property(fc.array(step, { maxLength: 60 }), fc.array(key, { maxLength: 20 }), (steps, keys) => {
         const tree = new RangeTree<string>();
         const all = new Map<string, KeyRange>();
-        for (const { range: asked, value, adds } of steps) {
-          const name = `${nameOf(asked)}:${value}`;
-          if (adds) tree.add(asked, name);
-          else tree.remove(asked, name);
-          if (adds) all.set(name, asked);
+        for (const { range: requested, value, adds } of steps) {
+          const name = `${nameOf(requested)}:${value}`;
+          if (adds) tree.add(requested, name);
+          else tree.remove(requested, name);
+          if (adds) all.set(name, requested);
           else all.delete(name);
         }
         for (const each of keys) {
           const found: string[] = [];
           tree.collect(each, found);
-          const wanted = [...all].filter(([, asked]) => isInRange(each, asked)).map(([name]) => name);
+          const wanted = [...all].filter(([, requested]) => isInRange(each, requested)).map(([name]) => name);
           expect(tree.contains(each)).to.equal(wanted.length > 0);
           expect(found.sort()).to.deep.equal(wanted.sort());
         }

@@ -44,9 +44,9 @@ describeEachMode("GET /watch", () => {
   }
 
   it("tells the store at once to report every change, even on an idle node", async () => {
-    expect(node.board.get("stateAwaited")).to.equal(0);
+    expect(node.counters.get("stateAwaited")).to.equal(0);
     await watch("key=a").until("\r\n\r\n");
-    expect(node.board.get("stateAwaited")).to.equal(1);
+    expect(node.counters.get("stateAwaited")).to.equal(1);
   });
 
   it("streams changes as events, with what an EventSource needs", async () => {
@@ -73,9 +73,13 @@ describeEachMode("GET /watch", () => {
     const connection = watch("prefix=");
     await untilTrue("a read index asked for", () => node.sentToRaft.some(({ kind }) => kind === "readIndex"));
     command(["a", "1"]);
-    const asked = node.sentToRaft.find((message) => message.kind === "readIndex");
-    node.board.set("appliedIndex", 9);
-    node.toIngress({ kind: "readGranted", readId: asked?.kind === "readIndex" ? asked.readId : 0, readIndex: 9 });
+    const requested = node.sentToRaft.find((message) => message.kind === "readIndex");
+    node.counters.set("appliedIndex", 9);
+    node.toIngress({
+      kind: "readGranted",
+      readId: requested?.kind === "readIndex" ? requested.readId : 0,
+      readIndex: 9,
+    });
     expect(await connection.until("id: 1\n\n")).to.include("Balsa-Revision: 1\r\n");
     expect(connection.received).not.to.include("event: put");
   });
@@ -116,8 +120,8 @@ describeEachMode("GET /watch", () => {
   });
 
   it("watches exactly the range given by start, end or both, or by a prefix or key in base64", async () => {
-    const asks = ["start=b&end=c", "start=b", "end=c", "prefixBase64=Yg==", "keyBase64=Yg=="];
-    const watches = asks.map((query) => watch(`${query}&since=0`));
+    const requests = ["start=b&end=c", "start=b", "end=c", "prefixBase64=Yg==", "keyBase64=Yg=="];
+    const watches = requests.map((query) => watch(`${query}&since=0`));
     for (const key of ["a", "b", "b/1", "c", "z"]) command([key, "1"]);
     const seen = ["b b/1", "b b/1 c z", "a b b/1", "b b/1", "b"];
     for (const [at, connection] of watches.entries()) {
@@ -125,7 +129,7 @@ describeEachMode("GET /watch", () => {
       await connection.until("event: put", keys.length);
       await connection.until("}\n\n", keys.length);
       const found = [...connection.received.matchAll(/^data: {"key":"([^"]*)"/gm)].map(([, key]) => key);
-      expect([asks[at], found]).to.deep.equal([asks[at], keys]);
+      expect([requests[at], found]).to.deep.equal([requests[at], keys]);
     }
   });
 
@@ -137,7 +141,7 @@ describeEachMode("GET /watch", () => {
     }
     const connection = watch("key=a", ["Balsa-Min-Revision: 1"]);
     history.command(["a", "1"]);
-    node.board.set("revisionApplied", 1);
+    node.counters.set("revisionApplied", 1);
     node.toIngressFromStore({ kind: "batchApplied", appliedIndex: 0, appliedTerm: 1, revision: 1, results: [] });
     expect(await connection.until("id: 1\n\n")).to.include("Balsa-Revision: 1\r\n");
   });

@@ -120,7 +120,7 @@ describe("bytes that are not a command", () => {
   });
 
   it("are rejected with an item of the wrong kind at any position", () => {
-    const strangers = {
+    const unidentifiedConnections = {
       text: "text",
       bytes: bytes("b"),
       null: null,
@@ -136,8 +136,8 @@ describe("bytes that are not a command", () => {
     const accepted: string[] = [];
     for (const wire of [put, transaction].map(wireOf))
       for (const path of pathsOf(wire))
-        for (const [name, stranger] of Object.entries(strangers))
-          if (!isRejected(encode(withItem(wire, path, stranger)))) accepted.push(`${path.join(".")} ${name}`);
+        for (const [name, unidentified] of Object.entries(unidentifiedConnections))
+          if (!isRejected(encode(withItem(wire, path, unidentified)))) accepted.push(`${path.join(".")} ${name}`);
     expect(accepted).to.deep.equal([
       "4 bytes",
       "5 bytes",

@@ -161,8 +161,8 @@ describe("entriesFromPeer", () => {
 });
 
 describe("a packed run", () => {
-  const edges = [0, 23, 24, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1];
-  const whole = oneof(constantFrom(...edges), nat(), integer({ min: 0, max: Number.MAX_SAFE_INTEGER }));
+  const channels = [0, 23, 24, 255, 256, 65_535, 65_536, 2 ** 32 - 1, 2 ** 32, 2 ** 53 - 1];
+  const whole = oneof(constantFrom(...channels), nat(), integer({ min: 0, max: Number.MAX_SAFE_INTEGER }));
   const payload = oneof(
     uint8Array({ maxLength: 300 }),
     constantFrom(...[23, 24, 255, 256, 65_535, 65_536].map((length) => new Uint8Array(length).fill(7))),

@@ -156,14 +156,14 @@ describe("the log with its watermark", () => {
   });
 
   for (const isWritten of [true, false]) {
-    const moment = isWritten ? "after" : "before";
+    const view = isWritten ? "after" : "before";
     for (const [name, operation] of [
       ["a shorter tail of a lower term", append(4, [command(2, "x")])],
       ["a reset to below the end", { kind: "reset" as const, snapshot: snapshotAt(6, 4) }],
       ["a reset to above the end", { kind: "reset" as const, snapshot: snapshotAt(60, 4) }],
       ["more entries", append(11, commands(4, 5))],
     ] as const) {
-      it(`starts again after a power cut ${moment} the batch of ${name} is written, before the watermark`, async () => {
+      it(`starts again after a power cut ${view} the batch of ${name} is written, before the watermark`, async () => {
         const disk = newDisk();
         const log = logOn(disk);
         await log.open();

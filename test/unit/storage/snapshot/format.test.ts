@@ -36,18 +36,18 @@ describe("the header of a snapshot", () => {
 
   it("is rejected if it is not a header, has another version, or is too long", () => {
     const head = encodeHead({ metadata: metadataOf(meta), meta }).slice(0, fixedHeadBytes);
-    const refusal = (change: (view: DataView) => void): (() => number) => {
+    const rejection = (change: (view: DataView) => void): (() => number) => {
       const other = head.slice();
       change(new DataView(other.buffer));
       return () => headerBytesOf(other);
     };
     expect(() => headerBytesOf(head.subarray(0, 15))).to.throw(SnapshotFormatError, "does not begin as one");
     for (let at = 0; at < 8; at += 1)
-      expect(refusal((view) => view.setUint8(at, view.getUint8(at) ^ 1))).to.throw("does not begin as one");
-    expect(refusal((view) => view.setUint32(8, 2))).to.throw("its format is 2, this version knows 1");
+      expect(rejection((view) => view.setUint8(at, view.getUint8(at) ^ 1))).to.throw("does not begin as one");
+    expect(rejection((view) => view.setUint32(8, 2))).to.throw("its format is 2, this version knows 1");
     const bytesMax = 4 * 1024 * 1024;
-    expect(refusal((view) => view.setUint32(12, bytesMax))()).to.equal(bytesMax);
-    expect(refusal((view) => view.setUint32(12, bytesMax + 1))).to.throw(`its header has ${bytesMax + 1} bytes`);
+    expect(rejection((view) => view.setUint32(12, bytesMax))()).to.equal(bytesMax);
+    expect(rejection((view) => view.setUint32(12, bytesMax + 1))).to.throw(`its header has ${bytesMax + 1} bytes`);
   });
 
   const wrong: readonly (readonly [string, Uint8Array])[] = [

@@ -46,7 +46,7 @@ describe("writing a snapshot file", () => {
         inPool += 1;
         memory.add(rows.buffer);
         mostInPool = Math.max(mostInPool, inPool);
-        for (let turn = 0; turn < 5; turn += 1) await new Promise<void>((resolve) => void setImmediate(resolve));
+        for (let step = 0; step < 5; step += 1) await new Promise<void>((resolve) => void setImmediate(resolve));
         inPool -= 1;
         return inlineJobs.deflateBlock(rows);
       },
@@ -93,7 +93,7 @@ describe("writing a snapshot file", () => {
       ...inlineJobs,
       deflateBlock: async () => {
         begun += 1;
-        for (let turn = 0; turn < begun; turn += 1) await new Promise<void>((resolve) => void setImmediate(resolve));
+        for (let step = 0; step < begun; step += 1) await new Promise<void>((resolve) => void setImmediate(resolve));
         ended += 1;
         throw new Error("the pool is gone");
       },

@@ -12,10 +12,10 @@ function filled(keys: number): BloomFilter {
 
 /** The fraction of keys that the filter reports although they were never added. */
 function falsePositiveRate(filter: BloomFilter): number {
-  const asked = 20_000;
+  const requested = 20_000;
   let taken = 0;
-  for (let at = 0; at < asked; at++) if (filter.mayContain(hashOfKey(bytes(`korders/${at}`)))) taken += 1;
-  return taken / asked;
+  for (let at = 0; at < requested; at++) if (filter.mayContain(hashOfKey(bytes(`korders/${at}`)))) taken += 1;
+  return taken / requested;
 }
 
 describe("the Bloom filter", () => {

@@ -19,8 +19,8 @@ function batchOf(number: number, rows: readonly RowChange[]): RedoBatch {
   return { number, afterIndex: 0, rows: [...rows, meta] };
 }
 
-async function scanned(moment: RowView, scan: Scan, rowsMax: number): Promise<Row[]> {
-  const cursor = moment.scan(scan);
+async function scanned(view: RowView, scan: Scan, rowsMax: number): Promise<Row[]> {
+  const cursor = view.scan(scan);
   const all: Row[] = [];
   for (let rows = await cursor.next(rowsMax); rows.length > 0; rows = await cursor.next(rowsMax)) {
     expect(rows.length).to.be.at.most(rowsMax);
@@ -46,13 +46,13 @@ describe("rows with a pending batch", () => {
         const [written, whole] = [new MemoryStateStorage(), new MemoryStateStorage()];
         await Promise.all([written.write(first.rows), whole.write(first.rows), whole.write(second.rows)]);
         const rows = new PendingRows(written, { number: () => 2, load: () => second });
-        const moment = rows.view();
+        const view = rows.view();
         for (let name = 0; name <= 12; name++) {
           expect(rows.get(Uint8Array.of(name))).to.deep.equal(whole.get(Uint8Array.of(name)));
-          expect(moment.get(Uint8Array.of(name))).to.deep.equal(whole.get(Uint8Array.of(name)));
+          expect(view.get(Uint8Array.of(name))).to.deep.equal(whole.get(Uint8Array.of(name)));
         }
         const scan = { from: Uint8Array.of(drawn.from), to: Uint8Array.of(drawn.to), order: drawn.order };
-        expect(await scanned(moment, scan, drawn.rowsMax + 1)).to.deep.equal(await scanned(whole.view(), scan, 99));
+        expect(await scanned(view, scan, drawn.rowsMax + 1)).to.deep.equal(await scanned(whole.view(), scan, 99));
       },
     );
     await fc.assert(property, { seed: 16, numRuns: 500 });

@@ -16,30 +16,30 @@ for (const [name, open] of [
     cleansUp();
 
     it("reads little of the history, wherever a key's changes are in it", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       let meta = emptyMeta;
       const putAll = async (...keys: readonly string[]): Promise<void> => {
         for (const key of keys) meta = (await apply(storage, meta, [put(key, String(meta.revision + 1))])).meta;
       };
       await putAll("seldom", "hot");
-      for (let turn = 0; turn < 500; turn++) await putAll("hot", "other", "hot", "other");
+      for (let step = 0; step < 500; step++) await putAll("hot", "other", "hot", "other");
       await putAll("seldom");
-      const counted = new CountingRowView(openMoment());
-      const moment = new RowReadView(counted);
+      const counted = new CountingRowView(openView());
+      const view = new RowReadView(counted);
       const shown = async (key: string, revision: number): Promise<string> =>
-        latin1Of((await moment.getAt(bytes(key), revision, wanted))?.value ?? bytes("none"));
+        latin1Of((await view.getAt(bytes(key), revision, wanted))?.value ?? bytes("none"));
       expect(await shown("hot", 4)).to.equal("3");
       expect(await shown("hot", 999)).to.equal("999");
       expect(await shown("seldom", 1_500)).to.equal("1");
       expect(counted.cursorReads, "of two thousand chunks").to.be.below(40);
-      await listed(moment, { range: { from: bytes("a"), to: null }, order: "asc", revision: 4, values: true });
+      await listed(view, { range: { from: bytes("a"), to: null }, order: "asc", revision: 4, values: true });
       expect(counted.cursorReads).to.be.below(80);
       expect(counted.openCursors).to.equal(0);
-      await moment.close();
+      await view.close();
     });
 
     it("steps back version by version while there are few, and reads nothing else", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       let meta = emptyMeta;
       for (let version = 1; version <= 9; version += 1)
         meta = (await apply(storage, meta, [put("a", String(version))])).meta;
@@ -49,38 +49,38 @@ for (const [name, open] of [
         [7, 2],
         [6, 3],
       ] as const) {
-        const counted = new CountingRowView(openMoment());
-        const moment = new RowReadView(counted);
-        expect(latin1Of((await moment.getAt(bytes("a"), revision, wanted))?.value ?? bytes(""))).to.equal(
+        const counted = new CountingRowView(openView());
+        const view = new RowReadView(counted);
+        expect(latin1Of((await view.getAt(bytes("a"), revision, wanted))?.value ?? bytes(""))).to.equal(
           String(revision),
         );
         expect(counted.cursorReads, `at ${revision}`).to.equal(reads);
         expect(counted.openCursors).to.equal(0);
-        await moment.close();
+        await view.close();
       }
     });
 
     it("goes straight to the newest changes for a live watch", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       let meta = emptyMeta;
-      for (let turn = 0; turn < 50; turn += 1) meta = (await apply(storage, meta, [put("a", "1")])).meta;
-      const counted = new CountingRowView(openMoment());
-      const moment = new RowReadView(counted);
-      const read = await moment.changes({ after: afterRevision(49), ranges: null, bytesMax: 1e6 });
+      for (let step = 0; step < 50; step += 1) meta = (await apply(storage, meta, [put("a", "1")])).meta;
+      const counted = new CountingRowView(openView());
+      const view = new RowReadView(counted);
+      const read = await view.changes({ after: afterRevision(49), ranges: null, bytesMax: 1e6 });
       expect(read.changes.map(({ revision }) => revision)).to.deep.equal([50]);
       expect(counted.cursorReads, "one to find it, one to read it, one to see that it is the last").to.equal(3);
-      const nothing = await moment.changes({ after: afterRevision(50), ranges: null, bytesMax: 1e6 });
+      const nothing = await view.changes({ after: afterRevision(50), ranges: null, bytesMax: 1e6 });
       expect(nothing).to.deep.equal({ changes: [], through: afterRevision(50), more: false });
       expect(counted.cursorReads, "nothing is looked for").to.equal(3);
       expect(counted.openCursors).to.equal(0);
-      await moment.close();
+      await view.close();
     });
 
     it("returns rows in chunks, bounded in rows and bytes, in either order", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       const keys = Array.from({ length: 12 }, (_, at) => Uint8Array.of(0x62, at));
       await storage.write(keys.map((key) => ({ key, value: new Uint8Array(100 * 1024) })));
-      const rows = openMoment();
+      const rows = openView();
       for (const order of ["asc", "desc"] as const) {
         const cursor = rows.scan({ from: Uint8Array.of(0x62, 1), to: Uint8Array.of(0x62, 11), order });
         const found: number[] = [];
@@ -98,64 +98,64 @@ for (const [name, open] of [
     });
 
     it("returns all keys of a transaction, however often rows have to be read for it", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       const names = Array.from({ length: 1000 }, (_, at) => `k${String(at).padStart(3, "0")}`);
       await apply(
         storage,
         emptyMeta,
         names.map((name) => put(name, "1")),
       );
-      const moment = new RowReadView(openMoment());
+      const view = new RowReadView(openView());
       for (const [order, limit] of [
         ["asc", 10_000],
         ["desc", 10_000],
         ["asc", 300],
       ] as const) {
         const range = { kind: "range", range: { from: bytes("k"), to: null }, order, limit, values: false } as const;
-        const result = await moment.transact({ compares: [], success: [range], failure: [] });
+        const result = await view.transact({ compares: [], success: [range], failure: [] });
         const [listed] = result.kind === "txn" ? (result.results ?? []) : [];
         const keys = listed?.kind === "range" ? listed.items.map(({ key }) => latin1Of(key)) : [];
         expect(keys).to.deep.equal((order === "asc" ? names : names.toReversed()).slice(0, limit));
       }
-      await moment.close();
+      await view.close();
     });
 
     it("stops reading once the request is cancelled", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       let meta = emptyMeta;
-      for (let turn = 0; turn < 5; turn++) meta = (await apply(storage, meta, [put("a", "1")])).meta;
-      const counted = new CountingRowView(openMoment());
-      const moment = new RowReadView(counted);
-      expect(await moment.getAt(bytes("a"), 1, () => counted.cursorReads === 0)).to.equal(undefined);
+      for (let step = 0; step < 5; step++) meta = (await apply(storage, meta, [put("a", "1")])).meta;
+      const counted = new CountingRowView(openView());
+      const view = new RowReadView(counted);
+      expect(await view.getAt(bytes("a"), 1, () => counted.cursorReads === 0)).to.equal(undefined);
       expect(counted.cursorReads).to.equal(1);
-      await moment.close();
+      await view.close();
     });
 
     it("reads no more rows than requested, and 256 at a time", async () => {
-      const { storage, moment: openMoment } = await (await open())();
+      const { storage, view: openView } = await (await open())();
       await apply(
         storage,
         emptyMeta,
         Array.from({ length: 400 }, (_, at) => put(`k${at}`, "1")),
       );
-      const rows = openMoment();
-      const asked: number[] = [];
+      const rows = openView();
+      const requested: number[] = [];
       const scan: RowView["scan"] = (wanted) => {
         const cursor = rows.scan(wanted);
         const next = (rowsMax: number): Promise<readonly Row[]> => {
-          asked.push(rowsMax);
+          requested.push(rowsMax);
           return cursor.next(rowsMax);
         };
         return { next, close: () => cursor.close() };
       };
-      const moment = new RowReadView({ get: (key) => rows.get(key), scan, close: () => rows.close() });
+      const view = new RowReadView({ get: (key) => rows.get(key), scan, close: () => rows.close() });
       for (const rowsMax of [3, 1000]) {
         const range = { from: bytes("k"), to: null };
-        const cursor = moment.range({ range, order: "asc", revision: 400, values: false });
+        const cursor = view.range({ range, order: "asc", revision: 400, values: false });
         await cursor.next({ rowsMax, bytesMax: 1e9 });
         await cursor.close();
       }
-      expect(asked.slice(0, 2)).to.deep.equal([3, 256]);
-      await moment.close();
+      expect(requested.slice(0, 2)).to.deep.equal([3, 256]);
+      await view.close();
     });
   });

@@ -25,7 +25,7 @@ import { apply, cleanUp, temporaryDirectory } from "./support.ts";
 
 export interface StateFixture {
   readonly storage: StateStorage;
-  readonly moment: () => RowView;
+  readonly view: () => RowView;
 }
 
 export const wanted = (): boolean => true;
@@ -76,14 +76,14 @@ export async function openLevel(): Promise<() => Promise<StateFixture>> {
   return async () => {
     const all = { from: new Uint8Array(0), to: Uint8Array.of(255), rowsMax: 1e6, bytesMax: 1e9 };
     await storage.write((await storage.read(all)).map(({ key }) => ({ key, value: null })));
-    return { storage, moment: () => new LevelRowView(reader) };
+    return { storage, view: () => new LevelRowView(reader) };
   };
 }
 
 export async function openMemory(): Promise<() => Promise<StateFixture>> {
   return async () => {
     const storage = new MemoryStateStorage();
-    return { storage, moment: () => storage.view() };
+    return { storage, view: () => storage.view() };
   };
 }
 
@@ -94,9 +94,9 @@ export async function fill(
   sizes: readonly number[],
 ): Promise<StateMeta> {
   let meta = emptyMeta;
-  for (let turn = 0; meta.appliedIndex < log.length; turn++) {
+  for (let step = 0; meta.appliedIndex < log.length; step++) {
     const at = meta.appliedIndex;
-    meta = (await apply(storage, meta, log.slice(at, at + (sizes[turn % sizes.length] ?? 1)))).meta;
+    meta = (await apply(storage, meta, log.slice(at, at + (sizes[step % sizes.length] ?? 1)))).meta;
   }
   return meta;
 }
@@ -109,10 +109,10 @@ export function modelOf(log: readonly MachineEntry[]): Model {
 }
 
 export async function listed(
-  moment: ReadView,
+  view: ReadView,
   query: { range: KeyRange; order: "asc" | "desc"; revision: number; values: boolean },
 ): Promise<unknown> {
-  const cursor = moment.range(query);
+  const cursor = view.range(query);
   const items: KeyItem[] = [];
   try {
     for (;;) {
@@ -131,13 +131,13 @@ export function itemsOf(found: readonly (readonly [string, ModelRecord])[]): unk
 }
 
 export async function allChanges(
-  moment: ReadView,
+  view: ReadView,
   after: ChangePosition,
   ranges: KeyRange[] | null,
 ): Promise<KeyChange[]> {
   const changes: KeyChange[] = [];
   for (let position = after; ; ) {
-    const read = await moment.changes({ after: position, ranges, bytesMax: 1 });
+    const read = await view.changes({ after: position, ranges, bytesMax: 1 });
     changes.push(...read.changes);
     if (!read.more) return changes;
     const { through } = read;

@@ -56,11 +56,11 @@ describe("a batch that LevelDB does not have yet", () => {
   it("is read by key and through a read view", async () => {
     const { generations, opened, pending } = await withPendingBatch();
     cleanUp(() => generations.close(opened));
-    const board = new SharedCounters(createCounterMemory());
-    const view = await LevelStateView.open(opened.path, board);
+    const counters = new SharedCounters(createCounterMemory());
+    const view = await LevelStateView.open(opened.path, counters);
     cleanUp(() => view.close());
     expect(view.read(bytes("b")).record).to.include({ modRevision: 2 });
-    board.set("pendingBatch", pending.meta.batch);
+    counters.set("pendingBatch", pending.meta.batch);
     expect(view.read(bytes("a")).record).to.include({ modRevision: 3 });
     expect(view.read(bytes("b"))).to.deep.equal({ revision: 4, record: undefined });
     const moment = view.readView();

@@ -18,7 +18,7 @@ const limits: RowCacheLimits = {
 
 /** In-memory rows that record their reads. */
 class RecordingStorage extends MemoryStateStorage {
-  readonly asked: string[] = [];
+  readonly requested: string[] = [];
   filed = 0;
   scans = 0;
   /** Awaited before rows are written. */
@@ -27,7 +27,7 @@ class RecordingStorage extends MemoryStateStorage {
   gate: Promise<void> = Promise.resolve();
 
   override get(key: Uint8Array): Uint8Array | undefined {
-    this.asked.push(new TextDecoder().decode(key));
+    this.requested.push(new TextDecoder().decode(key));
     return super.get(key);
   }
 
@@ -79,11 +79,11 @@ describe("the row cache", () => {
     await rows.filterBuilt();
     expect(rows.get(keyOf("new"))).to.equal(undefined);
     expect(rows.get(idempotencyRecordKey(bytes("t")))).to.equal(undefined);
-    expect(storage.asked).to.deep.equal([]);
+    expect(storage.requested).to.deep.equal([]);
     expect(rows.get(keyOf("old"))).to.deep.equal(bytes("1"));
     expect(rows.get(idempotencyRecordKey(bytes("s")))).to.deep.equal(bytes("2"));
     expect(rows.get(metaKey)).to.equal(undefined);
-    expect(storage.asked).to.deep.equal(["kold", "ss", "m"]);
+    expect(storage.requested).to.deep.equal(["kold", "ss", "m"]);
   });
 
   it("reads the disk while the keys are being scanned", async () => {
@@ -94,7 +94,7 @@ describe("the row cache", () => {
     const rows = known(storage);
     expect(rows.get(keyOf("old"))).to.deep.equal(bytes("1"));
     expect(rows.get(keyOf("new"))).to.equal(undefined);
-    expect(storage.asked).to.deep.equal(["kold", "knew"]);
+    expect(storage.requested).to.deep.equal(["kold", "knew"]);
     // Written during the key scan, which may already have passed it.
     await rows.write([change(keyOf("late"), "2")]);
     for (let at = 0; at < 100; at++) await rows.write([change(keyOf(`x${at}`), "x".repeat(100))]);
@@ -110,7 +110,7 @@ describe("the row cache", () => {
     await rows.write([change(keyOf("a"), "1"), change(keyOf("b"), "2")]);
     await rows.write([change(keyOf("b"), null)]);
     expect(rows.get(keyOf("a"))).to.deep.equal(bytes("1"));
-    expect(storage.asked).to.deep.equal([]);
+    expect(storage.requested).to.deep.equal([]);
     expect(rows.get(keyOf("b"))).to.equal(undefined);
   });
 
@@ -121,7 +121,7 @@ describe("the row cache", () => {
     await rows.write([change(keyOf("a"), "1"), change(keyOf("0"), "old")]);
     await rows.write(Array.from({ length: 10_000 }, (_, at) => change(keyOf(`${at}`), "new")));
     expect(rows.get(keyOf("a"))).to.deep.equal(bytes("1"));
-    expect(storage.asked).to.deep.equal([]);
+    expect(storage.requested).to.deep.equal([]);
     expect(rows.get(keyOf("0"))).to.deep.equal(bytes("new"));
   });
 
@@ -137,13 +137,13 @@ describe("the row cache", () => {
     await rows.filterBuilt();
     expect(storage.scans).to.equal(2);
     expect(rows.get(idempotencyRecordKey(bytes("s3")))).to.equal(undefined);
-    expect(storage.asked).to.deep.equal(["ss3"]);
+    expect(storage.requested).to.deep.equal(["ss3"]);
     await rows.write([change(idempotencyRecordKey(bytes("s0")), null)]);
     await rows.write([change(keyOf("stays"), "1")]);
     await rows.filterBuilt();
     expect(storage.scans).to.equal(4);
     expect(rows.get(idempotencyRecordKey(bytes("s3")))).to.equal(undefined);
-    expect(storage.asked).to.deep.equal(["ss3"]);
+    expect(storage.requested).to.deep.equal(["ss3"]);
     expect(rows.get(keyOf("stays"))).to.deep.equal(bytes("1"));
   });
 
@@ -165,9 +165,9 @@ describe("the row cache", () => {
     await Promise.all([before, during, after, rows.filterBuilt()]);
     expect(storage.scans).to.equal(4);
     for (const name of ["before", "during", "after"]) expect(rows.get(keyOf(name)), name).to.deep.equal(bytes(large));
-    storage.asked.length = 0;
+    storage.requested.length = 0;
     expect(rows.get(keyOf("new"))).to.equal(undefined);
-    expect(storage.asked).to.deep.equal([]);
+    expect(storage.requested).to.deep.equal([]);
   });
 
   it("retains nothing of a write once it is done", async () => {
@@ -198,7 +198,7 @@ describe("the row cache", () => {
       await rows.filterBuilt();
       await rows.write([change(keyOf("a"), "1")]);
       expect(rows.get(keyOf("new"))).to.equal(undefined);
-      expect(storage.asked).to.deep.equal(["knew"]);
+      expect(storage.requested).to.deep.equal(["knew"]);
     }
     expect([large.scans, many.scans]).to.deep.equal([0, 2]);
   });
@@ -210,7 +210,7 @@ describe("the row cache", () => {
     await rows.filterBuilt();
     expect(failures).to.have.length(1);
     expect(rows.get(keyOf("new"))).to.equal(undefined);
-    expect(storage.asked).to.deep.equal(["knew"]);
+    expect(storage.requested).to.deep.equal(["knew"]);
   });
 
   it("stops scanning once it is closed", async () => {
@@ -223,7 +223,7 @@ describe("the row cache", () => {
     open();
     await closed;
     expect(rows.get(keyOf("new"))).to.equal(undefined);
-    expect(storage.asked).to.deep.equal(["knew"]);
+    expect(storage.requested).to.deep.equal(["knew"]);
     expect(failures).to.deep.equal([]);
   });
 

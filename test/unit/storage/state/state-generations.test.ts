@@ -45,13 +45,13 @@ interface Fixture {
 
 async function createFixture(at?: string): Promise<Fixture> {
   const path = at ?? (await temporaryDirectory());
-  const keeper = new TestLevelHandles();
+  const handle = new TestLevelHandles();
   const snapshots = await SnapshotDirectory.open(join(path, "snapshots"));
   return {
     path: join(path, "state"),
-    keeper,
+    keeper: handle,
     snapshots,
-    generations: new StateGenerations({ directory: join(path, "state"), owner }, snapshots, keeper, inlineJobs),
+    generations: new StateGenerations({ directory: join(path, "state"), owner }, snapshots, handle, inlineJobs),
   };
 }
 
@@ -68,14 +68,14 @@ describe("generations of the state", () => {
   cleansUp();
 
   it("start empty, and continue where they were", async () => {
-    const { generations, path, keeper } = await createFixture();
+    const { generations, path, keeper: handle } = await createFixture();
     const first = await generations.open();
     expect(first.meta).to.deep.equal(emptyMeta);
     expect(first.warnings).to.deep.equal([]);
-    expect(keeper.paths).to.deep.equal([first.path]);
+    expect(handle.paths).to.deep.equal([first.path]);
     const { meta } = await apply(first.storage, first.meta, [configurationEntry(), put("a", "1")]);
     await generations.close(first);
-    expect(keeper.paths).to.deep.equal([]);
+    expect(handle.paths).to.deep.equal([]);
     const second = await generations.open();
     cleanUp(() => generations.close(second));
     expect(second.meta).to.deep.equal(meta);
@@ -84,7 +84,7 @@ describe("generations of the state", () => {
   });
 
   it("open with hundreds of tables, each verified in the pool", async () => {
-    const { generations, path, snapshots, keeper } = await createFixture();
+    const { generations, path, snapshots, keeper: handle } = await createFixture();
     const first = await generations.open();
     const { meta } = await apply(first.storage, first.meta, [put("a", "1")]);
     await first.storage.reclaim(Uint8Array.of(0), Uint8Array.of(255));
@@ -93,7 +93,7 @@ describe("generations of the state", () => {
     for (let copy = 1000; copy < 1300; copy++) await copyFile(join(first.path, table), join(first.path, `${copy}.ldb`));
     const jobs = new PoolJobs(new URL("../../../../threads/job.cjs", import.meta.url).href);
     cleanUp(() => jobs.close());
-    const second = await new StateGenerations({ directory: path, owner }, snapshots, keeper, jobs).open();
+    const second = await new StateGenerations({ directory: path, owner }, snapshots, handle, jobs).open();
     cleanUp(() => generations.close(second));
     expect(second).to.deep.include({ meta, warnings: [], generation: first.generation });
   });

@@ -173,9 +173,9 @@ describe("the state storage in LevelDB", () => {
     expect(String(failed)).to.contain("cannot write the state");
     fails = false;
     for (const write of [storage.write([row("c", "1")]), storage.writeSynced([row("d", "1")])]) {
-      const refused = await write.catch((error: unknown) => error);
-      expect(refused).to.be.instanceOf(StorageError);
-      expect(String(refused)).to.contain("a write of the state has failed before");
+      const rejected = await write.catch((error: unknown) => error);
+      expect(rejected).to.be.instanceOf(StorageError);
+      expect(String(rejected)).to.contain("a write of the state has failed before");
     }
     expect(await storage.read(all)).to.deep.equal([]);
   });

@@ -97,11 +97,11 @@ describe("the view of the state", () => {
   it("opens read views of the same rows, which do not change", async () => {
     const storage = new MemoryStateStorage();
     const { meta } = await apply(storage, emptyMeta, [put("a", "1")]);
-    const moment = viewOn(storage, new Cells()).readView();
+    const view = viewOn(storage, new Cells()).readView();
     await apply(storage, meta, [put("a", "2")]);
-    expect(moment.revision).to.equal(1);
-    expect(new TextDecoder().decode(moment.get(bytes("a"))?.value)).to.equal("1");
-    await moment.close();
+    expect(view.revision).to.equal(1);
+    expect(new TextDecoder().decode(view.get(bytes("a"))?.value)).to.equal("1");
+    await view.close();
   });
 
   it("returns nothing older than a read view that it has opened", async () => {

@@ -66,7 +66,7 @@ describeEachMode("http: GET /snapshot", () => {
     });
     expect(read).to.deep.include({ clusterId: "c1", revision: 10, keys: 901, leases: 1 });
     expect([names[0], names[899], names[900]]).to.deep.equal(["k/00000", "k/00899", "with-lease"]);
-    await until(() => node.view.openMoments === 0);
+    await until(() => node.view.openViews === 0);
   });
 
   it("accepts read levels and no other parameter", async () => {
@@ -85,6 +85,6 @@ describeEachMode("http: GET /snapshot", () => {
     node.view.cutScans();
     for (const response of responses) response.resume();
     await Promise.all(aborted);
-    await until(() => node.view.openMoments === 0);
+    await until(() => node.view.openViews === 0);
   });
 });

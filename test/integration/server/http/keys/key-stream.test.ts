@@ -69,7 +69,7 @@ describeEachMode("http: streams of a listing", () => {
       version: 1,
       lease: null,
     });
-    await until(() => node.view.openMoments === 0);
+    await until(() => node.view.openViews === 0);
   });
 
   it("obeys order, values, limit and revision, and takes no cursor", async () => {
@@ -95,13 +95,13 @@ describeEachMode("http: streams of a listing", () => {
   it("buffers no more than a client reads, serves others meanwhile, and releases a disconnected client", async () => {
     await fill(3000);
     const { sent } = await openStream();
-    expect(node.view.openMoments).to.equal(1);
+    expect(node.view.openViews).to.equal(1);
     const puts = await Promise.all(Array.from({ length: 20 }, (_, at) => sendRequest(node.port, "PUT", `/key/p${at}`)));
     expect(puts.every(({ status }) => status === 204)).to.equal(true);
     // The listing has 30 MB. Unread data waits in the client's socket and in one chunk on the server.
-    expect(node.view.openMoments).to.equal(1);
+    expect(node.view.openViews).to.equal(1);
     sent.destroy();
-    await until(() => node.view.openMoments === 0);
+    await until(() => node.view.openViews === 0);
   });
 
   it("rejects streams beyond its limit with 503 and Retry-After, and accepts more once some end", async () => {
@@ -112,7 +112,7 @@ describeEachMode("http: streams of a listing", () => {
     expect(rejected.headers["retry-after"]).to.equal("1");
     expect((await sendRequest(node.port, "GET", "/keys?limit=1")).status).to.equal(200);
     for (const { sent } of streams) sent.destroy();
-    await until(() => node.view.openMoments === 0);
+    await until(() => node.view.openViews === 0);
     expect((await sendRequest(node.port, "GET", "/keys?prefix=k/00000", { headers })).status).to.equal(200);
   });
 
@@ -124,6 +124,6 @@ describeEachMode("http: streams of a listing", () => {
     response.resume();
     await aborted;
     expect(response.complete).to.equal(false);
-    await until(() => node.view.openMoments === 0);
+    await until(() => node.view.openViews === 0);
   });
 });

@@ -26,7 +26,7 @@ describe("a bootstrap node with configured peers", () => {
     const stepper = new Stepper({ peersAwaited: 4 });
     stepper.step({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
     expect(proposals(stepper.step(stepper.put()))).to.deep.equal([]);
-    expect(stepper.step(stepper.ask(linearizable)).toRaft).to.deep.equal([]);
+    expect(stepper.step(stepper.request(linearizable)).toRaft).to.deep.equal([]);
     expect(stepper.step(raft(ledWith("n1", "n2"))).toRaft).to.deep.equal([]);
     const { toRaft } = stepper.step(raft(ledWith("n1", "n2", "n3")));
     expect(toRaft.map(({ kind }) => kind)).to.deep.equal(["propose", "readIndex"]);
@@ -49,7 +49,7 @@ describe("a bootstrap node with configured peers", () => {
   it("does not wait if its cluster has stored data, or if any state will do", () => {
     const stepper = new Stepper({ peersAwaited: 2 });
     stepper.step({ kind: "viewOpened", generation: 1 }, raft(ledWith("n1")));
-    expect(responsesOf(stepper.step(stepper.ask({ ...stale, minRevision: 0 } as typeof stale)))).to.deep.equal([
+    expect(responsesOf(stepper.step(stepper.request({ ...stale, minRevision: 0 } as typeof stale)))).to.deep.equal([
       "1 readable",
     ]);
     stepper.step(store(applied(1, 7)));

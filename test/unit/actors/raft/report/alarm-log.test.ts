@@ -8,10 +8,10 @@ const another: StateMismatch = { kind: "state-mismatch", nodes: ["n1", "n2"], in
 
 function listen(): { news: AlarmLog; lines: string[] } {
   const lines: string[] = [];
-  const news = new AlarmLog((level, message, fields) =>
+  const reporter = new AlarmLog((level, message, fields) =>
     lines.push(`${level} ${message.split(":")[0]} ${JSON.stringify(fields)}`),
   );
-  return { news, lines };
+  return { news: reporter, lines };
 }
 
 const raised =
@@ -19,13 +19,13 @@ const raised =
 
 describe("alarms in the log", () => {
   it("are logged once each, as errors with both nodes and the index, and again when cleared", () => {
-    const { news, lines } = listen();
+    const { news: reporter, lines } = listen();
     const one = [mismatch];
-    news.onAlarms(one, true);
-    news.onAlarms(one, true);
+    reporter.onAlarms(one, true);
+    reporter.onAlarms(one, true);
     expect(lines).to.deep.equal([raised]);
-    news.onAlarms([mismatch, another], true);
-    news.onAlarms([another], true);
+    reporter.onAlarms([mismatch, another], true);
+    reporter.onAlarms([another], true);
     expect(lines.slice(1)).to.deep.equal([
       'error after index 30 the state of n2 is not that of n1, which leads {"leader":"n1","member":"n2","index":30}',
       'info the state of n3 is that of n1 again, or it is no member any more {"leader":"n1","member":"n3"}',
@@ -33,9 +33,9 @@ describe("alarms in the log", () => {
   });
 
   it("are not reported as cleared by a former leader", () => {
-    const { news, lines } = listen();
-    news.onAlarms([mismatch], true);
-    news.onAlarms([], false);
+    const { news: reporter, lines } = listen();
+    reporter.onAlarms([mismatch], true);
+    reporter.onAlarms([], false);
     expect(lines).to.deep.equal([raised]);
   });
 });

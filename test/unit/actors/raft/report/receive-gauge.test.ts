@@ -5,13 +5,13 @@ import { createCounterMemory, SharedCounters } from "../../../../../src/actors/r
 
 describe("a snapshot that is being received", () => {
   it("shows from its first chunk until it is installed or its sender falls silent", async () => {
-    const board = new SharedCounters(createCounterMemory());
+    const counters = new SharedCounters(createCounterMemory());
     let nowMs = 0;
-    const gauge = new ReceiveGauge(board, () => nowMs);
+    const gauge = new ReceiveGauge(counters, () => nowMs);
     const shownAfter = (passedMs: number): number => {
       nowMs += passedMs;
       gauge.publish();
-      return board.get("receivingSnapshot");
+      return counters.get("receivingSnapshot");
     };
     expect(shownAfter(1)).to.equal(0);
     const stored = gauge.track(Promise.resolve());

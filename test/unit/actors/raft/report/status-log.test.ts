@@ -15,8 +15,10 @@ interface Line {
 
 function listen(id: string): { news: StatusLog; lines: Line[] } {
   const lines: Line[] = [];
-  const news = new StatusLog(configOf(id, false), (level, message, fields) => lines.push({ level, message, fields }));
-  return { news, lines };
+  const reporter = new StatusLog(configOf(id, false), (level, message, fields) =>
+    lines.push({ level, message, fields }),
+  );
+  return { news: reporter, lines };
 }
 
 function status(
@@ -30,12 +32,12 @@ function status(
 
 describe("the status log", () => {
   it("reports the leader, one line per change of term or leader", () => {
-    const { news, lines } = listen("n1");
-    news.onStatus(status(3, "n2"), 7);
-    news.onStatus(status(3, "n2", configurationOf(["n2"])), 8);
-    news.onStatus({ ...status(4, null), role: "candidate" }, 9);
-    news.onStatus(status(4, null), 9);
-    news.onStatus(status(4, "n1"), 9);
+    const { news: reporter, lines } = listen("n1");
+    reporter.onStatus(status(3, "n2"), 7);
+    reporter.onStatus(status(3, "n2", configurationOf(["n2"])), 8);
+    reporter.onStatus({ ...status(4, null), role: "candidate" }, 9);
+    reporter.onStatus(status(4, null), 9);
+    reporter.onStatus(status(4, "n1"), 9);
     expect(lines.filter(({ message }) => /lead/.test(message) && !message.startsWith("this"))).to.deep.equal([
       {
         level: "info",
@@ -56,12 +58,12 @@ describe("the status log", () => {
   });
 
   it("reports the members, one line per change, and each change of the node's role at debug level", () => {
-    const { news, lines } = listen("n1");
+    const { news: reporter, lines } = listen("n1");
     const learning = { ...configurationOf(["n1"]), learners: ["n2"] };
-    news.onStatus(status(1, "n1", configurationOf(["n1"])), 1);
-    news.onStatus(status(1, "n1", learning), 2);
-    news.onStatus({ ...status(2, null, learning), role: "candidate" }, 2);
-    news.onStatus(status(3, "n2", configurationOf(["n1", "n2"])), 4);
+    reporter.onStatus(status(1, "n1", configurationOf(["n1"])), 1);
+    reporter.onStatus(status(1, "n1", learning), 2);
+    reporter.onStatus({ ...status(2, null, learning), role: "candidate" }, 2);
+    reporter.onStatus(status(3, "n2", configurationOf(["n1", "n2"])), 4);
     expect(
       lines.flatMap(({ level, message }) =>
         /leads|no leader|known to others/.test(message) ? [] : [`${level} ${message}`],
@@ -77,10 +79,10 @@ describe("the status log", () => {
   });
 
   it("reports that this node was removed, and that it is a member again", () => {
-    const { news, lines } = listen("n1");
-    for (const removed of [false, true, true, false]) news.onStatus({ ...status(3, null), removed }, 7);
-    const told = lines.filter(({ level, message }) => level === "warn" || message.includes("member"));
-    expect(told.map(({ level, message }) => `${level}: ${message.split(":")[0]}`)).to.deep.equal([
+    const { news: reporter, lines } = listen("n1");
+    for (const removed of [false, true, true, false]) reporter.onStatus({ ...status(3, null), removed }, 7);
+    const reported = lines.filter(({ level, message }) => level === "warn" || message.includes("member"));
+    expect(reported.map(({ level, message }) => `${level}: ${message.split(":")[0]}`)).to.deep.equal([
       "warn: this node was removed from the cluster",
       "info: this node is a member again",
     ]);
@@ -89,8 +91,8 @@ describe("the status log", () => {
   it("reports at startup that the log's members exclude this node, but not while it joins", () => {
     const back = listen("n1");
     for (const term of [3, 4]) back.news.onStatus(status(term, null, configurationOf(["n2", "n3"])), 7);
-    const told = back.lines.filter(({ level }) => level === "warn");
-    expect(told.map(({ message }) => message.split(":")[0])).to.deep.equal([
+    const reported = back.lines.filter(({ level }) => level === "warn");
+    expect(reported.map(({ message }) => message.split(":")[0])).to.deep.equal([
       "this node is not among the members that its log names (voters n2, n3)",
     ]);
 
@@ -100,7 +102,7 @@ describe("the status log", () => {
   });
 
   it("reports once that the cluster has another address for this node than it advertises", () => {
-    const { news, lines } = listen("n1");
+    const { news: reporter, lines } = listen("n1");
     const members = (port: number): Configuration => {
       const member = {
         httpAddr: `127.0.0.1:${port}`,
@@ -110,18 +112,18 @@ describe("the status log", () => {
       } as const;
       return { ...configurationOf(["n1"]), members: { n1: member } };
     };
-    news.onStatus(status(1, "n1", members(8091)), 1);
+    reporter.onStatus(status(1, "n1", members(8091)), 1);
     expect(lines.filter(({ level }) => level === "warn")).to.deep.equal([]);
-    for (let times = 0; times < 3; times += 1) news.onStatus(status(1, "n1", members(8191)), 1);
-    const told = "this node is known to others as 127.0.0.1:8191 / 127.0.0.1:9191";
-    const says = "and is started at 127.0.0.1:8091 / 127.0.0.1:9091";
+    for (let times = 0; times < 3; times += 1) reporter.onStatus(status(1, "n1", members(8191)), 1);
+    const reported = "this node is known to others as 127.0.0.1:8191 / 127.0.0.1:9191";
+    const message = "and is started at 127.0.0.1:8091 / 127.0.0.1:9091";
     const remedy = "start it there, or change them back with balsa member update";
     expect(lines.filter(({ level }) => level === "warn").map(({ message }) => message)).to.deep.equal([
-      `${told}, ${says}: ${remedy}`,
+      `${reported}, ${message}: ${remedy}`,
     ]);
 
     const moved = listen("n1");
     moved.news.onStatus(status(1, "n1", members(8191)), 1);
-    expect(moved.lines.map(({ message }) => message)).to.include(`${told}, ${says}: it will tell them`);
+    expect(moved.lines.map(({ message }) => message)).to.include(`${reported}, ${message}: it will tell them`);
   });
 });

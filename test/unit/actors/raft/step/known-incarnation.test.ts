@@ -20,12 +20,12 @@ describe("recent leader contact, which keeps other incarnations out", () => {
       // The voters' responses to the rollback check are not under test.
       raft.core.rollbackCheck = null;
       expect(hasLeaderContact(raft.state)).to.equal(false);
-      await raft.hear(heartbeat);
+      await raft.receive(heartbeat);
       await tick(electionTimeoutTicks - 1);
       expect(hasLeaderContact(raft.state)).to.equal(true);
       await tick(electionTimeoutTicks + 1);
       expect(hasLeaderContact(raft.state)).to.equal(false);
-      await raft.hear(heartbeat);
+      await raft.receive(heartbeat);
       expect(hasLeaderContact(raft.state)).to.equal(true);
     });
   }

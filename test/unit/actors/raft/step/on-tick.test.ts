@@ -11,7 +11,7 @@ const heartbeat = { kind: "heartbeatRequest", from: "n2", to: "n1", term: 1, lea
 /** A follower that had leader contact and confirmed its freshness `ticks` ticks ago. */
 async function followerAfter(ticks: number): Promise<SteppedRaft> {
   const raft = await SteppedRaft.start(snapshotAt(5));
-  await raft.hear(heartbeat);
+  await raft.receive(heartbeat);
   raft.state.freshness.freshAtMs = 1;
   raft.state.freshness.pending.clear();
   raft.state.ticksSinceOwnRead = ticks;
@@ -37,14 +37,14 @@ describe("a node without reads", () => {
     const raft = await followerAfter(ownReadTicks - 1);
     raft.state.freshness.lastRequestMs = Number.NEGATIVE_INFINITY;
     const before = freshnessRequests(raft);
-    const heard = {
+    const received = {
       kind: "fromPeer",
       message: heartbeat,
       entries: undefined,
       incarnation: "",
       clusterVersionMax,
     } as const;
-    await raft.step(heard, { kind: "tick" });
+    await raft.step(received, { kind: "tick" });
     expect(freshnessRequests(raft)).to.equal(before + 1);
   });
 

@@ -6,7 +6,7 @@ describe("a leader that stops while n2 has more of the log than n3", () => {
   let raft: SteppedRaft;
 
   const envelope = (from: string) => ({ from, to: "n1", term: raft.core.currentTerm });
-  const hearFrom = (from: string) => raft.hear({ kind: "heartbeatResponse", ...envelope(from), readRound: 0 });
+  const receiveFrom = (from: string) => raft.receive({ kind: "heartbeatResponse", ...envelope(from), readRound: 0 });
   const disconnect = (peer: string) => raft.step({ kind: "peerDisconnected", peer });
 
   async function successor(): Promise<string | null> {
@@ -17,8 +17,8 @@ describe("a leader that stops while n2 has more of the log than n3", () => {
   beforeEach(async () => {
     raft = await SteppedRaft.start(snapshotAt(5));
     await raft.elect();
-    await raft.hear({ kind: "appendEntriesMatched", ...envelope("n2"), matchIndex: raft.core.log.lastIndex });
-    await hearFrom("n3");
+    await raft.receive({ kind: "appendEntriesMatched", ...envelope("n2"), matchIndex: raft.core.log.lastIndex });
+    await receiveFrom("n3");
   });
 
   it("hands over to n2", async () => {
@@ -32,7 +32,7 @@ describe("a leader that stops while n2 has more of the log than n3", () => {
 
   it("hands over to n2 if it has responded since", async () => {
     await disconnect("n2");
-    await hearFrom("n2");
+    await receiveFrom("n2");
     expect(await successor()).to.equal("n2");
   });
 

@@ -11,10 +11,10 @@ runActor<EchoConfig>(async (context): Promise<RunningActor> => {
   if (context.config.failure === "start") throw new Error(`${context.name} cannot start`);
   const peers: readonly ActorName[] = context.name === "raft" ? [] : ["raft"];
   for (const peer of peers.filter((name) => name !== "ingress" || context.name === "ingress")) {
-    const edge = context.channel<unknown, unknown>(peer);
-    edge.onMessages((messages) => {
+    const channel = context.channel<unknown, unknown>(peer);
+    channel.onMessages((messages) => {
       if (context.config.failure === "message") context.fail(new Error(`${context.name} broke`));
-      edge.send(messages);
+      channel.send(messages);
     });
   }
   if (context.name === "raft") {

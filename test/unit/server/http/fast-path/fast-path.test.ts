@@ -22,18 +22,18 @@ describe("http: the fast path", () => {
   /** The number of connections handed to node:http. */
   let given: number;
   let accepted: Socket[];
-  let owed: FastPathResponse[];
+  let pending: FastPathResponse[];
 
   /** Both paths respond with their name and the request body. */
-  const respondOnFastPath = (answer: FastPathResponse | undefined, body = ""): void => {
-    answer?.writeHead(200, ["Content-Length", String(body.length + 6)]);
-    answer?.end(`lane(${body})`);
+  const respondOnFastPath = (response: FastPathResponse | undefined, body = ""): void => {
+    response?.writeHead(200, ["Content-Length", String(body.length + 6)]);
+    response?.end(`lane(${body})`);
   };
 
-  let isPatient: boolean;
+  let isDeferrable: boolean;
 
   beforeEach(async () => {
-    [given, accepted, owed, isPatient] = [0, [], [], false];
+    [given, accepted, pending, isDeferrable] = [0, [], [], false];
     server = createServer((request, response) => {
       const chunks: Buffer[] = [];
       request.on("data", (chunk: Buffer) => chunks.push(chunk));
@@ -49,9 +49,9 @@ describe("http: the fast path", () => {
           given++;
           speakHttp(connection);
         },
-        onRequest: (request, answer) => {
-          if (isPatient) owed.push(answer);
-          else respondOnFastPath(answer, Buffer.from(request.body).toString());
+        onRequest: (request, response) => {
+          if (isDeferrable) pending.push(response);
+          else respondOnFastPath(response, Buffer.from(request.body).toString());
         },
       });
     });
@@ -118,24 +118,24 @@ describe("http: the fast path", () => {
   });
 
   it("sends its pending response first when more arrives, and leaves the rest to node:http", async () => {
-    isPatient = true;
+    isDeferrable = true;
     const connection = new RawConnection(port);
     connection.socket.write(get);
-    await untilTrue("a request", () => owed.length === 1);
+    await untilTrue("a request", () => pending.length === 1);
     connection.socket.end(put("next") + lastGet);
     await untilTrue("the next one read", () => accepted[0]?.bytesRead === (get + put("next") + lastGet).length);
     expect(given).to.equal(0);
-    respondOnFastPath(owed[0]);
+    respondOnFastPath(pending[0]);
     expect(await connection.closed()).to.match(/lane\(\)[^]*node:http\(next\)[^]*node:http\(\)$/);
-    expect(owed).to.have.length(1);
+    expect(pending).to.have.length(1);
   });
 
   it("responds to a client that has half-closed, then closes", async () => {
-    isPatient = true;
+    isDeferrable = true;
     const connection = new RawConnection(port);
     connection.socket.end(get);
     await untilTrue("the end", () => accepted[0]?.readableEnded === true);
-    respondOnFastPath(owed[0]);
+    respondOnFastPath(pending[0]);
     expect(await connection.closed()).to.match(/lane\(\)$/);
   });
 
@@ -149,11 +149,11 @@ describe("http: the fast path", () => {
   });
 
   it("notices a client that disconnects with a response pending, even after more data arrived", async () => {
-    isPatient = true;
+    isDeferrable = true;
     for (const [before, more] of ["", get].entries()) {
       const connection = new RawConnection(port);
       connection.socket.write(get);
-      await untilTrue("a request", () => owed.length === before + 1);
+      await untilTrue("a request", () => pending.length === before + 1);
       const socket = accepted[before];
       connection.socket.write(more);
       await untilTrue("all read", () => socket?.bytesRead === get.length + more.length);
@@ -163,14 +163,14 @@ describe("http: the fast path", () => {
   });
 
   it("ignores input after a response that closes the connection", async () => {
-    isPatient = true;
+    isDeferrable = true;
     const connection = new RawConnection(port);
     connection.socket.write(get);
-    await untilTrue("a request", () => owed.length === 1);
-    owed[0]?.writeHead(200, ["Content-Length", "0", "Connection", "close"]);
-    owed[0]?.end();
+    await untilTrue("a request", () => pending.length === 1);
+    pending[0]?.writeHead(200, ["Content-Length", "0", "Connection", "close"]);
+    pending[0]?.end();
     connection.socket.write(get);
     expect(await connection.closed()).to.match(/^[^]*Connection: close\r\nDate: [^\r]+\r\n\r\n$/);
-    expect([owed.length, given]).to.deep.equal([1, 0]);
+    expect([pending.length, given]).to.deep.equal([1, 0]);
   });
 });

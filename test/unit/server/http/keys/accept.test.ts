@@ -47,8 +47,15 @@ describe("Accept", () => {
 
   it("is parsed again when it changes, and has no effect when absent", () => {
     const preference = new RecordPreference();
-    const asked = ["application/json", "application/json", undefined, "*/*", undefined, "application/json"];
-    expect(asked.map((accept) => preference.isRecord(accept))).to.deep.equal([true, true, false, false, false, true]);
+    const requested = ["application/json", "application/json", undefined, "*/*", undefined, "application/json"];
+    expect(requested.map((accept) => preference.isRecord(accept))).to.deep.equal([
+      true,
+      true,
+      false,
+      false,
+      false,
+      true,
+    ]);
   });
 
   it("gets a stream only where it names that type", () => {

@@ -57,9 +57,9 @@ describe("http: keys", () => {
     for (const length of [1, 4096, 4097, 100_000]) {
       const value = Uint8Array.from({ length }, (_, at) => (at * 7) % 256);
       await sendRequest(node.port, "PUT", "/key/sized", { body: value });
-      const answer = await sendRequest(node.port, "GET", "/key/sized");
-      expect(Uint8Array.from(answer.body)).to.deep.equal(value);
-      expect(answer.headers["content-length"]).to.equal(String(length));
+      const response = await sendRequest(node.port, "GET", "/key/sized");
+      expect(Uint8Array.from(response.body)).to.deep.equal(value);
+      expect(response.headers["content-length"]).to.equal(String(length));
     }
   });
 
@@ -122,7 +122,7 @@ describe("http: keys", () => {
 
   it("redirects to the leader on request", async () => {
     node.leaderId = "n2";
-    node.tellLeadership();
+    node.sendLeadership();
     const put = await sendRequest(node.port, "PUT", "/key/a%20b?redirect", { body: "1" });
     expect(put.status).to.equal(307);
     expect(put.headers.location).to.equal("http://127.0.0.1:8092/key/a%20b?redirect");
@@ -138,9 +138,9 @@ describe("http: keys", () => {
     expect(problemOf(await sendRequest(node.port, "GET", "/key/a?level=stale&max-age=1m")).code).to.equal("TOO_STALE");
 
     node.markFresh(3000);
-    const heard = await sendRequest(node.port, "GET", "/key/a?level=stale&max-age=1m");
-    expect(heard.status).to.equal(200);
-    expect(Number(heard.headers["balsa-age-ms"])).to.be.within(3000, 8000);
+    const received = await sendRequest(node.port, "GET", "/key/a?level=stale&max-age=1m");
+    expect(received.status).to.equal(200);
+    expect(Number(received.headers["balsa-age-ms"])).to.be.within(3000, 8000);
     expect(problemOf(await sendRequest(node.port, "GET", "/key/a?level=stale&max-age=2s")).code).to.equal("TOO_STALE");
     expect(node.sentToRaft).to.deep.equal([]);
   });

@@ -27,7 +27,7 @@ describe("http: listings", () => {
   });
 
   afterEach(async () => {
-    expect(node.view.openMoments).to.equal(0);
+    expect(node.view.openViews).to.equal(0);
     await node.stop();
     expect(node.failures).to.deep.equal([]);
   });

@@ -5,7 +5,7 @@ import { applied, linearizable, raft, responsesOf, Stepper, store } from "../../
 function confirmed(): Stepper {
   const stepper = new Stepper();
   stepper.lead();
-  stepper.step(stepper.ask(linearizable, 100), stepper.ask(linearizable, 200));
+  stepper.step(stepper.request(linearizable, 100), stepper.request(linearizable, 200));
   stepper.step(raft({ kind: "readGranted", readId: 1, readIndex: 9 }));
   return stepper;
 }

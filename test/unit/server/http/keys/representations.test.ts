@@ -104,13 +104,13 @@ describe("http: the response for a key", () => {
   });
 
   it("is the whole record for a cache that has the value under the same tag", async () => {
-    const asked = { accept: "application/json", "if-none-match": '"1"' };
+    const requested = { accept: "application/json", "if-none-match": '"1"' };
     const caches = [{ "user-agent": "Mozilla/5.0 (X11; Linux x86_64)" }, { via: "1.1 proxy" }];
     for (const cache of caches) {
-      expect((await read({ ...asked, ...cache })).status).to.equal(200);
+      expect((await read({ ...requested, ...cache })).status).to.equal(200);
       expect((await read({ "if-none-match": '"1"', ...cache })).status).to.equal(304);
     }
-    expect((await read(asked)).status).to.equal(304);
+    expect((await read(requested)).status).to.equal(304);
   });
 
   it("does not depend on an Idempotency-Key, which reads ignore", async () => {

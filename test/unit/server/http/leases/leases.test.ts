@@ -15,7 +15,7 @@ describe("http: leases", () => {
   });
 
   afterEach(async () => {
-    expect(node.view.openMoments).to.equal(0);
+    expect(node.view.openViews).to.equal(0);
     await node.stop();
     expect(node.failures).to.deep.equal([]);
   });

@@ -158,7 +158,7 @@ describe("http: idempotency keys", () => {
     while (held.length === 0) await sendRequest(node.port, "GET", "/livez");
     const plain = sendRequest(node.port, "PUT", "/key/b", { body: "1" });
     expect(problemOf(await plain)).to.include({ code: "LEADERSHIP_LOST", outcome: "unknown" });
-    const answer = await keyed;
-    expect([answer.status, answer.headers.etag, node.view.revision()]).to.deep.equal([204, '"2"', 2]);
+    const response = await keyed;
+    expect([response.status, response.headers.etag, node.view.revision()]).to.deep.equal([204, '"2"', 2]);
   });
 });

@@ -110,13 +110,13 @@ describe("ingress: keep-alives", () => {
       results: [[1, 3, resultToWire(result)]],
     });
   };
-  const ask = (stepper: Stepper, leaseId: number, timeoutMs = 1000): IngressInput =>
-    stepper.ask({ kind: "keepAlive", leaseId, redirect: false }, timeoutMs);
+  const request = (stepper: Stepper, leaseId: number, timeoutMs = 1000): IngressInput =>
+    stepper.request({ kind: "keepAlive", leaseId, redirect: false }, timeoutMs);
 
   it("combines all of a step into one command, each lease once, and gives each request its own result", () => {
     const stepper = new Stepper();
     stepper.lead();
-    const effects = stepper.step(ask(stepper, 7), ask(stepper, 9), ask(stepper, 7));
+    const effects = stepper.step(request(stepper, 7), request(stepper, 9), request(stepper, 7));
     const [propose] = proposals(effects);
     expect(propose?.ends).to.have.length(1);
     const { operation } = decodeCommand(propose?.slab ?? new Uint8Array(0));
@@ -141,14 +141,14 @@ describe("ingress: keep-alives", () => {
   it("starts another command beyond the limit of one", () => {
     const stepper = new Stepper({ pendingRequestsMax: 2000, pendingBytesMax: 100_000, slabBytesMax: 100_000 });
     stepper.lead();
-    const effects = stepper.step(...Array.from({ length: 1001 }, (_, at) => ask(stepper, at + 1)));
+    const effects = stepper.step(...Array.from({ length: 1001 }, (_, at) => request(stepper, at + 1)));
     expect(proposals(effects).map(({ ends }) => ends.length)).to.deep.equal([2]);
   });
 
   it("times out each at its own deadline, and drops cancelled ones", () => {
     const stepper = new Stepper();
     stepper.lead();
-    stepper.step(ask(stepper, 7, 100), ask(stepper, 8, 1000), ask(stepper, 9, 1000));
+    stepper.step(request(stepper, 7, 100), request(stepper, 8, 1000), request(stepper, 9, 1000));
     stepper.step(accepted(1, 1), stepper.cancel(3));
     expect(responsesOf(stepper.tickAt(100))).to.deep.equal(["1 TIMEOUT"]);
     expect(responsesOf(stepper.step(kept([7, 5], [8, 5], [9, 5])))).to.deep.equal(["2 applied"]);
@@ -158,7 +158,7 @@ describe("ingress: keep-alives", () => {
   it("responds to one that arrives after its deadline, in the same step as a tick", () => {
     const stepper = new Stepper();
     stepper.lead();
-    const late = ask(stepper, 7, 100);
+    const late = request(stepper, 7, 100);
     stepper.nowMs = 100;
     expect(responsesOf(stepper.step(late, { kind: "tick" }))).to.deep.equal(["1 OVERLOADED"]);
     expect(stepper.ingress.pending).to.equal(0);
@@ -167,14 +167,14 @@ describe("ingress: keep-alives", () => {
   it("rejects all requests of a command that no leader accepted in time", () => {
     const stepper = new Stepper();
     stepper.lead(1, null);
-    stepper.step(ask(stepper, 7), ask(stepper, 8));
+    stepper.step(request(stepper, 7), request(stepper, 8));
     expect(responsesOf(stepper.tickAt(1000))).to.deep.equal(["1 NO_LEADER", "2 NO_LEADER"]);
   });
 
   it("rejects at once when there is no capacity", () => {
     const stepper = new Stepper({ pendingBytesMax: 1 });
     stepper.lead();
-    expect(responsesOf(stepper.step(ask(stepper, 7)))).to.deep.equal(["1 OVERLOADED"]);
+    expect(responsesOf(stepper.step(request(stepper, 7)))).to.deep.equal(["1 OVERLOADED"]);
     expect(stepper.ingress.pending).to.equal(0);
   });
 });

@@ -142,8 +142,8 @@ describe("http: write sessions", () => {
 
   it("opens no session, and logs no entry, until all members support sessions", async () => {
     node.configuration = { ...node.configuration, level: 2 };
-    node.tellLeadership();
-    const asked = node.sentToRaft.length;
+    node.sendLeadership();
+    const requested = node.sentToRaft.length;
     expect(problemOf(await sendRequest(node.port, "POST", "/session", inSession("new")))).to.include({
       code: "ROUTE_NOT_FOUND",
       status: 404,
@@ -151,12 +151,12 @@ describe("http: write sessions", () => {
     const write = await sendRequest(node.port, "PUT", "/key/a", inSession(`${id}; number=1; awaited=1`, { body: "1" }));
     // As far as this node knows, the session may exist: another node may accept the write.
     expect(problemOf(write)).to.include({ code: "TOO_STALE", status: 503 });
-    expect(node.sentToRaft).to.have.length(asked);
+    expect(node.sentToRaft).to.have.length(requested);
   });
 
   it("sends clients to another node while this one has yet to learn of the cluster", async () => {
     node.configuration = emptyConfiguration;
-    node.tellLeadership();
+    node.sendLeadership();
     const opening = await sendRequest(node.port, "POST", "/session", inSession("new"));
     expect(problemOf(opening)).to.include({ code: "TOO_STALE", status: 503 });
   });

@@ -9,9 +9,9 @@ describe("http: transactions", () => {
   async function txn(body: object, query = ""): Promise<Record<string, unknown>> {
     const reply = await sendRequest(node.port, "POST", `/txn${query}`, { body: JSON.stringify(body) });
     expect([reply.status, String(reply.body)]).to.include(200);
-    const answer: Record<string, unknown> = JSON.parse(reply.body.toString());
-    expect(reply.headers["balsa-revision"]).to.equal(String(answer["revision"]));
-    return answer;
+    const response: Record<string, unknown> = JSON.parse(reply.body.toString());
+    expect(reply.headers["balsa-revision"]).to.equal(String(response["revision"]));
+    return response;
   }
 
   const proposals = (): number => node.sentToRaft.filter(({ kind }) => kind === "propose").length;
@@ -24,7 +24,7 @@ describe("http: transactions", () => {
   });
 
   afterEach(async () => {
-    expect(node.view.openMoments).to.equal(0);
+    expect(node.view.openViews).to.equal(0);
     await node.stop();
     expect(node.failures).to.deep.equal([]);
   });
@@ -122,8 +122,8 @@ describe("http: transactions", () => {
       else: [],
     };
     for (const query of ["", "?level=lease", "?level=stale"]) {
-      const answer = await txn(body, query);
-      expect(answer).to.include({ succeeded: true, revision: 2 });
+      const response = await txn(body, query);
+      expect(response).to.include({ succeeded: true, revision: 2 });
     }
     expect(proposals()).to.equal(0);
     const headers = { "idempotency-key": "k", "balsa-min-revision": "2" };

@@ -50,8 +50,8 @@ describe("the watermark file", () => {
   it("is reported as lost on every read if it is missing after it once existed", async () => {
     await file.create(Buffer.from("x"));
     await rm(path);
-    for (const asked of [file, new DiskSlotFile(path)]) {
-      const error = await rejection(() => asked.read());
+    for (const requested of [file, new DiskSlotFile(path)]) {
+      const error = await rejection(() => requested.read());
       expect(error).to.be.instanceOf(StorageError);
       expect(error.message).to.equal(`${directory} has lost its log: ${path} is missing; replace this member`);
     }
