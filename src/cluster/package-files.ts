@@ -12,8 +12,8 @@ import { StartError } from "../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../base/errors/caught.ts";
 
 /** Undefined in a CommonJS bundle. Bundlers also replace it by the path on the machine that built the bundle. */
-const moduleUrl: string | undefined = import.meta.url;
-const extension = moduleUrl?.endsWith(".ts") === true ? ".ts" : ".js";
+const ownUrl: string | undefined = import.meta.url;
+const extension = ownUrl?.endsWith(".ts") === true ? ".ts" : ".js";
 
 /**
  * Returns the entry point of an actor or a job thread. Throws a StartError if a bundler has omitted it.
@@ -61,12 +61,12 @@ export function loadLevel(): typeof LevelClass {
 
 /** The compiled `balsa` command. */
 export function binaryPath(): string {
-  return fileURLToPath(new URL("../cli/main.js", moduleUrl));
+  return fileURLToPath(new URL("../cli/main.js", ownUrl));
 }
 
 export function packageVersion(): string {
   const root = extension === ".ts" ? "../../" : "../../../";
-  const manifest: unknown = JSON.parse(readFileSync(new URL(`${root}package.json`, moduleUrl), "utf8"));
+  const manifest: unknown = JSON.parse(readFileSync(new URL(`${root}package.json`, ownUrl), "utf8"));
   return typeof manifest === "object" && manifest !== null && "version" in manifest
     ? String(manifest.version)
     : "unknown";
@@ -74,8 +74,8 @@ export function packageVersion(): string {
 
 /** Resolves a path relative to this module. Null if the file does not exist. */
 function fileAt(path: string): URL | null {
-  if (moduleUrl === undefined) return null;
-  const file = new URL(path, moduleUrl);
+  if (ownUrl === undefined) return null;
+  const file = new URL(path, ownUrl);
   return file.protocol === "file:" && existsSync(fileURLToPath(file)) ? file : null;
 }
 
