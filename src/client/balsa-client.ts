@@ -8,9 +8,9 @@ import { StoreClient } from "./store-client.ts";
 import { NodeTransport } from "./transport/node-transport.ts";
 import type { Transport } from "./transport/transport.ts";
 
+export type { DeleteResult, KeyValue, PutResult } from "./api/key-values.ts";
 export type { TransactionOptions } from "./check/call-options.ts";
 export type { ClientOptions } from "./check/client-options.ts";
-export type { DeleteResult, KeyValue, PutResult } from "./store-client.ts";
 
 /**
  * A client of a Balsa cluster.

@@ -8,11 +8,12 @@
 
 import { CachedValues, Caches } from "./api/caches.ts";
 import type { Change } from "./api/change.ts";
-import { type Item, itemOf, type KeyHead, numberIn } from "./api/item.ts";
+import { type Item, type KeyHead, numberIn } from "./api/item.ts";
+import { type DeleteResult, type KeyValue, KeyValues, type PutResult } from "./api/key-values.ts";
 import { Leases } from "./api/leases.ts";
 import { Listings, type Page } from "./api/listing.ts";
 import { Members, type SendRequest } from "./api/members.ts";
-import { type DeleteOptions, deleteHeaders, type PutOptions, putCall } from "./api/put.ts";
+import type { DeleteOptions, PutOptions } from "./api/put.ts";
 import { openSnapshot, type Snapshot, type SnapshotOptions } from "./api/snapshot.ts";
 import { Tokens } from "./api/tokens.ts";
 import {
@@ -25,16 +26,11 @@ import {
 import { type Watch, type Watched, watch } from "./api/watch.ts";
 import { type CallOptions, once, read, type WriteOptions } from "./call/call.ts";
 import { Caller } from "./call/caller.ts";
-import { ClusterLink, expectJson, expectStatus, jsonBody, storeRevisionOf } from "./call/cluster-link.ts";
-import { type KeyRange, levelPairs, queryOf, type ReadOptions, rangePairs } from "./call/range.ts";
-import { errorOf, type JsonObject, jsonObjectOf, revisionIn } from "./call/response.ts";
+import { ClusterLink, expectJson, jsonBody } from "./call/cluster-link.ts";
+import { type KeyRange, levelPairs, queryOf, type ReadOptions } from "./call/range.ts";
+import type { JsonObject } from "./call/response.ts";
 import {
   checkCallOptions,
-  checkDeleteOptions,
-  checkDeleteRangeOptions,
-  checkPutAllOptions,
-  checkPutOptions,
-  checkReadOptions,
   checkSnapshotOptions,
   checkTransactionOptions,
   checkTransactionReadValues,
@@ -47,36 +43,15 @@ import {
   type WatchOptions,
 } from "./check/call-options.ts";
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
-import { checkRange } from "./check/range.ts";
 import { checkTransaction } from "./check/transaction.ts";
-import { checkBytes, checkKey, checkName, checkPairs, checkRevision } from "./check/value.ts";
+import { checkBytes, checkName, checkRevision } from "./check/value.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
-import { bytesOf, type KeyLike, keyPath, textOf } from "./support/bytes.ts";
+import { bytesOf, type KeyLike, textOf } from "./support/bytes.ts";
 import { formatValue, runCall } from "./support/call-error.ts";
 import { Endpoints } from "./transport/endpoints.ts";
 import type { BufferedResponse } from "./transport/exchange.ts";
 import type { Transport } from "./transport/transport.ts";
-
-export interface KeyValue {
-  readonly value: Uint8Array;
-  readonly modRevision: number;
-  /** The store revision of the read. */
-  readonly revision: number;
-}
-
-export interface PutResult {
-  readonly modRevision: number;
-  readonly revision: number;
-  /** The id of the lease that `ttl` or `ttlMs` created. */
-  readonly lease?: string;
-}
-
-export interface DeleteResult {
-  /** The number of deleted keys; 0 or 1 for `delete`. */
-  readonly deleted: number;
-  readonly revision: number;
-}
 
 /**
  * Every call throws a BalsaError, the reason of its AbortSignal, or a RangeError for an invalid option.
@@ -94,6 +69,7 @@ export class StoreClient implements AsyncDisposable {
   readonly caches: Caches;
   readonly #caller: Caller;
   readonly #link: ClusterLink;
+  readonly #keyValues: KeyValues;
   readonly #listings: Listings;
 
   /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
@@ -105,6 +81,7 @@ export class StoreClient implements AsyncDisposable {
     this.#caller = new Caller({ transport, endpoints, timeoutMs, roundsMax, token: options.token?.trim() });
     const { session = false, repeatWrites = true } = options;
     this.#link = new ClusterLink(this.#caller, { session, repeatWrites });
+    this.#keyValues = new KeyValues(this.#link);
     this.#listings = new Listings(this.#link);
     this.leases = new Leases(this.#link);
     this.caches = new Caches(this.#link);
@@ -134,14 +111,8 @@ export class StoreClient implements AsyncDisposable {
    * @example
    * const bytes = (await client.get("greeting"))?.value;
    */
-  async get(key: KeyLike, options: ReadOptions = {}): Promise<KeyValue | undefined> {
-    return await runCall("get", key, async () => {
-      checkKey(key);
-      checkReadOptions("get", options);
-      const response = await this.#link.read(keyPath(key), [], options);
-      if (response.status !== 200) return undefinedIfMissing(errorOf(response));
-      return { value: response.body, modRevision: revisionIn(response, "etag"), revision: storeRevisionOf(response) };
-    });
+  get(key: KeyLike, options: ReadOptions = {}): Promise<KeyValue | undefined> {
+    return this.#keyValues.get(key, options);
   }
 
   /**
@@ -165,13 +136,8 @@ export class StoreClient implements AsyncDisposable {
    * @example
    * const version = (await client.getItem("greeting"))?.version;
    */
-  async getItem(key: KeyLike, options: ReadOptions = {}): Promise<Item | undefined> {
-    return await runCall("getItem", key, async () => {
-      checkKey(key);
-      checkReadOptions("getItem", options);
-      const response = await this.#link.read(keyPath(key), [], options, { headers: { accept: "application/json" } });
-      return response.status === 200 ? itemOf(jsonObjectOf(response)) : undefinedIfMissing(errorOf(response));
-    });
+  getItem(key: KeyLike, options: ReadOptions = {}): Promise<Item | undefined> {
+    return this.#keyValues.getItem(key, options);
   }
 
   /**
@@ -180,16 +146,8 @@ export class StoreClient implements AsyncDisposable {
    * @example
    * await client.put("greeting", "hello", { ttl: "30s", condition: "absent" });
    */
-  async put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
-    return await runCall("put", key, async () => {
-      checkKey(key);
-      checkBytes("the value", value);
-      checkPutOptions(options);
-      const response = expectStatus(await this.#link.write(putCall(key, value, options), options), 204);
-      const lease = response.headers.get("balsa-lease");
-      const result = { modRevision: revisionIn(response, "etag"), revision: storeRevisionOf(response) };
-      return lease === undefined ? result : { ...result, lease };
-    });
+  put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
+    return this.#keyValues.put(key, value, options);
   }
 
   /**
@@ -198,14 +156,8 @@ export class StoreClient implements AsyncDisposable {
    * @example
    * const { deleted } = await client.delete("greeting");
    */
-  async delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
-    return await runCall("delete", key, async () => {
-      checkKey(key);
-      checkDeleteOptions(options);
-      const call = { method: "DELETE", path: keyPath(key), headers: deleteHeaders(options) } as const;
-      const response = expectStatus(await this.#link.write(call, options), 204);
-      return { deleted: revisionIn(response, "balsa-deleted"), revision: storeRevisionOf(response) };
-    });
+  delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
+    return this.#keyValues.delete(key, options);
   }
 
   /**
@@ -214,15 +166,8 @@ export class StoreClient implements AsyncDisposable {
    * @example
    * await client.putAll({ "users/1": "Ada", "users/2": "Grace" });
    */
-  async putAll(pairs: Readonly<Record<string, string>>, options: WriteOptions = {}): Promise<{ revision: number }> {
-    return await runCall("putAll", undefined, async () => {
-      checkPairs(pairs);
-      checkPutAllOptions(options);
-      const fields = expectJson(
-        await this.#link.write({ method: "POST", path: "/key", body: jsonBody(pairs) }, options),
-      );
-      return { revision: numberIn(fields, "revision") };
-    });
+  putAll(pairs: Readonly<Record<string, string>>, options: WriteOptions = {}): Promise<{ revision: number }> {
+    return this.#keyValues.putAll(pairs, options);
   }
 
   /**
@@ -231,14 +176,8 @@ export class StoreClient implements AsyncDisposable {
    * @example
    * const { deleted } = await client.deleteRange({ prefix: "users/" });
    */
-  async deleteRange(range: KeyRange, options: WriteOptions = {}): Promise<DeleteResult> {
-    return await runCall("deleteRange", range, async () => {
-      checkRange("deleteRange", range, { deletes: true });
-      checkDeleteRangeOptions(options);
-      const call = { method: "DELETE", path: queryOf("/keys", rangePairs(range)) } as const;
-      const fields = expectJson(await this.#link.write(call, options));
-      return { deleted: numberIn(fields, "deleted"), revision: numberIn(fields, "revision") };
-    });
+  deleteRange(range: KeyRange, options: WriteOptions = {}): Promise<DeleteResult> {
+    return this.#keyValues.deleteRange(range, options);
   }
 
   /**
@@ -445,8 +384,4 @@ export class StoreClient implements AsyncDisposable {
       timeoutMs,
     });
   }
-}
-
-function undefinedIfMissing(error: Error & { readonly code: string }): undefined {
-  if (error.code !== "KEY_NOT_FOUND") throw error;
 }

@@ -6,7 +6,6 @@
 import { Semaphore } from "../../base/async/semaphore.ts";
 import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { messageOf } from "../../base/errors/caught.ts";
 import { formatValue, OptionError } from "../support/call-error.ts";
 import { baseOf, basicAuthorization, type Endpoints, hasCredentials, leavesPrefix } from "../transport/endpoints.ts";
 import {
@@ -18,16 +17,9 @@ import {
   type StreamingResponse,
 } from "../transport/exchange.ts";
 import type { Transport } from "../transport/transport.ts";
-import {
-  type Call,
-  expectationHeaders,
-  isConclusive,
-  isTransient,
-  mayRetry,
-  nextRetryPolicy,
-  requestIdHeaders,
-} from "./call.ts";
-import { ClusterTracker, type KnownCluster } from "./known-cluster.ts";
+import { type Call, expectationHeaders, isTransient, mayRetry, nextRetryPolicy, requestIdHeaders } from "./call.ts";
+import { type AttemptResult, connectionErrorOf, Failures, finalResponse, replacedError } from "./failures.ts";
+import { ClusterTracker } from "./known-cluster.ts";
 import { type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
 import { errorOf, gatewayFailureOf } from "./response.ts";
 
@@ -326,11 +318,6 @@ interface Timeouts {
   readonly remainingMs: number;
 }
 
-/** The result of one attempt. `error` is that of an error response, or the reason why there is no response. */
-type AttemptResult<A> =
-  | { readonly kind: "responded"; readonly response: A; readonly error: BalsaError | undefined }
-  | { readonly kind: "failed"; readonly response: undefined; readonly error: BalsaError };
-
 /**
  * Whether the node does not know the write's session; if so, closes the session for further writes. Either the cluster
  * has dropped it, or the node knows no sessions at all: it has just started, or the cluster was restored.
@@ -340,64 +327,6 @@ function hasSessionEnded(retryPolicy: RetryPolicy, error: BalsaError | undefined
   if (error?.code !== "SESSION_EXPIRED" && error?.code !== "TOO_STALE") return false;
   retryPolicy.session.end();
   return true;
-}
-
-/** The error of a call whose cluster was replaced. Throws the reason of the call's signal, which the change may have fired. */
-function replacedError(
-  call: Call,
-  cluster: KnownCluster,
-  uncertainError?: BalsaError,
-  mayBeApplied = false,
-): BalsaError {
-  call.signal?.throwIfAborted();
-  const why = messageOf(cluster.replaced.reason);
-  if (uncertainError !== undefined)
-    return new BalsaError(uncertainError.code, `${uncertainError.message}; then ${why}`, "unknown");
-  return new BalsaError("COMPACTED", why, mayBeApplied ? "unknown" : "not-applied");
-}
-
-/**
- * Returns or throws the result of the last attempt. `uncertainError` is from an earlier one that may have been applied.
- */
-function finalResponse<A>(
-  result: AttemptResult<A>,
-  retryPolicy: RetryPolicy,
-  uncertainError: BalsaError | undefined,
-): A {
-  const { error } = result;
-  if (error !== undefined && uncertainError !== undefined && !isConclusive(retryPolicy, error)) {
-    throw new BalsaError(error.code, `${error.message}; before that: ${uncertainError.message}`, "unknown");
-  }
-  if (result.kind === "failed") throw result.error;
-  return result.response;
-}
-
-/** The errors of a call's attempts so far. */
-class Failures {
-  /** The first error after which the write may have been applied. */
-  uncertainError: BalsaError | undefined;
-  #responseError: BalsaError | undefined;
-  #connectionError: BalsaError | undefined;
-  readonly #unreachable = new Set<string>();
-
-  add(error: BalsaError, { responded, isWrite }: { readonly responded: boolean; readonly isWrite: boolean }): void {
-    if (isWrite && error.outcome === "unknown") this.uncertainError ??= error;
-    if (responded) this.#responseError = error;
-    else if (error.code === "UNREACHABLE") this.#unreachable.add(error.message);
-    else this.#connectionError = error;
-  }
-
-  /** The error for the whole call. In order of preference: an unknown outcome, a node's error, a connection error. */
-  finalError(fallbackMessage: string): BalsaError {
-    const error = this.uncertainError ?? this.#responseError ?? this.#connectionError;
-    return error ?? new BalsaError("UNREACHABLE", [...this.#unreachable].join("; ") || fallbackMessage);
-  }
-}
-
-function connectionErrorOf(cause: ExchangeError, endpoint: URL): BalsaError {
-  const detail = `${baseOf(endpoint)}: ${cause.message}`;
-  if (!cause.sent) return new BalsaError("UNREACHABLE", detail);
-  return new BalsaError(cause.timedOut ? "TIMEOUT" : "CONNECTION_LOST", detail);
 }
 
 /** Exponential backoff per round, reduced by up to half at random so that clients do not all retry at once. */

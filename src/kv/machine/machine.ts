@@ -112,26 +112,11 @@ export function* applyBatch(
   entries: readonly MachineEntry[],
   options: BatchOptions,
 ): Steps<AppliedBatch> {
-  const { crc32, limits, readAhead } = options;
+  const { crc32, readAhead } = options;
   const batch = new StagedBatch(before, { reader, readAhead, crc32 }, options.changesMax);
   const idempotencyTable = new IdempotencyTable(batch.rows, before, options);
   let { appliedIndex, appliedTerm, time, termStartTime } = before;
-  const writeSessions = new WriteSessions(batch.rows, options);
-  const metadata = new MetadataTable(batch.rows, options);
-  const execution: Execution = {
-    batch,
-    writeSessions,
-    metadata,
-    codec: options.codec,
-    limits,
-    itemsPerStep: options.itemsPerStep,
-    index: appliedIndex,
-    time,
-    termStartTime,
-    leaseOwner: undefined,
-    revision: before.revision + 1,
-    compactedRevision: before.compactedRevision,
-  };
+  const execution = createExecution(before, batch, options);
   const results: OwnResult[] = [];
   const checkpoints: StateHashCheckpoint[] = [];
   let configuration: Uint8Array | null = null;
@@ -161,7 +146,7 @@ export function* applyBatch(
     time = entry.time;
     termStartTime = execution.termStartTime;
   }
-  const writeSessionCounters = writeSessions.flush();
+  const writeSessionCounters = execution.writeSessions.flush();
   if (configuration !== null) batch.putRow(configurationRow(configuration, crc32));
   if (options.trim !== null) batch.trim(options.trim);
   const revision = execution.revision - 1;
@@ -184,7 +169,24 @@ export function* applyBatch(
     earliestDue,
     checkpoints,
     writeSessions: writeSessionCounters,
-    metadata: metadata.changes,
+    metadata: execution.metadata.changes,
+  };
+}
+
+function createExecution(before: StateMeta, batch: StagedBatch, options: BatchOptions): Execution {
+  return {
+    batch,
+    writeSessions: new WriteSessions(batch.rows, options),
+    metadata: new MetadataTable(batch.rows, options),
+    codec: options.codec,
+    limits: options.limits,
+    itemsPerStep: options.itemsPerStep,
+    index: before.appliedIndex,
+    time: before.time,
+    termStartTime: before.termStartTime,
+    leaseOwner: undefined,
+    revision: before.revision + 1,
+    compactedRevision: before.compactedRevision,
   };
 }
 

@@ -8,6 +8,7 @@ import { type MachineLimits, machineLimits } from "../../../src/kv/limits.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import type { Compare, Transaction, TransactionOperation } from "../../../src/kv/transaction.ts";
+import { changesTwice } from "./changes-twice-model.ts";
 import { WriteSessionModel } from "./write-session-model.ts";
 
 export interface ModelRecord {
@@ -361,44 +362,4 @@ function holds(compare: Compare, record: ModelRecord | undefined): boolean {
   if (compare.operator === "=") return found === operand;
   if (compare.operator === "!=") return found !== operand;
   return compare.operator === "<" ? found < operand : found > operand;
-}
-
-/** Tries every path through the transaction. */
-function changesTwice(transaction: Transaction): boolean {
-  const top = "\uffff";
-  return pathsThrough(transaction).some((way) =>
-    way.some((one, at) =>
-      way.slice(at + 1).some((other) => {
-        const from = [one, other].map((range) => latin1Of(range.from)).sort()[1] ?? "";
-        const to = [one, other].map((range) => (range.to === null ? top : latin1Of(range.to))).sort()[0] ?? "";
-        return from < to;
-      }),
-    ),
-  );
-}
-
-function pathsThrough({ success, failure }: Transaction): KeyRange[][] {
-  return [success, failure].flatMap((branch) => {
-    let ways: KeyRange[][] = [[]];
-    for (const operation of branch) {
-      const further = pathsOf(operation);
-      ways = ways.flatMap((way) => further.map((more) => [...way, ...more]));
-    }
-    return ways;
-  });
-}
-
-function pathsOf(operation: TransactionOperation): KeyRange[][] {
-  switch (operation.kind) {
-    case "put":
-    case "delete":
-      return [[{ from: operation.key, to: Uint8Array.of(...operation.key, 0) }]];
-    case "deleteRange":
-      return [[operation.range]];
-    case "txn":
-      return pathsThrough(operation.transaction);
-    case "get":
-    case "range":
-      return [[]];
-  }
 }

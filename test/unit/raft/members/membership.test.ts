@@ -193,7 +193,7 @@ describe("a learner that is meant to vote", () => {
       expect(a.state.log.lastIndex).to.equal(2000);
     });
 
-  it("is identified by its intended role: any other learner stays a learner", () => {
+  it("is identified by its intended role: other learners stay learners", () => {
     const a = withLearner("learner");
     appendAutomaticChange(a.state);
     expect(a.state.log.lastIndex).to.equal(2000);
