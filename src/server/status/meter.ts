@@ -60,20 +60,8 @@ export class Meter {
 }
 
 function methodRow(method: string): number {
-  switch (method) {
-    case "GET":
-      return 0;
-    case "HEAD":
-      return 1;
-    case "PUT":
-      return 2;
-    case "POST":
-      return 3;
-    case "DELETE":
-      return 4;
-    default:
-      return 5;
-  }
+  const row = (countedMethods as readonly string[]).indexOf(method);
+  return row === -1 ? countedMethods.indexOf("other") : row;
 }
 
 function zeroes(length: number): number[] {
