@@ -261,7 +261,7 @@ const actors: readonly PlantedBug[] = [
   {
     name: "a pending batch is hidden from readers",
     file: "actors/store/execute-effects",
-    text: 'board.set("pendingBatch", effects.pending.number);',
+    text: 'counters.set("pendingBatch", effects.pending.number);',
     replacement: "",
   },
   {
@@ -303,7 +303,7 @@ const leaseReads: readonly PlantedBug[] = [
   {
     name: "a leader's lease relies on unacknowledged heartbeats",
     file: "raft/reads/lease",
-    text: "lease.rounds.findLast(({ round }) => round <= answered);",
+    text: "lease.rounds.findLast(({ round }) => round <= ackedRound);",
     replacement: "lease.rounds.at(-1);",
   },
   {
@@ -318,8 +318,8 @@ const model: readonly PlantedBug[] = [
   {
     name: "a write that is sent again is executed again",
     file: "kv/machine/machine",
-    text: "if (known !== undefined)\n        return known;",
-    replacement: "if (known !== undefined && known.revision === execution.revision - 1)\n        return known;",
+    text: "if (saved !== undefined)\n        return saved;",
+    replacement: "if (saved !== undefined && saved.revision === execution.revision - 1)\n        return saved;",
   },
   {
     name: "a write that comes too late for its session is executed",
@@ -332,18 +332,18 @@ const model: readonly PlantedBug[] = [
     file: "storage/snapshot/format",
     text: "return rowKey[0] !== rowPrefixes.batch && rowKey[0] !== rowPrefixes.meta;",
     replacement:
-      "return ![rowPrefixes.batch, rowPrefixes.meta, rowPrefixes.session, rowPrefixes.idempotencyQueue].includes(rowKey[0]);",
+      "return ![rowPrefixes.batch, rowPrefixes.meta, rowPrefixes.idempotency, rowPrefixes.idempotencyQueue].includes(rowKey[0]);",
   },
   {
     name: "half of a rejected transaction is applied",
     file: "kv/machine/execute",
-    text: "return refusal === null ? () => stageDraft(execution, draft) : unchanged(refusal);",
+    text: "return rejection === null ? () => stageDraft(execution, draft) : unchanged(rejection);",
     replacement: `const changes = draft.changes.filter((change) => {
-      return refusal === null || change.kind === "delete" || change.record.leaseId === 0;
+      return rejection === null || change.kind === "delete" || change.record.leaseId === 0;
     });
     return function* () {
-      const made = yield* stageDraft(execution, { ...draft, changes });
-      return refusal === null ? made : { ...made, result: refusal };
+      const staged = yield* stageDraft(execution, { ...draft, changes });
+      return rejection === null ? staged : { ...staged, result: rejection };
     };`,
   },
   {

@@ -9,20 +9,20 @@ export const plantedTokens: readonly PlantedBug[] = [
   {
     name: "a token that is created again under the same name revives the old one",
     file: "kv/machine/authorize",
-    text: "return setting?.index === index ?",
-    replacement: "return setting !== undefined ?",
+    text: "return item?.index === index ?",
+    replacement: "return item !== undefined ?",
   },
   {
     name: "tokens that a snapshot lacks stay valid",
     file: "actors/store/state",
-    text: "whole: true",
-    replacement: "whole: false",
+    text: "isComplete: true",
+    replacement: "isComplete: false",
   },
   {
     name: "a token ends a lease with the keys of others",
     file: "kv/machine/authorize",
-    text: "if (yield* batch.leases.holdsKeyIn(leaseId, others))",
-    replacement: 'if ((yield* batch.leases.holdsKeyIn(leaseId, others)) && operation.kind === "put")',
+    text: "if (yield* batch.leases.holdsKeyIn(leaseId, unwritable))",
+    replacement: 'if ((yield* batch.leases.holdsKeyIn(leaseId, unwritable)) && operation.kind === "put")',
   },
   {
     name: "a lease takes keys outside its owner's prefixes",

@@ -87,8 +87,8 @@ const members: readonly PlantedBug[] = [
   {
     name: "matchIndex decreases: for all members, when a joint configuration is entered",
     file: "raft/members/membership",
-    text: "if (kept !== undefined && isSameServer(",
-    replacement: "if (kept !== undefined && !isJoint(configuration) && isSameServer(",
+    text: "if (existing !== undefined && isSameServer(",
+    replacement: "if (existing !== undefined && !isJoint(configuration) && isSameServer(",
   },
   {
     name: "a second change begins before the first is applied: the promotion of a learner",
@@ -111,8 +111,8 @@ const members: readonly PlantedBug[] = [
   {
     name: "old membership after a restart: in what goes to the state with changes that are replayed together",
     file: "actors/raft/step/apply-effects",
-    text: "state.emittedConfiguration = changed(state.emittedConfiguration, entry.change);",
-    replacement: "state.emittedConfiguration = changed(startedCore(state).configuration, entry.change);",
+    text: "state.emittedConfiguration = applyChange(state.emittedConfiguration, entry.change);",
+    replacement: "state.emittedConfiguration = applyChange(startedCore(state).configuration, entry.change);",
   },
 ];
 

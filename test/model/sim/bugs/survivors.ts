@@ -15,8 +15,8 @@ export interface KnownSurvivor {
 export const knownSurvivors: readonly KnownSurvivor[] = [
   {
     file: "raft/replication/append-response",
-    before: "if (answer.readRound <= progress.ackedRound)",
-    after: "if (answer.readRound < progress.ackedRound)",
+    before: "if (response.readRound <= progress.ackedRound)",
+    after: "if (response.readRound < progress.ackedRound)",
     why: "a round that was counted is counted once more",
   },
   {
@@ -69,8 +69,8 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "raft/members/removal",
-    before: 'if (state.role === "leader" || !knowsItselfIn || notice.appliedIndex < state.log.appliedIndex)',
-    after: 'if (state.role === "leader" || !knowsItselfIn || notice.appliedIndex <= state.log.appliedIndex)',
+    before: 'if (state.role === "leader" || !assumesMember || notice.appliedIndex < state.log.appliedIndex)',
+    after: 'if (state.role === "leader" || !assumesMember || notice.appliedIndex <= state.log.appliedIndex)',
     why: "two nodes that have applied the same index have the same members",
   },
   {
@@ -111,7 +111,7 @@ export const knownSurvivors: readonly KnownSurvivor[] = [
   },
   {
     file: "storage/snapshot/snapshot-directory",
-    before: "this.#leftByEarlier = [];",
+    before: "this.#receivedEarlier = [];",
     after: "",
     why: "it is called once per start, and a snapshot that is received again leaves the list anyway",
   },
