@@ -35,7 +35,7 @@ export interface WriteOptions {
 
 /** A handler with its argument, so that a request needs no closure. */
 interface Waiter<Request extends ServiceRequest = ServiceRequest, Argument = unknown> {
-  readonly call: Call<Request>;
+  readonly request: Request;
   readonly argument: Argument;
   onOutcome(request: Request, outcome: Outcome, argument: Argument): void;
 }
@@ -95,22 +95,20 @@ export class Dispatcher {
 
   /** The caller has authorized the call. `onOutcome` is called at most once, and never before this returns. */
   submit<Request extends ServiceRequest, Argument>(
-    call: Call<Request>,
+    { request }: Call<Request>,
     submission: IngressRequest,
     timeoutMs: number,
     onOutcome: OnOutcome<Request, Argument>,
     argument: Argument,
   ): void {
     this.assertOpen();
-    call.requireNode();
-    const { request } = call;
-    const waiter: Waiter<Request, Argument> = { call, onOutcome, argument };
+    const waiter: Waiter<Request, Argument> = { request, onOutcome, argument };
     request.ticket = new CallTicket(this, waiter);
     this.#waiting += 1;
     this.backend.submit(request.ticket, submission, request.startedAtMs + timeoutMs);
   }
 
-  /** Calls `onReadable` once this node's state is as recent as `barrier` requires. */
+  /** Calls `onReadable` once this node's state is as recent as `barrier` requires. It must authorize again. */
   wait(call: Call, barrier: IngressRequest, timeoutMs: number, onReadable: () => void): void {
     this.submit(call, barrier, timeoutMs, deliverReadable, onReadable);
   }
@@ -137,7 +135,7 @@ export class Dispatcher {
   deliver(ticket: CallTicket, outcome: Outcome, milestones: Milestones | null): void {
     const waiter = this.#detach(ticket);
     if (waiter === undefined) return;
-    const { request } = waiter.call;
+    const { request } = waiter;
     request.milestones = milestones;
     request.closing ||= this.#stopping;
     try {
@@ -146,7 +144,6 @@ export class Dispatcher {
         if (outcome.code === "TOO_STALE") throw tooStale(this.backend, outcome.detail);
         return request.sendError(outcome.code, outcome.detail);
       }
-      if (outcome.kind === "readable") waiter.call.requireNode();
       waiter.onOutcome(request, outcome, waiter.argument);
     } catch (error) {
       this.fail(request, error);

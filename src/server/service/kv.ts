@@ -10,7 +10,8 @@ import { rangeOfKey } from "../../kv/permission.ts";
 import type { Result } from "../../kv/result.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
 import type { KeyRead, RangeCursor, RangeQuery } from "../../kv/state-view.ts";
-import type { Transaction } from "../../kv/transaction.ts";
+import { isReadOnly, type Transaction } from "../../kv/transaction.ts";
+import { badRequest } from "../parse/fields.ts";
 import type { Call } from "./auth/access.ts";
 import { type Dispatcher, type OnApplied, type WriteOptions } from "./dispatcher.ts";
 import { ageOf } from "./freshness.ts";
@@ -112,13 +113,14 @@ export class KvService {
     this.#dispatcher.write(call, operation, options, onApplied);
   }
 
-  /** Executes a transaction for which `isReadOnly` holds, without a log entry. */
+  /** Executes a read-only transaction without a log entry. Throws BAD_REQUEST for any other. */
   readTxn(
     call: Call,
     transaction: Transaction,
     level: ReadLevel,
     onTxn: (header: ReadHeader, result: Result) => void,
   ): void {
+    if (!isReadOnly(transaction)) throw badRequest("a transaction that can change keys is not a read");
     const accessRequest = { kind: "operation", operation: { kind: "txn", transaction } } as const;
     this.#reads.submit(call, { level, accessRequest }, async (view, ageMs) => {
       onTxn({ revision: view.revision, ageMs }, await view.transact(transaction));

@@ -87,7 +87,10 @@ export class MaintenanceService {
   #observe(call: Call, respond: () => void): void {
     call.authorize({ kind: "observe" });
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
-    if (this.#dispatcher.backend.isStarted()) respond();
-    else this.#dispatcher.wait(call, { kind: "started" }, timeoutMs, respond);
+    if (this.#dispatcher.backend.isStarted()) return respond();
+    this.#dispatcher.wait(call, { kind: "started" }, timeoutMs, () => {
+      call.authorize({ kind: "observe" });
+      respond();
+    });
   }
 }

@@ -1,7 +1,7 @@
 /**
  * @module
  * Authentication, which turns a request into a `Call`, and the permission checks on a call. `isAllowed` has the rules.
- * Operations check again after each wait, because a token may have been revoked or may have expired in the meantime.
+ * Operations check again after each wait, because the credentials may have been revoked or have expired meanwhile.
  */
 
 import { timingSafeEqual } from "node:crypto";
@@ -65,10 +65,11 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
     else this.authorize({ kind: scope });
   }
 
-  /** Throws FORBIDDEN if the token lacks a permission, and UNAUTHENTICATED if it is no longer valid. */
+  /** Throws UNAUTHENTICATED if the token or certificate is no longer valid, and FORBIDDEN for a missing permission. */
   authorize(action: AccessRequest): void {
     if (action.kind !== "observe") this.#checkCertificate();
-    const { grant } = this;
+    const { grant, node } = this;
+    if (node !== "" && !this.isValid) throw revokedCertificate(node);
     if (grant === undefined) return;
     if (!this.isValid) throw invalidToken();
     if (!isAllowed(action, grant.token.permissions)) throw new BalsaError("FORBIDDEN", forbiddenDetail(grant, action));
@@ -80,11 +81,6 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
    */
   requireCurrent(): void {
     if (this.grant !== undefined) this.#requireFresh("tokens");
-  }
-
-  /** Throws UNAUTHENTICATED if the request came with a node's certificate that has been revoked since. */
-  requireNode(): void {
-    if (this.node !== "" && !this.isValid) throw revokedCertificate(this.node);
   }
 
   /** Aborts the request as soon as its credentials become invalid, until the returned function is called. */

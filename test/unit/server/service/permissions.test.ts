@@ -158,6 +158,19 @@ describe("service: permissions", () => {
       node.revoked = ["n2"];
       expect(await codeOf(invoke)).to.equal("UNAUTHENTICATED");
     });
+
+    it(`${name} rejects credentials that were revoked after authentication, and submits nothing`, async () => {
+      node.certificate = "n2";
+      const revokeFirst: Invoke = (...parameters) => {
+        node.revoked = ["n2"];
+        node.revokeToken("admin");
+        invoke(...parameters);
+      };
+      expect(await codeOf(revokeFirst)).to.equal("UNAUTHENTICATED");
+      node.addToken("admin", tokens.admin);
+      expect(await codeOf(revokeFirst, "admin")).to.equal("UNAUTHENTICATED");
+      expect(node.submitted).to.deep.equal([]);
+    });
   }
 
   it("submits nothing for a forbidden write", async () => {
@@ -187,6 +200,21 @@ describe("service: permissions", () => {
       expect(await request.reply).to.deep.equal({ error: "UNAUTHENTICATED" });
     });
   }
+
+  for (const name of ["kv.get", "kv.range", "watches.watch"] as const) {
+    it(`${name} checks the certificate again after its read barrier`, async () => {
+      node.certificate = "n2";
+      const request = node.start(operations[name][1]);
+      node.revoked = ["n2"];
+      expect(await request.reply).to.deep.equal({ error: "UNAUTHENTICATED" });
+    });
+  }
+
+  it("rejects a transaction with a write that is submitted as a read, and keeps running", async () => {
+    const transaction = { compares: [], success: [{ kind: "delete", key }], failure: [] } as const;
+    const invoke: Invoke = ({ kv }, call, send) => kv.readTxn(call, transaction, stale, send);
+    expect(await codeOf(invoke, "writer")).to.equal("BAD_REQUEST");
+  });
 
   it("accepts a token that this node learns of while it catches up", async () => {
     node.isPaused = true;
