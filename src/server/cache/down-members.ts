@@ -90,9 +90,9 @@ export class UnreachableMembers {
     entry.isProbing = true;
     const result = await this.#options.probe(member);
     if (result === "ended") entry.invalidations = null;
-    const isBack = result === "alive" && (await this.#sendInvalidations(member, entry));
+    const hasRecovered = result === "alive" && (await this.#sendInvalidations(member, entry));
     entry.isProbing = false;
-    if (isBack && this.#unreachable.get(member.id) === entry) this.#unreachable.delete(member.id);
+    if (hasRecovered && this.#unreachable.get(member.id) === entry) this.#unreachable.delete(member.id);
   }
 
   /** Sends the pending invalidations. Resolves with whether all were acknowledged. */

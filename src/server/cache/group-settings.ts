@@ -54,8 +54,8 @@ export function parseGroup(body: Uint8Array): GroupSettings {
 /** Decodes stored settings, ignoring unknown fields. Returns undefined if this release cannot read them. */
 export function readGroup(document: Uint8Array): GroupSettings | undefined {
   try {
-    const known = Object.entries(parseJsonObject(document)).filter(([name]) => names.includes(name));
-    return settingsOf(Object.fromEntries(known));
+    const fields = Object.entries(parseJsonObject(document)).filter(([name]) => names.includes(name));
+    return settingsOf(Object.fromEntries(fields));
   } catch (error) {
     if (!isError(error)) throw error;
     return undefined;

@@ -37,7 +37,7 @@ export class PeerCredentials {
     this.#isTokenFirst = tokens === "required";
   }
 
-  /** This node's own `Authorization` values. Without the header, a member goes by the certificate, or needs nothing. */
+  /** This node's own `Authorization` values. Without the header, a member checks the certificate, if anything. */
   get #own(): readonly (string | undefined)[] {
     const bearer = this.#token === undefined ? [] : [`Bearer ${this.#token}`];
     return this.#isTokenFirst ? [...bearer, undefined] : [undefined, ...bearer];

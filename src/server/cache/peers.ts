@@ -202,7 +202,7 @@ export class Peers {
   }
 }
 
-/** Reads what the owner sends to any client. */
+/** Parses the value's metadata from the standard response headers. */
 function metadataIn({ headers }: HttpCallResponse): ValueMetadata {
   const { age, "content-type": type, "cache-control": cacheControl } = headers;
   return {

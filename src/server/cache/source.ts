@@ -1,6 +1,6 @@
 /**
  * @module
- * Where the values of a group come from, when they do not come from the store.
+ * The interface of a cache source other than the store.
  */
 
 import type { Loaded } from "../../base/cache/read-through.ts";
@@ -26,7 +26,7 @@ export interface Source {
   load(key: string): Promise<Loaded<Content>>;
 }
 
-/** Null bytes: there is no such key. */
+/** `bytes` is null if there is no such key. */
 export function loadedOf(bytes: Uint8Array | null, metadata: ValueMetadata = {}): Loaded<Content> {
   if (bytes === null) return { value: null, bytes: 0 };
   return { value: { bytes, ...metadata }, bytes: bytes.length + (metadata.contentType?.length ?? 0) };

@@ -49,7 +49,7 @@ export class Context {
       drain(request);
       throw tooLarge(bytesMax);
     }
-    const goOn = (body: Uint8Array, release: () => void): void => {
+    const onComplete = (body: Uint8Array, release: () => void): void => {
       if (exchange.responded) return release();
       exchange.receiving = false;
       exchange.releaseBody = release;
@@ -62,6 +62,6 @@ export class Context {
     };
     exchange.receiving = true;
     exchange.sendContinue();
-    readBody(request, bytesMax, this.#bodies, goOn, (code, detail) => exchange.reject(code, detail));
+    readBody(request, bytesMax, this.#bodies, onComplete, (code, detail) => exchange.reject(code, detail));
   }
 }

@@ -64,10 +64,11 @@ export class Router {
 
   redirect(exchange: Exchange, httpAddr: string): void {
     const { socket, url = "/" } = exchange.request;
-    const sendOn = (scheme: Scheme): void => exchange.send(307, ["Location", `${scheme}://${httpAddr}${url}`], "");
+    const sendRedirect = (scheme: Scheme): void =>
+      exchange.send(307, ["Location", `${scheme}://${httpAddr}${url}`], "");
     // A cluster that migrates to TLS has members with either scheme.
-    if (this.#context.options.tls.mode === "off") return sendOn("http");
-    this.#schemes.for(httpAddr, socket).then(sendOn, (error: unknown) => this.#service.fail(exchange, error));
+    if (this.#context.options.tls.mode === "off") return sendRedirect("http");
+    this.#schemes.for(httpAddr, socket).then(sendRedirect, (error: unknown) => this.#service.fail(exchange, error));
   }
 
   #dispatch(exchange: Exchange): void {

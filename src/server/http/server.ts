@@ -38,7 +38,7 @@ export class HttpServer {
   readonly #server: Server;
   readonly #router: Router;
   readonly #connections: Connections;
-  /** Null where no connection has TLS. */
+  /** Null if the port has no TLS. */
   readonly #acceptor: Acceptor | null;
   readonly #sweeper: NodeJS.Timeout;
 
@@ -94,7 +94,7 @@ export class HttpServer {
     return this.#connections.size;
   }
 
-  /** Resolves with the port that is bound; rejects with a StartError that says in one line why not. */
+  /** Resolves with the port that is bound; rejects with a StartError. */
   listen(host: string, port: number): Promise<number> {
     return new Promise((resolve, reject) => {
       const onError = (error: NodeJS.ErrnoException): void => {

@@ -1,14 +1,14 @@
 /**
  * @module
- * Which codings a `Content-Encoding` header really names.
+ * Parses `Content-Encoding`.
  */
 
 /** Words for "not encoded", and the character sets that `TextDecoder` does not know. */
 const noCoding = /^(?:|identity|none|binary|[78]bit|utf[-_]?(?:8|16|32)(?:-?[bl]e)?|latin-1)$/;
 
 /**
- * In lower case, in the order in which they were applied. Names of character sets are left out: senders often put them
- * here by mistake, and they encode nothing.
+ * Returns the codings in lower case, in the order in which they were applied. Character sets are omitted: senders often
+ * put them here by mistake.
  */
 export function contentCodings(header: string | undefined): readonly string[] {
   if (header === undefined) return [];

@@ -24,7 +24,7 @@ export function itemObject(key: Uint8Array, record: ItemRecord): object {
   };
 }
 
-/** `JSON.stringify` of `itemObject`, but faster where bytes are plain text: listings make very many. */
+/** `JSON.stringify` of `itemObject`, but faster where bytes are plain text: listings encode many items. */
 export function itemText(key: Uint8Array, record: ItemRecord): string {
   const { value, createRevision, modRevision, version, leaseId } = record;
   const valueText = value === null ? "" : `,${memberText("value", value)}`;

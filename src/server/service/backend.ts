@@ -1,6 +1,6 @@
 /**
  * @module
- * What request handlers need from the node. The ingress actor implements it; tests have a double.
+ * What the service needs from the node. The ingress actor implements it; tests have a double.
  */
 
 import type { MetadataView } from "../../actors/ingress/metadata.ts";
@@ -23,8 +23,8 @@ export interface Backend {
   /** Tokens and cache groups of the cluster. */
   readonly metadata: MetadataView;
   /**
-   * When the leader sent the newest message that is applied here, in milliseconds on the clock of `nowMs`; 0 if no
-   * leader was ever heard. Call it *before* reading the state: it then bounds the staleness of the read.
+   * When the leader sent the newest message that is applied here, in milliseconds on the clock of `nowMs`; 0 if there
+   * was none. Call it *before* reading the state: it then bounds the staleness of the read.
    */
   freshAtMs(): number;
   /** Milliseconds since the last entry was applied here. The state's cluster time has not advanced since then. */
@@ -53,7 +53,7 @@ export interface Backend {
   metrics(): Promise<{ readonly contentType: string; readonly text: string }>;
   /** Logs a warning for the operator. */
   warn(message: string, fields: LogFields): void;
-  /** Writes to the audit log: who changed members, tokens and the like, and the outcome. */
+  /** Writes a line to the audit log. */
   audit(message: string, fields: LogFields): void;
   /** Stops the node after a fatal error, such as a corrupt record or a broken invariant. */
   fail(cause: unknown): void;

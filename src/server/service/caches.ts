@@ -1,6 +1,6 @@
 /**
  * @module
- * Operations on cache groups: reading and invalidating values, and creating, showing and deleting groups.
+ * Operations on cache groups: reading and invalidating values, and creating, describing and deleting groups.
  */
 
 import type { IngressRequest } from "../../actors/ingress/request.ts";
@@ -39,7 +39,7 @@ export interface CacheGet extends CacheTarget {
 
 export interface CacheResponder<Request> {
   onValue(request: Request, isPeer: boolean, value: CacheResponse): void;
-  /** Called regularly while a peer waits for a slow source, so that it does not take this node for unreachable. */
+  /** Called regularly while a peer waits for a slow source, so that it does not mark this node as unreachable. */
   keepAlive(request: Request): void;
 }
 
@@ -94,7 +94,7 @@ export class CacheService {
     const { key, isPeer, groupIndex } = get;
     if (groupIndex > 0 && !this.#groups.hasApplied(groupIndex))
       return this.#retryGet(call, get, responder, { kind: "settings", index: groupIndex });
-    const { group, prefix } = this.#open(call, get);
+    const { group, prefix } = this.#authorizedGroup(call, get);
     const minRevision = request.minRevision();
     if (minRevision > 0 && prefix !== null && (this.#dispatcher.backend.view()?.revision() ?? 0) < minRevision)
       return this.#retryGet(call, get, responder, { kind: "read", stale: true, minRevision, redirect: false });
@@ -107,16 +107,16 @@ export class CacheService {
 
   /** Invalidates a key on all nodes. Only a peer can invalidate a whole group, and only on this node. */
   invalidate(call: Call, target: CacheTarget & { readonly isWholeGroup: boolean }, onDone: () => void): void {
-    const { group, prefix } = this.#open(call, target);
+    const { group, prefix } = this.#authorizedGroup(call, target);
     if (target.isPeer && target.isWholeGroup) group.invalidateAll();
     else group.invalidate(target.key);
     // A group over the store is never stale on any node, so the others need no invalidation.
     if (target.isPeer || prefix !== null) return onDone();
     const authorization = call.forwardedAuthorization;
-    this.#forgetElsewhere(group, { group: target.group, key: target.key, authorization }).then(
-      (left) => {
-        if (left.length === 0) return onDone();
-        const detail = `${left.join(", ")} may still have the key: it is forgotten there once they answer`;
+    this.#invalidatePeers(group, { group: target.group, key: target.key, authorization }).then(
+      (remaining) => {
+        if (remaining.length === 0) return onDone();
+        const detail = `${remaining.join(", ")} may still have the key: it is invalidated there once they respond`;
         call.request.sendError("TIMEOUT", detail);
       },
       (error: unknown) => this.#dispatcher.fail(call.request, error),
@@ -131,9 +131,9 @@ export class CacheService {
 
   showGroup(call: Call, name: string): object {
     call.authorize({ kind: "observe" });
-    const shown = this.#groups.describe(name);
-    if (shown === undefined) throw noSuchGroup(name);
-    return shown;
+    const description = this.#groups.describe(name);
+    if (description === undefined) throw noSuchGroup(name);
+    return description;
   }
 
   /** The checks of `putGroup` that need only the name, for a protocol that has not read the settings yet. */
@@ -205,7 +205,7 @@ export class CacheService {
       .finally(() => clearInterval(timer))
       .then((value) => {
         // The token may have been revoked meanwhile, and the group may have changed.
-        this.#open(call, get);
+        this.#authorizedGroup(call, get);
         responder.onValue(request, get.isPeer, value);
       })
       .catch((error: unknown) => this.#dispatcher.fail(request, error));
@@ -215,14 +215,14 @@ export class CacheService {
    * Returns the members that may still have the key. A node that has invalidated it may reload it from one that has not
    * yet, so the invalidation is sent in two rounds.
    */
-  async #forgetElsewhere(group: Group, request: PeerRequest): Promise<readonly string[]> {
+  async #invalidatePeers(group: Group, request: PeerRequest): Promise<readonly string[]> {
     const first = await this.#peers.invalidate(request);
     group.invalidate(request.key);
     return [...new Set([...first, ...(await this.#peers.invalidate(request))])];
   }
 
   /** Throws FORBIDDEN if the request's token may not read the key, and then NO_SUCH_GROUP. */
-  #open(call: Call, { group, key }: CacheTarget): Entry {
+  #authorizedGroup(call: Call, { group, key }: CacheTarget): Entry {
     const entry = this.#groups.get(group);
     if (!call.isUnrestricted) {
       const prefix = entry?.prefix ?? Buffer.from(`_geecache/${group}/`);

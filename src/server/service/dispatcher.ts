@@ -40,9 +40,9 @@ interface Waiter<Request extends ServiceRequest = ServiceRequest, Argument = unk
   onOutcome(request: Request, outcome: Outcome, argument: Argument): void;
 }
 
-/** Leads an outcome back to its call. */
-export class CallTicket extends Ticket {
-  /** Undefined once the wait is over. The actor may keep the ticket for longer, but must not keep the request's body. */
+/** Routes an outcome to its request. */
+class CallTicket extends Ticket {
+  /** Cleared on delivery or cancellation: the actor may keep the ticket, but must not retain the request body. */
   waiter: Waiter | undefined;
   readonly #dispatcher: Dispatcher;
 

@@ -211,9 +211,9 @@ export class KvService {
   }
 
   async *#batches(cursor: RangeCursor, itemsMax: number): AsyncGenerator<readonly KeyItem[]> {
-    for (let left = itemsMax; left > 0; await yieldToOthers(this.#dispatcher)) {
-      const { items, done } = await cursor.next({ ...streamStep, rowsMax: Math.min(streamStep.rowsMax, left) });
-      left -= items.length;
+    for (let remaining = itemsMax; remaining > 0; await yieldToOthers(this.#dispatcher)) {
+      const { items, done } = await cursor.next({ ...streamStep, rowsMax: Math.min(streamStep.rowsMax, remaining) });
+      remaining -= items.length;
       yield items;
       if (done) return;
     }

@@ -22,7 +22,7 @@ export interface BackupOptions {
 
 /** Valid until the callback that received it settles. */
 export interface BackupReader extends ReadHeader {
-  /** The bytes of the backup file. Throws MomentClosedError if the state is replaced meanwhile. */
+  /** The bytes of the backup file. Throws ReadViewClosedError if the state is replaced meanwhile. */
   readonly pieces: AsyncIterable<Buffer>;
 }
 

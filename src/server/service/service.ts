@@ -63,7 +63,7 @@ export class Service {
     this.log = backend;
   }
 
-  /** Null while this node bootstraps a cluster that it may still give up for an older one. */
+  /** Null while this node bootstraps a cluster that it may still abandon for an older one. */
   get clusterId(): string | null {
     const { backend, options } = this.#dispatcher;
     return backend.isBootstrapping() ? null : options.clusterId;

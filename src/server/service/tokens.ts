@@ -17,7 +17,7 @@ import { errorOfResult } from "./errors.ts";
 /** How long an expired token is still listed, so that an operator can see why it is rejected. */
 const expiredRetentionMs = 24 * 60 * 60 * 1000;
 /** Maximum expired tokens that are deleted with each new token. */
-const droppedMax = 16;
+const deletedMax = 16;
 const plainWrite: WriteOptions = { redirect: false, idempotency: undefined };
 
 /** A token without the hash of its secret. */
@@ -34,7 +34,7 @@ export class TokenService {
 
   create(call: Call, { name, endsAtMs, permissions }: TokenInfo, onCreated: (secret: string) => void): void {
     call.authorize({ kind: "admin" });
-    this.#dropOld(call, name);
+    this.#deleteExpired(call, name);
     const secret = makeSecret();
     const value = encode(tokenToWire({ hash: createHash("sha256").update(secret).digest(), endsAtMs, permissions }));
     this.#dispatcher.write(call, tokenOperation(name, value, "absent"), plainWrite, (_, _revision, result) => {
@@ -67,12 +67,12 @@ export class TokenService {
   /**
    * Deletes expired tokens to free capacity: a few old ones at a time, and at once the one whose name is being reused.
    */
-  #dropOld(call: Call, wanted: string): void {
-    let dropped = 0;
+  #deleteExpired(call: Call, newName: string): void {
+    let deleted = 0;
     for (const [name, { value, index }] of this.#dispatcher.backend.metadata.list("tokens")) {
       const endsAtMs = decodeToken(value, { decode })?.endsAtMs ?? 0;
-      const shownUntilMs = endsAtMs + (name === wanted ? 0 : expiredRetentionMs);
-      if (endsAtMs === 0 || shownUntilMs > Date.now() || (name !== wanted && ++dropped > droppedMax)) continue;
+      const retainedUntilMs = endsAtMs + (name === newName ? 0 : expiredRetentionMs);
+      if (endsAtMs === 0 || retainedUntilMs > Date.now() || (name !== newName && ++deleted > deletedMax)) continue;
       this.#dispatcher.propose(call, tokenOperation(name, null, index));
     }
   }

@@ -128,7 +128,7 @@ function withoutLeader({ awaited = "" }: LeadershipChanged): string {
 }
 
 /**
- * A removed node still hears from a leader for a while, and would serve a stale state. A learner that awaits promotion
+ * A removed node still gets heartbeats for a while, and would serve a stale state. A learner that awaits promotion
  * is not ready either: a caller that waits for three nodes expects three voters.
  */
 function checkMember(nodeId: string, { members, voters }: Configuration): ReadinessCheck {
@@ -143,9 +143,9 @@ function checkMember(nodeId: string, { members, voters }: Configuration): Readin
   return { name, ok: true, detail: `${nodeId} is a member` };
 }
 
-/** Milliseconds; null while there is none, undefined without a schedule. */
+/** The age of the newest scheduled backup; null if there is none yet, and undefined without a schedule. */
 export function backupAgeMs(counters: SharedCounters): number | null | undefined {
   if (counters.get("backupsScheduled") === 0) return undefined;
-  const madeAtMs = counters.get("backupAtMs");
-  return madeAtMs === 0 ? null : Math.max(0, Date.now() - madeAtMs);
+  const createdAtMs = counters.get("backupAtMs");
+  return createdAtMs === 0 ? null : Math.max(0, Date.now() - createdAtMs);
 }

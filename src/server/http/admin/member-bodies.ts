@@ -1,6 +1,6 @@
 /**
  * @module
- * The bodies of requests about members, checked field by field.
+ * Parses and validates the bodies of membership requests.
  */
 
 import type { JoiningMember, MemberChange } from "../../../actors/ingress/request.ts";
@@ -22,7 +22,7 @@ export function parseJoin(body: Uint8Array): JoiningMember {
   return { nodeId, httpAddr, raftAddr, incarnation, joinsAs };
 }
 
-/** The body of `PATCH /cluster/members/<id>`: what is to change. */
+/** The body of `PATCH /cluster/members/<id>`: the new addresses. */
 export function parseUpdate(body: Uint8Array): Omit<Extract<MemberChange, { kind: "update" }>, "kind" | "nodeId"> {
   const fields = parseFields(body, ["httpAddr", "raftAddr", "incarnation"]);
   const [httpAddr, raftAddr] = [optionalAddress(fields, "httpAddr"), optionalAddress(fields, "raftAddr")];

@@ -79,8 +79,8 @@ function expiryOf({ endsAtMs }: TokenInfo): string | null {
 }
 
 function describePrefix(prefix: Uint8Array): unknown {
-  const named = textOrBase64("prefix", prefix);
-  return named["prefix"] ?? named;
+  const field = textOrBase64("prefix", prefix);
+  return field["prefix"] ?? field;
 }
 
 /** Percent-decodes the name once. Throws TOKEN_NOT_FOUND for a malformed name. */

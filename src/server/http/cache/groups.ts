@@ -27,9 +27,9 @@ export function putGroup(context: Context, call: ExchangeCall, { path, id, query
   const name = groupIn(id);
   if (!isGroupName(name)) throw badRequest("a group's name is text of 1 to 64 characters without slashes");
   caches.precheckPutGroup(call, name);
-  const request = parseWriteOptions(call, query);
+  const parsed = parseWriteOptions(call, query);
   context.receiveJson(call, (body) => {
-    caches.putGroup(call, { name, settings: parseGroup(body) }, writeOptionsOf(call, request, body), (existed) => {
+    caches.putGroup(call, { name, settings: parseGroup(body) }, writeOptionsOf(call, parsed, body), (existed) => {
       if (existed) call.request.send(204, [], "");
       else call.request.send(201, ["Location", path], "");
     });

@@ -51,12 +51,12 @@ export class Connection {
   readonly #postponed: Arrival[] = [];
   /** The request whose body the postponed requests wait for, if any. */
   #awaited: Exchange | undefined;
-  #isGuarded = false;
-  #cancellation = false;
+  #hasResumeListener = false;
+  #isEnding = false;
   #finalResponse = "";
   #linger: NodeJS.Timeout | undefined;
-  #bytesMoved = 0;
-  #movedAtMs = performance.now();
+  #bytesTransferred = 0;
+  #activeAtMs = performance.now();
 
   constructor(socket: Socket, { pipelinedMax, onReady }: ConnectionOptions) {
     this.#socket = socket;
@@ -73,7 +73,7 @@ export class Connection {
   open(socket: Socket): void {
     this.#socket = socket;
     this.#isOpen = true;
-    this.#movedAtMs = performance.now();
+    this.#activeAtMs = performance.now();
   }
 
   /** Whether the connection is ready for HTTP, and the client has sent nothing. */
@@ -83,12 +83,12 @@ export class Connection {
 
   /** Milliseconds since traffic was last observed. */
   idleMs(nowMs: number): number {
-    const moved = this.#socket.bytesRead + this.#socket.bytesWritten - this.#socket.writableLength;
-    if (moved !== this.#bytesMoved) {
-      this.#bytesMoved = moved;
-      this.#movedAtMs = nowMs;
+    const transferred = this.#socket.bytesRead + this.#socket.bytesWritten - this.#socket.writableLength;
+    if (transferred !== this.#bytesTransferred) {
+      this.#bytesTransferred = transferred;
+      this.#activeAtMs = nowMs;
     }
-    return nowMs - this.#movedAtMs;
+    return nowMs - this.#activeAtMs;
   }
 
   /** Whether a request waits for its response. */
@@ -98,12 +98,12 @@ export class Connection {
 
   /** Whether further requests are ignored. */
   get isEnding(): boolean {
-    return this.#cancellation;
+    return this.#isEnding;
   }
 
   /** Ignores further requests: the connection closes after the pending response. */
   ignoreFurtherRequests(): void {
-    this.#cancellation = true;
+    this.#isEnding = true;
   }
 
   /** Whether the socket is paused until earlier requests have their responses. */
@@ -117,8 +117,8 @@ export class Connection {
     this.#postponed.push(arrival);
     this.#socket.pause();
     this.#awaitBody();
-    if (this.#isGuarded) return true;
-    this.#isGuarded = true;
+    if (this.#hasResumeListener) return true;
+    this.#hasResumeListener = true;
     // node:http resumes the socket whenever it is done with a request.
     this.#socket.on("resume", () => {
       if (this.isPaused) this.#socket.pause();
@@ -181,7 +181,7 @@ export class Connection {
   reject(code: ErrorCode, detail: string): void {
     if (this.#finalResponse !== "") return;
     if (!this.#isOpen) return void this.#socket.destroy();
-    this.#cancellation = true;
+    this.#isEnding = true;
     // A truncated postponed request was never submitted, so this error is its response.
     if (this.#postponed.at(-1)?.request.complete === false) this.#postponed.pop();
     for (const exchange of this.#open) {

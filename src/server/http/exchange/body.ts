@@ -61,12 +61,12 @@ export function readBody(
   if (!isStreamed(request)) return acceptBufferedBody(request.body, budget, onBody, onRejected);
   const chunks: Buffer[] = [];
   let bytes = 0;
-  let held = 0;
+  let reserved = 0;
   let rejected = false;
   let delivered = false;
   const release = (): void => {
-    budget.release(held);
-    held = 0;
+    budget.release(reserved);
+    reserved = 0;
   };
   const reject = (code: ErrorCode, detail: string): void => {
     rejected = true;
@@ -81,9 +81,9 @@ export function readBody(
     } else if (bytes > bytesMax) {
       reject("VALUE_TOO_LARGE", tooLargeDetail(bytesMax));
     } else if (!budget.reserve(chunk.length)) {
-      reject("OVERLOADED", fullDetail);
+      reject("OVERLOADED", overloadedDetail);
     } else {
-      held += chunk.length;
+      reserved += chunk.length;
       chunks.push(chunk);
     }
   });
@@ -104,15 +104,15 @@ function acceptBufferedBody(
   onBody: (body: Uint8Array, release: () => void) => void,
   onRejected: (code: ErrorCode, detail: string) => void,
 ): void {
-  if (!budget.reserve(body.length)) return onRejected("OVERLOADED", fullDetail);
-  let held = body.length;
+  if (!budget.reserve(body.length)) return onRejected("OVERLOADED", overloadedDetail);
+  let reserved = body.length;
   onBody(body, () => {
-    budget.release(held);
-    held = 0;
+    budget.release(reserved);
+    reserved = 0;
   });
 }
 
-const fullDetail = "too many bytes of bodies wait at this node";
+const overloadedDetail = "too many bytes of bodies wait at this node";
 
 export function tooLarge(bytesMax: number): BalsaError {
   return new BalsaError("VALUE_TOO_LARGE", tooLargeDetail(bytesMax));

@@ -50,7 +50,7 @@ export class Exchange implements ServiceRequest {
   details: LogFields | undefined = undefined;
   /** The origin for the response's CORS headers; empty for none. */
   origin = "";
-  /** Gives the response's `Balsa-Cluster-Id`, or null for none. Called when the response is written. */
+  /** Returns the response's `Balsa-Cluster-Id`, or null for none. Called when the response is written. */
   clusterId: (() => string | null) | undefined = undefined;
   /** Whether the connection closes after this response. */
   closing = false;
@@ -139,7 +139,7 @@ export class Exchange implements ServiceRequest {
     if (this.responded) return;
     this.sendHeaders(status, headers);
     const response = this.#response;
-    if (this.#endsAheadOfBody()) this.#endAfterBody(body);
+    if (this.#closesBeforeBodyEnds()) this.#endAfterBody(body);
     else if (this.request.method === "HEAD" || body.length === 0) response.end();
     else if (typeof body !== "string" && body.length <= smallBodyBytes) response.end(latin1Of(body), "latin1");
     else response.end(body);
@@ -149,7 +149,7 @@ export class Exchange implements ServiceRequest {
   /** Like `send`, for a body in chunks. A large body is written chunk by chunk, without a copy. */
   sendChunks(status: number, headers: string[], chunks: readonly Buffer[]): void {
     const bytes = chunks.reduce((sum, chunk) => sum + chunk.length, 0);
-    if (bytes <= concatBytesMax || this.request.method === "HEAD" || this.#endsAheadOfBody())
+    if (bytes <= concatBytesMax || this.request.method === "HEAD" || this.#closesBeforeBodyEnds())
       return this.send(status, headers, Buffer.concat(chunks));
     if (this.responded) return;
     headers.push("Content-Length", String(bytes));
@@ -223,7 +223,7 @@ export class Exchange implements ServiceRequest {
   }
 
   /** Whether the connection closes after this response while the client is still sending. */
-  #endsAheadOfBody(): boolean {
+  #closesBeforeBodyEnds(): boolean {
     const { request, isBodyTruncated, closing } = this;
     if (request.complete || isBodyTruncated || (this.response.shouldKeepAlive && !closing)) return false;
     return Number(request.headers["content-length"] ?? 0) > 0 || request.headers["transfer-encoding"] !== undefined;
@@ -253,7 +253,7 @@ export class Exchange implements ServiceRequest {
 
   reject(code: ErrorCode, detail: string, headers: string[] = []): void {
     headers.push("Content-Type", problemType);
-    // No browser knows this scheme, so none asks its user for a password.
+    // No browser knows this scheme, so none prompts for a password.
     if (code === "UNAUTHENTICATED") headers.push("WWW-Authenticate", 'Bearer realm="balsa"');
     if (code === "OVERLOADED") headers.push("Retry-After", "1");
     if (code === "UNSUPPORTED_ENCODING") headers.push("Accept-Encoding", "identity");

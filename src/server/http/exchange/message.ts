@@ -25,7 +25,7 @@ export function isStreamed(request: HttpRequest): request is IncomingMessage {
   return request instanceof IncomingMessage;
 }
 
-/** In the order in which `knownMethods` names them. */
+/** The order is that of `knownMethods`. */
 const routeMethods = ["GET", "PUT", "DELETE", "POST", "PATCH"] as const;
 
 export type Method = (typeof routeMethods)[number];

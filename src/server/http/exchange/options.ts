@@ -12,7 +12,7 @@ export interface HttpOptions extends GuardOptions, FixedOptions {
   readonly valueBytesMax: number;
   /** The limit for a JSON body. */
   readonly bodyBytesMax: number;
-  /** Request line and header fields of one request, roughly. */
+  /** The approximate limit for one request's line and headers. */
   readonly headerBytesMax: number;
   readonly connectionsMax: number;
   /**

@@ -38,7 +38,7 @@ function decodeText(text: string, isBase64 = false): string {
   throw new BalsaError("BAD_REQUEST", "the query is not percent-encoded UTF-8; other bytes are given as …Base64");
 }
 
-/** `?redirect`, also `=true` and `=false`. */
+/** Parses a boolean parameter: `?name`, `?name=true` or `?name=false`. */
 export function parseFlag(parameters: QueryParameters, name: string): boolean {
   const value = parameters.get(name);
   if (value === undefined || value === "false") return false;
@@ -95,7 +95,7 @@ export function parseLevel(parameters: QueryParameters): ReadLevel {
   return { stale, byLease: level === "lease", maxAgeMs: parseMaxAge(parameters.get("max-age"), stale), redirect };
 }
 
-/** `?revision=`, or a parameter of another name that takes one: undefined when it is not given. */
+/** Parses a revision parameter. Returns undefined if it is absent. */
 export function parseRevision(parameters: QueryParameters, name = "revision"): number | undefined {
   const text = parameters.get(name);
   if (text === undefined) return undefined;

@@ -9,7 +9,7 @@ import { type FastPathRequest, RequestReader } from "./request.ts";
 import { FastPathResponse } from "./response.ts";
 
 export interface FastPathOptions {
-  /** Request line and header fields of one request, roughly. */
+  /** The approximate limit for one request's line and headers. */
   readonly headerBytesMax: number;
   readonly onRequest: (request: FastPathRequest, response: FastPathResponse) => void;
   /** Passes the connection to node:http, which starts with the socket's unread bytes. */

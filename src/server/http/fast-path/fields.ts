@@ -13,11 +13,11 @@ export interface HeaderFields {
   readonly contentLength: number;
 }
 
-/** One field a line, with a space behind the colon or none. */
+/** One header line, with at most one space after the colon. */
 const fieldLine = /^([A-Za-z0-9-]+): ?([!-~](?:[ -~]*[!-~])?)$/;
 const decimal = /^(?:0|[1-9]\d{0,8})$/;
 /** Headers that affect the connection or the body's framing, and `set-cookie`, which node:http turns into an array. */
-const unusual: ReadonlySet<string> = new Set([
+const unsupported: ReadonlySet<string> = new Set([
   "expect",
   "proxy-connection",
   "set-cookie",
@@ -36,7 +36,7 @@ export function readFields(text: string): HeaderFields | undefined {
     if (rawName === undefined || value === undefined) return undefined;
     const name = rawName.toLowerCase();
     // `in` also excludes inherited names, such as `constructor`.
-    if (name in headers || unusual.has(name)) return undefined;
+    if (name in headers || unsupported.has(name)) return undefined;
     if (name === "connection" && value.toLowerCase() !== "keep-alive") return undefined;
     headers[name] = value;
     rawHeaders.push(rawName, value);

@@ -25,11 +25,11 @@ export interface FastPathRequest {
   readonly body: Uint8Array;
 }
 
-/** A larger head is unusual. */
+/** Requests with a larger line and headers go to node:http. */
 const headBytesMax = 2048;
 const lineEnd = "\r\n";
 const headEnd = "\r\n\r\n";
-/** Visible characters. A `#` has no place in a target. */
+/** The target has only visible characters, and no `#`. */
 const requestLine = /^(GET|HEAD|PUT|DELETE) (\/(?:key|_geecache)\/[!"$-~]+) HTTP\/1\.1$/;
 
 /** Reads the requests of one connection. Most clients send the same headers each time, which are parsed only once. */

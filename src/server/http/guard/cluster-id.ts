@@ -8,7 +8,7 @@ import type { Exchange } from "../exchange/exchange.ts";
 
 /**
  * The id of this node's cluster. Null while the node is bootstrapping one: it may only have lost its directory, and
- * clients must not take that for a replaced cluster.
+ * clients must not mistake that for a replaced cluster.
  */
 export type CurrentClusterId = () => string | null;
 

@@ -30,7 +30,7 @@ export interface GuardOptions {
   readonly corsOrigins: readonly string[];
 }
 
-/** What the guard looks at. */
+/** The parts of a request that the guard checks. */
 export interface GuardedRequest extends Pick<IncomingMessage, "method" | "url" | "headers" | "httpVersionMinor"> {
   readonly rawHeaders: readonly string[];
   readonly socket: Pick<IncomingMessage["socket"], "localAddress"> & { readonly encrypted?: boolean };

@@ -44,7 +44,7 @@ async function sendPage(exchange: Exchange, pages: ByteBudget, query: ListQuery,
   }
 }
 
-/** One item a line (NDJSON), as fast as the client reads. */
+/** Streams one item per line (NDJSON), with backpressure. */
 function sendLines(exchange: Exchange, query: ListQuery, reader: RangeReader): Promise<void> {
   const headers = ["Content-Type", "application/x-ndjson", "Vary", "Accept", "Cache-Control", "no-store"];
   headers.push(...revisionHeaders(reader.revision, reader.ageMs));

@@ -64,11 +64,11 @@ export class Page<Item> implements PageSink<Item> {
     const before = `{${revision === undefined ? "" : `"revision":${revision},`}${JSON.stringify(name)}:[`;
     const after = rest === undefined ? "]}" : `],"cursor":${JSON.stringify(rest)}}`;
     headers.push("Content-Type", "application/json", "Cache-Control", "no-store");
-    const held = this.#bytes;
+    const reserved = this.#bytes;
     this.#responded = true;
     const { response } = this.#exchange;
-    if (response.destroyed) this.#budget.release(held);
-    else response.once("close", () => this.#budget.release(held));
+    if (response.destroyed) this.#budget.release(reserved);
+    else response.once("close", () => this.#budget.release(reserved));
     this.#exchange.sendChunks(200, headers, [Buffer.from(before), ...this.#chunks, Buffer.from(after)]);
   }
 

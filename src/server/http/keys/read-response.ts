@@ -80,7 +80,7 @@ function valueHeaders(record: KeyRecord, revision: number, ageMs: number): strin
   const tag = tagOf(record.modRevision);
   const at = String(revision);
   const type = "application/octet-stream";
-  // biome-ignore format: a name and its value a line
+  // biome-ignore format: one header per line
   return ageMs < 0
     ? [
         "Content-Type", type,

@@ -34,9 +34,9 @@ export class EventStream implements WatchSink {
   onDrained: (() => void) | undefined = undefined;
   readonly #output: EventSink;
   readonly #encoders: Encoders;
-  #pieces: Buffer[] = [];
+  #chunks: Buffer[] = [];
   #linger: NodeJS.Timeout | undefined;
-  readonly #onTaken = (error?: Error | null): void => {
+  readonly #onFlushed = (error?: Error | null): void => {
     if (!error && this.backlog === 0) this.onDrained?.();
   };
 
@@ -55,13 +55,13 @@ export class EventStream implements WatchSink {
 
   add(event: ChangeEvent, isLast: boolean): void {
     const bytes = event.encode(isLast ? this.#encoders.last : this.#encoders.inner);
-    this.#pieces.push(bytes);
+    this.#chunks.push(bytes);
     this.buffered += bytes.length;
   }
 
   flush(): void {
-    const [only] = this.#pieces;
-    const bytes = this.#pieces.length === 1 && only !== undefined ? only : Buffer.concat(this.#pieces);
+    const [only] = this.#chunks;
+    const bytes = this.#chunks.length === 1 && only !== undefined ? only : Buffer.concat(this.#chunks);
     this.#clear();
     this.#write(bytes);
   }
@@ -95,7 +95,7 @@ export class EventStream implements WatchSink {
   }
 
   #clear(): void {
-    this.#pieces = [];
+    this.#chunks = [];
     this.buffered = 0;
   }
 
@@ -103,7 +103,7 @@ export class EventStream implements WatchSink {
     // Without corking, node:http defers the write, and its cost would fall outside every time slice.
     const { socket } = this.#output;
     socket?.cork();
-    this.#output.write(bytes, this.#onTaken);
+    this.#output.write(bytes, this.#onFlushed);
     socket?.uncork();
   }
 }

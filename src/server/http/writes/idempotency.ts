@@ -17,7 +17,7 @@ const sessionPattern = /^([\w-]{16}); *number=([1-9]\d{0,15}); *awaited=([1-9]\d
 /** A client's id for a write: an idempotency key, or a session's id as the key plus a position in that session. */
 export interface RequestId {
   readonly key: string;
-  readonly place?: SessionPosition;
+  readonly position?: SessionPosition;
 }
 
 /** Returns undefined if the request has no id, so that every retry is a new write. */
@@ -28,10 +28,10 @@ export function parseRequestId(request: HttpRequest): RequestId | undefined {
   if (key !== undefined)
     throw new BalsaError("BAD_REQUEST", "a write has an Idempotency-Key or a Balsa-Session, not both");
   const [, id = "", number = "", awaited = ""] = sessionPattern.exec(String(session)) ?? [];
-  const place = { number: Number(number), awaited: Number(awaited) };
-  const isValid = id !== "" && place.number <= sessionNumberMax && place.awaited <= place.number;
+  const position = { number: Number(number), awaited: Number(awaited) };
+  const isValid = id !== "" && position.number <= sessionNumberMax && position.awaited <= position.number;
   if (!isValid) throw new BalsaError("BAD_REQUEST", sessionDetail);
-  if (place.number - place.awaited < sessionNumbersMax) return { key: id, place };
+  if (position.number - position.awaited < sessionNumbersMax) return { key: id, position };
   throw new BalsaError(
     "BAD_REQUEST",
     `a session's number is less than ${sessionNumbersMax} above the lowest awaited one: open another session`,
@@ -53,7 +53,7 @@ const sessionDetail =
   "Balsa-Session takes the session's id, the number of the write, and the lowest number whose response is awaited, as in " +
   "HcXk3v0uEmBqY2-d; number=7; awaited=5";
 
-/** The key that the request carries; undefined when it carries none. */
+/** Returns undefined if the request has no Idempotency-Key. */
 function parseIdempotencyKey(request: HttpRequest): string | undefined {
   const key = request.headers["idempotency-key"];
   if (key === undefined) return undefined;
@@ -67,13 +67,13 @@ function parseIdempotencyKey(request: HttpRequest): string | undefined {
 
 /** `queryText` is what follows the `?` of the target. */
 export function idempotencyOf(
-  { key, place: position }: RequestId,
+  { key, position }: RequestId,
   request: HttpRequest,
   queryText: string,
   body: Uint8Array,
 ): Idempotency {
-  const named = { key: Buffer.from(key, "latin1"), requestHash: requestHashOf(request, queryText, body) };
-  return position === undefined ? named : { ...named, position };
+  const idempotency = { key: Buffer.from(key, "latin1"), requestHash: requestHashOf(request, queryText, body) };
+  return position === undefined ? idempotency : { ...idempotency, position };
 }
 
 /**

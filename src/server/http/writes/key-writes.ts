@@ -15,7 +15,7 @@ import { hasRange, keyIn, rangeIn, rangeParameters } from "../keys/key.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
 import { parseWriteCondition, resultOfChange, type WriteCondition, whenAtOneOf } from "./condition.ts";
 import { parsePairs } from "./pairs-body.ts";
-import { respondToDeleteRange, sendWriteResult } from "./response.ts";
+import { sendDeleteRangeResult, sendWriteResult } from "./response.ts";
 import { parseWriteOptions, writeOptionsOf, writeParameters } from "./write-options.ts";
 
 const unsupportedKeyHeaders: readonly string[] = ["balsa-min-revision"];
@@ -28,7 +28,7 @@ export function putKey(context: Context, call: ExchangeCall, { path, query }: Ta
   const key = keyIn(path, context.options.keyBytesMax);
   const condition = parseWriteCondition(headers, "PUT");
   const parameters = parseQuery(query, putParameters);
-  const request = parseWriteOptions(call, query, parameters, unsupportedKeyHeaders);
+  const parsed = parseWriteOptions(call, query, parameters, unsupportedKeyHeaders);
   if (headers["content-range"] !== undefined)
     throw badRequest("a value is put whole: Content-Range, as of an upload that is resumed, is not supported");
   const lifetime = lifetimeIn(parameters);
@@ -36,7 +36,7 @@ export function putKey(context: Context, call: ExchangeCall, { path, query }: Ta
     context.service.kv.write(
       call,
       putOf(key, value, lifetime, condition),
-      writeOptionsOf(call, request, value),
+      writeOptionsOf(call, parsed, value),
       sendKeyResult,
     );
   });
@@ -46,12 +46,12 @@ export function deleteKey({ service, options }: Context, call: ExchangeCall, { p
   call.request.kind = "write";
   const key = keyIn(path, options.keyBytesMax);
   const condition = parseWriteCondition(call.request.request.headers, "DELETE");
-  const request = parseWriteOptions(call, query, parseQuery(query, writeParameters), unsupportedKeyHeaders);
+  const parsed = parseWriteOptions(call, query, parseQuery(query, writeParameters), unsupportedKeyHeaders);
   const operation: Operation =
     condition.kind === "modRevisions"
       ? whenAtOneOf(condition.revisions, { kind: "delete", key })
       : { kind: "delete", key, condition };
-  service.kv.write(call, operation, writeOptionsOf(call, request), sendKeyResult);
+  service.kv.write(call, operation, writeOptionsOf(call, parsed), sendKeyResult);
 }
 
 export function putKeys(context: Context, call: ExchangeCall, { query }: Target): void {
@@ -78,7 +78,7 @@ export function deleteRange({ service, options }: Context, call: ExchangeCall, {
     call,
     operation,
     writeOptionsOf(call, parseWriteOptions(call, query, parameters)),
-    respondToDeleteRange,
+    sendDeleteRangeResult,
   );
 }
 
@@ -91,9 +91,9 @@ export function writeBody(
   onApplied: OnApplied<Exchange>,
 ): void {
   call.request.kind = "write";
-  const request = parseWriteOptions(call, query);
+  const parsed = parseWriteOptions(call, query);
   context.receiveJson(call, (body) => {
-    context.service.kv.write(call, operationOf(body), writeOptionsOf(call, request, body), onApplied);
+    context.service.kv.write(call, operationOf(body), writeOptionsOf(call, parsed, body), onApplied);
   });
 }
 

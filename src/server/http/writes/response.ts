@@ -10,7 +10,7 @@ import type { Exchange } from "../exchange/exchange.ts";
 import { revisionHeaders } from "../exchange/header.ts";
 
 export function sendWriteResult(exchange: Exchange, revision: number, result: Result): void {
-  const headers = ["Balsa-Revision", String(revision)];
+  const headers = revisionHeaders(revision);
   switch (result.kind) {
     case "put":
       headers.push("ETag", `"${result.modRevision}"`);
@@ -50,7 +50,7 @@ export function sendWriteResult(exchange: Exchange, revision: number, result: Re
   }
 }
 
-export function respondToDeleteRange(exchange: Exchange, revision: number, result: Result): void {
+export function sendDeleteRangeResult(exchange: Exchange, revision: number, result: Result): void {
   const headers = revisionHeaders(revision);
   if (result.kind === "deleted") exchange.json(200, { deleted: result.deleted, revision }, headers);
   else sendRejection(exchange, result, headers);

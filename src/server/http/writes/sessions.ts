@@ -26,7 +26,7 @@ export function openWriteSession(context: Context, call: ExchangeCall, { query }
   );
   context.receiveJson(call, (body) => {
     parseEmptyBody(body);
-    const operation = { kind: "sessionOpen", sessionId: freshId() } as const;
+    const operation = { kind: "sessionOpen", sessionId: randomSessionId() } as const;
     context.service.kv.write(call, operation, writeOptionsOf(call, options, body), sendSession);
   });
 }
@@ -38,6 +38,6 @@ function sendSession(exchange: Exchange, revision: number, result: Result): void
 }
 
 /** A random id in base64url, which is safe in a header and has 6 bits per character. */
-function freshId(): Uint8Array {
+function randomSessionId(): Uint8Array {
   return Buffer.from(randomBytes((sessionIdBytes / 4) * 3).toString("base64url"), "latin1");
 }

@@ -40,7 +40,7 @@ export function parseWriteOptions(
   return { redirect, requestId: parseId(request), queryText };
 }
 
-/** `body` is the request's, as it was sent. */
+/** `body` is the raw request body, which is part of the request's hash. */
 export function writeOptionsOf(
   call: ExchangeCall,
   { redirect, requestId, queryText }: ParsedWrite,

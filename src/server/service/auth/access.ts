@@ -117,7 +117,7 @@ export class Access {
   readonly #state: AuthState;
   readonly #catchUp: CatchUp;
   #hadTokens = false;
-  /** The list that open responses were last checked against. */
+  /** The list that the open streams were last checked against. */
   #revokedNodes: readonly string[] | undefined;
 
   constructor(backend: Backend, options: ServiceOptions, catchUp: CatchUp) {
@@ -192,7 +192,7 @@ export class Access {
     return new Call(this.#state, request, undefined, node);
   }
 
-  /** Cuts the open responses of nodes that were removed since the last call. */
+  /** Aborts the open streams of nodes that were removed since the last call. */
   closeRevokedStreams(): void {
     const revoked = this.#state.backend.revokedNodes();
     if (revoked === this.#revokedNodes) return;

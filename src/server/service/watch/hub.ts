@@ -52,7 +52,7 @@ export class WatchHub {
   readonly #history: WatchHistory;
   readonly #halfClosed: HalfClosed;
   readonly #watchers = new Set<Watcher>();
-  readonly #tally: WatchCounters = { events: 0, lagged: 0 };
+  readonly #counters: WatchCounters = { events: 0, lagged: 0 };
   #ticker: NodeJS.Timeout | undefined;
 
   constructor(dispatcher: Dispatcher) {
@@ -70,7 +70,7 @@ export class WatchHub {
   }
 
   get counts(): WatchCounts {
-    return { watchers: this.#watchers.size, ...this.#tally, backlogBytes: this.#backlogs.total };
+    return { watchers: this.#watchers.size, ...this.#counters, backlogBytes: this.#backlogs.total };
   }
 
   /** Whether any watch is open. */
@@ -120,10 +120,10 @@ export class WatchHub {
     view.close().catch((error: unknown) => backend.fail(error));
     const after = request.after ?? afterRevision(revision);
     if (isBelow(after, compactedRevision)) {
-      const kept = `changes are kept from revision ${compactedRevision} on; list the keys again, then watch from there`;
-      throw new StateError("COMPACTED", kept, revision);
+      const detail = `changes are kept from revision ${compactedRevision} on; list the keys again, then watch from there`;
+      throw new StateError("COMPACTED", detail, revision);
     }
-    onWatch(revision, (sink) => this.#start(call, new Watcher(request, after, sink, this.#backlogs, this.#tally)));
+    onWatch(revision, (sink) => this.#start(call, new Watcher(request, after, sink, this.#backlogs, this.#counters)));
   }
 
   /** Checks the permission, then the capacity. */
@@ -152,7 +152,7 @@ export class WatchHub {
     this.#evictHalfClosed();
     this.#watchers.add(watcher);
     watcher.start();
-    this.#ticker ??= setInterval(() => void this.#look(), checkIntervalMs).unref();
+    this.#ticker ??= setInterval(() => void this.#checkWatches(), checkIntervalMs).unref();
     this.#history.catchUp(watcher);
     return {
       onHalfClosed: () => this.#halfClosed.add(watcher),
@@ -169,14 +169,14 @@ export class WatchHub {
    * Sends keep-alives to idle watches without a backlog. Ends the watches for which this node's state is too stale:
    * their clients continue at another node.
    */
-  async #look(): Promise<void> {
+  async #checkWatches(): Promise<void> {
     const slice = new TimeSlice();
     const nowMs = performance.now();
     for (const watcher of [...this.#watchers]) {
       const { maxAgeMs } = watcher.options;
       if (isOlder(this.#dispatcher.backend, maxAgeMs)) this.#end(watcher);
-      const quietMs = Math.min(idleMsMax, maxAgeMs / 2);
-      if (watcher.ended || nowMs - watcher.wroteAtMs < quietMs || watcher.backlog > 0) continue;
+      const keepAliveMs = Math.min(idleMsMax, maxAgeMs / 2);
+      if (watcher.ended || nowMs - watcher.wroteAtMs < keepAliveMs || watcher.backlog > 0) continue;
       this.#keepAlive(watcher);
       if (slice.isExpired) await slice.next();
     }
