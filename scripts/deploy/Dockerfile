@@ -16,9 +16,9 @@ RUN chmod +x dist/src/cli/main.js && ln -s /opt/balsa/dist/src/cli/main.js /usr/
 RUN mkdir /data && chown 1000:1000 /data
 USER 1000:1000
 VOLUME /data
-# A directory in the volume, since a volume's root may hold something (lost+found) and a node wants an empty one.
+# A directory in the volume, since a volume's root may hold lost+found and a node needs an empty directory.
 ENV NODE_ENV=production BALSA_DATA=/data/node
-# Large buffers go back to the system when they are freed (docs/operation.md, "Memory").
+# Returns large freed buffers to the system (docs/operation.md, "Memory").
 ENV MALLOC_MMAP_THRESHOLD_=131072
 EXPOSE 8091 9091
 ENTRYPOINT ["balsa"]

@@ -1,10 +1,10 @@
-# Three nodes on one machine, with TLS and tokens. README.md in this folder says how it is used.
+# Three nodes on one machine, with TLS and tokens. README.md in this folder explains its use.
 
 x-node: &node
   image: balsa
   # The service `certificates` builds the image for all of them; no registry has it.
   pull_policy: never
-  # Ends a node that is told to before it listens to signals: as the first process it would miss them.
+  # Lets a signal stop a node before its handlers are installed: as PID 1 it would ignore the signal.
   init: true
   restart: unless-stopped
   stop_grace_period: 15s
@@ -41,8 +41,8 @@ x-n1: &n1
   BALSA_ADVERTISE_RAFT: n1:9091
 
 services:
-  # Makes the authority once, and a new certificate for each node whenever it runs. Nodes take that up while they run. Only
-  # this service sees the key of the authority, and each node only its own.
+  # Creates the CA once, and new node certificates on every run. Running nodes reload them.
+  # Only this service sees the CA's key, and each node sees only its own key.
   certificates:
     image: balsa
     pull_policy: build
@@ -62,8 +62,9 @@ services:
           install -m 644 /authority/ca.crt /tls/$$id/ca.crt
         done
     volumes: ["authority:/authority", "n1-tls:/tls/n1", "n2-tls:/tls/n2", "n3-tls:/tls/n3"]
-  # Run once, by hand: begins the cluster on the volume of n1, and prints the first token. Until there is one, the node takes
-  # requests on loopback alone, at a port that nobody knows. No other service begins a cluster: with its volume lost, n1 would begin a second one.
+  # Run once, manually: bootstraps the cluster on n1's volume, and prints the first token. Until a token exists, the
+  # node listens only on loopback, at a random port. No other service bootstraps: after losing its volume, n1 would
+  # create a second cluster.
   begin:
     <<: *node
     profiles: [begin]
@@ -82,7 +83,7 @@ services:
     <<: *node
     environment:
       <<: *n1
-      # If its volume was lost: which node lets it in again.
+      # The node to rejoin through if n1's volume was lost.
       BALSA_JOIN: ${N1_JOIN:-}
     ports: ["127.0.0.1:8091:8091"]
     volumes: ["n1:/data", "n1-tls:/tls:ro"]

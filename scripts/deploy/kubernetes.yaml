@@ -1,4 +1,4 @@
-# Three nodes with TLS and tokens, stable names and volumes of their own. README.md in this folder says how it is used.
+# Three nodes with TLS and tokens, stable names and one volume each. README.md in this folder explains its use.
 
 # The nodes' names: balsa-0.balsa, balsa-1.balsa and so on. They must find each other before they are ready.
 apiVersion: v1
@@ -14,7 +14,7 @@ spec:
     - { name: http, port: 8091 }
     - { name: raft, port: 9091 }
 ---
-# For clients, and for nodes that join: whichever node is ready.
+# Routes clients and joining nodes to any ready node.
 apiVersion: v1
 kind: Service
 metadata:
@@ -33,7 +33,7 @@ metadata:
 spec:
   serviceName: balsa
   replicas: 3
-  # After an outage of all, none is ready before a majority is back: they must not wait for each other.
+  # After a full outage, no pod is ready until a majority is back, so pods must not wait for each other.
   podManagementPolicy: Parallel
   selector:
     matchLabels: { app: balsa }
@@ -41,9 +41,9 @@ spec:
     metadata:
       labels: { app: balsa }
     spec:
-      # 5 s of preStop, and up to 10 s in which a node closes.
+      # 5 s of preStop, and up to 10 s for the node to shut down.
       terminationGracePeriodSeconds: 25
-      # Kubernetes would add BALSA_CLIENT_PORT and the like to the environment, in which settings are looked for.
+      # Kubernetes would add BALSA_CLIENT_PORT and the like to the environment, where the node reads its settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
       securityContext:
@@ -70,8 +70,8 @@ spec:
           args:
             - |
               if [ "$BALSA_ID" = "$FIRST_NODE" ]; then
-                # On loopback alone, at a port that nobody knows, until there is a token. This one is thrown away: README.md
-                # says how you make yours.
+                # Listens only on loopback, at a random port, until a token exists. This token is discarded:
+                # README.md explains how to create yours.
                 balsa serve --bootstrap --http 127.0.0.1:0 --tokens accepted >&2 &
                 until balsa token list --data "$BALSA_DATA" >/dev/null 2>&1; do kill -0 $! || exit 1; sleep 1; done
                 balsa token create first --admin --data "$BALSA_DATA" >/dev/null
@@ -83,7 +83,7 @@ spec:
           env:
             - name: BALSA_ID
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            # Which node begins the cluster. There only until it has: README.md says why.
+            # The bootstrap node. Set only until the cluster exists: README.md explains why.
             - name: FIRST_NODE
               valueFrom: { configMapKeyRef: { name: balsa-bootstrap, key: node, optional: true } }
             - { name: BALSA_TOKENS, value: "required" }
@@ -94,7 +94,7 @@ spec:
             - { name: BALSA_ADVERTISE_RAFT, value: "$(BALSA_ID).balsa:9091" }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # The names under which clients, and nodes that join, reach whichever node is ready.
+            # The service names that clients and joining nodes use.
             - name: BALSA_ALLOWED_HOST
               value: "balsa-client,balsa-client.$(NAMESPACE),balsa-client.$(NAMESPACE).svc,balsa-client.$(NAMESPACE).svc.cluster.local"
             # Commands that run in the pod use these too.
@@ -107,17 +107,17 @@ spec:
           ports:
             - { name: http, containerPort: 8091 }
             - { name: raft, containerPort: 9091 }
-          # The services take a moment to leave a pod out that is to end; until then it answers. SIGTERM comes after this
-          # hook, and a leader that gets it hands leadership over before it closes.
+          # Keeps serving until the services have dropped the terminating pod. SIGTERM follows this hook, and makes
+          # a leader transfer leadership before it shuts down.
           lifecycle:
             preStop:
               exec: { command: ["sleep", "5"] }
-          # Also the time that a node has to wait for the one that it joins.
+          # Also limits how long a joining node can wait for the cluster.
           startupProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 2
             failureThreshold: 150
-          # Slow to judge: a node that is started again for a slow disk is no help.
+          # Tolerant: restarting a node does not fix a slow disk.
           livenessProbe:
             httpGet: { path: /livez, port: http, scheme: HTTPS }
             periodSeconds: 10
@@ -137,7 +137,7 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
-            # Not by subPath: the files are to change when the secret does.
+            # No subPath: the files must update when the secret changes.
             - { name: tls, mountPath: /tls, readOnly: true }
       volumes:
         - name: tls
@@ -150,7 +150,7 @@ spec:
         resources:
           requests: { storage: 10Gi }
 ---
-# Of three nodes two must run: no more than one is moved away at a time.
+# Two of three nodes must run, so at most one is evicted at a time.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
@@ -160,8 +160,8 @@ spec:
   selector:
     matchLabels: { app: balsa }
 ---
-# Beside certificates and tokens: only pods that carry the label `balsa-client` reach the HTTP interface, and only nodes
-# reach each other. It takes a network plugin that enforces policies.
+# In addition to certificates and tokens: only pods that carry the label `balsa-client` reach the HTTP interface, and only nodes
+# reach each other. Needs a network plugin that enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -81,9 +81,9 @@ function rowsAfter(line: string): readonly string[] {
 
 describe("docs/command-line.md", () => {
   for (const [line, settings] of [
-    ["Of `balsa serve`:", serveSettings],
-    ["Of `balsa cluster`:", clusterSettings],
-    ["Of the commands that ask a running cluster:", clientSettings],
+    ["For `balsa serve`:", serveSettings],
+    ["For `balsa cluster`:", clusterSettings],
+    ["For client commands:", clientSettings],
   ] as const) {
     it(`has, in order, every setting: ${line}`, () => {
       expect(rowsAfter(line)).to.deep.equal(settings.map(row));
