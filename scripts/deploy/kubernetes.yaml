@@ -160,7 +160,7 @@ spec:
   selector:
     matchLabels: { app: balsa }
 ---
-# In addition to certificates and tokens: only pods that carry the label `balsa-client` reach the HTTP interface, and only nodes
+# Besides TLS and tokens: only pods that carry the label `balsa-client` reach the HTTP interface, and only nodes
 # reach each other. Needs a network plugin that enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy

@@ -10,7 +10,7 @@ await using cluster = await startCluster({ nodes: 3 });
 await cluster.client.put("greeting", "hello");
 
 const leader = await cluster.leader();
-await cluster.partition([leader.id]); // The others cannot hear it, and elect another.
+await cluster.partition([leader.id]); // The others lose contact, and elect a new leader.
 const [other] = cluster.nodes.filter((node) => node !== leader);
 await other?.client.put("greeting", "hello again");
 
