@@ -1,7 +1,7 @@
 /**
  * @module
- * The secret of a running node. Its own program has it, and whoever can read its directory: they may do everything at the
- * node. They could read and change the store without it. So the first token can be made, and a lost one replaced.
+ * A running node's local admin token, which creates the first token or replaces a lost one. The node's program has it,
+ * and so has any user who can read the data directory, and could therefore read the store anyway.
  *
  * Also creates the client for nodes on this machine.
  */

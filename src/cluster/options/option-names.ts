@@ -1,7 +1,7 @@
 /**
  * @module
- * Options that `startNode` and `startCluster` do not know: refused where data would be lost or exposed without what was
- * meant, warned of once elsewhere.
+ * Unknown options of `startNode` and `startCluster`. One is rejected if ignoring it could lose or expose data. Others
+ * cause one warning.
  *
  * Also how error messages name an option or its flag.
  */

@@ -2,7 +2,7 @@
  * @module
  * Files that are whole or not there: what is written is synced, and so is the directory that names it.
  *
- * Every function here throws `StorageError` when the disk refuses; whether the bytes are there is then unknown.
+ * Every function here throws `StorageError` on an I/O error; whether the bytes are there is then unknown.
  *
  * Also copies parts of a data directory, and checks who can access a file.
  */

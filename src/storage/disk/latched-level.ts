@@ -2,9 +2,9 @@
  * @module
  * A LevelDB handle for a thread that may be terminated.
  *
- * classic-level 3 first makes an iterator of LevelDB, then wraps it for JavaScript, and only then notes it for the end of the
- * thread. Node.js refuses the second step to a thread that is being terminated. Nobody can close that iterator, and LevelDB
- * aborts the process when it is closed itself (`dummy_versions_` in version_set.cc).
+ * classic-level 3 creates a LevelDB iterator, wraps it for JavaScript, and only then registers it for cleanup at thread
+ * exit. The second step fails in a thread that is being terminated. That iterator can never be closed, so LevelDB aborts
+ * the process when the database closes (`dummy_versions_` in version_set.cc).
  *
  * The public API has no single place where iterators are created, so this overrides `_iterator`. package.json therefore pins
  * `level` and `classic-level`, which implements it. level-handles.test.ts fails if the override has no effect.

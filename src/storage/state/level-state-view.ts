@@ -6,10 +6,10 @@
  * state as of some revision s ≥ floor.
  *
  * - A record with modRevision m is what the key was at every revision from m to s. So it is exact at max(floor, m), without
- *   another look at the board and without a snapshot.
+ *   reading the shared counters again and without a snapshot.
  * - A missing row means that the key has been absent since its deletion. That is exact at `floor`, unless the row of a key
- *   deleted above `floor` was dropped. Such rows go only with history up to `compactedRevision`, which is raised on the
- *   board first.
+ *   deleted above `floor` was dropped. Such rows go only with history up to `compactedRevision`, which is raised in the
+ *   shared counters first.
  *
  * The revisions of one view never go back.
  */
