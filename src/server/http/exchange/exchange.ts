@@ -160,7 +160,7 @@ export class Exchange implements ServiceRequest {
 
   /**
    * Sends the headers of a response whose length may be unknown; no other response can be sent afterwards. Write the
-   * body to `response`, and end it with `finish` or `abort`. Modifies `headers`.
+   * body to `response`, and end it with `finish` or `reset`. Modifies `headers`.
    */
   sendHeaders(status: number, headers: string[]): void {
     this.responded = true;
