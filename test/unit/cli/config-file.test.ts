@@ -71,7 +71,7 @@ describe("the text of a transaction", () => {
 
   it("is rejected where it stops being JSON, as a node would reject it", () => {
     expect(() => transactionText("{'then': []}"))
-      .to.throw(BalsaError, /^the transaction is not JSON: line 1, column 2: texts and names stand in double quotes/)
+      .to.throw(BalsaError, /^the transaction is not JSON: line 1, column 2: strings and names need double quotes/)
       .with.property("code", "BAD_REQUEST");
     expect(() => transactionText(Buffer.from('{"a": "\xe9"}', "latin1"))).to.throw(UsageError, /0xe9 is not UTF-8/);
   });

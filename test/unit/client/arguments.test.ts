@@ -89,7 +89,7 @@ const mistakes: readonly Mistake[] = [
   ["putAll", [{ a: "1", b: undefined }], /the value of "b" is undefined, and has to be a string/],
   ["putAll", [new Map([["a", "1"]])], /the pairs are a Map/],
   ["putAll", [{ a: "1" }, { ttl: "30s" }], /putAll takes no conditions and no time to live/],
-  ["list", ["tmp/"], /the range is the string "tmp\/"; say \{ prefix: "tmp\/" \}/],
+  ["list", ["tmp/"], /the range is the string "tmp\/"; use \{ prefix: "tmp\/" \}/],
   ["list", [{ prefix: undefined }], /names no keys; prefix: "" names all keys/],
   ["list", [{ prefx: "tmp/" }], /has the field prefx/],
   ["list", [{ start: "a", ends: "b" }], /has the field ends/],

@@ -14,6 +14,7 @@ import { encode } from "../../../../src/base/cbor/codec.ts";
 import { configurationRow } from "../../../../src/kv/machine/machine.ts";
 import { applyChange } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
+import { isRollbackMessage } from "../../../../src/raft/rollback/rollback-check.ts";
 import { type Configuration, emptyConfiguration, type SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { packEntry } from "../../../../src/storage/format/entries.ts";
 import { firstLink, sealRecord } from "../../../../src/storage/log/record.ts";
@@ -110,7 +111,7 @@ const formats: readonly (readonly [what: string, written: Uint8Array, sha256: st
 
 /** Omits the messages about peer records, which exist from cluster version 2 on. */
 function messagesOfVersion1(messages: readonly Message[]): readonly Message[] {
-  return messages.filter(({ kind }) => !kind.startsWith("witness"));
+  return messages.filter((message) => !isRollbackMessage(message));
 }
 
 function offer(offered: SnapshotMetadata): unknown {

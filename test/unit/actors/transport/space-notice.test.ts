@@ -27,7 +27,7 @@ describe("a notice of disk space", () => {
 
   it("survives encoding and decoding", () => {
     const end: SpaceNotice = { kind: "spaceNotice", rejecting: false, short: [] };
-    for (const sent of [notice, { ...notice, refusing: false }, end]) {
+    for (const sent of [notice, { ...notice, rejecting: false }, end]) {
       expect(serviceFromWire(serviceToWire(sent) as unknown[])).to.deep.equal(sent);
     }
   });

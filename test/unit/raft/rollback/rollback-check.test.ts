@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { awaitedVoters, needsResync } from "../../../../src/raft/rollback/awaited.ts";
+import { isRollbackMessage } from "../../../../src/raft/rollback/rollback-check.ts";
 import {
   clusterOf,
   clusterWithUnnamed,
@@ -42,7 +43,7 @@ describe("a node that starts", () => {
     const older = clusterOf(ids, 1);
     older.node("c").crash();
     let requested = 0;
-    older.shouldDrop = ({ kind }) => kind.startsWith("witness") && (requested += 1) > 0;
+    older.shouldDrop = (message) => isRollbackMessage(message) && (requested += 1) > 0;
     restart(older, "c");
     older.tick(2 * noticeTicks);
     expect(requested).to.equal(0);
@@ -102,7 +103,7 @@ describe("a node whose disk was rolled back", () => {
       write(cluster, "on a and c alone");
     });
     // Every voter responds, but the leader sends nothing else.
-    cluster.shouldDrop = ({ kind, from }) => from === "a" && !kind.startsWith("witness");
+    cluster.shouldDrop = (message) => message.from === "a" && !isRollbackMessage(message);
     restart(cluster, "c");
     cluster.tick(2);
     expect(isCheckingRollback(c)).to.equal(false);
@@ -190,7 +191,7 @@ describe("a node whose disk was rolled back", () => {
 
   it("accepts the response of a voter whose incarnation the configuration does not list yet", () => {
     const cluster = clusterWithUnnamed("b");
-    cluster.shouldDrop = ({ kind, to }) => to === "b" && !kind.startsWith("witness");
+    cluster.shouldDrop = (message) => message.to === "b" && !isRollbackMessage(message);
     cluster.elect("a");
     const c = rollBack(cluster, "c", () => write(cluster, "new"));
     cluster.node("b").crash();

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { Message } from "../../../../src/raft/message.ts";
 import { awaitedVoters, needsResync } from "../../../../src/raft/rollback/awaited.ts";
+import { isRollbackMessage } from "../../../../src/raft/rollback/rollback-check.ts";
 import { clusterVersionMax } from "../../../../src/storage/format/cluster-version.ts";
 import type { CoreCluster } from "../../../support/core-cluster.ts";
 import type { CoreNode } from "../../../support/core-node.ts";
@@ -125,7 +126,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
     const cluster = clusterOf();
     const a = cluster.node("a");
     const { electionTimeoutTicks } = a.state.options;
-    cluster.shouldDrop = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
+    cluster.shouldDrop = (message) => message.to === "c" && !isRollbackMessage(message);
     cluster.change("a", { steps: [{ kind: "remove", nodeId: "b" }], transition: "auto" });
     cluster.settle();
     cluster.node("b").crash();
@@ -286,7 +287,7 @@ describe("a disk that was rolled back, while other nodes are late, unreachable o
   it("is treated like any other once all have responded, even if it restarts before it has caught up", () => {
     const cluster = clusterOf();
     const c = rollBack(cluster, "c", () => write(cluster, "new"));
-    cluster.shouldDrop = ({ kind, to }) => to === "c" && !kind.startsWith("witness");
+    cluster.shouldDrop = (message) => message.to === "c" && !isRollbackMessage(message);
     restart(cluster, "c");
     cluster.tick(3);
     expect(isCheckingRollback(c)).to.equal(false);

@@ -12,7 +12,7 @@ const stallMs = 60;
 class StalledClient extends EventEmitter {
   readonly destroyed = false;
   written = 0;
-  cuts = 0;
+  resets = 0;
   finished = false;
 
   write(bytes: Uint8Array): boolean {
@@ -28,8 +28,8 @@ class StalledClient extends EventEmitter {
       finish: () => {
         this.finished = true;
       },
-      abort: () => {
-        this.cuts++;
+      reset: () => {
+        this.resets++;
       },
     };
     return double as unknown as Exchange;
@@ -53,7 +53,7 @@ describe("a streamed response", () => {
     expect(client.written).to.equal(160 * 1024);
     stream.end();
     stream.close();
-    expect([client.finished, client.cuts]).to.deep.equal([true, 0]);
+    expect([client.finished, client.resets]).to.deep.equal([true, 0]);
   });
 
   it("is aborted, visibly incomplete, when its client reads nothing for too long", async () => {
@@ -68,7 +68,7 @@ describe("a streamed response", () => {
     expect(client.written).to.be.below(160 * 1024);
     stream.close();
     stream.close();
-    expect([client.finished, client.cuts]).to.deep.equal([false, 1]);
+    expect([client.finished, client.resets]).to.deep.equal([false, 1]);
     expect(client.listenerCount("drain") + client.listenerCount("close")).to.equal(0);
   });
 });

@@ -16,7 +16,7 @@ describeEachMode("GET /watch", () => {
   async function start(corsOrigins: readonly string[] = []): Promise<void> {
     history = new HistoryDouble();
     node = await FakeNode.start({ corsOrigins }, ({ view }) => {
-      Object.assign(view, { moment: () => history.backend.view()?.readView(), revision: () => history.revision });
+      Object.assign(view, { readView: () => history.backend.view()?.readView(), revision: () => history.revision });
     });
   }
 
