@@ -7,15 +7,12 @@
 
 import { readFileSync } from "node:fs";
 import { cpus } from "node:os";
-import { join } from "node:path";
 import { startBareServer } from "../stage/hello.ts";
-import { autocannonTool } from "../stage/load/autocannon.ts";
 import { connections, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
-import { findWrk } from "../stage/load/wrk.ts";
-import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
-import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
-import { leaderOf, Stage, type StagedNode } from "../stage/stage.ts";
+import type { LogProgress } from "../stage/progress-log.ts";
+import { rolesOf, Stage, type StagedNode } from "../stage/stage.ts";
 import { formatCount, median, renderTable } from "../stage/table.ts";
+import type { Comparison } from "./comparison.ts";
 import { startEtcd } from "./etcd.ts";
 import {
   isPut,
@@ -47,40 +44,19 @@ interface Compared extends Measurement {
   readonly etcdPerSecond: number | null;
 }
 
-export async function benchBaselines(): Promise<void> {
-  process.stderr.write(`${await describeMachine()}\n`);
-  const load = new MachineLoad();
-  const text = await withProgressLog(measureBaselines);
-  const warning = busyWarning(load.othersShare());
-  process.stdout.write(warning === "" ? text : `${text}  ${warning}\n`);
-}
-
-/** Returns the report after all its processes have exited. */
-async function measureBaselines(log: LogProgress): Promise<string> {
-  const stage = new Stage(undefined, log);
-  const hello = await startBareServer();
-  try {
-    const nodes = await stage.cluster(3);
-    const leader = await leaderOf(nodes);
-    const follower = nodes.find((node) => node !== leader) ?? leader;
-    log("filling the store");
-    await prefill(leader.url);
-    const etcd = await startEtcd(join(stage.directory, "etcd"));
-    try {
-      const tool = (await findWrk(stage.directory)) ?? autocannonTool;
-      process.stdout.write(
-        `${tool.name}, ${connections} connections, ${valueBytes} bytes, ${cpus().length} cores, Node ${process.version}, ` +
-          `${rounds} rounds of ${seconds} s each after ${warmUpSeconds} s of warming up, puts ${putWarmUpSeconds} s${etcd === null ? ", no etcd on the path" : `, etcd ${etcd.version}`}\n`,
-      );
-      const targets = targetsOf(hello.origin, leader.url, follower.url, etcd?.leader);
-      return report(targets.ours, await measureAll(tool, targets, log), memoryOf(nodes));
-    } finally {
-      await etcd?.stop();
-    }
-  } finally {
-    await hello.stop();
-    await stage.close();
-  }
+export async function benchBaselines(stage: Stage, tool: LoadTool): Promise<Comparison> {
+  const hello = await startBareServer(stage);
+  const nodes = await stage.cluster(3);
+  const [leader, follower] = await rolesOf(nodes);
+  stage.log("filling the store");
+  await prefill(leader.url);
+  const etcd = await startEtcd(stage);
+  process.stdout.write(
+    `${tool.name}, ${connections} connections, ${valueBytes} bytes, ${cpus().length} cores, Node ${process.version}, ` +
+      `${rounds} rounds of ${seconds} s each after ${warmUpSeconds} s of warming up, puts ${putWarmUpSeconds} s${etcd === null ? ", no etcd on the path" : `, etcd ${etcd.version}`}\n`,
+  );
+  const targets = targetsOf(hello, leader.url, follower.url, etcd?.leader);
+  return { text: report(targets.ours, await measureAll(tool, targets, stage.log), memoryOf(nodes)), holds: true };
 }
 
 function targetsOf(hello: string, leader: string, follower: string, etcd: string | undefined): Targets {

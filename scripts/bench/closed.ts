@@ -4,10 +4,7 @@
  */
 
 import { AuthCluster } from "../stage/auth-cluster.ts";
-import { autocannonTool } from "../stage/load/autocannon.ts";
-import { findWrk } from "../stage/load/wrk.ts";
-import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
-import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
+import type { LoadTool } from "../stage/load/scenario.ts";
 import { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import { compare, openSide, type Side, sideOf } from "./slices.ts";
@@ -15,27 +12,12 @@ import { compare, openSide, type Side, sideOf } from "./slices.ts";
 /** Long slices: each starts with 64 TLS handshakes, which programs with persistent connections do only once. */
 const sliceSeconds = 5;
 
-/** Prints the comparison. False when requests failed. */
-export async function benchClosed(pairs: number): Promise<boolean> {
-  process.stderr.write(`${await describeMachine()}\n`);
-  const load = new MachineLoad();
-  const { text, holds } = await withProgressLog((log) => measureClosed(pairs, log));
-  const warning = busyWarning(load.othersShare());
-  process.stdout.write(
-    `this: with TLS and tokens; the other: without\n${text}${warning === "" ? "" : `  ${warning}\n`}`,
-  );
-  return holds;
-}
-
-async function measureClosed(pairs: number, log: LogProgress): Promise<Comparison> {
-  const stage = new Stage(undefined, log);
-  try {
-    const tool = (await findWrk(stage.directory)) ?? autocannonTool;
-    const sides = { ours: await securedSide(stage), theirs: await openSide(stage) };
-    return renderComparison(await compare(tool, sides, { all: true, pairs, seconds: sliceSeconds }, log), undefined);
-  } finally {
-    await stage.close();
-  }
+/** Fails if requests failed. */
+export async function benchClosed(stage: Stage, tool: LoadTool, pairs: number): Promise<Comparison> {
+  const sides = { ours: await securedSide(stage), theirs: await openSide(stage) };
+  const compared = await compare(tool, sides, { all: true, pairs, seconds: sliceSeconds }, stage.log);
+  const { text, holds } = renderComparison(compared, undefined);
+  return { text: `this: with TLS and tokens; the other: without\n${text}`, holds };
 }
 
 /** The secured cluster. Its nodes also accept plain HTTP, which the script uses to inspect them. */

@@ -3,12 +3,11 @@
  * Three etcd nodes on loopback, for the same measurement over their JSON gateway in the same run.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { join } from "node:path";
 import { sleep } from "../../src/base/async/timer.ts";
-import { run } from "../stage/child.ts";
+import { Child, run } from "../stage/child.ts";
 import { freePorts } from "../stage/ports.ts";
-import { until } from "../stage/stage.ts";
+import { type Stage, until } from "../stage/stage.ts";
 
 const members = 3;
 const healthyMsMax = 20_000;
@@ -17,11 +16,10 @@ export interface EtcdCluster {
   /** The leader's `http://host:port`. */
   readonly leader: string;
   readonly version: string;
-  stop(): Promise<void>;
 }
 
-/** Null if etcd is not on the PATH. Throws if it does not become healthy. */
-export async function startEtcd(directory: string): Promise<EtcdCluster | null> {
+/** Null if etcd is not on the PATH. Throws if it does not become healthy. It stops with the stage. */
+export async function startEtcd(stage: Stage): Promise<EtcdCluster | null> {
   const version = await run("etcd", ["--version"]).catch(() => null);
   if (version === null) return null;
   const ports = await freePorts(members * 2);
@@ -31,34 +29,20 @@ export async function startEtcd(directory: string): Promise<EtcdCluster | null> 
     peer: `http://127.0.0.1:${ports[at * 2 + 1]}`,
   }));
   const cluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join(",");
-  const children = nodes.map(({ name, client, peer }) =>
-    spawn(
-      "etcd",
-      [
-        ...["--name", name, "--data-dir", join(directory, name), "--log-level", "error"],
-        ...["--listen-client-urls", client, "--advertise-client-urls", client],
-        ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-        ...["--initial-cluster", cluster, "--initial-cluster-state", "new"],
-      ],
-      { stdio: "ignore" },
-    ),
-  );
-  const killAll = (): void => {
-    for (const child of children) if (child.exitCode === null) child.kill("SIGKILL");
-  };
-  process.once("exit", killAll);
-  const stop = async (): Promise<void> => {
-    killAll();
-    await Promise.all(children.map(waitForExit));
-    process.off("exit", killAll);
-  };
-  const leader = await until(healthyMsMax, () => leaderOf(nodes.map(({ client }) => client)));
-  if (leader === undefined) {
-    await stop();
-    throw new Error(`etcd is not healthy after ${healthyMsMax / 1_000} s`);
+  for (const { name, client, peer } of nodes) {
+    const args = [
+      ...["--name", name, "--data-dir", join(stage.directory, "etcd", name), "--log-level", "error"],
+      ...["--listen-client-urls", client, "--advertise-client-urls", client],
+      ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
+      ...["--initial-cluster", cluster, "--initial-cluster-state", "new"],
+    ];
+    const child = new Child("etcd", args, { ownGroup: true });
+    stage.defer(() => child.process.kill("SIGKILL") && child.exited);
   }
+  const leader = await until(healthyMsMax, () => leaderOf(nodes.map(({ client }) => client)));
+  if (leader === undefined) throw new Error(`etcd is not healthy after ${healthyMsMax / 1_000} s`);
   await sleep(500);
-  return { leader, version: /\d+\.\d+\.\d+/.exec(version.stdout)?.[0] ?? "?", stop };
+  return { leader, version: /\d+\.\d+\.\d+/.exec(version.stdout)?.[0] ?? "?" };
 }
 
 async function leaderOf(urls: readonly string[]): Promise<string | undefined> {
@@ -69,11 +53,4 @@ async function leaderOf(urls: readonly string[]): Promise<string | undefined> {
     if (leader !== undefined && header?.member_id === leader) return url;
   }
   return undefined;
-}
-
-function waitForExit(child: ChildProcess): Promise<void> {
-  if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve();
-  return new Promise((resolve) => {
-    child.once("exit", () => resolve());
-  });
 }

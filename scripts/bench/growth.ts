@@ -3,14 +3,12 @@
  * `npm run bench -- --growth`: how the cost of a put scales with value size, nodes, keys, connections and watches.
  */
 
-import { autocannonTool } from "../stage/load/autocannon.ts";
 import { cycleKeys, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
 import { WatchCrowd } from "../stage/load/watch-crowd.ts";
-import { findWrk } from "../stage/load/wrk.ts";
-import { busyWarning, describeMachine, MachineLoad, processorMs } from "../stage/machine-load.ts";
-import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
+import { processorMs } from "../stage/machine-load.ts";
 import { leaderOf, Stage, type StagedNode } from "../stage/stage.ts";
 import { formatCount, formatMs, renderTable } from "../stage/table.ts";
+import type { Comparison } from "./comparison.ts";
 import { prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.ts";
 
 const measuredSeconds = 5;
@@ -48,45 +46,30 @@ interface Cost extends Measurement {
   readonly processorUs: number;
 }
 
-/** Prints the table. False when requests failed. */
-export async function benchGrowth(): Promise<boolean> {
-  process.stderr.write(`${await describeMachine()}\n`);
-  const load = new MachineLoad();
-  const { rows, holds } = await withProgressLog((log) => measureAll(log));
-  const warning = busyWarning(load.othersShare());
-  process.stdout.write(renderTable(rows) + (warning === "" ? "" : `  ${warning}\n`));
-  return holds;
-}
-
-async function measureAll(log: LogProgress): Promise<{ readonly rows: string[][]; readonly holds: boolean }> {
-  const stage = new Stage(undefined, log);
-  try {
-    const tool = (await findWrk(stage.directory)) ?? autocannonTool;
-    const cluster = await LoadedCluster.start(stage, tool, usual);
-    const base = await cluster.measure(usual);
-    const costs: (readonly [string, Cost])[] = [["as usual", base]];
-    for (const factor of ["bytes", "connections"] as const) {
-      for (const value of variations[factor]) {
-        costs.push([nameOf(factor, value), await cluster.measure({ ...usual, [factor]: value })]);
-      }
+/** Fails if requests failed. */
+export async function benchGrowth(stage: Stage, tool: LoadTool): Promise<Comparison> {
+  const cluster = await LoadedCluster.start(stage, tool, usual);
+  const base = await cluster.measure(usual);
+  const costs: (readonly [string, Cost])[] = [["as usual", base]];
+  for (const factor of ["bytes", "connections"] as const) {
+    for (const value of variations[factor]) {
+      costs.push([nameOf(factor, value), await cluster.measure({ ...usual, [factor]: value })]);
     }
-    await cluster.stop();
-    for (const factor of ["nodes", "keys", "watches"] as const) {
-      for (const value of variations[factor]) {
-        const conditions = { ...usual, [factor]: value };
-        const other = await LoadedCluster.start(stage, tool, conditions);
-        costs.push([nameOf(factor, value), await other.measure(conditions)]);
-        await other.stop();
-      }
-    }
-    const head = ["", "puts a second", "ratio", "p99", "processor time a put", "ratio"];
-    return {
-      rows: [head, ...costs.map(([name, cost]) => rowOf(name, cost, base))],
-      holds: costs.every(([, { failed }]) => failed === 0),
-    };
-  } finally {
-    await stage.close();
   }
+  await cluster.stop();
+  for (const factor of ["nodes", "keys", "watches"] as const) {
+    for (const value of variations[factor]) {
+      const conditions = { ...usual, [factor]: value };
+      const other = await LoadedCluster.start(stage, tool, conditions);
+      costs.push([nameOf(factor, value), await other.measure(conditions)]);
+      await other.stop();
+    }
+  }
+  const head = ["", "puts a second", "ratio", "p99", "processor time a put", "ratio"];
+  return {
+    text: renderTable([head, ...costs.map(([name, cost]) => rowOf(name, cost, base))]),
+    holds: costs.every(([, { failed }]) => failed === 0),
+  };
 }
 
 /** A cluster with the keys and watches that the conditions specify. */

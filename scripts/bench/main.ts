@@ -4,6 +4,10 @@
  */
 
 import { messageOf } from "../../src/base/errors/caught.ts";
+import { findLoadTool } from "../stage/load/wrk.ts";
+import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load.ts";
+import { withProgressLog } from "../stage/progress-log.ts";
+import { Stage } from "../stage/stage.ts";
 import { benchAgainst } from "./against.ts";
 import { benchBaselines } from "./baselines.ts";
 import { benchClosed } from "./closed.ts";
@@ -23,11 +27,22 @@ async function bench(args: readonly string[]): Promise<number> {
     process.stderr.write(`${messageOf(cause)}\n${usage}`);
     return 2;
   }
-  if (options === "growth") return (await benchGrowth()) ? 0 : 1;
-  if (options !== "beside" && "closed" in options) return (await benchClosed(options.pairs)) ? 0 : 1;
-  if (options !== "beside") return (await benchAgainst(options)) ? 0 : 1;
-  await benchBaselines();
-  return 0;
+  process.stderr.write(`${await describeMachine()}\n`);
+  const load = new MachineLoad();
+  const { text, holds } = await withProgressLog(async (log) => {
+    const stage = new Stage(undefined, log);
+    try {
+      const tool = await findLoadTool(stage.directory);
+      if (options === "growth") return await benchGrowth(stage, tool);
+      if (options === "beside") return await benchBaselines(stage, tool);
+      return await ("closed" in options ? benchClosed(stage, tool, options.pairs) : benchAgainst(stage, tool, options));
+    } finally {
+      await stage.close();
+    }
+  });
+  const warning = busyWarning(load.othersShare());
+  process.stdout.write(warning === "" ? text : `${text}  ${warning}\n`);
+  return holds ? 0 : 1;
 }
 
 process.exitCode = await bench(process.argv.slice(2));

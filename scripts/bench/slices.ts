@@ -41,85 +41,50 @@ export async function sideOf(nodes: Side["nodes"], originOf: (url: string) => st
   return { nodes: [leader, ...followers], targets: targetsAt(urls) };
 }
 
-/** Puts, and gets too if `all`. */
+/** Puts, and gets too if `all`. Throws if a leader changed, because the figures are then not comparable. */
 export async function compare(
   tool: LoadTool,
   sides: Sides,
   { all, pairs, seconds = sliceSeconds }: { readonly all: boolean; readonly pairs: number; readonly seconds?: number },
   log: LogProgress,
 ): Promise<readonly ComparedSlices[]> {
-  const runner = new PairRunner(tool, sides, seconds, log);
+  const both = [sides.ours, sides.theirs];
+  const allNodes = both.flatMap(({ nodes }) => nodes);
+  // Waits for background work after the load, so that it counts towards this slice's CPU time and not the next one's.
+  const slice = async ({ nodes, targets }: Side, target: number, run: number): Promise<Slice> => {
+    const before = nodes.map(processorMsOf);
+    const measured = await tool.measure((targets[target] as Target).scenario, run, seconds);
+    await settle(allNodes);
+    return { ...measured, processorMs: nodes.map((node, at) => processorMsOf(node) - (before[at] ?? Number.NaN)) };
+  };
   const compared: ComparedSlices[] = [];
   for (const [at, { name, scenario }] of sides.ours.targets.entries()) {
-    if (all || isPut(scenario)) compared.push({ name, pairs: await runner.measure(at, pairs) });
+    if (!all && !isPut(scenario)) continue;
+    log(`warming up: ${name}`);
+    for (const { targets } of both) await tool.measure((targets[at] as Target).scenario, 0, warmUpOf(scenario));
+    await settle(allNodes);
+    const measured: (readonly [Slice, Slice])[] = [];
+    for (let pair = 1; pair <= pairs; pair++) {
+      if (pair % logEveryPairs === 1) log(`measuring: ${name}, pair ${pair} of ${pairs}`);
+      // Alternate the order, so that neither build always runs right after the other.
+      const early = pair % 2 === 0 ? await slice(sides.theirs, at, pair) : undefined;
+      measured.push([await slice(sides.ours, at, pair), early ?? (await slice(sides.theirs, at, pair))]);
+    }
+    for (const { nodes } of both) {
+      if ((await leaderOf(nodes)) !== nodes[0]) throw new Error("a leader has changed meanwhile: measure again");
+    }
+    compared.push({ name, pairs: measured });
   }
   return compared;
 }
 
-class PairRunner {
-  readonly #tool: LoadTool;
-  readonly #ours: Side;
-  readonly #theirs: Side;
-
-  readonly #seconds: number;
-  readonly #log: LogProgress;
-
-  constructor(tool: LoadTool, { ours, theirs }: Sides, seconds: number, log: LogProgress) {
-    this.#seconds = seconds;
-    this.#log = log;
-    this.#tool = tool;
-    this.#ours = ours;
-    this.#theirs = theirs;
-  }
-
-  /**
-   * Measures `count` pairs, each listed with this build first. Throws if a leader changed, because the figures are then
-   * not comparable.
-   */
-  async measure(target: number, count: number): Promise<readonly (readonly [Slice, Slice])[]> {
-    const { name = "" } = this.#ours.targets[target] ?? {};
-    this.#log(`warming up: ${name}`);
-    for (const { targets } of [this.#ours, this.#theirs]) {
-      const scenario = targets[target]?.scenario;
-      if (scenario !== undefined) await this.#tool.measure(scenario, 0, warmUpOf(scenario));
-    }
-    await this.#settle();
-    const pairs: (readonly [Slice, Slice])[] = [];
-    for (let pair = 1; pair <= count; pair++) {
-      if (pair % logEveryPairs === 1) this.#log(`measuring: ${name}, pair ${pair} of ${count}`);
-      // Alternate the order, so that neither build always runs right after the other.
-      const isOursFirst = pair % 2 === 1;
-      const [first, second] = isOursFirst ? [this.#ours, this.#theirs] : [this.#theirs, this.#ours];
-      const slices = [await this.#slice(first, target, pair), await this.#slice(second, target, pair)] as const;
-      pairs.push(isOursFirst ? slices : [slices[1], slices[0]]);
-    }
-    for (const { nodes } of [this.#ours, this.#theirs]) {
-      if ((await leaderOf(nodes)) !== nodes[0]) throw new Error("a leader has changed meanwhile: measure again");
-    }
-    return pairs;
-  }
-
-  /**
-   * Waits for background work after the load, so that it counts towards this slice's CPU time and not the next one's.
-   */
-  async #slice({ nodes, targets }: Side, target: number, run: number): Promise<Slice> {
-    const scenario = targets[target]?.scenario;
-    if (scenario === undefined) throw new Error(`there is no scenario ${target}`);
-    const before = nodes.map(processorMsOf);
-    const measured = await this.#tool.measure(scenario, run, this.#seconds);
-    await this.#settle();
-    return { ...measured, processorMs: nodes.map((node, at) => processorMsOf(node) - (before[at] ?? Number.NaN)) };
-  }
-
-  async #settle(): Promise<void> {
-    const nodes = [...this.#ours.nodes, ...this.#theirs.nodes];
-    const usedByAll = (): number => nodes.reduce((sum, node) => sum + processorMsOf(node), 0);
-    const deadline = performance.now() + settleMsMax;
-    for (let used = Number.POSITIVE_INFINITY; used > quietShareMax * settleMs && performance.now() < deadline; ) {
-      const before = usedByAll();
-      await sleep(settleMs);
-      used = usedByAll() - before;
-    }
+async function settle(nodes: readonly StagedNode[]): Promise<void> {
+  const usedByAll = (): number => nodes.reduce((sum, node) => sum + processorMsOf(node), 0);
+  const deadline = performance.now() + settleMsMax;
+  for (let used = Number.POSITIVE_INFINITY; used > quietShareMax * settleMs && performance.now() < deadline; ) {
+    const before = usedByAll();
+    await sleep(settleMs);
+    used = usedByAll() - before;
   }
 }
 

@@ -25,13 +25,7 @@ export interface Target {
 }
 
 /** `leader` and `follower` are `http://host:port`. */
-export function targetsAt({
-  leader,
-  follower,
-}: {
-  readonly leader: string;
-  readonly follower: string;
-}): readonly Target[] {
+export function targetsAt({ leader, follower }: Readonly<Record<"leader" | "follower", string>>): readonly Target[] {
   const get = { method: "GET", path: "/key/cycle-", query: "", keys: "cycle", body: "" } as const;
   const put = { origin: leader, method: "PUT", query: "", body: value } as const;
   return [

@@ -3,7 +3,6 @@
  * An experiment tests one claim of docs/guarantees.md on real processes.
  */
 
-import type { VerifyResult } from "../stage/load/load-protocol.ts";
 import type { Stage } from "../stage/stage.ts";
 import { formatCount, formatMs } from "../stage/table.ts";
 
@@ -41,12 +40,30 @@ export function withinMs(what: string, msMax: number, measuredMs: number): Check
   return check(what, `<= ${formatMs(msMax)}`, formatMs(measuredMs), measuredMs <= msMax);
 }
 
-/** Nothing acknowledged may be missing, on any node. */
-export function lossChecks(verdicts: readonly VerifyResult[], names: readonly string[]): readonly Check[] {
-  return verdicts.map((decision, at) => ({
-    what: `acknowledged writes wrong or missing on ${names[at] ?? decision.url}`,
-    wanted: "0",
-    measured: `${decision.wrong} of ${formatCount(decision.checked)}${decision.example === null ? "" : ` (${decision.example})`}`,
-    holds: decision.wrong === 0 && decision.checked > 0,
-  }));
+/** Reports a figure that has no limit. */
+export function note(what: string, measured: string): Check {
+  return check(what, "", measured, true);
+}
+
+export function same(what: string, wanted: string, measured: string): Check {
+  return check(what, wanted, measured, wanted === measured);
+}
+
+/** Checks that `count` is 0. */
+export function none(what: string, count: number, example: string | null = null): Check {
+  return check(what, "0", example === null ? String(count) : `${count} (${example})`, count === 0);
+}
+
+/** Checks that `count` is 0, and that `total` is not. */
+export function noneOf(what: string, count: number, total: number, example: string | null = null): Check {
+  const measured = `${count} of ${formatCount(total)}${example === null ? "" : ` (${example})`}`;
+  return check(what, "0", measured, count === 0 && total > 0);
+}
+
+export function atMost(what: string, limit: number, measured: number, unit = ""): Check {
+  return check(what, `<= ${formatCount(limit)}${unit}`, `${formatCount(measured)}${unit}`, measured <= limit);
+}
+
+export function atLeast(what: string, limit: number, measured: number): Check {
+  return check(what, `>= ${formatCount(limit)}`, formatCount(measured), measured >= limit);
 }

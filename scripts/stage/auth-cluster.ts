@@ -6,8 +6,7 @@
 import { join } from "node:path";
 import { BalsaClient } from "../../src/client/balsa-client.ts";
 import { balsa } from "./member-calls.ts";
-import { freePorts } from "./ports.ts";
-import { type Stage, type StagedNode, until } from "./stage.ts";
+import { eventually, localSpecs, type Stage, type StagedNode } from "./stage.ts";
 
 export type Mode = "off" | "both" | "required";
 
@@ -31,13 +30,9 @@ export class AuthCluster {
 
   /** Creates a CA and a certificate for each node. Starts no node. */
   static async create(stage: Stage, name: string): Promise<AuthCluster> {
-    const ports = await freePorts(ids.length * 2);
-    const hosts = ids.map((_, at) => `127.0.0.1:${ports[at * 2]}`);
-    const sites = ids.map((id, at) => ({
-      ...{ id, http: hosts[at] ?? "", raft: `127.0.0.1:${ports[at * 2 + 1]}`, args: [], within: [] },
-      data: join(stage.directory, name, id),
-    }));
-    const cluster = new AuthCluster(stage.createNodesAt(sites), hosts, join(stage.directory, name, "certs"));
+    const specs = await localSpecs(ids.length);
+    const hosts = specs.map(({ http }) => http);
+    const cluster = new AuthCluster(stage.createNodesAt(specs), hosts, join(stage.directory, name, "certs"));
     stage.log("balsa cert init; balsa cert node n1, n2, n3");
     await cluster.#run(["cert", "init"]);
     for (const id of ids) await cluster.renew(id);
@@ -98,13 +93,11 @@ export class AuthCluster {
 
   /** Waits until all nodes are healthy voters. */
   async settle(client: BalsaClient): Promise<void> {
-    const settled = await until(30_000, async () => {
+    const settled = await eventually(30_000, async () => {
       const members = await client.members.list().catch(() => []);
-      return members.filter(({ role, healthy }) => role === "voter" && healthy).length === ids.length
-        ? true
-        : undefined;
+      return members.filter(({ role, healthy }) => role === "voter" && healthy).length === ids.length;
     });
-    if (settled === undefined) throw new Error("the three nodes are no cluster after 30 s");
+    if (!settled) throw new Error("the three nodes are no cluster after 30 s");
   }
 
   async #run(args: readonly string[]): Promise<void> {

@@ -3,19 +3,14 @@
  * The baseline of the benchmarks: a bare `node:http` server on its own thread.
  */
 
+import { once } from "node:events";
 import { Worker } from "node:worker_threads";
+import type { Stage } from "./stage.ts";
 
-export interface BareServer {
-  /** `http://host:port`. */
-  readonly origin: string;
-  stop(): Promise<void>;
-}
-
-export async function startBareServer(): Promise<BareServer> {
+/** Returns its `http://host:port`. It stops with the stage. */
+export async function startBareServer(stage: Stage): Promise<string> {
   const worker = new Worker(new URL("./hello-thread.js", import.meta.url));
-  const port = await new Promise<number>((resolve, reject) => {
-    worker.once("message", resolve);
-    worker.once("error", reject);
-  });
-  return { origin: `http://127.0.0.1:${port}`, stop: async () => void (await worker.terminate()) };
+  stage.defer(() => worker.terminate());
+  const [port] = await once(worker, "message");
+  return `http://127.0.0.1:${port}`;
 }

@@ -13,9 +13,9 @@ export interface CallResponse {
 
 export interface Call {
   readonly agent: Agent;
-  readonly method: "GET" | "PUT" | "POST";
+  readonly method: "GET" | "PUT" | "POST" | "DELETE";
   readonly url: string;
-  readonly body?: string;
+  readonly body?: string | Buffer;
   readonly headers?: Readonly<Record<string, string>>;
   readonly timeoutMs: number;
 }
@@ -23,14 +23,8 @@ export interface Call {
 /** Why there was no response. After a refused connection, the request was certainly not sent. */
 export type CallFailure = "refused" | "broken";
 
-export function call({
-  agent,
-  method,
-  url,
-  body,
-  headers: extraHeaders,
-  timeoutMs,
-}: Call): Promise<CallResponse | CallFailure> {
+export function call(options: Call): Promise<CallResponse | CallFailure> {
+  const { agent, method, url, body, headers: extraHeaders, timeoutMs } = options;
   return new Promise((resolve) => {
     const headers = { ...extraHeaders, ...(body === undefined ? {} : { "content-length": Buffer.byteLength(body) }) };
     const request = startRequest(url, { agent, method, headers, timeout: timeoutMs }, (response) => {
@@ -48,4 +42,30 @@ export function call({
     );
     request.end(body);
   });
+}
+
+/** The status; 0 without a response. */
+export function statusIn(result: CallResponse | CallFailure): number {
+  return typeof result === "object" ? result.status : 0;
+}
+
+/** The status and the start of the body, or why there was no response. */
+export function describeResult(result: CallResponse | CallFailure): string {
+  return typeof result === "object" ? `${result.status} ${result.body.slice(0, 200)}` : result;
+}
+
+/** Whether a write was certainly not applied. */
+export function wasNotApplied(result: CallResponse | CallFailure): boolean {
+  return result === "refused" || (typeof result === "object" && result.body.includes('"not-applied"'));
+}
+
+/** Fetches with a server-side timeout of one second. Null without a complete response within `timeoutMs`. */
+export async function tryFetch(url: string, init: RequestInit, timeoutMs: number): Promise<CallResponse | null> {
+  try {
+    const signal = AbortSignal.timeout(timeoutMs);
+    const response = await fetch(url, { ...init, headers: { "balsa-timeout": "1s" }, signal });
+    return { status: response.status, body: await response.text(), headers: Object.fromEntries(response.headers) };
+  } catch {
+    return null;
+  }
 }

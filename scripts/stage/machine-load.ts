@@ -61,36 +61,23 @@ function percent(share: number): string {
 
 function timesNow(): Times {
   const busyMs = cpus().reduce((sum, { times }) => sum + times.user + times.nice + times.sys + times.irq, 0);
-  return { atMs: performance.now(), busyMs, ownMs: ownMs() };
+  return { atMs: performance.now(), busyMs, ownMs: statMs("self", 4) };
 }
-
-/** User and system time of this process and its exited descendants. */
-function ownMs(): number {
-  let stat: string;
-  try {
-    stat = readFileSync("/proc/self/stat", "utf8");
-  } catch {
-    return Number.NaN;
-  }
-  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
-  return fields.slice(11, 15).reduce((sum, ticks) => sum + Number(ticks) * msPerTick, 0);
-}
-
-/** What /proc counts processor time in. */
-const ticksPerSecond = 100;
 
 /** CPU time of all threads, in ms with a resolution of 10 ms. NaN without /proc, or if the process has exited. */
 export function processorMs(pid: number): number {
+  return statMs(pid, 2);
+}
+
+/** Sums the first `count` times of /proc/PID/stat: user and system time, then the same for exited descendants. */
+function statMs(pid: number | "self", count: number): number {
   let stat: string;
   try {
     stat = readFileSync(`/proc/${pid}/stat`, "utf8");
   } catch {
     return Number.NaN;
   }
-  // The program name may contain any character and ends at the last parenthesis. User and system time come after it.
-  const [user = "0", system = "0"] = stat
-    .slice(stat.lastIndexOf(")") + 2)
-    .split(" ")
-    .slice(11, 13);
-  return ((Number(user) + Number(system)) * 1_000) / ticksPerSecond;
+  // The program name may contain any character and ends at the last parenthesis.
+  const fields = stat.slice(stat.lastIndexOf(")") + 2).split(" ");
+  return fields.slice(11, 11 + count).reduce((sum, ticks) => sum + Number(ticks) * msPerTick, 0);
 }

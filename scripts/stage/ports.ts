@@ -3,7 +3,8 @@
  * Finds free loopback ports.
  */
 
-import { createServer, type Server } from "node:net";
+import { once } from "node:events";
+import { createServer } from "node:net";
 
 /** Below the ephemeral port range, so that no outgoing connection takes a port before the node binds it. */
 const portsFrom = 20_000;
@@ -34,23 +35,10 @@ export async function freePortRange(count: number): Promise<number> {
 async function isFree(port: number): Promise<boolean> {
   const server = createServer();
   try {
-    await listen(server, port);
+    await once(server.listen(port, "127.0.0.1"), "listening");
   } catch {
     return false; // Any error means that the port is unusable.
   }
-  await close(server);
+  await once(server.close(), "close");
   return true;
-}
-
-function listen(server: Server, port: number): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", reject);
-    server.listen(port, "127.0.0.1", resolve);
-  });
-}
-
-function close(server: Server): Promise<void> {
-  return new Promise((resolve) => {
-    server.close(() => resolve());
-  });
 }

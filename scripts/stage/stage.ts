@@ -26,23 +26,8 @@ export interface StatusView {
 /** Puts a proxy in front of a node's raft port, and returns the port that peers must dial. */
 export type ProxyFactory = (id: string, raftPort: number) => Promise<number>;
 
-interface Ports {
-  readonly http: number;
-  readonly raft: number;
-  readonly advertised: number | undefined;
-}
-
 const readyMsMax = 30_000;
 const stopMsMax = 10_000;
-
-interface NodeSetup {
-  readonly url: string;
-  readonly data: string;
-  readonly args: readonly string[];
-  /** See `NodeProcessOptions`. */
-  readonly within?: readonly string[];
-  readonly onLog?: (line: string) => void;
-}
 
 /** Describes a node: its addresses as `host:port`, extra arguments for `serve`, and a wrapper command. */
 export interface NodeSpec {
@@ -50,7 +35,7 @@ export interface NodeSpec {
   readonly http: string;
   readonly raft: string;
   readonly args: readonly string[];
-  readonly within: readonly string[];
+  readonly within?: readonly string[];
   /** Default: a directory inside the stage's. */
   readonly data?: string;
   /** Called with each line that the node writes to stderr. */
@@ -62,20 +47,16 @@ export class StagedNode {
   readonly id: string;
   readonly url: string;
   readonly data: string;
-  readonly #stage: Stage;
-  readonly #args: readonly string[];
-  readonly #within: readonly string[];
-  readonly #onLog: (line: string) => void;
+  readonly stage: Stage;
+  readonly #spec: NodeSpec;
   #process: NodeProcess | undefined;
 
-  constructor(stage: Stage, id: string, setup: NodeSetup) {
-    this.id = id;
-    this.url = setup.url;
-    this.data = setup.data;
-    this.#stage = stage;
-    this.#args = setup.args;
-    this.#within = setup.within ?? [];
-    this.#onLog = setup.onLog ?? (() => undefined);
+  constructor(stage: Stage, spec: NodeSpec, data: string) {
+    this.id = spec.id;
+    this.url = `http://${spec.http}`;
+    this.data = data;
+    this.stage = stage;
+    this.#spec = spec;
   }
 
   get process(): NodeProcess {
@@ -89,17 +70,11 @@ export class StagedNode {
    */
   async start(extraArgs: readonly string[] = [], binary?: string): Promise<void> {
     if (this.#process !== undefined) this.log(`${this.id} starts again`);
-    const args = [...this.#args, ...extraArgs];
-    const env = { BALSA_FAULTS: "ipc" };
+    const { id, http, raft, args: own, within = [], onLog = () => undefined } = this.#spec;
+    const common = ["--id", id, "--data", this.data, "--log-level", "warn", "--http", http, "--raft", raft];
+    const args = [...common, ...own, ...extraArgs];
     const build = binary === undefined ? {} : { binary };
-    this.#process = this.#stage.spawn({
-      id: this.id,
-      args,
-      env,
-      within: this.#within,
-      onLog: this.#onLog,
-      ...build,
-    });
+    this.#process = this.stage.spawn({ id, args, env: { BALSA_FAULTS: "ipc" }, within, onLog, ...build });
     const ready = await Promise.race([this.#process.ready, sleep(readyMsMax)]);
     if (ready === undefined) throw new Error(`${this.id} is not ready after ${readyMsMax / 1_000} s`);
   }
@@ -117,16 +92,24 @@ export class StagedNode {
     await this.process.stop(stopMsMax);
   }
 
+  /** SIGSTOP, and SIGCONT after `ms`. */
+  async pause(ms: number): Promise<void> {
+    this.process.signal("SIGSTOP");
+    await sleep(ms);
+    this.process.signal("SIGCONT");
+  }
+
   /** Logs a progress message. */
   log(what: string): void {
-    this.#stage.log(what);
+    this.stage.log(what);
   }
 
   /** Null if the node does not respond within a second. */
   async status(): Promise<StatusView | null> {
     const response = await fetch(`${this.url}/status`, { signal: AbortSignal.timeout(1_000) }).catch(() => null);
     if (response?.status !== 200) return null;
-    return parseStatus(await response.json());
+    const status = (await response.json()) as StatusView & { readonly leader?: { readonly id: string } | null };
+    return { ...status, leaderId: status.leader?.id ?? null };
   }
 }
 
@@ -134,6 +117,7 @@ export class Stage {
   readonly directory: string = mkdtempSync(join(tmpdir(), "balsa-stage-"));
   readonly #binary: string;
   readonly #processes: NodeProcess[] = [];
+  readonly #cleanups: (() => unknown)[] = [];
   #clusters = 0;
   readonly #onExit = (): void => this.#clear();
   readonly #onSignal = (): void => process.exit(130);
@@ -149,6 +133,11 @@ export class Stage {
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.on(signal, this.#onSignal);
   }
 
+  /** Runs `cleanup` when the stage closes. */
+  defer(cleanup: () => unknown): void {
+    this.#cleanups.push(cleanup);
+  }
+
   spawn(options: NodeProcessOptions): NodeProcess {
     const child = new NodeProcess({ binary: this.#binary, ...options });
     this.#processes.push(child);
@@ -157,15 +146,12 @@ export class Stage {
 
   /** Creates `count` nodes for one cluster without starting them. With `proxy`, their peers connect through it. */
   async createNodes(count: number, proxy?: ProxyFactory): Promise<readonly StagedNode[]> {
-    const ports = await freePorts(count * 2);
-    const directory = join(this.directory, `cluster-${++this.#clusters}`);
-    const nodes: StagedNode[] = [];
-    for (let at = 0; at < count; at++) {
-      const [id, http, raft] = [`n${at + 1}`, ports[at * 2] ?? 0, ports[at * 2 + 1] ?? 0];
-      const advertised = await proxy?.(id, raft);
-      nodes.push(this.#createNode(directory, id, { http, raft, advertised }));
+    const specs: NodeSpec[] = [];
+    for (const spec of await localSpecs(count)) {
+      const advertised = await proxy?.(spec.id, Number(spec.raft.split(":")[1]));
+      specs.push(advertised === undefined ? spec : { ...spec, args: ["--advertise-raft", `127.0.0.1:${advertised}`] });
     }
-    return nodes;
+    return this.createNodesAt(specs);
   }
 
   /** Starts a cluster of `count` nodes, and resolves when all are ready. */
@@ -183,27 +169,17 @@ export class Stage {
   /** Creates one node per spec without starting it. */
   createNodesAt(specs: readonly NodeSpec[]): readonly StagedNode[] {
     const directory = join(this.directory, `cluster-${++this.#clusters}`);
-    return specs.map(({ id, http, raft, args, within, data = join(directory, id), onLog = () => undefined }) => {
-      const all = ["--id", id, "--data", data, "--log-level", "warn", "--http", http, "--raft", raft, ...args];
-      return new StagedNode(this, id, { url: `http://${http}`, data, args: all, within, onLog });
-    });
+    return specs.map((spec) => new StagedNode(this, spec, spec.data ?? join(directory, spec.id)));
   }
 
   /** Kills all remaining processes and removes the directory. */
   async close(): Promise<void> {
+    for (const cleanup of this.#cleanups.splice(0).reverse()) await cleanup();
     for (const child of this.#processes) child.signal("SIGKILL");
     await Promise.all(this.#processes.map((child) => child.ended));
     this.#clear();
     process.off("exit", this.#onExit);
     for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"] as const) process.off(signal, this.#onSignal);
-  }
-
-  #createNode(directory: string, id: string, { http, raft, advertised }: Ports): StagedNode {
-    const addresses = ["--http", `127.0.0.1:${http}`, "--raft", `127.0.0.1:${raft}`];
-    if (advertised !== undefined) addresses.push("--advertise-raft", `127.0.0.1:${advertised}`);
-    const data = join(directory, id);
-    const args = ["--id", id, "--data", data, "--log-level", "warn", ...addresses];
-    return new StagedNode(this, id, { url: `http://127.0.0.1:${http}`, data, args });
   }
 
   #clear(): void {
@@ -212,12 +188,18 @@ export class Stage {
   }
 }
 
-/** The first node bootstraps the cluster, and the others join it. */
-async function startAll(nodes: readonly StagedNode[]): Promise<readonly StagedNode[]> {
+/** Specs for `count` nodes on free loopback ports. */
+export async function localSpecs(count: number, args: readonly string[] = []): Promise<readonly NodeSpec[]> {
+  const addresses = (await freePorts(count * 2)).map((port) => `127.0.0.1:${port}`);
+  return addresses.slice(count).map((raft, at) => ({ id: `n${at + 1}`, http: addresses[at] ?? "", raft, args }));
+}
+
+/** The first node bootstraps the cluster, and the others join it. `binary` selects another build. */
+export async function startAll(nodes: readonly StagedNode[], binary?: string): Promise<readonly StagedNode[]> {
   const [first, ...others] = nodes;
   if (first === undefined) return [];
-  await first.start(["--bootstrap"]);
-  await Promise.all(others.map((node) => node.start(["--join", first.url])));
+  await first.start(["--bootstrap"], binary);
+  await Promise.all(others.map((node) => node.start(["--join", first.url], binary)));
   return nodes;
 }
 
@@ -240,6 +222,41 @@ export async function newestTerm(nodes: readonly StagedNode[]): Promise<number> 
   return Math.max(...views.map((view) => view?.term ?? 0));
 }
 
+/** The leader and the followers of a cluster of three. */
+export async function rolesOf(nodes: readonly StagedNode[]): Promise<readonly [StagedNode, StagedNode, StagedNode]> {
+  const leader = await leaderOf(nodes);
+  const [one, other] = nodes.filter((node) => node !== leader);
+  if (one === undefined || other === undefined) throw new Error("there are fewer than two followers");
+  return [leader, one, other];
+}
+
+/** The term, once all nodes are in it and know a leader. Infinity on timeout. */
+export async function agreedTerm(nodes: readonly StagedNode[], withinMs: number): Promise<number> {
+  const term = await until(withinMs, async () => {
+    const views = await Promise.all(nodes.map((node) => node.status()));
+    const [first] = views;
+    const agreed = views.every((view) => view !== null && view.leaderId !== null && view.term === first?.term);
+    return agreed ? first?.term : undefined;
+  });
+  return term ?? Number.POSITIVE_INFINITY;
+}
+
+/** The highest commit index that any of the nodes reports. */
+export async function newestCommit(nodes: readonly StagedNode[]): Promise<number> {
+  const views = await Promise.all(nodes.map((node) => node.status()));
+  return Math.max(...views.map((view) => view?.commitIndex ?? 0));
+}
+
+/** Whether the node applies `index` within `withinMs`. */
+export function applies(node: StagedNode, index: number, withinMs: number): Promise<boolean> {
+  return eventually(withinMs, async () => ((await node.status())?.appliedIndex ?? -1) >= index);
+}
+
+/** Whether `condition` becomes true within `withinMs`. */
+export async function eventually(withinMs: number, condition: () => boolean | Promise<boolean>): Promise<boolean> {
+  return (await until(withinMs, async () => (await condition()) || undefined)) ?? false;
+}
+
 /** Polls every 10 ms until `probe` returns a value. Undefined on timeout. */
 export async function until<T>(withinMs: number, probe: () => Promise<T | undefined>): Promise<T | undefined> {
   const deadline = performance.now() + withinMs;
@@ -249,24 +266,4 @@ export async function until<T>(withinMs: number, probe: () => Promise<T | undefi
     await sleep(10);
   }
   return undefined;
-}
-
-function parseStatus(value: unknown): StatusView | null {
-  if (typeof value !== "object" || value === null) return null;
-  const { id, role, term, leader, commitIndex, appliedIndex, revision } = value as Readonly<Record<string, unknown>>;
-  if (typeof id !== "string" || typeof role !== "string") return null;
-  const named = typeof leader === "object" && leader !== null && "id" in leader && typeof leader.id === "string";
-  return {
-    id,
-    role,
-    term: numberOf(term),
-    leaderId: named ? String(leader.id) : null,
-    commitIndex: numberOf(commitIndex),
-    appliedIndex: numberOf(appliedIndex),
-    revision: numberOf(revision),
-  };
-}
-
-function numberOf(value: unknown): number {
-  return typeof value === "number" ? value : 0;
 }

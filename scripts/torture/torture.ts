@@ -5,11 +5,12 @@
 
 import { sleep } from "../../src/base/async/timer.ts";
 import { messageOf } from "../../src/base/errors/caught.ts";
-import { Load, verifyOn } from "../stage/load/load.ts";
+import { Load } from "../stage/load/load.ts";
 import type { LoadReport } from "../stage/load/load-protocol.ts";
+import { verifyOn } from "../stage/load/verify.ts";
 import { balsa } from "../stage/member-calls.ts";
 import { FairPicker, Random } from "../stage/random.ts";
-import { type Stage, type StagedNode, until } from "../stage/stage.ts";
+import { applies, type Stage, type StagedNode } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { removeAll } from "./copy-damages.ts";
 import { createSupervisedNodes } from "./placed-nodes.ts";
@@ -65,7 +66,7 @@ export class Torture {
   #clusters = 0;
   #round = 0;
   /** The load reports of the current cluster, which are verified again at the end. */
-  #reports: { readonly prefix: string; readonly report: LoadReport }[] = [];
+  #reports: LoadReport[] = [];
 
   constructor(stage: Stage, options: TortureOptions) {
     this.#stage = stage;
@@ -95,8 +96,8 @@ export class Torture {
     const [first] = this.#nodes;
     if (first === undefined) return 0;
     let lost = 0;
-    for (const { prefix, report } of this.#reports) {
-      const results = await this.#withRestarts(() => verifyOn([first.staged], prefix, report));
+    for (const report of this.#reports) {
+      const results = await this.#withRestarts(() => verifyOn([first.staged], report));
       for (const { wrong } of results) lost += wrong;
     }
     return lost;
@@ -122,19 +123,9 @@ export class Torture {
 
   async #fill(): Promise<void> {
     const [first] = this.#nodes;
-    const load = this.#load("first", { writers: 64 });
-    try {
-      await until(60_000, async () =>
-        ((await first?.staged.status())?.appliedIndex ?? 0) > entriesFirst ? true : undefined,
-      );
-      this.#reports = [{ prefix: load.prefix, report: await load.stop() }];
-    } finally {
-      await load.terminate();
-    }
-  }
-
-  #load(prefix: string, how: { readonly writers: number; readonly writePauseMs?: number }): Load {
-    return new Load({ urls: this.#staged.map(({ url }) => url), readers: 0, prefix, ...how });
+    const load = new Load(this.#staged, { prefix: "first", writers: 64 });
+    if (first !== undefined) await applies(first.staged, entriesFirst + 1, 60_000);
+    this.#reports = [await load.stop()];
   }
 
   async #inflict(damage: Damage): Promise<Outcome> {
@@ -146,7 +137,7 @@ export class Torture {
     const linesOf = (hit: readonly SupervisedNode[]): readonly string[] =>
       nodes.flatMap(({ lines }, at) => (hit.includes(nodes[at] as SupervisedNode) ? lines.slice(before[at]) : []));
     stage.log(`${round}: ${node.id}: ${damage.name}`);
-    const load = this.#load(`round${round}`, { writers, writePauseMs });
+    const load = new Load(this.#staged, { prefix: `round${round}`, writers, writePauseMs });
     const basis = { damage, node: node.id, acknowledged: 0, lost: 0, example: null, votesMs: Number.POSITIVE_INFINITY };
     let done: Inflicted | undefined;
     try {
@@ -157,10 +148,10 @@ export class Torture {
       const lastLogLine = await this.#awaitRecovery(done.hit, done);
       const votesMs = performance.now() - startedAt;
       const report = await load.stop();
-      const results = await this.#withRestarts(() => verifyOn(this.#staged, load.prefix, report));
+      const results = await this.#withRestarts(() => verifyOn(this.#staged, report));
       const [first, ...others] = results.sort((a, b) => b.wrong - a.wrong);
       const lost = first?.wrong ?? 0;
-      if (lost === 0) this.#reports.push({ prefix: load.prefix, report });
+      if (lost === 0) this.#reports.push(report);
       const acknowledged = report.writer.length;
       const example =
         lost === 0 ? null : `${first?.example}; the others lack ${others.map(({ wrong }) => wrong).join(", ")}`;

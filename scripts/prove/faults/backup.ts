@@ -12,10 +12,9 @@ import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { run } from "../../stage/child.ts";
 import { Load, longestGap } from "../../stage/load/load.ts";
 import { keyOf, type LoadReport, now } from "../../stage/load/load-protocol.ts";
-import { type Stage, type StagedNode } from "../../stage/stage.ts";
+import type { Stage, StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check, Experiment, RunOptions } from "../experiment.ts";
-import { withinMs } from "../experiment.ts";
+import { type Check, type Experiment, none, noneOf, note, type RunOptions, withinMs } from "../experiment.ts";
 
 const defaultKeys = 100_000;
 const keysAtOnce = 5_000;
@@ -43,24 +42,20 @@ export const backup: Experiment = {
   async run(stage: Stage, { keys = defaultKeys }: RunOptions) {
     const nodes = await stage.cluster(3);
     const client = new BalsaClient({ endpoints: nodes.map((node) => node.url), timeoutMs: 30_000 });
-    const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "backup" });
-    try {
-      stage.log(`putting ${formatCount(keys)} keys`);
-      await putKeys(client, keys);
-      const churn = new Churn(client);
-      await sleep(beforeMs);
-      const backups: Backup[] = [];
-      for (const node of nodes) backups.push(await save(node, join(stage.directory, `${node.id}.balsa`)));
-      await sleep(beforeMs);
-      await churn.stop();
-      const report = await load.stop();
-      const checks: Check[] = [];
-      for (const one of backups) checks.push(...(await compare(stage, client, one, report)));
-      return [...duringChecks(backups, report, churn.changes), ...checks];
-    } finally {
-      await load.terminate();
-      client.close();
-    }
+    const load = new Load(nodes, { writers, prefix: "backup" });
+    stage.defer(() => client.close());
+    stage.log(`putting ${formatCount(keys)} keys`);
+    await putKeys(client, keys);
+    const churn = new Churn(client);
+    await sleep(beforeMs);
+    const backups: Backup[] = [];
+    for (const node of nodes) backups.push(await save(node, join(stage.directory, `${node.id}.balsa`)));
+    await sleep(beforeMs);
+    await churn.stop();
+    const report = await load.stop();
+    const checks: Check[] = [];
+    for (const one of backups) checks.push(...(await compare(stage, client, one, report)));
+    return [...duringChecks(backups, report, churn.changes), ...checks];
   },
 };
 
@@ -114,7 +109,7 @@ function duringChecks(backups: readonly Backup[], report: LoadReport, changes: n
   const longest = Math.max(...gaps);
   const sizes = backups.map(({ bytes, beganAt, endedAt }) => `${mibOf(bytes)} in ${formatMs(endedAt - beganAt)}`);
   return [
-    { what: "backups from n1, n2, n3", wanted: "", measured: sizes.join(", "), holds: true },
+    note("backups from n1, n2, n3", sizes.join(", ")),
     {
       what: "acknowledged writes, and overwritten or deleted",
       wanted: "> 0",
@@ -157,18 +152,8 @@ async function compare(
       return count + (ackedAt < beganAt && !found.has(key) ? 1 : 0);
     }, 0);
     return [
-      {
-        what: `backup from ${node.id}: keys that differ from revision ${revision}`,
-        wanted: "0",
-        measured: `${different} of ${formatCount(same + different)}`,
-        holds: different === 0 && same > 0,
-      },
-      {
-        what: `backup from ${node.id}: writes acknowledged before it that it lacks`,
-        wanted: "0",
-        measured: String(missing),
-        holds: missing === 0,
-      },
+      noneOf(`backup from ${node.id}: keys that differ from revision ${revision}`, different, same + different),
+      none(`backup from ${node.id}: writes acknowledged before it that it lacks`, missing),
     ];
   } finally {
     restored.close();

@@ -6,12 +6,13 @@
 import { spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
-import { now } from "../../stage/load/load-protocol.ts";
+import { Load, resumedAfter } from "../../stage/load/load.ts";
+import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { RegisterWatch } from "../../stage/load/register-watch.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
-import { formatCount, formatMs } from "../../stage/table.ts";
-import { type Check, check, type Experiment, lossChecks } from "../experiment.ts";
+import { agreedTerm, leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { formatMs } from "../../stage/table.ts";
+import { atMost, type Check, type Experiment, note } from "../experiment.ts";
+import { lossChecks, staleReadCheck } from "./load-checks.ts";
 import { between, canMakeNamespaces, type Network, ProxyNetwork } from "./network.ts";
 import type { Direction } from "./peer-network.ts";
 
@@ -70,13 +71,7 @@ async function runInNamespaces(): Promise<readonly Check[]> {
 
 export async function breakNetwork(stage: Stage, network: Network): Promise<readonly Check[]> {
   const nodes = await network.cluster(stage, nodeCount);
-  const load = new Load({
-    urls: nodes.map(({ url }) => url),
-    writers: nodeCount * 2,
-    readers: 0,
-    prefix: "cut",
-    writePauseMs: 20,
-  });
+  const load = new Load(nodes, { writers: nodeCount * 2, prefix: "cut", writePauseMs: 20 });
   try {
     const register = new RegisterWatch(nodes);
     const rounds: Round[] = [];
@@ -84,28 +79,12 @@ export async function breakNetwork(stage: Stage, network: Network): Promise<read
       for (const shape of shapes) rounds.push(await breakOnce(nodes, network, load, shape));
     }
     const [report, reads] = [await load.stop(), await register.stop()];
-    const verdicts = await verifyOn(nodes, load.prefix, report);
     return [
-      { what: "broken by", wanted: "", measured: network.how, holds: true },
-      ...shapes.map((shape) =>
-        resumption(
-          shape,
-          rounds.filter((round) => round.shape === shape),
-          report,
-        ),
-      ),
-      termsCheck(rounds),
-      {
-        what: "stale linearizable reads",
-        wanted: "0",
-        measured: `${reads.stale} of ${formatCount(reads.reads)}${reads.example === null ? "" : ` (${reads.example})`}; ${formatCount(reads.rejected)} rejected`,
-        holds: reads.stale === 0 && reads.reads > 0 && reads.written > 0,
-      },
-      outcomes(report),
-      ...lossChecks(
-        verdicts,
-        nodes.map((node) => node.id),
-      ),
+      note("broken by", network.how),
+      ...shapes.map((shape) => resumption(shape, rounds, report)),
+      atMost("terms that one cut and its healing took, most", 4, Math.max(...rounds.map(({ terms }) => terms))),
+      staleReadCheck(reads),
+      ...(await lossChecks(nodes, report)),
     ];
   } finally {
     network.heal();
@@ -134,17 +113,13 @@ async function breakOnce(nodes: readonly StagedNode[], network: Network, load: L
   await sleep(Math.max(0, brokenMs - (now() - cutAt)));
   network.heal();
   const healedAt = now();
-  const term = await until(giveUpMs, async () => {
-    const views = await Promise.all(nodes.map((node) => node.status()));
-    const [first] = views;
-    const agreed = views.every((view) => view !== null && view.leaderId !== null && view.term === first?.term);
-    return agreed ? first?.term : undefined;
-  });
-  const agreedMs = term === undefined ? Number.POSITIVE_INFINITY : now() - healedAt;
-  return { shape, cutAt, agreedMs, terms: (term ?? Number.POSITIVE_INFINITY) - before };
+  const term = await agreedTerm(nodes, giveUpMs);
+  const agreedMs = Number.isFinite(term) ? now() - healedAt : Number.POSITIVE_INFINITY;
+  return { shape, cutAt, agreedMs, terms: term - before };
 }
 
-function resumption(shape: Shape, rounds: readonly Round[], report: Parameters<typeof resumedAfter>[1]): Check {
+function resumption(shape: Shape, all: readonly Round[], report: LoadReport): Check {
+  const rounds = all.filter((round) => round.shape === shape);
   const gaps = rounds.map((round) => resumedAfter(round.cutAt, report));
   const agreed = Math.max(...rounds.map((round) => round.agreedMs));
   return {
@@ -153,14 +128,4 @@ function resumption(shape: Shape, rounds: readonly Round[], report: Parameters<t
     measured: `${gaps.map(formatMs).join(", ")}; one leader ${formatMs(agreed)} after healing at the latest`,
     holds: gaps.length === times && Math.max(...gaps) <= resumeMsMax && Number.isFinite(agreed),
   };
-}
-
-function termsCheck(rounds: readonly Round[]): Check {
-  const most = Math.max(...rounds.map(({ terms }) => terms));
-  return check("terms that one cut and its healing took, most", "<= 4", String(most), most <= 4);
-}
-
-function outcomes({ writer, rejected, unknown }: { writer: Uint32Array; rejected: number; unknown: number }): Check {
-  const measured = `${formatCount(writer.length)} / ${rejected} / ${unknown}`;
-  return { what: "acknowledged / rejected / unknown", wanted: "", measured, holds: true };
 }

@@ -7,8 +7,7 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
-import type { Check, Experiment, RunOptions } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { atLeast, type Check, check, type Experiment, note, type RunOptions } from "../experiment.ts";
 import { type Counter, KeyedClients, twinOf } from "./keyed-clients.ts";
 
 const defaultSeconds = 60;
@@ -60,22 +59,12 @@ async function killLeader(nodes: readonly StagedNode[], until: number): Promise<
 function workChecks({ counts }: KeyedClients, kills: number, seconds: number): readonly Check[] {
   const killsMin = Math.floor((seconds * 1_000) / killEveryMs / 3);
   return [
-    check("leaders killed", `>= ${killsMin}`, String(kills), kills >= killsMin),
-    check("requests sent", "", formatCount(counts.sent), true),
-    check(
-      "retried after an unknown outcome",
-      `>= ${repeatedMin}`,
-      formatCount(counts.repeatedUnknown),
-      counts.repeatedUnknown >= repeatedMin,
-    ),
-    check(
-      "those of them in a session",
-      `>= ${repeatedMin / 4}`,
-      formatCount(counts.repeatedInSession),
-      counts.repeatedInSession >= repeatedMin / 4,
-    ),
-    check("retried after a rejection", "", formatCount(counts.repeatedRejected), true),
-    check("conditions that failed", "", formatCount(counts.conflicts), true),
+    atLeast("leaders killed", killsMin, kills),
+    note("requests sent", formatCount(counts.sent)),
+    atLeast("retried after an unknown outcome", repeatedMin, counts.repeatedUnknown),
+    atLeast("those of them in a session", repeatedMin / 4, counts.repeatedInSession),
+    note("retried after a rejection", formatCount(counts.repeatedRejected)),
+    note("conditions that failed", formatCount(counts.conflicts)),
     check("unexpected responses", "0", counts.unexpected ?? "0", counts.unexpected === null),
   ];
 }

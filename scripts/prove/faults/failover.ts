@@ -4,11 +4,12 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
-import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
+import { Load, resumedAfter } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
-import { formatCount, formatMs, median } from "../../stage/table.ts";
-import { type Check, check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
+import { applies, leaderOf, newestCommit, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { formatMs, median } from "../../stage/table.ts";
+import { type Check, check, type Experiment, note, withinMs } from "../experiment.ts";
+import { lossChecks } from "./load-checks.ts";
 
 const kills = 10;
 const writers = 64;
@@ -25,12 +26,8 @@ export const failover: Experiment = {
     "again on its directory; then every acknowledged write is read on each node by itself.",
   async run(stage: Stage) {
     const nodes = await stage.cluster(3);
-    const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "failover" });
-    try {
-      return await killLeaders(nodes, load);
-    } finally {
-      await load.terminate();
-    }
+    const load = new Load(nodes, { writers, prefix: "failover" });
+    return await killLeaders(nodes, load);
   },
 };
 
@@ -47,31 +44,20 @@ async function killLeaders(nodes: readonly StagedNode[], load: Load): Promise<re
   }
   const report = await load.stop();
   const gaps = killedAt.map((time) => resumedAfter(time, report));
-  const verdicts = await verifyOn(nodes, load.prefix, report);
-  const written = formatCount(report.writer.length);
   return [
     check("leaders killed", String(kills), String(killedAt.length), killedAt.length === kills),
     withinMs("writes again, median", medianMsMax, median(gaps)),
     withinMs("writes again, longest", resumeMsMax, Math.max(...gaps)),
-    { what: "each", wanted: "", measured: gaps.map(formatMs).join(", "), holds: true },
+    note("each", gaps.map(formatMs).join(", ")),
     withinMs("killed node caught up after its restart, longest", giveUpMs, Math.max(...caughtUpMs)),
-    check("acknowledged / rejected / unknown", "", `${written} / ${report.rejected} / ${report.unknown}`, true),
-    ...lossChecks(
-      verdicts,
-      nodes.map((node) => node.id),
-    ),
+    ...(await lossChecks(nodes, report)),
   ];
 }
 
 /** Time from the restart until the node has applied what was committed then; Infinity on timeout. */
 async function restartAndCatchUp(killed: StagedNode, nodes: readonly StagedNode[]): Promise<number> {
   const startedAt = now();
-  const views = await Promise.all(nodes.filter((node) => node !== killed).map((node) => node.status()));
-  const committed = Math.max(...views.map((view) => view?.commitIndex ?? 0));
+  const committed = await newestCommit(nodes.filter((node) => node !== killed));
   await killed.start();
-  const done = await until(giveUpMs, async () => {
-    const view = await killed.status();
-    return view !== null && view.appliedIndex >= committed ? true : undefined;
-  });
-  return done === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
+  return (await applies(killed, committed, giveUpMs)) ? now() - startedAt : Number.POSITIVE_INFINITY;
 }

@@ -6,13 +6,12 @@
  */
 
 import type { Stage } from "../../stage/stage.ts";
-import { formatCount, formatMs, median } from "../../stage/table.ts";
+import { formatMs, median } from "../../stage/table.ts";
 import { noAbilities } from "../../torture/abilities.ts";
 import { damages } from "../../torture/damages.ts";
 import { faultOf } from "../../torture/report.ts";
 import { type Outcome, Torture } from "../../torture/torture.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { type Check, check, type Experiment, noneOf, note } from "../experiment.ts";
 
 const secondsDefault = 120;
 
@@ -29,15 +28,12 @@ export const heal: Experiment = {
       abilities: noAbilities,
       damages: damages.filter(({ target, needs }) => target === "files" && needs.length === 0),
     });
-    try {
-      const outcomes: Outcome[] = [];
-      for (const endAt = performance.now() + seconds * 1_000; performance.now() < endAt; ) {
-        outcomes.push(await torture.next());
-      }
-      return checksOf(outcomes);
-    } finally {
-      await torture.close();
+    stage.defer(() => torture.close());
+    const outcomes: Outcome[] = [];
+    for (const endAt = performance.now() + seconds * 1_000; performance.now() < endAt; ) {
+      outcomes.push(await torture.next());
     }
+    return checksOf(outcomes);
   },
 };
 
@@ -51,12 +47,7 @@ function checksOf(outcomes: readonly Outcome[]): readonly Check[] {
     note("came back by themselves", `${healed.length}`),
     note("had a vote again after, median and longest", `${formatMs(median(times))}, ${formatMs(Math.max(...times))}`),
     ...outcomes.filter((outcome) => !healed.includes(outcome)).map(manualRepairCheck),
-    {
-      what: "acknowledged writes wrong or missing on any node",
-      wanted: "0",
-      measured: `${lost} of ${formatCount(acknowledged)}`,
-      holds: lost === 0 && acknowledged > 0,
-    },
+    noneOf("acknowledged writes wrong or missing on any node", lost, acknowledged),
   ];
 }
 
@@ -68,8 +59,4 @@ function manualRepairCheck(outcome: Outcome): Check {
     failure ?? lastLogLine,
     faultOf(outcome) === null,
   );
-}
-
-function note(what: string, measured: string): Check {
-  return { what, wanted: "", measured, holds: true };
 }

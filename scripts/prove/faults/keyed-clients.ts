@@ -8,7 +8,7 @@ import { randomInt, randomUUID } from "node:crypto";
 import { Agent } from "node:http";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { WriteSession } from "../../../src/client/call/request-ids.ts";
-import { type CallResponse, call } from "../../stage/http-call.ts";
+import { type CallResponse, call, wasNotApplied } from "../../stage/http-call.ts";
 
 /** The operation that increments a counter. */
 export type CounterKind = "put" | "compareAndSet" | "transaction";
@@ -161,8 +161,7 @@ export class KeyedClients {
         else if (response.status >= 300) this.#recordUnexpected(response);
         return response;
       }
-      const isNotApplied =
-        response === "refused" || (typeof response === "object" && response.body.includes('"not-applied"'));
+      const isNotApplied = wasNotApplied(response);
       this.counts[isNotApplied ? "repeatedRejected" : "repeatedUnknown"] += 1;
       if (!isNotApplied && "balsa-session" in name.fields()) this.counts.repeatedInSession += 1;
       await sleep(isNotApplied ? retryPauseMs : 0);

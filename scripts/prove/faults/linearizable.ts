@@ -12,8 +12,7 @@ import { historyOf, type Recorded, writeJsonLines } from "../../history/json-lin
 import { revisionViolations } from "../../history/revisions.ts";
 import { leaderOf, type Stage } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { type Check, check, type Experiment, none, note } from "../experiment.ts";
 import { type Injected, injectFaults, type Resumption, resumptionsOf } from "./faults.ts";
 import { HistoryClients } from "./history-clients.ts";
 import { PeerNetwork } from "./peer-network.ts";
@@ -84,22 +83,15 @@ function checksOf(name: string, recorded: readonly Recorded[], injected: readonl
   };
   return [
     { what: `${name}: operations`, wanted: "every kind", measured: kindsOf(recorded), holds: hasEveryKind(recorded) },
-    {
-      what: `${name}: ok / failed / unknown`,
-      wanted: "",
-      measured: ["ok", "failed", "unknown"].map((outcome) => formatCount(countOf(recorded, outcome))).join(" / "),
-      holds: true,
-    },
+    note(
+      `${name}: ok / failed / unknown`,
+      ["ok", "failed", "unknown"].map((outcome) => formatCount(countOf(recorded, outcome))).join(" / "),
+    ),
     { what: `${name}: faults`, wanted: "some", measured: summary(injected), holds: injected.length > 0 },
-    check(`${name}: longest time without an acknowledged write`, "", formatMs(longestGap(recorded)), true),
+    note(`${name}: longest time without an acknowledged write`, formatMs(longestGap(recorded))),
     resumption(`${name}: writes again after a fault that leaves a majority`, true),
     resumption(`${name}: writes again after the end of one that leaves none`, false),
-    {
-      what: `${name}: revisions that go back, or differ for one value`,
-      wanted: "0",
-      measured: `${violations.length}${violations.length === 0 ? "" : ` (${violations[0]})`}`,
-      holds: violations.length === 0,
-    },
+    none(`${name}: revisions that go back, or differ for one value`, violations.length, violations[0]),
     check(`${name}: the history is`, "linearizable", decisionOf(report), report.verdict === "linearizable"),
   ];
 }

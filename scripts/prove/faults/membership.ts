@@ -5,12 +5,13 @@
 
 import { rmSync } from "node:fs";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { Load, longestGap, verifyOn } from "../../stage/load/load.ts";
+import { Load, longestGap } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { balsa, listMembers, type MemberView, post } from "../../stage/member-calls.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
-import { formatCount, formatMs } from "../../stage/table.ts";
-import { type Check, type Experiment, lossChecks } from "../experiment.ts";
+import { eventually, leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { formatMs } from "../../stage/table.ts";
+import { type Check, type Experiment, note, same } from "../experiment.ts";
+import { lossChecks } from "./load-checks.ts";
 
 const writers = 32;
 const gapMsMax = 3_000;
@@ -31,12 +32,8 @@ export const membership: Experiment = {
     const [first] = nodes;
     if (first === undefined) throw new Error("no node was placed");
     await first.start(["--bootstrap"]);
-    const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "membership" });
-    try {
-      return await new MembershipScenario(nodes, load).run();
-    } finally {
-      await load.terminate();
-    }
+    const load = new Load(nodes, { writers, prefix: "membership" });
+    return await new MembershipScenario(nodes, load).run();
   },
 };
 
@@ -72,10 +69,7 @@ class MembershipScenario {
       measured: `${formatMs(gap.ms)}, ${formatMs(gap.beganAt - (step?.startedAt ?? beganAt))} after: ${step?.what ?? "the begin"}`,
       holds: gap.ms <= gapMsMax,
     });
-    const written = formatCount(report.writer.length);
-    this.#note("acknowledged / rejected / unknown", `${written} / ${report.rejected} / ${report.unknown}`);
-    const ids = this.#members.map(({ id }) => id);
-    this.#checks.push(...lossChecks(await verifyOn(this.#members, this.#load.prefix, report), ids));
+    this.#checks.push(...(await lossChecks(this.#members, report)));
     return this.#checks;
   }
 
@@ -151,11 +145,10 @@ class MembershipScenario {
     );
     this.#step("the new machine joins");
     await lost.start();
-    const votes = await until(memberMsMax, async () => {
-      const members = await listMembers(leader.url);
-      return members.find(({ id }) => id === lost.id)?.role === "voter" ? true : undefined;
-    });
-    this.#check("the new machine", "votes", votes === true ? "votes" : "does not vote");
+    const votes = await eventually(memberMsMax, async () =>
+      (await listMembers(leader.url)).some(({ id, role }) => id === lost.id && role === "voter"),
+    );
+    this.#check("the new machine", "votes", votes ? "votes" : "does not vote");
   }
 
   #step(what: string): void {
@@ -169,11 +162,11 @@ class MembershipScenario {
   }
 
   #check(what: string, wanted: string, measured: string): void {
-    this.#checks.push({ what, wanted, measured, holds: wanted === measured });
+    this.#checks.push(same(what, wanted, measured));
   }
 
   #note(what: string, measured: string): void {
-    this.#checks.push({ what, wanted: "", measured, holds: true });
+    this.#checks.push(note(what, measured));
   }
 }
 

@@ -4,11 +4,11 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
-import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
-import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
+import { Load, resumedAfter } from "../../stage/load/load.ts";
+import { now } from "../../stage/load/load-protocol.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
-import { formatCount } from "../../stage/table.ts";
-import { type Check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
+import { type Check, type Experiment, withinMs } from "../experiment.ts";
+import { lossChecks } from "./load-checks.ts";
 
 const writers = 64;
 const loadMs = 4_000;
@@ -29,33 +29,19 @@ export const restart: Experiment = {
 };
 
 async function killAll(nodes: readonly StagedNode[], name: string): Promise<readonly Check[]> {
-  const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: name });
-  try {
-    await sleep(loadMs);
-    // The load continues, so writes are interrupted in flight.
-    await Promise.all(nodes.map((node) => node.kill()));
-    const startedAt = now();
-    await Promise.all(nodes.map((node) => node.start()));
-    const readyMs = now() - startedAt;
-    await leaderOf(nodes);
-    await load.writesAfter(startedAt, readyMsMax);
-    const report = await load.stop();
-    const verdicts = await verifyOn(nodes, load.prefix, report);
-    return [
-      outcomes(name, report),
-      withinMs(`${name}: all ready again`, readyMsMax, readyMs),
-      withinMs(`${name}: writes again after the restart`, readyMsMax, resumedAfter(startedAt, report)),
-      ...lossChecks(
-        verdicts,
-        nodes.map((node) => `${name} ${node.id}`),
-      ),
-    ];
-  } finally {
-    await load.terminate();
-  }
-}
-
-function outcomes(name: string, { writer, rejected, unknown }: LoadReport): Check {
-  const measured = `${formatCount(writer.length)} / ${rejected} / ${unknown}`;
-  return { what: `${name}: acknowledged / rejected / unknown`, wanted: "", measured, holds: true };
+  const load = new Load(nodes, { writers, prefix: name });
+  await sleep(loadMs);
+  // The load continues, so writes are interrupted in flight.
+  await Promise.all(nodes.map((node) => node.kill()));
+  const startedAt = now();
+  await Promise.all(nodes.map((node) => node.start()));
+  const readyMs = now() - startedAt;
+  await leaderOf(nodes);
+  await load.writesAfter(startedAt, readyMsMax);
+  const report = await load.stop();
+  return [
+    withinMs(`${name}: all ready again`, readyMsMax, readyMs),
+    withinMs(`${name}: writes again after the restart`, readyMsMax, resumedAfter(startedAt, report)),
+    ...(await lossChecks(nodes, report)).map((one) => ({ ...one, what: `${name}: ${one.what}` })),
+  ];
 }

@@ -4,12 +4,23 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
-import { Load, resumedAfter, verifyOn } from "../../stage/load/load.ts";
+import { Load, resumedAfter } from "../../stage/load/load.ts";
 import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { RegisterWatch } from "../../stage/load/register-watch.ts";
-import { leaderOf, newestTerm, type Stage, type StagedNode, until } from "../../stage/stage.ts";
-import { formatCount, formatMs } from "../../stage/table.ts";
-import { type Check, check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
+import {
+  agreedTerm,
+  applies,
+  leaderOf,
+  newestCommit,
+  newestTerm,
+  rolesOf,
+  type Stage,
+  type StagedNode,
+  until,
+} from "../../stage/stage.ts";
+import { formatMs } from "../../stage/table.ts";
+import { atMost, type Check, check, type Experiment, withinMs } from "../experiment.ts";
+import { lossChecks, staleReadCheck } from "./load-checks.ts";
 
 const stallMs = 10_000;
 const sharedStallMs = 5_000;
@@ -29,18 +40,8 @@ export const stalls: Experiment = {
     "with linearizable reads on every node all the while; then every acknowledged write is read on each node by itself.",
   async run(stage: Stage) {
     const nodes = await stage.cluster(3);
-    const load = new Load({
-      urls: nodes.map(({ url }) => url),
-      writers: 9,
-      readers: 0,
-      prefix: "stall",
-      writePauseMs: 20,
-    });
-    try {
-      return await runStalls(nodes, load);
-    } finally {
-      await load.terminate();
-    }
+    const load = new Load(nodes, { writers: 9, prefix: "stall", writePauseMs: 20 });
+    return await runStalls(nodes, load);
   },
 };
 
@@ -52,28 +53,13 @@ async function runStalls(nodes: readonly StagedNode[], load: Load): Promise<read
   const paused: Paused[] = [];
   for (let time = 0; time < pauses; time++) paused.push(await pauseOne(nodes, time));
   const [report, reads] = [await load.stop(), await register.stop()];
-  const verdicts = await verifyOn(nodes, load.prefix, report);
   return [
     ...log,
     ...store,
     ...shared,
     ...pauseChecks(paused, report),
-    {
-      what: "stale linearizable reads",
-      wanted: "0",
-      measured: `${reads.stale} of ${formatCount(reads.reads)}${reads.example === null ? "" : ` (${reads.example})`}`,
-      holds: reads.stale === 0 && reads.reads > 0 && reads.written > 0,
-    },
-    {
-      what: "acknowledged / rejected / unknown",
-      wanted: "",
-      measured: `${formatCount(report.writer.length)} / ${report.rejected} / ${report.unknown}`,
-      holds: true,
-    },
-    ...lossChecks(
-      verdicts,
-      nodes.map((node) => node.id),
-    ),
+    staleReadCheck(reads),
+    ...(await lossChecks(nodes, report)),
   ];
 }
 
@@ -88,7 +74,9 @@ async function stallLeader(nodes: readonly StagedNode[], actor: "log" | "store")
     return views.some((view) => view?.role === "leader") ? now() - stalledAt : undefined;
   });
   await sleep(Math.max(0, stallMs - (now() - stalledAt)));
-  const caughtUp = await caughtUpWith(leader, others);
+  const resumedAt = now();
+  const hasCaughtUp = await applies(leader, await newestCommit(others), giveUpMs);
+  const caughtUp = hasCaughtUp ? now() - resumedAt : Number.POSITIVE_INFINITY;
   return [
     withinMs(`the leader's ${actor} stalls: another leads after`, moveMsMax, moved ?? Number.POSITIVE_INFINITY),
     withinMs(`the leader's ${actor} resumes: it has caught up after`, giveUpMs, caughtUp),
@@ -106,7 +94,7 @@ async function stallAllLogs(nodes: readonly StagedNode[], load: Load): Promise<r
   await leaderOf(nodes);
   const terms = (await newestTerm(nodes)) - before;
   return [
-    { what: "all logs stall: terms that it took", wanted: "<= 1", measured: String(terms), holds: terms <= 1 },
+    atMost("all logs stall: terms that it took", 1, terms),
     check("all logs go on: writes are acknowledged", "yes", resumed ? "yes" : "no", resumed),
   ];
 }
@@ -125,30 +113,17 @@ interface Paused {
  * Pauses the leader and a follower alternately. Durations are spread logarithmically, with long and short ones mixed.
  */
 async function pauseOne(nodes: readonly StagedNode[], time: number): Promise<Paused> {
-  const leader = await leaderOf(nodes);
+  const [leader, follower] = await rolesOf(nodes);
   const ofLeader = time % 2 === 0;
-  const node = ofLeader ? leader : nodes.find((other) => other !== leader);
-  if (node === undefined) throw new Error("there is no follower");
+  const node = ofLeader ? leader : follower;
   const share = ((time * 7) % pauses) / (pauses - 1);
   const milliseconds = pauseMsMin * (pauseMsMax / pauseMsMin) ** share;
   const before = await newestTerm(nodes);
   const at = now();
   node.log(`${node.id} is paused for ${formatMs(milliseconds)}`);
-  node.process.signal("SIGSTOP");
-  try {
-    await sleep(milliseconds);
-  } finally {
-    node.process.signal("SIGCONT");
-  }
+  await node.pause(milliseconds);
   const wokenAt = now();
-  const term = await until(giveUpMs, async () => {
-    const views = await Promise.all(nodes.map((one) => one.status()));
-    const [first] = views;
-    return views.every((view) => view !== null && view.leaderId !== null && view.term === first?.term)
-      ? first?.term
-      : undefined;
-  });
-  const terms = (term ?? Number.POSITIVE_INFINITY) - before;
+  const terms = (await agreedTerm(nodes, giveUpMs)) - before;
   return { ofLeader, milliseconds, at, wokenAt, terms, agreedMs: now() - wokenAt };
 }
 
@@ -163,28 +138,12 @@ function pauseChecks(paused: readonly Paused[], report: LoadReport): readonly Ch
     { what: "pauses", wanted: String(pauses), measured: `${paused.length}, ${range}`, holds: paused.length === pauses },
     withinMs("the leader paused: writes again after, longest", moveMsMax, gaps(ofLeader)),
     withinMs("a follower paused: writes again after, longest", moveMsMax, gaps(ofFollower)),
-    termsAtMost("the leader paused: terms that it took, most", 2, most(ofLeader)),
-    termsAtMost("a follower paused: terms that it took, most", 1, most(ofFollower)),
+    atMost("the leader paused: terms that it took, most", 2, most(ofLeader)),
+    atMost("a follower paused: terms that it took, most", 1, most(ofFollower)),
     withinMs(
       "awake again: all agree on a leader after, longest",
       moveMsMax,
       Math.max(...paused.map((one) => one.agreedMs)),
     ),
   ];
-}
-
-/** Time until the node has applied what the others had committed at the call. */
-async function caughtUpWith(node: StagedNode, others: readonly StagedNode[]): Promise<number> {
-  const startedAt = now();
-  const views = await Promise.all(others.map((other) => other.status()));
-  const committed = Math.max(...views.map((view) => view?.commitIndex ?? 0));
-  const done = await until(giveUpMs, async () => {
-    const view = await node.status();
-    return view !== null && view.appliedIndex >= committed ? true : undefined;
-  });
-  return done === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
-}
-
-function termsAtMost(what: string, most: number, measured: number): Check {
-  return { what, wanted: `<= ${most}`, measured: String(measured), holds: measured <= most };
 }

@@ -7,12 +7,13 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { type Build, buildOf } from "../../stage/build.ts";
-import { Load, longestGap, verifyOn } from "../../stage/load/load.ts";
+import { Load, longestGap } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { post } from "../../stage/member-calls.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
-import { type Check, check, type Experiment, lossChecks, withinMs } from "../experiment.ts";
+import { type Check, check, type Experiment, same, withinMs } from "../experiment.ts";
+import { lossChecks } from "./load-checks.ts";
 
 /** Every release whose nodes can share a cluster with this build (docs/formats.md). */
 const releases = ["2e3d62e", "dbe1cd9"];
@@ -40,8 +41,8 @@ export const upgrade: Experiment = {
 async function upgradeFrom(release: string, stage: Stage): Promise<readonly Check[]> {
   const old = await buildOf(release, { root, directory: join(stage.directory, release) });
   const nodes = await stage.createNodes(3);
-  await startWith(nodes, old);
-  const load = new Load({ urls: nodes.map((node) => node.url), writers, readers: 0, prefix: "upgrade" });
+  await startAll(nodes, old.binary);
+  const load = new Load(nodes, { writers, prefix: "upgrade" });
   try {
     const startedAt = now();
     const led = [await leadInRotation(nodes)];
@@ -54,10 +55,13 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
     led.push(await leadInRotation(nodes));
     const stoppedAt = now();
     const report = await load.stop();
-    const verdicts = await verifyOn(nodes, load.prefix, report);
     const gap = longestGap(report, startedAt, stoppedAt);
     return [
-      ledCheck(led, nodes.length),
+      same(
+        "nodes that led in turn, before and after each step",
+        led.map(() => nodes.length).join(", "),
+        led.join(", "),
+      ),
       {
         what: "the old build on an upgraded directory",
         wanted: "rejects its format",
@@ -69,21 +73,12 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
       },
       check("acknowledged writes", "> 0", formatCount(report.writer.length), report.writer.length > 0),
       withinMs("longest time without one", gapMsMax, gap.ms),
-      ...lossChecks(
-        verdicts,
-        nodes.map(({ id }) => id),
-      ),
+      ...(await lossChecks(nodes, report)),
     ];
   } finally {
     await load.terminate();
     await Promise.all(nodes.map((node) => node.stop()));
   }
-}
-
-async function startWith([first, ...others]: readonly StagedNode[], { binary }: Build): Promise<void> {
-  if (first === undefined) return;
-  await first.start(["--bootstrap"], binary);
-  await Promise.all(others.map((node) => node.start(["--join", first.url], binary)));
 }
 
 /** Starts the old build on an upgraded directory and returns its error. Then restarts the node with this build. */
@@ -103,23 +98,13 @@ async function startErrorOf(old: Build, [node]: readonly StagedNode[]): Promise<
 async function leadInRotation(nodes: readonly StagedNode[]): Promise<number> {
   let led = 0;
   for (const node of nodes) {
-    const isLeading = await until(15_000, async () => {
+    const isLeading = await eventually(15_000, async () => {
       const leader = await leaderOf(nodes);
-      if (leader === node) return true;
-      await post(`${leader.url}/cluster/transfer`, { to: node.id }, "5s");
-      return undefined;
+      if (leader !== node) await post(`${leader.url}/cluster/transfer`, { to: node.id }, "5s");
+      return leader === node;
     });
     const written = await fetch(`${node.url}/key/led-by`, { method: "PUT", body: node.id });
-    if (isLeading === true && written.status === 204) led++;
+    if (isLeading && written.status === 204) led++;
   }
   return led;
-}
-
-function ledCheck(led: readonly number[], count: number): Check {
-  return {
-    what: "nodes that led in turn, before and after each step",
-    wanted: led.map(() => `${count}`).join(", "),
-    measured: led.join(", "),
-    holds: led.every((one) => one === count),
-  };
 }

@@ -3,17 +3,13 @@
  * Experiment: a cache group over a slow origin, with a stampede on one missing key and a frozen owner.
  */
 
-import { Worker } from "node:worker_threads";
-import { type BareServer, startBareServer } from "../../stage/hello.ts";
-import { autocannonTool } from "../../stage/load/autocannon.ts";
-import type { CrowdOptions, CrowdReport } from "../../stage/load/crowd-thread.ts";
+import { startBareServer } from "../../stage/hello.ts";
+import { getCrowd } from "../../stage/load/get-crowd.ts";
 import type { Scenario } from "../../stage/load/scenario.ts";
-import { findWrk } from "../../stage/load/wrk.ts";
-import { freePorts } from "../../stage/ports.ts";
-import { type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { findLoadTool } from "../../stage/load/wrk.ts";
+import { localSpecs, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { type Check, check, type Experiment } from "../experiment.ts";
 import { CachedOrigin } from "./cached-origin.ts";
 
 const valueBytes = 256;
@@ -36,30 +32,17 @@ export const cache: Experiment = {
     `${formatCount(stampedeSize)} requests at once for one missing key; then SIGSTOP of a node that owns a third of the keys.`,
   async run(stage: Stage) {
     const origin = await CachedOrigin.start(valueBytes);
-    const hello = await startBareServer();
-    try {
-      const nodes = await startNodes(stage, origin.url);
-      await makeGroup(nodes, origin.url);
-      return [
-        await compareSpeed(stage, hello, nodes),
-        ...(await stampede(stage, origin, nodes)),
-        ...(await freezeOwner(nodes)),
-      ];
-    } finally {
-      await hello.stop();
-      origin.stop();
-    }
+    stage.defer(() => origin.stop());
+    const hello = await startBareServer(stage);
+    const nodes = await stage.clusterAt(await localSpecs(3, ["--cache-origin", origin.url]));
+    await makeGroup(nodes, origin.url);
+    return [
+      await compareSpeed(stage, hello, nodes),
+      ...(await stampede(stage, origin, nodes)),
+      ...(await freezeOwner(nodes)),
+    ];
   },
 };
-
-async function startNodes(stage: Stage, origin: string): Promise<readonly StagedNode[]> {
-  const ports = await freePorts(6);
-  const sites = ["n1", "n2", "n3"].map((id, at) => {
-    const [http, raft] = [`127.0.0.1:${ports[2 * at]}`, `127.0.0.1:${ports[2 * at + 1]}`];
-    return { id, http, raft, args: ["--cache-origin", origin], within: [] };
-  });
-  return await stage.clusterAt(sites);
-}
 
 /** Resolves when all nodes have the group. */
 async function makeGroup(nodes: readonly StagedNode[], url: string): Promise<void> {
@@ -84,10 +67,10 @@ async function countsOf(node: StagedNode): Promise<Counts | null> {
 }
 
 /** Alternates with the baseline, because a machine's speed varies from second to second. */
-async function compareSpeed(stage: Stage, hello: BareServer, nodes: readonly StagedNode[]): Promise<Check> {
-  const tool = (await findWrk(stage.directory)) ?? autocannonTool;
+async function compareSpeed(stage: Stage, hello: string, nodes: readonly StagedNode[]): Promise<Check> {
+  const tool = await findLoadTool(stage.directory);
   const plain = { method: "GET", query: "", keys: "none", body: "" } as const;
-  const bare: Scenario = { ...plain, origin: hello.origin, path: "/" };
+  const bare: Scenario = { ...plain, origin: hello, path: "/" };
   const node = await ownerOf("/_geecache/g/hot", nodes);
   const cached: Scenario = { ...plain, origin: node.url, path: "/_geecache/g/hot" };
   stage.log("warming up");
@@ -127,15 +110,7 @@ async function stampede(stage: Stage, origin: CachedOrigin, nodes: readonly Stag
   stage.log(`${formatCount(stampedeSize)} requests for one missing key`);
   const before = (await countsOf(node))?.misses ?? 0;
   origin.hold();
-  const options: CrowdOptions = {
-    url: `${node.url}/_geecache/g/missing`,
-    count: stampedeSize,
-    timeoutMs: stampedeMsMax,
-  };
-  const worker = new Worker(new URL("../../stage/load/crowd-thread.js", import.meta.url), { workerData: options });
-  const done = new Promise<CrowdReport>((resolve, reject) => {
-    worker.once("message", resolve).once("error", reject);
-  });
+  const done = getCrowd(`${node.url}/_geecache/g/missing`, stampedeSize, stampedeMsMax);
   const waiting = await until(stampedeMsMax / 2, async () => {
     const misses = ((await countsOf(node))?.misses ?? 0) - before;
     return misses >= stampedeSize ? misses : undefined;

@@ -4,8 +4,9 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
+import { tryFetch } from "../../stage/http-call.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import { type StagedNode } from "../../stage/stage.ts";
+import type { StagedNode } from "../../stage/stage.ts";
 
 export interface ObservedLease {
   readonly name: string;
@@ -80,7 +81,7 @@ export class LeaseClients {
   async #keepAlive(id: string, lease: ObservedLease): Promise<void> {
     for (let at = 0; !this.#isKeepAliveStopped; at += 1) {
       const from = now();
-      const response = await send(this.#nodes, at, `/lease/${id}/keepalive`, { method: "POST" });
+      const response = await this.#send(at, `/lease/${id}/keepalive`, { method: "POST" });
       if (response?.status === 200) {
         lease.renewedFrom = from;
         lease.renewedBy = now();
@@ -89,13 +90,17 @@ export class LeaseClients {
     }
   }
 
+  #send(at: number, path: string, init: RequestInit): ReturnType<typeof tryFetch> {
+    return tryFetch(`${this.#nodes[at % this.#nodes.length]?.url}${path}`, init, requestMsMax);
+  }
+
   /** One listing shows all leases at one revision. */
   async #watch(): Promise<void> {
     for (let at = 0; !this.#isStopped; at += 1) {
       const from = now();
       // Only leases whose keys were all put before this listing is sent.
       const live = this.leases.filter(({ ended }) => ended === null);
-      const response = await send(this.#nodes, at, `/keys?prefix=${prefix}&values=false&limit=10000`, {
+      const response = await this.#send(at, `/keys?prefix=${prefix}&values=false&limit=10000`, {
         method: "GET",
       });
       if (response?.status === 200) this.#note(live, JSON.parse(response.body) as Listing, { from, by: now() });
@@ -124,7 +129,7 @@ export class LeaseClients {
   async #postWithRetries(path: string, body: string): Promise<{ body: string; from: number; by: number }> {
     for (let at = 0; ; at += 1) {
       const from = now();
-      const response = await send(this.#nodes, at, path, { method: "POST", body });
+      const response = await this.#send(at, path, { method: "POST", body });
       if (response !== null && response.status < 300) return { body: response.body, from, by: now() };
       if (response !== null && response.status < 500)
         throw new Error(`${path} returned ${response.status}: ${response.body}`);
@@ -136,21 +141,4 @@ export class LeaseClients {
 interface Listing {
   readonly items: readonly { readonly key: string }[];
   readonly cursor?: string;
-}
-
-/** Null if there was no response. */
-async function send(
-  nodes: readonly StagedNode[],
-  at: number,
-  path: string,
-  init: RequestInit,
-): Promise<{ readonly status: number; readonly body: string } | null> {
-  try {
-    const signal = AbortSignal.timeout(requestMsMax);
-    const headers = { "balsa-timeout": "1s" };
-    const response = await fetch(`${nodes[at % nodes.length]?.url}${path}`, { ...init, headers, signal });
-    return { status: response.status, body: await response.text() };
-  } catch {
-    return null;
-  }
 }

@@ -6,10 +6,9 @@
 import { sleep } from "../../../src/base/async/timer.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { post } from "../../stage/member-calls.ts";
-import { leaderOf, newestTerm, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { eventually, leaderOf, newestTerm, rolesOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { check, withinMs } from "../experiment.ts";
+import { type Check, check, type Experiment, noneOf, withinMs } from "../experiment.ts";
 import { LeaseClients, type ObservedLease } from "./lease-clients.ts";
 
 const quietLeases = 60;
@@ -46,7 +45,7 @@ export const leases: Experiment = {
 async function underOneLeader(nodes: readonly StagedNode[]): Promise<readonly Check[]> {
   const clients = new LeaseClients(nodes);
   await grantMany(clients, quietLeases);
-  await untilEnded(clients);
+  await eventually(giveUpMs, () => clients.areAllEnded);
   await clients.stop();
   const late = clients.leases.map(
     ({ ended, renewedBy, ttlMs }) => (ended?.by ?? Number.POSITIVE_INFINITY) - renewedBy - ttlMs,
@@ -73,7 +72,7 @@ async function underChanges(nodes: readonly StagedNode[]): Promise<readonly Chec
   await grantMany(clients, 1);
   const settledAt = now();
   await clients.stopKeepAlives();
-  await untilEnded(clients);
+  await eventually(giveUpMs, () => clients.areAllEnded);
   await clients.stop();
   const late = clients.leases.map(
     ({ ended, renewedBy, ttlMs }) => (ended?.by ?? Number.POSITIVE_INFINITY) - Math.max(settledAt, renewedBy) - ttlMs,
@@ -82,12 +81,7 @@ async function underChanges(nodes: readonly StagedNode[]): Promise<readonly Chec
   return [
     check("changes of leader", `${changes.length}`, `${changed} (${terms} terms)`, changed === changes.length),
     ...commonChecks("leaders change", clients),
-    check(
-      "leaders change: renewed and ended all the same",
-      "0",
-      `${renewedButExpired} of ${renewedLeases}`,
-      renewedButExpired === 0,
-    ),
+    noneOf("leaders change: renewed and ended all the same", renewedButExpired, renewedLeases),
     withinMs(
       "leaders change: ended after the last change and a whole time to live, latest",
       lateMsMax,
@@ -125,10 +119,6 @@ async function grantMany(clients: LeaseClients, count: number): Promise<void> {
   await Promise.all(ttls.map((ttlMs) => clients.grant(ttlMs, false)));
 }
 
-async function untilEnded(clients: LeaseClients): Promise<void> {
-  await until(giveUpMs, async () => (clients.areAllEnded ? true : undefined));
-}
-
 /** Returns whether another node leads afterwards. */
 async function changeLeader(nodes: readonly StagedNode[], how: (typeof changes)[number]): Promise<boolean> {
   const leader = await leaderOf(nodes);
@@ -143,7 +133,7 @@ async function changeLeader(nodes: readonly StagedNode[], how: (typeof changes)[
       await post(`${leader.url}/cluster/transfer`, { to: other?.id });
       break;
     case "SIGSTOP":
-      await paused(leader, pauseMs);
+      await leader.pause(pauseMs);
       break;
   }
   return (await leaderOf(nodes)) !== leader;
@@ -151,17 +141,7 @@ async function changeLeader(nodes: readonly StagedNode[], how: (typeof changes)[
 
 /** Pauses a follower, and then the leader for less than an election timeout. */
 async function pauseBriefly(nodes: readonly StagedNode[]): Promise<void> {
-  const leader = await leaderOf(nodes);
-  const [follower] = nodes.filter((node) => node !== leader);
-  if (follower !== undefined) await paused(follower, pauseMs);
-  await paused(leader, shortPauseMs);
-}
-
-async function paused(node: StagedNode, milliseconds: number): Promise<void> {
-  node.process.signal("SIGSTOP");
-  try {
-    await sleep(milliseconds);
-  } finally {
-    node.process.signal("SIGCONT");
-  }
+  const [leader, follower] = await rolesOf(nodes);
+  await follower.pause(pauseMs);
+  await leader.pause(shortPauseMs);
 }

@@ -12,8 +12,7 @@ import { freePortRange } from "../../stage/ports.ts";
 import type { LogProgress } from "../../stage/progress-log.ts";
 import { type Stage, until } from "../../stage/stage.ts";
 import { formatMs } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { withinMs } from "../experiment.ts";
+import { type Check, type Experiment, same, withinMs } from "../experiment.ts";
 
 const clusterReadyMsMax = 3_000;
 const aloneReadyMsMax = 1_000;
@@ -169,8 +168,4 @@ function isAlive(pid: number): boolean {
   } catch {
     return false; // The process has exited.
   }
-}
-
-function same(what: string, wanted: string, measured: string): Check {
-  return { what, wanted, measured, holds: wanted === measured };
 }

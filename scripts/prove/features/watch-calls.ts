@@ -3,7 +3,8 @@
  * Sends single-command writes and returns their revisions.
  */
 
-import { type Agent, request as startRequest } from "node:http";
+import type { Agent } from "node:http";
+import { call } from "../../stage/http-call.ts";
 
 export type WriteResult =
   | { readonly kind: "written"; readonly revision: number }
@@ -14,7 +15,7 @@ export type WriteResult =
 const timeoutMs = 10_000;
 
 /** For `delete`, `values` has exactly one key. */
-export function jsonCall(
+export async function jsonCall(
   agent: Agent,
   url: string,
   kind: "put" | "putAll" | "delete",
@@ -22,25 +23,14 @@ export function jsonCall(
 ): Promise<WriteResult> {
   const [[key, value] = ["", null]] = values;
   const path = kind === "putAll" ? "/key" : `/key/${key}`;
-  const method = { put: "PUT", putAll: "POST", delete: "DELETE" }[kind];
+  const method = ({ put: "PUT", putAll: "POST", delete: "DELETE" } as const)[kind];
   const body = kind === "putAll" ? JSON.stringify(Object.fromEntries(values)) : (value ?? "");
-  return new Promise((resolve) => {
-    const headers = { "content-length": Buffer.byteLength(body) };
-    const request = startRequest(`${url}${path}`, { agent, method, headers, timeout: timeoutMs }, (response) => {
-      response.resume();
-      response.on("error", () => resolve({ kind: "unknown" }));
-      response.on("end", () => {
-        const { statusCode = 0, headers: responseHeaders } = response;
-        const tag = /^"(\d+)"$/.exec(responseHeaders.etag ?? "")?.[1];
-        if (statusCode >= 500) resolve({ kind: statusCode === 503 ? "nothing" : "unknown" });
-        else if (statusCode >= 300 || responseHeaders["balsa-deleted"] === "0") resolve({ kind: "nothing" });
-        // A delete's response may carry a later revision than its own, so it is not recorded.
-        else if (kind === "delete") resolve({ kind: "nothing" });
-        else resolve({ kind: "written", revision: Number(tag ?? responseHeaders["balsa-revision"]) });
-      });
-    });
-    request.on("timeout", () => request.destroy(new Error("timeout")));
-    request.on("error", () => resolve({ kind: "unknown" }));
-    request.end(body);
-  });
+  const response = await call({ agent, method, url: `${url}${path}`, body, timeoutMs });
+  if (typeof response === "string") return { kind: "unknown" };
+  const { status, headers } = response;
+  if (status >= 500) return { kind: status === 503 ? "nothing" : "unknown" };
+  // A delete's response may carry a later revision than its own, so it is not recorded.
+  if (status >= 300 || kind === "delete") return { kind: "nothing" };
+  const tag = /^"(\d+)"$/.exec(headers.etag ?? "")?.[1];
+  return { kind: "written", revision: Number(tag ?? headers["balsa-revision"]) };
 }

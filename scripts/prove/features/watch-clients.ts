@@ -15,8 +15,6 @@ export interface SeenEvent {
   readonly key: string;
   /** Null for a deletion. */
   readonly value: string | null;
-  /** `performance.now()`. */
-  readonly atMs: number;
 }
 
 export interface WatchClient {
@@ -130,5 +128,5 @@ export class EventSourceClient implements WatchClient {
 
 function seenEvent(id: string, event: string, text: string): SeenEvent {
   const { key, value } = JSON.parse(text) as { readonly key: string; readonly value?: string };
-  return { id, event, key, value: value ?? null, atMs: performance.now() };
+  return { id, event, key, value: value ?? null };
 }

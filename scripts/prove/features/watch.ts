@@ -7,7 +7,7 @@ import { Agent } from "node:http";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check, Experiment, RunOptions } from "../experiment.ts";
+import { atLeast, type Check, type Experiment, noneOf, note, type RunOptions } from "../experiment.ts";
 import { jsonCall } from "./watch-calls.ts";
 import { EventSourceClient, RoamingClient, type SeenEvent, type WatchClient } from "./watch-clients.ts";
 
@@ -21,7 +21,6 @@ const catchUpMs = 30_000;
 interface Written {
   readonly revision: number;
   readonly values: ReadonlyMap<string, string | null>;
-  readonly atMs: number;
 }
 
 export const watch: Experiment = {
@@ -74,7 +73,9 @@ async function writeAndKill(
     await until(catchUpMs, async () => (client.seen.length >= wanted.length ? true : undefined));
   }
   return [
-    ...figures(written, { unknown: tally.unknown, kills, killsMin: Math.floor(forMs / killEveryMs / 3) }, history),
+    atLeast("leaders killed", Math.floor(forMs / killEveryMs / 3), kills),
+    note("commands acknowledged / of unknown outcome", `${formatCount(written.length)} / ${tally.unknown}`),
+    note("changes in the history", formatCount(history.length)),
     checkAcknowledged(history, written),
     ...clients.map((client) => checkClient(client, history)),
   ];
@@ -98,7 +99,7 @@ async function write(
     const value = kind === "delete" ? null : `${writer}.${count}`;
     const values = new Map([...chosen].map((key) => [key, value]));
     const result = await jsonCall(agent, url, kind, values);
-    if (result.kind === "written") written.push({ revision: result.revision, values, atMs: performance.now() });
+    if (result.kind === "written") written.push({ revision: result.revision, values });
     else if (result.kind === "unknown") tally.unknown++;
   }
   agent.destroy();
@@ -128,19 +129,6 @@ async function historyFrom(nodes: readonly StagedNode[], last: number): Promise<
   return first;
 }
 
-function figures(
-  written: readonly Written[],
-  { unknown, kills, killsMin }: { readonly unknown: number; readonly kills: number; readonly killsMin: number },
-  history: readonly SeenEvent[],
-): Check[] {
-  const show = (what: string, measured: string): Check => ({ what, wanted: "", measured, holds: true });
-  return [
-    { what: "leaders killed", wanted: `>= ${killsMin}`, measured: String(kills), holds: kills >= killsMin },
-    show("commands acknowledged / of unknown outcome", `${formatCount(written.length)} / ${unknown}`),
-    show("changes in the history", formatCount(history.length)),
-  ];
-}
-
 /** Checks that the history has every acknowledged command, complete and at its revision. */
 function checkAcknowledged(history: readonly SeenEvent[], written: readonly Written[]): Check {
   const byRevision = new Map<number, SeenEvent[]>();
@@ -152,12 +140,7 @@ function checkAcknowledged(history: readonly SeenEvent[], written: readonly Writ
     const events = byRevision.get(revision) ?? [];
     return events.length !== values.size || events.some(({ key, value }) => values.get(key) !== value);
   });
-  return {
-    what: "acknowledged commands that the history lacks or has otherwise",
-    wanted: "0",
-    measured: `${wrong.length} of ${formatCount(written.length)}`,
-    holds: wrong.length === 0 && written.length > 0,
-  };
+  return noneOf("acknowledged commands that the history lacks or has otherwise", wrong.length, written.length);
 }
 
 function checkClient(client: WatchClient, history: readonly SeenEvent[]): Check {

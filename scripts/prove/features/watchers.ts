@@ -9,10 +9,9 @@ import { Load } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { processorMs } from "../../stage/machine-load.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { rolesOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { type Check, check, type Experiment, none, note } from "../experiment.ts";
 
 const watches = 9_999;
 const writers = 8;
@@ -30,10 +29,7 @@ export const watchers: Experiment = {
     `Three nodes; ${writers} clients put at the leader, and one watch on each follower sees every put. One follower has ${formatCount(watches)} watches of other ` +
     "keys and ranges beside it, then the other: what a put costs each of them is compared, the same puts at the same time.",
   async run(stage: Stage) {
-    const nodes = await stage.cluster(3);
-    const leader = await leaderOf(nodes);
-    const [one, other] = nodes.filter((node) => node !== leader);
-    if (one === undefined || other === undefined) throw new Error("there are two followers");
+    const [leader, one, other] = await rolesOf(await stage.cluster(3));
     const rounds = [await round(leader, one, other), await round(leader, other, one)];
     return checksOf(rounds);
   },
@@ -101,14 +97,10 @@ function queryOf(number: number): string {
 
 /** Returns the number of acknowledged puts. */
 async function putFor(leader: StagedNode, prefix: string): Promise<number> {
-  const load = new Load({ urls: [leader.url], writers, readers: 0, prefix, writePauseMs });
-  try {
-    await load.writesAfter(now(), periodMs);
-    await sleep(periodMs);
-    return (await load.stop()).ackedAt.length;
-  } finally {
-    await load.terminate();
-  }
+  const load = new Load([leader], { writers, prefix, writePauseMs });
+  await load.writesAfter(now(), periodMs);
+  await sleep(periodMs);
+  return (await load.stop()).ackedAt.length;
 }
 
 async function usedBy(nodes: readonly StagedNode[], work: () => Promise<unknown>): Promise<number[]> {
@@ -137,24 +129,20 @@ function checksOf(rounds: readonly Round[]): readonly Check[] {
       `${puts.join("; ")}: ${given}`,
       complete,
     ),
-    check("events received by watches of other keys", "0", String(strayEvents), strayEvents === 0),
+    none("events received by watches of other keys", strayEvents),
     check(
       "processor time of a put at a follower, with and without them",
       `<= ${costRatioMax} times`,
       `${watchedUs.toFixed(0)} µs, ${unwatchedUs.toFixed(0)} µs: ${ratio.toFixed(2)}`,
       ratio <= costRatioMax,
     ),
-    check(
+    note(
       "processor time a second when nothing is written (a keep-alive every 10 s)",
-      "",
       `${mean((each) => each.watchedIdleMs).toFixed(0)} ms, ${mean((each) => each.unwatchedIdleMs).toFixed(0)} ms`,
-      true,
     ),
-    check(
+    note(
       "memory of a watch, its connection included",
-      "",
       `${((mean((each) => each.grownMiB) * 1024) / watches).toFixed(0)} KiB`,
-      true,
     ),
   ];
 }

@@ -7,9 +7,9 @@ import { randomBytes } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { freePorts } from "../../stage/ports.ts";
-import type { Stage, StagedNode } from "../../stage/stage.ts";
+import { localSpecs, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
+import { type Check, type Experiment, same } from "../experiment.ts";
 import { findBrowser, runInPage } from "./browser.ts";
 import { curlChecks, curlVersion } from "./curl.ts";
 import type { ClientLibrary } from "./libraries.ts";
@@ -26,8 +26,9 @@ export const clients: Experiment = {
     `Three nodes; axios, got with its cache, Node's fetch, curl and Chromium put files of ${formatCount(fileBytes)} random bytes at one node ` +
     "and read them at another, as bytes and as JSON in turn; eventsource watches a key while its node is killed.",
   async run(stage: Stage) {
-    const [pagePort = 0, ...ports] = await freePorts(1 + 2 * nodeCount);
-    const nodes = await startNodes(stage, ports, pagePort);
+    const [pagePort = 0] = await freePorts(1);
+    // The nodes allow CORS requests from a page on that port.
+    const nodes = await stage.clusterAt(await localSpecs(nodeCount, ["--cors-origin", `http://127.0.0.1:${pagePort}`]));
     const [first, second, last] = nodes;
     if (first === undefined || second === undefined || last === undefined)
       throw new RangeError("three nodes are needed");
@@ -48,18 +49,6 @@ export const clients: Experiment = {
     return checks;
   },
 };
-
-/** The nodes allow CORS requests from a page on `pagePort`. */
-async function startNodes(stage: Stage, ports: readonly number[], pagePort: number): Promise<readonly StagedNode[]> {
-  const sites = Array.from({ length: nodeCount }, (_, at) => ({
-    id: `n${at + 1}`,
-    http: `127.0.0.1:${ports[2 * at]}`,
-    raft: `127.0.0.1:${ports[2 * at + 1]}`,
-    args: ["--cors-origin", `http://127.0.0.1:${pagePort}`],
-    within: [],
-  }));
-  return await stage.clusterAt(sites);
-}
 
 /** Reads the raw value and the JSON record alternately, before and after another client changes the key. */
 async function libraryChecks(
@@ -82,12 +71,7 @@ async function libraryChecks(
       measured: `${formatCount(first.length)} bytes, ${first.equals(before) ? "as they were" : "not as they were"}`,
       holds: first.equals(before),
     },
-    {
-      what: `${library.name}: value and record in turn`,
-      wanted: `${2 * readCount} of ${2 * readCount} right`,
-      measured: `${correct} of ${2 * readCount} right`,
-      holds: correct === 2 * readCount,
-    },
+    same(`${library.name}: value and record in turn`, `${2 * readCount} right`, `${correct} right`),
   ];
 }
 

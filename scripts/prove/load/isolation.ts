@@ -9,8 +9,7 @@ import { now } from "../../stage/load/load-protocol.ts";
 import { type Histogram, quantileBetween, readHistogram } from "../../stage/metrics.ts";
 import { leaderOf, type Stage, type StagedNode, type StatusView } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { type Check, check, type Experiment } from "../experiment.ts";
 
 const blockMs = 10_000;
 const floodMs = 10_000;
@@ -68,17 +67,13 @@ async function block(leader: StagedNode): Promise<number> {
 
 async function floodLeader(leader: StagedNode): Promise<Check> {
   const readers = writers * readersPerWriter;
-  const load = new Load({ urls: [leader.url], writers, readers, prefix: "isolation" });
-  try {
-    leader.log("flooding the leader with requests");
-    await sleep(floodMs);
-    const { writer, reads, rejected, unknown, readsFailed } = await load.stop();
-    const done = `${formatCount(writer.length)} writes, ${formatCount(reads)} reads`;
-    const failed = `${rejected} writes rejected, ${unknown} unknown, ${readsFailed} reads failed`;
-    return check("served under the flood", "some", `${done}; ${failed}`, writer.length > 0 && reads > 0);
-  } finally {
-    await load.terminate();
-  }
+  const load = new Load([leader], { writers, readers, prefix: "isolation" });
+  leader.log("flooding the leader with requests");
+  await sleep(floodMs);
+  const { writer, reads, rejected, unknown, readsFailed } = await load.stop();
+  const done = `${formatCount(writer.length)} writes, ${formatCount(reads)} reads`;
+  const failed = `${rejected} writes rejected, ${unknown} unknown, ${readsFailed} reads failed`;
+  return check("served under the flood", "some", `${done}; ${failed}`, writer.length > 0 && reads > 0);
 }
 
 async function snapshot(nodes: readonly StagedNode[], leader: StagedNode): Promise<Snapshot> {

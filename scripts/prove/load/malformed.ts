@@ -15,7 +15,8 @@ import { defaultLinkLimits } from "../../../src/actors/transport/wire/limits.ts"
 import { peerMessageToWire } from "../../../src/actors/transport/wire/message-parser.ts";
 import { orProtocolError, PeerProtocolError } from "../../../src/actors/transport/wire/protocol-error.ts";
 import type { Message } from "../../../src/raft/message.ts";
-import { type Random } from "../../stage/random.ts";
+import { inLanes } from "../../stage/concurrency.ts";
+import type { Random } from "../../stage/random.ts";
 
 /** The results of sending a batch. */
 export interface SendReport {
@@ -166,15 +167,11 @@ async function timeUntilClosed(socket: Socket): Promise<number> {
 }
 
 async function runConcurrently(count: number, send: () => Promise<number>): Promise<SendReport> {
-  let [started, longestMs, hanging] = [0, 0, 0];
-  const lane = async (): Promise<void> => {
-    while (started < count) {
-      started += 1;
-      const tookMs = await send();
-      longestMs = Math.max(longestMs, tookMs);
-      if (tookMs >= hangMs) hanging += 1;
-    }
-  };
-  await Promise.all(Array.from({ length: lanes }, lane));
-  return { count: started, longestMs, hanging };
+  let [longestMs, hanging] = [0, 0];
+  await inLanes(lanes, count, async () => {
+    const tookMs = await send();
+    longestMs = Math.max(longestMs, tookMs);
+    if (tookMs >= hangMs) hanging += 1;
+  });
+  return { count, longestMs, hanging };
 }

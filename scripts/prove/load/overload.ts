@@ -6,19 +6,17 @@
 import { randomInt } from "node:crypto";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import { autocannonTool } from "../../stage/load/autocannon.ts";
 import { burstWithProbe } from "../../stage/load/burst.ts";
 import { Load } from "../../stage/load/load.ts";
 import { type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import type { LoadTool } from "../../stage/load/scenario.ts";
-import { findWrk } from "../../stage/load/wrk.ts";
+import { findLoadTool } from "../../stage/load/wrk.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { quantileBetween, readHistogram } from "../../stage/metrics.ts";
 import { Random } from "../../stage/random.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { type Check, check, type Experiment, none, note, same, withinMs } from "../experiment.ts";
 import { BadClients } from "./bad-clients.ts";
 import { type SendReport, sendFrames, sendRequests } from "./malformed.ts";
 
@@ -52,7 +50,7 @@ export const overload: Experiment = {
     const leader = await leaderOf(nodes);
     const before = await leader.status();
     const phases: readonly (readonly [string, () => Promise<readonly Check[]>])[] = [
-      ["connections", async () => throughputChecks(nodes, (await findWrk(stage.directory)) ?? autocannonTool)],
+      ["connections", async () => throughputChecks(nodes, await findLoadTool(stage.directory))],
       ["burst", () => burstChecks(leader)],
       ["bad clients", () => badClientChecks(nodes)],
       ["malformed input", () => malformedChecks(nodes)],
@@ -89,15 +87,11 @@ async function loadWith(
   writers: number,
   meanwhile?: () => Promise<void>,
 ): Promise<Loaded> {
-  const load = new Load({ urls: nodes.map(({ url }) => url), writers, readers: 0, prefix: `load-${now()}` });
-  try {
-    await sleep(warmMs);
-    const from = now();
-    await Promise.all([sleep(countedMs), meanwhile?.()]);
-    return { report: await load.stop(), from };
-  } finally {
-    await load.terminate();
-  }
+  const load = new Load(nodes, { writers, prefix: `load-${now()}` });
+  await sleep(warmMs);
+  const from = now();
+  await Promise.all([sleep(countedMs), meanwhile?.()]);
+  return { report: await load.stop(), from };
 }
 
 /** Acknowledged writes per second, after the warm-up. */
@@ -126,7 +120,7 @@ async function throughputChecks(nodes: readonly StagedNode[], tool: LoadTool): P
       `${measured}: ${(last / peak).toFixed(2)}`,
       last >= shareOfPeakMin * peak,
     ),
-    check("not acknowledged among them", "0", String(failed), failed === 0),
+    none("not acknowledged among them", failed),
   ];
 }
 
@@ -170,12 +164,7 @@ async function burstChecks(leader: StagedNode): Promise<readonly Check[]> {
       `${acknowledged} / ${rejected}`,
       acknowledged > 0 && rejected > 0,
     ),
-    check(
-      `${what}: neither that nor 503 with Retry-After`,
-      "0",
-      example === null ? String(unexpected) : `${unexpected} (${example})`,
-      unexpected === 0,
-    ),
+    none(`${what}: neither that nor 503 with Retry-After`, unexpected, example),
     check(
       "one more client meanwhile: latency of any response, median and longest",
       `<= ${formatMs(besideBurstMsMax)}, <= ${formatMs(besideBurstLongestMsMax)}`,
@@ -201,7 +190,7 @@ async function badClientChecks(nodes: readonly StagedNode[]): Promise<readonly C
         `${formatCount(rate)}/s`,
         rate >= shareBesideBadMin * usual,
       ),
-      check("rejected or unknown among them", "0", String(rejected + unknown), rejected + unknown === 0),
+      none("rejected or unknown among them", rejected + unknown),
     ];
   } finally {
     bad.close();
@@ -220,7 +209,7 @@ async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly C
   const slowest = Math.max(...Array.from(report?.sentAt ?? [], (sentAt, at) => (report?.ackedAt[at] ?? 0) - sentAt));
   const failed = (report?.rejected ?? 0) + (report?.unknown ?? 0);
   return [
-    check("seed of the malformed input (BALSA_FUZZ_SEED)", "", String(seed), true),
+    note("seed of the malformed input (BALSA_FUZZ_SEED)", String(seed)),
     ...sent.map((one, at) => {
       const what = `malformed ${at === 0 ? "requests" : "frames"}: left hanging`;
       return check(
@@ -230,19 +219,9 @@ async function malformedChecks(nodes: readonly StagedNode[]): Promise<readonly C
         one.hanging === 0,
       );
     }),
-    check(
-      "nodes that still run",
-      String(nodes.length),
-      String(nodes.filter((node) => node.process.running).length),
-      nodes.every((node) => node.process.running),
-    ),
-    check(
-      "writes during malformed input: longest",
-      `<= ${formatMs(responseMsMax)}`,
-      formatMs(slowest),
-      slowest <= responseMsMax,
-    ),
-    check("writes during malformed input: rejected or unknown", "0", String(failed), failed === 0),
+    same("nodes that still run", String(nodes.length), String(nodes.filter((node) => node.process.running).length)),
+    withinMs("writes during malformed input: longest", responseMsMax, slowest),
+    none("writes during malformed input: rejected or unknown", failed),
     check(
       "longest delay of a thread, without and with malformed input",
       `<= ${threadMsMax} ms more`,

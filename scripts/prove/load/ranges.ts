@@ -6,14 +6,15 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { sleep } from "../../../src/base/async/timer.ts";
+import { inLanes } from "../../stage/concurrency.ts";
 import { Load } from "../../stage/load/load.ts";
 import { keyOf, type LoadReport, now } from "../../stage/load/load-protocol.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check, Experiment, RunOptions } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { atMost, type Check, check, type Experiment, none, note, type RunOptions } from "../experiment.ts";
 import { type Listed, listAsStream, listByPages } from "./listing.ts";
+import { send } from "./steady-cases.ts";
 
 const defaultKeys = 1_000_000;
 const keysAtOnce = 5_000;
@@ -42,13 +43,9 @@ export const ranges: Experiment = {
     stage.log(`putting ${formatCount(keys)} keys`);
     const loading = await loadKeys(leader, keys);
     await sleep(settleMs);
-    const load = new Load({ urls: [leader.url], writers, readers: 0, prefix: `${prefix}k-new`, writePauseMs });
-    try {
-      await load.writesAfter(now(), settleMs);
-      return await listDuringWrites(leader, load, keys, loading);
-    } finally {
-      await load.terminate();
-    }
+    const load = new Load([leader], { writers, prefix: `${prefix}k-new`, writePauseMs });
+    await load.writesAfter(now(), settleMs);
+    return await listDuringWrites(leader, load, keys, loading);
   },
 };
 
@@ -69,16 +66,11 @@ async function listDuringWrites(
   const report = await load.stop();
   const usual = p99Of(report, [alone, between, after]);
   return [
-    check("keys loaded, and how long it took", "", `${formatCount(keys)}, ${formatMs(loadingMs)}`, true),
-    check("without a listing: the node's own memory grew by", "", `${alone.grownMiB.own} MiB`, true),
+    note("keys loaded, and how long it took", `${formatCount(keys)}, ${formatMs(loadingMs)}`),
+    note("without a listing: the node's own memory grew by", `${alone.grownMiB.own} MiB`),
     ...listingChecks("by pages", pages, report, usual),
     ...listingChecks("as a stream", stream, report, usual),
-    check(
-      "writes rejected or unknown",
-      "0",
-      String(report.rejected + report.unknown),
-      report.rejected + report.unknown === 0,
-    ),
+    none("writes rejected or unknown", report.rejected + report.unknown),
   ];
 }
 
@@ -120,22 +112,17 @@ function listingChecks(
   const lost = missedOf(report, from, result.others);
   const { revisions, missing, misplaced, tooNew, items, ms } = result;
   return [
-    check(`${how}: items, and how long it took`, "", `${formatCount(items)}, ${formatMs(ms)}`, true),
+    note(`${how}: items, and how long it took`, `${formatCount(items)}, ${formatMs(ms)}`),
     check(`${how}: revisions that it shows`, "1", String(revisions.length), revisions.length === 1),
-    check(`${how}: loaded keys missing`, "0", String(missing), missing === 0),
-    check(`${how}: writes missing that were acknowledged before it began`, "0", String(lost), lost === 0),
+    none(`${how}: loaded keys missing`, missing),
+    none(`${how}: writes missing that were acknowledged before it began`, lost),
     check(
       `${how}: out of order / from after its revision`,
       "0 / 0",
       `${misplaced} / ${tooNew}`,
       misplaced + tooNew === 0,
     ),
-    check(
-      `${how}: the node's own memory grew by`,
-      `<= ${memoryMibMax} MiB`,
-      `${grownMiB.own} MiB`,
-      grownMiB.own <= memoryMibMax,
-    ),
+    atMost(`${how}: the node's own memory grew by`, memoryMibMax, grownMiB.own, " MiB"),
     check(
       `${how}: of its tables' files, mapped on top`,
       `<= ${tables} MiB, which is all, and ${codeMibMax} MiB of code`,
@@ -177,20 +164,11 @@ function p99Of({ sentAt, ackedAt }: LoadReport, spans: readonly Span[]): number 
 /** Puts the keys in batches of thousands. Returns the duration in milliseconds. */
 async function loadKeys(node: StagedNode, count: number): Promise<number> {
   const startedAt = performance.now();
-  let next = 0;
-  const lane = async (): Promise<void> => {
-    while (next < count) {
-      const from = next;
-      next = Math.min(count, next + keysAtOnce);
-      const pairs = Array.from({ length: next - from }, (_, at) => pairAt(from + at));
-      const body = JSON.stringify(Object.fromEntries(pairs));
-      const headers = { "content-type": "application/json", "balsa-timeout": "30s" };
-      const response = await fetch(`${node.url}/key`, { method: "POST", headers, body });
-      if (response.status !== 200) throw new Error(`loading returned ${response.status}: ${await response.text()}`);
-      await response.arrayBuffer();
-    }
+  const putFrom = async (from: number): Promise<void> => {
+    const pairs = Array.from({ length: Math.min(keysAtOnce, count - from) }, (_, at) => pairAt(from + at));
+    await send(node, "POST", "/key", Object.fromEntries(pairs));
   };
-  await Promise.all(Array.from({ length: loadsAtOnce }, lane));
+  await inLanes(loadsAtOnce, count, putFrom, keysAtOnce);
   return performance.now() - startedAt;
 }
 

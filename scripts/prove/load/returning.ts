@@ -11,10 +11,9 @@ import { readCurrentGeneration } from "../../../src/storage/state/generation.ts"
 import { LatencyProbes } from "../../stage/load/beside.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { PacedPuts } from "../../stage/load/paced-puts.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { applies, eventually, rolesOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check } from "../experiment.ts";
-import { check, withinMs } from "../experiment.ts";
+import { type Check, check, none, note, withinMs } from "../experiment.ts";
 
 interface Returning {
   readonly name: string;
@@ -66,15 +65,8 @@ export async function returningChecks(stage: Stage): Promise<readonly Check[]> {
 
 async function run(stage: Stage, returning: Returning, size: number): Promise<readonly Check[]> {
   const nodes = await stage.cluster(3);
-  const leader = await leaderOf(nodes);
-  const [lagging, follower] = nodes.filter((node) => node !== leader);
-  if (lagging === undefined || follower === undefined) throw new Error("three nodes have a leader and two others");
-  await fetch(`${leader.url}/key/beside`, { method: "PUT", body: "beside" });
-  const probes = new LatencyProbes([
-    { name: "write", method: "PUT", url: `${leader.url}/key/beside` },
-    { name: "read", method: "GET", url: `${follower.url}/key/beside` },
-    { name: "stale read", method: "GET", url: `${follower.url}/key/beside?level=stale` },
-  ]);
+  const [leader, lagging, follower] = await rolesOf(nodes);
+  const probes = await LatencyProbes.start(leader, follower);
   const logs = new LogSizes(nodes);
   const { perSecond, valueBytes, waitingMax } = returning;
   const puts = new PacedPuts({ url: leader.url, prefix: "large", perSecond, valueBytes, waitingMax });
@@ -88,8 +80,8 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
     const [doneBefore, startedAt] = [puts.done, now()];
     // Not awaited: the node is ready only after catching up, which may exceed the start timeout.
     lagging.start().catch(() => undefined);
-    const caughtUp = await until(caughtUpWithinMs, async () => ((await keepsUp(leader, lagging)) ? true : undefined));
-    const tookMs = caughtUp === undefined ? Number.POSITIVE_INFINITY : now() - startedAt;
+    const caughtUp = await eventually(caughtUpWithinMs, () => keepsUp(leader, lagging));
+    const tookMs = caughtUp ? now() - startedAt : Number.POSITIVE_INFINITY;
     stage.log(`it has caught up after ${formatMs(tookMs)}`);
     await sleep(continueMs);
     const keptUp = await keepsUp(leader, lagging);
@@ -104,9 +96,9 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
       withinMs(`${of}: caught up after`, tookMsMax, tookMs),
       check(`${of}: keeps up ${formatMs(continueMs)} later`, "yes", keptUp ? "yes" : "no", keptUp),
       check(`${of}: snapshots installed`, "<= 1", String(installed), installed <= 1),
-      check(`${of}: elections`, "0", String(elections), elections === 0),
-      check(`${of}: puts a second meanwhile`, "", rate.toFixed(0), true),
-      check(`${of}: puts rejected or unknown`, "0", String(puts.failed), puts.failed === 0),
+      none(`${of}: elections`, elections),
+      note(`${of}: puts a second meanwhile`, rate.toFixed(0)),
+      none(`${of}: puts rejected or unknown`, puts.failed),
       check(`${of}: largest log`, `<= ${mebibytes(logBytesMax)}`, mebibytes(logs.most), logs.most <= logBytesMax),
       ...waits.map((wait) =>
         withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? staleMsMax : probeMsMax, wait.longestMs),
@@ -123,12 +115,7 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
 /** Whether the node reaches the leader's current applied index in time. */
 async function keepsUp(leader: StagedNode, node: StagedNode): Promise<boolean> {
   const leaderStatus = await leader.status();
-  if (leaderStatus === null) return false;
-  const reached = await until(lagMsMax, async () => {
-    const status = await node.status();
-    return status !== null && status.appliedIndex >= leaderStatus.appliedIndex ? true : undefined;
-  });
-  return reached === true;
+  return leaderStatus !== null && (await applies(node, leaderStatus.appliedIndex, lagMsMax));
 }
 
 /** Each installed snapshot makes the next generation of the state. */

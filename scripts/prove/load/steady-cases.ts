@@ -5,8 +5,10 @@
 
 import { sleep } from "../../../src/base/async/timer.ts";
 import { boundsWithin, readOpenFiles } from "../../../src/cluster/host/open-files.ts";
+import { inLanes } from "../../stage/concurrency.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { longestWaitFor, WatchCrowd } from "../../stage/load/watch-crowd.ts";
+import { readNumber } from "../../stage/metrics.ts";
 import { type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { SteadyCase } from "./steady-case.ts";
@@ -136,7 +138,7 @@ async function replaceValues(node: StagedNode | undefined, count: number): Promi
 }
 
 async function putKeys(node: StagedNode | undefined, prefix: string, count: number, bytes: number): Promise<void> {
-  await runConcurrently(count, pairsAtOnce, async (from, to) => {
+  await inBatches(count, pairsAtOnce, async (from, to) => {
     await send(node, "POST", "/key", Object.fromEntries(pairs(prefix, from, to, bytes)));
   });
 }
@@ -147,27 +149,15 @@ async function putLeased(
   count: number,
   lease: () => object,
 ): Promise<void> {
-  await runConcurrently(count, operationsAtOnce, async (from, to) => {
+  await inBatches(count, operationsAtOnce, async (from, to) => {
     const puts = pairs(prefix, from, to, valueBytes).map(([key, value]) => ({ put: { key, value, ...lease() } }));
     // biome-ignore lint/suspicious/noThenProperty: the name of the API
     await send(node, "POST", "/txn", { then: puts });
   });
 }
 
-async function runConcurrently(
-  count: number,
-  atOnce: number,
-  work: (from: number, to: number) => Promise<void>,
-): Promise<void> {
-  let next = 0;
-  const lane = async (): Promise<void> => {
-    while (next < count) {
-      const from = next;
-      next = Math.min(count, next + atOnce);
-      await work(from, next);
-    }
-  };
-  await Promise.all(Array.from({ length: lanes }, lane));
+function inBatches(count: number, size: number, work: (from: number, to: number) => Promise<void>): Promise<void> {
+  return inLanes(lanes, count, (from) => work(from, Math.min(count, from + size)), size);
 }
 
 function pairs(prefix: string, from: number, to: number, bytes: number): (readonly [string, string])[] {
@@ -182,12 +172,16 @@ function pairs(prefix: string, from: number, to: number, bytes: number): (readon
  * keys.
  */
 async function leasesOf(node: StagedNode | undefined): Promise<number> {
-  const response = await fetch(`${node?.url}/metrics`);
-  return Number(/^balsa_leases (\d+)$/m.exec(await response.text())?.[1] ?? Number.NaN);
+  return await readNumber(node?.url ?? "", "balsa_leases");
 }
 
 /** Throws unless the response is a success. */
-async function send(node: StagedNode | undefined, method: string, path: string, body?: object): Promise<unknown> {
+export async function send(
+  node: StagedNode | undefined,
+  method: string,
+  path: string,
+  body?: object,
+): Promise<unknown> {
   const content = body === undefined ? {} : { body: JSON.stringify(body) };
   const headers = { "balsa-timeout": timeout, "content-type": "application/json" };
   const response = await fetch(`${node?.url}${path}`, { method, headers, ...content });

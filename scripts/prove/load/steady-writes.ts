@@ -6,12 +6,12 @@
  */
 
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { inLanes } from "../../stage/concurrency.ts";
 import { FaultProxy } from "../../stage/fault-proxy.ts";
 import { readNumber } from "../../stage/metrics.ts";
 import type { StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
-import type { Check } from "../experiment.ts";
-import { check } from "../experiment.ts";
+import { atLeast, atMost, type Check, none, same } from "../experiment.ts";
 import type { SteadyCase } from "./steady-case.ts";
 
 const writesAtOnce = 64;
@@ -57,37 +57,23 @@ export const sustainedWrites: SteadyCase = {
 
 /** Returns the number of writes that failed or have an unknown outcome. */
 async function write(client: BalsaClient, size: number): Promise<number> {
-  let [next, failed] = [0, 0];
-  const lane = async (): Promise<void> => {
-    while (next < size) {
-      const at = next++;
-      const put = { put: { key: `long/${at % keys}`, value: String(at) } };
-      // biome-ignore lint/suspicious/noThenProperty: the name of the API
-      await client.txn({ then: [put, { get: { key: readKey } }] }).catch(() => {
-        failed += 1;
-      });
-    }
-  };
-  await Promise.all(Array.from({ length: writesAtOnce }, lane));
+  let failed = 0;
+  await inLanes(writesAtOnce, size, async (at) => {
+    const put = { put: { key: `long/${at % keys}`, value: String(at) } };
+    // biome-ignore lint/suspicious/noThenProperty: the name of the API
+    await client.txn({ then: [put, { get: { key: readKey } }] }).catch(() => {
+      failed += 1;
+    });
+  });
   return failed;
 }
 
 function outcomeChecks(seen: Readonly<Record<"size" | "failed" | "lost" | "counted", number>>): readonly Check[] {
   const { size, failed, lost, counted } = seen;
   return [
-    check("its writes that were rejected or unknown", "0", String(failed), failed === 0),
-    check(
-      "its responses that were lost",
-      `>= ${Math.floor(size / lostEvery / 4)}`,
-      formatCount(lost),
-      lost >= size / lostEvery / 4,
-    ),
-    check(
-      "its writes as the versions of the keys count them",
-      formatCount(size),
-      formatCount(counted),
-      counted === size,
-    ),
+    none("its writes that were rejected or unknown", failed),
+    atLeast("its responses that were lost", size / lostEvery / 4, lost),
+    same("its writes as the versions of the keys count them", formatCount(size), formatCount(counted)),
   ];
 }
 
@@ -105,8 +91,4 @@ async function versionsOf(node: StagedNode | undefined): Promise<number> {
   const response = await fetch(`${node?.url}/keys?prefix=long/&limit=${keys}&values=false`);
   const { items } = (await response.json()) as { readonly items: readonly { readonly version: number }[] };
   return items.reduce((sum, { version }) => sum + version, 0);
-}
-
-function atMost(what: string, most: number, measured: number): Check {
-  return check(what, `<= ${formatCount(most)}`, formatCount(measured), measured <= most);
 }

@@ -9,10 +9,9 @@ import { now } from "../../stage/load/load-protocol.ts";
 import { processorMs } from "../../stage/machine-load.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { type Histogram, quantileBetween, readHistogram } from "../../stage/metrics.ts";
-import { leaderOf, newestTerm, type Stage, type StagedNode } from "../../stage/stage.ts";
+import { newestTerm, rolesOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
-import { check, withinMs } from "../experiment.ts";
+import { atMost, type Check, type Experiment, none, note, withinMs } from "../experiment.ts";
 import { returningChecks } from "./returning.ts";
 import type { HeavyResult, SteadyCase } from "./steady-case.ts";
 import { leaseLateMsMax, steadyCases } from "./steady-cases.ts";
@@ -39,15 +38,8 @@ export const steady: Experiment = {
 
 async function runCase(stage: Stage, steadyCase: SteadyCase): Promise<readonly Check[]> {
   const nodes = await stage.cluster(3);
-  const leader = await leaderOf(nodes);
-  const follower = nodes.find((node) => node !== leader) ?? leader;
-  await fetch(`${leader.url}/key/beside`, { method: "PUT", body: "beside" });
-  const probes = new LatencyProbes([
-    { name: "write", method: "PUT", url: `${leader.url}/key/beside` },
-    { name: "read", method: "GET", url: `${follower.url}/key/beside` },
-    { name: "stale read", method: "GET", url: `${follower.url}/key/beside?level=stale` },
-  ]);
-  const ordered = [leader, ...nodes.filter((node) => node !== leader)];
+  const ordered = await rolesOf(nodes);
+  const probes = await LatencyProbes.start(ordered[0], ordered[1]);
   try {
     const checks: Check[] = [];
     for (const wanted of steadyCase.sizes) {
@@ -129,12 +121,7 @@ function checksOf(
   const { heavy, tookMs, waits, elections, coreMs, memoryMiB, retainedMiB } = seen;
   const failed = waits.reduce((sum, wait) => sum + wait.failed, 0);
   return [
-    check(
-      `${of}: took, and processor time of all nodes`,
-      "",
-      `${formatMs(tookMs)}, ${formatMs(seen.processorMs)}`,
-      true,
-    ),
+    note(`${of}: took, and processor time of all nodes`, `${formatMs(tookMs)}, ${formatMs(seen.processorMs)}`),
     ...waits.map((wait) =>
       withinMs(
         `${of}: longest ${wait.name}`,
@@ -142,23 +129,14 @@ function checksOf(
         wait.longestMs,
       ),
     ),
-    check(`${of}: rejected or unknown`, "0", String(failed), failed === 0),
+    none(`${of}: rejected or unknown`, failed),
     withinMs(`${of}: longest gap between heartbeats, or sync of a log`, independentMsMax, coreMs),
     ...(heavy.waits ?? []).map((wait) => withinMs(`${of}: longest wait of a ${wait.name}`, wait.msMax, wait.longestMs)),
     ...(heavy.lateMs === undefined ? [] : [withinMs(`${of}: later than due`, leaseLateMsMax(size), heavy.lateMs)]),
     ...(heavy.checks ?? []).map((one) => ({ ...one, what: `${of}: ${one.what}` })),
-    check(`${of}: elections`, "0", String(elections), elections === 0),
-    check(`${of}: memory of a node, before and at most`, "", memoryMiB.map((each) => `${each} MiB`).join(", "), true),
-    ...(retainedMiB === null
-      ? []
-      : [
-          check(
-            `${of}: half a minute later`,
-            `<= ${retainedMiBMax} MiB`,
-            `${retainedMiB} MiB`,
-            retainedMiB <= retainedMiBMax,
-          ),
-        ]),
+    none(`${of}: elections`, elections),
+    note(`${of}: memory of a node, before and at most`, memoryMiB.map((each) => `${each} MiB`).join(", ")),
+    ...(retainedMiB === null ? [] : [atMost(`${of}: half a minute later`, retainedMiBMax, retainedMiB, " MiB")]),
   ];
 }
 

@@ -3,8 +3,9 @@
  * Sends more large writes at once than a node accepts. Records their outcomes, and the latency of one other client.
  */
 
-import { Agent, request as startRequest } from "node:http";
-import { Worker } from "node:worker_threads";
+import { Agent } from "node:http";
+import { inThread } from "../concurrency.ts";
+import { type CallFailure, type CallResponse, call, describeResult, statusIn } from "../http-call.ts";
 
 export interface BurstOptions {
   readonly url: string;
@@ -29,15 +30,17 @@ export async function burst({ url, count, valueBytes }: BurstOptions): Promise<B
     Array.from({ length: count }, (_, at) => put(agent, `${url}/key/burst-${at}`, body)),
   );
   agent.destroy();
-  const isRejection = (response: Reply): boolean =>
-    response.status === 503 && response.retryAfter && response.text.includes("OVERLOADED");
-  const rejections = responses.filter(isRejection);
-  const unexpected = responses.filter((response) => response.status !== 204 && !isRejection(response));
+  const isRejection = (response: CallResponse | CallFailure): boolean =>
+    typeof response === "object" &&
+    response.status === 503 &&
+    "retry-after" in response.headers &&
+    response.body.includes("OVERLOADED");
+  const unexpected = responses.filter((response) => statusIn(response) !== 204 && !isRejection(response));
   return {
-    acknowledged: responses.filter(({ status }) => status === 204).length,
-    rejected: rejections.length,
+    acknowledged: responses.filter((response) => statusIn(response) === 204).length,
+    rejected: responses.filter(isRejection).length,
     unexpected: unexpected.length,
-    example: unexpected[0] === undefined ? null : `${unexpected[0].status} ${unexpected[0].text.slice(0, 120)}`,
+    example: unexpected[0] === undefined ? null : describeResult(unexpected[0]),
   };
 }
 
@@ -49,53 +52,24 @@ export interface ProbedBurst {
 
 /** Sends the burst from a worker thread, while this thread runs only the probe client. */
 export async function burstWithProbe(options: BurstOptions): Promise<ProbedBurst> {
-  const worker = new Worker(new URL("./burst-thread.js", import.meta.url), { workerData: options });
   const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const body = Buffer.alloc(options.valueBytes, "x");
   const latenciesMs: number[] = [];
   let done = false;
-  try {
-    const ended = new Promise<BurstReport>((resolve, reject) => {
-      worker.once("message", resolve).once("error", reject);
-    });
-    const noteEnd = (): void => {
-      done = true;
-    };
-    ended.then(noteEnd, noteEnd);
-    while (!done) {
-      const { status, tookMs } = await put(agent, `${options.url}/key/beside`, body);
-      latenciesMs.push(status === 0 ? Number.POSITIVE_INFINITY : tookMs);
-    }
-    return { report: await ended, latenciesMs };
-  } finally {
-    agent.destroy();
-    await worker.terminate();
+  const ended = inThread(import.meta.url, burst, options);
+  const noteEnd = (): void => {
+    done = true;
+  };
+  ended.then(noteEnd, noteEnd);
+  while (!done) {
+    const sentAt = performance.now();
+    const response = await put(agent, `${options.url}/key/beside`, body);
+    latenciesMs.push(statusIn(response) === 0 ? Number.POSITIVE_INFINITY : performance.now() - sentAt);
   }
+  agent.destroy();
+  return { report: await ended, latenciesMs };
 }
 
-interface Reply {
-  readonly status: number;
-  readonly text: string;
-  readonly retryAfter: boolean;
-  readonly tookMs: number;
-}
-
-function put(agent: Agent, url: string, body: Buffer): Promise<Reply> {
-  const startedAt = performance.now();
-  return new Promise((resolve) => {
-    const finish = (status: number, text: string, retryAfter: boolean): void =>
-      resolve({ status, text, retryAfter, tookMs: performance.now() - startedAt });
-    const headers = { "content-length": body.byteLength, "balsa-timeout": "20s" };
-    const request = startRequest(url, { agent, method: "PUT", headers }, (response) => {
-      let text = "";
-      response.setEncoding("utf8");
-      response.on("data", (chunk: string) => {
-        text += chunk;
-      });
-      response.on("end", () => finish(response.statusCode ?? 0, text, response.headers["retry-after"] !== undefined));
-      response.on("error", (error) => finish(0, error.message, false));
-    });
-    request.on("error", (error) => finish(0, error.message, false));
-    request.end(body);
-  });
+function put(agent: Agent, url: string, body: Buffer): Promise<CallResponse | CallFailure> {
+  return call({ agent, method: "PUT", url, body, headers: { "balsa-timeout": "20s" }, timeoutMs: 0 });
 }

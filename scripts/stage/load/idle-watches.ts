@@ -4,6 +4,7 @@
  */
 
 import { connect, type Socket } from "node:net";
+import { inLanes } from "../concurrency.ts";
 
 const openingAtOnce = 200;
 const openedMsMax = 30_000;
@@ -23,11 +24,7 @@ export class IdleWatches {
 
   /** Resolves when all watches have started. */
   async open(queries: readonly string[]): Promise<void> {
-    let next = 0;
-    const lane = async (): Promise<void> => {
-      while (next < queries.length) await this.#watch(queries[next++] ?? "");
-    };
-    await Promise.all(Array.from({ length: openingAtOnce }, lane));
+    await inLanes(openingAtOnce, queries.length, (at) => this.#watch(queries[at] ?? ""));
   }
 
   /** Resets the connections. The node would notice a half-close only on its next write. */

@@ -8,14 +8,12 @@ export interface LoadOptions {
   readonly urls: readonly string[];
   /** The number of writers. Each writes new keys sequentially on its own connection. */
   readonly writers: number;
-  /** The number of readers. Each reads acknowledged keys in a closed loop. */
-  readonly readers: number;
+  /** The number of readers. Each reads acknowledged keys in a closed loop. Default: 0. */
+  readonly readers?: number;
   readonly prefix: string;
   /** A writer's pause after each write. Default: 0. */
   readonly writePauseMs?: number;
 }
-
-export type ToLoad = { readonly kind: "stop" };
 
 export interface Progress {
   readonly kind: "progress";
@@ -26,6 +24,7 @@ export interface Progress {
 /** The results of the load. Every key is written once, so an acknowledged key has one correct value. */
 export interface LoadReport {
   readonly kind: "report";
+  readonly prefix: string;
   /** Names of the acknowledged keys: writer and sequence, in two arrays of one length. */
   readonly writer: Uint32Array;
   readonly sequence: Uint32Array;
@@ -41,21 +40,6 @@ export interface LoadReport {
 }
 
 export type FromLoad = Progress | LoadReport;
-
-export interface VerifyOptions {
-  readonly urls: readonly string[];
-  readonly prefix: string;
-  readonly writer: Uint32Array;
-  readonly sequence: Uint32Array;
-}
-
-/** One node's result: how many keys were wrong or missing, with an example. */
-export interface VerifyResult {
-  readonly url: string;
-  readonly checked: number;
-  readonly wrong: number;
-  readonly example: string | null;
-}
 
 const valueBytes = 256;
 

@@ -6,8 +6,8 @@
 import { Agent } from "node:http";
 import { parentPort, workerData } from "node:worker_threads";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { call } from "../http-call.ts";
-import { type FromLoad, keyOf, type LoadOptions, now, type ToLoad, valueOf } from "./load-protocol.ts";
+import { call, wasNotApplied } from "../http-call.ts";
+import { type FromLoad, keyOf, type LoadOptions, now, valueOf } from "./load-protocol.ts";
 
 /** Longer than a node takes to respond with 504. */
 const callTimeoutMs = 8_000;
@@ -45,16 +45,14 @@ async function write(writer: number): Promise<void> {
       if (options.writePauseMs !== undefined) await sleep(options.writePauseMs);
       continue;
     }
-    const isNotApplied =
-      response === "refused" || (typeof response === "object" && response.body.includes('"not-applied"'));
-    counts[isNotApplied ? "rejected" : "unknown"] += 1;
+    counts[wasNotApplied(response) ? "rejected" : "unknown"] += 1;
     at += 1;
     await sleep(failurePauseMs);
   }
 }
 
 async function read(reader: number): Promise<void> {
-  for (let step = reader; !stopping; step += options.readers) {
+  for (let step = reader; !stopping; step += options.readers ?? 0) {
     const at = acked.writer.length === 0 ? 0 : step % acked.writer.length;
     const key = keyOf(options.prefix, acked.writer[at] ?? 0, acked.sequence[at] ?? 0);
     const url = `${options.urls[reader % options.urls.length]}/key/${key}`;
@@ -72,16 +70,17 @@ function post(message: FromLoad): void {
 }
 
 const progress = setInterval(() => post({ kind: "progress", newestSentAt }), progressMs);
-parentPort?.on("message", (message: ToLoad) => {
-  if (message.kind === "stop") stopping = true;
+parentPort?.on("message", () => {
+  stopping = true;
 });
 const writers = Array.from({ length: options.writers }, (_, writer) => write(writer));
-const readers = Array.from({ length: options.readers }, (_, reader) => read(reader));
+const readers = Array.from({ length: options.readers ?? 0 }, (_, reader) => read(reader));
 await Promise.all([...writers, ...readers]);
 clearInterval(progress);
 agent.destroy();
 post({
   kind: "report",
+  prefix: options.prefix,
   writer: Uint32Array.from(acked.writer),
   sequence: Uint32Array.from(acked.sequence),
   sentAt: Float64Array.from(acked.sentAt),

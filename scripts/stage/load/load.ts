@@ -1,12 +1,11 @@
 /**
  * @module
- * Load on real nodes from another thread, and the check that nothing acknowledged is missing afterwards.
+ * Load on real nodes from another thread.
  */
 
 import { Worker } from "node:worker_threads";
-import type { StagedNode } from "../stage.ts";
-import { until } from "../stage.ts";
-import type { FromLoad, LoadOptions, LoadReport, ToLoad, VerifyOptions, VerifyResult } from "./load-protocol.ts";
+import { eventually, type StagedNode } from "../stage.ts";
+import type { FromLoad, LoadOptions, LoadReport } from "./load-protocol.ts";
 
 export class Load {
   readonly prefix: string;
@@ -14,9 +13,12 @@ export class Load {
   readonly #report: Promise<LoadReport>;
   #newestSentAt = 0;
 
-  constructor(options: LoadOptions) {
+  /** The load ends with the nodes' stage at the latest. */
+  constructor(nodes: readonly StagedNode[], options: Omit<LoadOptions, "urls">) {
+    const workerData: LoadOptions = { ...options, urls: nodes.map(({ url }) => url) };
+    nodes[0]?.stage.defer(() => this.terminate());
     this.prefix = options.prefix;
-    this.#worker = new Worker(new URL("./load-thread.js", import.meta.url), { workerData: options });
+    this.#worker = new Worker(new URL("./load-thread.js", import.meta.url), { workerData });
     this.#report = new Promise((resolve, reject) => {
       this.#worker.on("message", (message: FromLoad) => {
         if (message.kind === "report") resolve(message);
@@ -29,13 +31,12 @@ export class Load {
 
   /** Resolves when a write that was sent after `time` has been acknowledged; false when none is within `withinMs`. */
   async writesAfter(time: number, withinMs: number): Promise<boolean> {
-    return (await until(withinMs, async () => (this.#newestSentAt > time ? true : undefined))) ?? false;
+    return await eventually(withinMs, () => this.#newestSentAt > time);
   }
 
   /** Waits for the requests in flight, then returns the report. */
   async stop(): Promise<LoadReport> {
-    const stop: ToLoad = { kind: "stop" };
-    this.#worker.postMessage(stop);
+    this.#worker.postMessage("stop");
     return await this.#report;
   }
 
@@ -43,33 +44,6 @@ export class Load {
   async terminate(): Promise<void> {
     await this.#worker.terminate();
   }
-}
-
-/**
- * Waits until all nodes have applied the same index, then reads every acknowledged key from each node's own state
- * (`level=stale`). Throws if they do not converge within 30 s.
- */
-export async function verifyOn(
-  nodes: readonly StagedNode[],
-  prefix: string,
-  report: LoadReport,
-): Promise<VerifyResult[]> {
-  nodes[0]?.log(`reading every acknowledged write on ${nodes.map(({ id }) => id).join(", ")}`);
-  const equal = await until(30_000, async () => {
-    const views = await Promise.all(nodes.map((node) => node.status()));
-    const applied = new Set(views.map((view) => view?.appliedIndex ?? -1));
-    const settled =
-      applied.size === 1 && views.every((view) => view !== null && view.appliedIndex === view.commitIndex);
-    return settled ? true : undefined;
-  });
-  if (equal === undefined) throw new Error("the nodes have not applied the same within 30 s after the load");
-  const { writer, sequence } = report;
-  const options: VerifyOptions = { urls: nodes.map((node) => node.url), prefix, writer, sequence };
-  return await new Promise((resolve, reject) => {
-    const worker = new Worker(new URL("./verify-thread.js", import.meta.url), { workerData: options });
-    worker.on("message", (results: VerifyResult[]) => resolve(results));
-    worker.on("error", reject);
-  });
 }
 
 /** The longest time between two acknowledgements in a row, within a span of time. */

@@ -4,6 +4,7 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
+import { tryFetch } from "../http-call.ts";
 import type { StagedNode } from "../stage.ts";
 
 export interface RegisterReport {
@@ -80,23 +81,7 @@ export class RegisterWatch {
   }
 }
 
-interface Reply {
-  readonly status: number;
-  readonly body: string;
-  readonly modRevision: number;
-}
-
-async function send(node: StagedNode, method: "GET" | "PUT", body?: string): Promise<Reply | null> {
-  try {
-    const response = await fetch(`${node.url}/key/${key}`, {
-      method,
-      headers: { "balsa-timeout": "1s" },
-      signal: AbortSignal.timeout(requestTimeoutMs),
-      ...(body === undefined ? {} : { body }),
-    });
-    const modRevision = Number((response.headers.get("etag") ?? "").replaceAll('"', ""));
-    return { status: response.status, body: await response.text(), modRevision };
-  } catch {
-    return null; // No response, so there is nothing to check.
-  }
+async function send(node: StagedNode, method: "GET" | "PUT", body: string | null = null) {
+  const response = await tryFetch(`${node.url}/key/${key}`, { method, body }, requestTimeoutMs);
+  return response && { ...response, modRevision: Number((response.headers.etag ?? "").replaceAll('"', "")) };
 }

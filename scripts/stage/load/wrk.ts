@@ -6,30 +6,24 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Child, runInGroup } from "../child.ts";
+import { autocannonTool } from "./autocannon.ts";
 import { connections, cycleKeys, firstKey, type LoadTool, type Measurement, type Scenario } from "./scenario.ts";
 
-/** Null when wrk is not on the path. `directory` holds its scripts. */
-export async function findWrk(directory: string): Promise<LoadTool | null> {
+/** wrk if it is on the PATH, otherwise autocannon. `directory` holds wrk's scripts. */
+export async function findLoadTool(directory: string): Promise<LoadTool> {
   const version = await new Child("wrk", ["-v"]).finish().catch(() => null);
   // It prints its version and exits 1.
   const found = version?.stdout.startsWith("wrk ") === true;
-  return found ? { name: "wrk", measure: (scenario, at, seconds) => measure(directory, scenario, at, seconds) } : null;
+  return found
+    ? { name: "wrk", measure: (scenario, at, seconds) => measure(directory, scenario, at, seconds) }
+    : autocannonTool;
 }
 
 async function measure(directory: string, scenario: Scenario, at: number, seconds: number): Promise<Measurement> {
   const script = join(directory, `wrk-${new URL(scenario.origin).port}.lua`);
   writeFileSync(script, luaOf(scenario, at));
-  const args = [
-    "-t1",
-    `-c${scenario.connections ?? connections}`,
-    `-d${seconds}s`,
-    "--timeout",
-    "10s",
-    "-s",
-    script,
-    scenario.origin,
-  ];
-  const stdout = await runInGroup("wrk", args);
+  const load = ["-t1", `-c${scenario.connections ?? connections}`, `-d${seconds}s`];
+  const stdout = await runInGroup("wrk", [...load, "--timeout", "10s", "-s", script, scenario.origin]);
   const [, requests, microseconds, status, socket, p50, p99] =
     /^RESULT (\d+) (\d+) (\d+) (\d+) (\d+) (\d+)$/m.exec(stdout) ?? [];
   if (requests === undefined) throw new Error(`wrk printed no result: ${stdout}`);
