@@ -4,17 +4,18 @@
  */
 
 import { cycleKeys, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
-import { WatchCrowd } from "../stage/load/watch-crowd.ts";
-import { processorMs } from "../stage/machine-load.ts";
-import { leaderOf, Stage, type StagedNode } from "../stage/stage.ts";
+import { openWatchCrowd } from "../stage/load/watch-crowd.ts";
+import { totalProcessorMs } from "../stage/machine-load.ts";
+import { leaderOf, Stage } from "../stage/stage.ts";
 import { formatCount, formatMs, renderTable } from "../stage/table.ts";
 import type { Comparison } from "./comparison.ts";
-import { prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.ts";
+import { newKeyPuts, prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.ts";
 
 const measuredSeconds = 5;
 
 /** The conditions under which puts are measured. */
 interface Conditions {
+  readonly name: string;
   readonly nodes: number;
   readonly keys: number;
   readonly watches: number;
@@ -22,115 +23,79 @@ interface Conditions {
   readonly bytes: number;
 }
 
-const usual: Conditions = { nodes: 3, keys: cycleKeys, watches: 0, connections: 64, bytes: valueBytes };
-
-/** Each value replaces the usual one for one measurement. That runs on a new cluster, unless only the load differs. */
-const variations: Readonly<Record<keyof Conditions, readonly number[]>> = {
-  bytes: [4_096, 65_536],
-  connections: [1, 16, 256],
-  nodes: [1, 5],
-  keys: [1_000_000],
-  watches: [1_000, 5_000],
-};
-
-const names: Readonly<Record<keyof Conditions, string>> = {
-  bytes: "bytes a value",
-  connections: "connections",
-  nodes: "nodes",
-  keys: "keys in the store",
-  watches: "watches of other keys",
+const usual: Conditions = {
+  name: "as usual",
+  nodes: 3,
+  keys: cycleKeys,
+  watches: 0,
+  connections: 64,
+  bytes: valueBytes,
 };
 
 interface Cost extends Measurement {
+  readonly name: string;
   /** CPU time of all nodes per response. */
   readonly processorUs: number;
 }
 
-/** Fails if requests failed. */
+/** The usual conditions with one factor changed, once for each value. */
+function vary(factor: keyof Conditions, unit: string, values: readonly number[]): readonly Conditions[] {
+  return values.map((value) => {
+    const name = `${formatCount(value)} ${value === 1 ? unit.replace(/s$/, "") : unit}`;
+    return { ...usual, name, [factor]: value };
+  });
+}
+
+/** Each variation runs on a new cluster, unless only the load differs. Fails if requests failed. */
 export async function benchGrowth(stage: Stage, tool: LoadTool): Promise<Comparison> {
-  const cluster = await LoadedCluster.start(stage, tool, usual);
-  const base = await cluster.measure(usual);
-  const costs: (readonly [string, Cost])[] = [["as usual", base]];
-  for (const factor of ["bytes", "connections"] as const) {
-    for (const value of variations[factor]) {
-      costs.push([nameOf(factor, value), await cluster.measure({ ...usual, [factor]: value })]);
-    }
-  }
-  await cluster.stop();
-  for (const factor of ["nodes", "keys", "watches"] as const) {
-    for (const value of variations[factor]) {
-      const conditions = { ...usual, [factor]: value };
-      const other = await LoadedCluster.start(stage, tool, conditions);
-      costs.push([nameOf(factor, value), await other.measure(conditions)]);
-      await other.stop();
-    }
-  }
+  const loads = [
+    ...vary("bytes", "bytes a value", [4_096, 65_536]),
+    ...vary("connections", "connections", [1, 16, 256]),
+  ];
+  const clusters = [
+    ...vary("nodes", "nodes", [1, 5]),
+    ...vary("keys", "keys in the store", [1_000_000]),
+    ...vary("watches", "watches of other keys", [1_000, 5_000]),
+  ];
+  const costs = [...(await measureOn(stage, tool, [usual, ...loads]))];
+  for (const conditions of clusters) costs.push(...(await measureOn(stage, tool, [conditions])));
   const head = ["", "puts a second", "ratio", "p99", "processor time a put", "ratio"];
-  return {
-    text: renderTable([head, ...costs.map(([name, cost]) => rowOf(name, cost, base))]),
-    holds: costs.every(([, { failed }]) => failed === 0),
+  const rows = costs.map((cost) => rowOf(cost, costs[0] ?? cost));
+  return { text: renderTable([head, ...rows]), holds: costs.every(({ failed }) => failed === 0) };
+}
+
+/** Starts a cluster with the keys and watches of the first of `loads`, measures each load on it, and stops it. */
+async function measureOn(stage: Stage, tool: LoadTool, loads: readonly Conditions[]): Promise<readonly Cost[]> {
+  const { nodes: count, keys, watches } = loads[0] ?? usual;
+  const nodes = await stage.cluster(count);
+  const { url } = await leaderOf(nodes);
+  stage.log(`filling the store with ${formatCount(keys)} keys`);
+  await prefill(url, keys);
+  const killCrowd = watches === 0 ? undefined : await openWatchCrowd({ url, watches });
+  let runs = 0;
+  const put = ({ connections, bytes }: Conditions, seconds: number): Promise<Measurement> => {
+    const scenario: Scenario = { ...newKeyPuts(url), connections, body: "v".repeat(bytes) };
+    return tool.measure(scenario, runs++, seconds);
   };
+  await put(usual, putWarmUpSeconds);
+  const costs: Cost[] = [];
+  for (const load of loads) {
+    await put(load, warmUpSeconds);
+    const before = totalProcessorMs(nodes);
+    const measured = await put(load, measuredSeconds);
+    costs.push({
+      ...measured,
+      name: load.name,
+      processorUs: ((totalProcessorMs(nodes) - before) * 1_000) / measured.succeeded,
+    });
+  }
+  await killCrowd?.();
+  await Promise.all(nodes.map((node) => node.kill()));
+  return costs;
 }
 
-/** A cluster with the keys and watches that the conditions specify. */
-class LoadedCluster {
-  readonly #nodes: readonly StagedNode[];
-  readonly #tool: LoadTool;
-  readonly #crowd: WatchCrowd | undefined;
-  #runs = 0;
-
-  private constructor(nodes: readonly StagedNode[], tool: LoadTool, crowd: WatchCrowd | undefined) {
-    this.#nodes = nodes;
-    this.#tool = tool;
-    this.#crowd = crowd;
-  }
-
-  static async start(
-    stage: Stage,
-    tool: LoadTool,
-    { nodes: count, keys, watches }: Conditions,
-  ): Promise<LoadedCluster> {
-    const nodes = await stage.cluster(count);
-    const leader = await leaderOf(nodes);
-    stage.log(`filling the store with ${formatCount(keys)} keys`);
-    await prefill(leader.url, keys);
-    const crowd = watches === 0 ? undefined : await WatchCrowd.open({ url: leader.url, watches });
-    const loaded = new LoadedCluster([leader, ...nodes.filter((node) => node !== leader)], tool, crowd);
-    await tool.measure(loaded.#putsOf(usual), 0, putWarmUpSeconds);
-    return loaded;
-  }
-
-  async measure(conditions: Conditions): Promise<Cost> {
-    const scenario = this.#putsOf(conditions);
-    await this.#tool.measure(scenario, ++this.#runs, warmUpSeconds);
-    const before = this.#processorMs();
-    const measured = await this.#tool.measure(scenario, ++this.#runs, measuredSeconds);
-    return { ...measured, processorUs: ((this.#processorMs() - before) * 1_000) / measured.succeeded };
-  }
-
-  async stop(): Promise<void> {
-    await this.#crowd?.kill();
-    await Promise.all(this.#nodes.map((node) => node.kill()));
-  }
-
-  #putsOf({ connections, bytes }: Conditions): Scenario {
-    const [leader] = this.#nodes;
-    const body = "v".repeat(bytes);
-    return { origin: leader?.url ?? "", method: "PUT", path: "/key/new-", query: "", keys: "new", connections, body };
-  }
-
-  #processorMs(): number {
-    return this.#nodes.reduce((sum, node) => sum + processorMs(node.process.pid), 0);
-  }
-}
-
-function nameOf(factor: keyof Conditions, value: number): string {
-  const name = names[factor];
-  return `${formatCount(value)} ${value === 1 ? name.replace(/s$/, "") : name}`;
-}
-
-function rowOf(name: string, cost: Cost, base: Cost): string[] {
-  const { perSecond, p99Ms, processorUs } = cost;
+function rowOf(cost: Cost, base: Cost): string[] {
+  const { name, perSecond, p99Ms, processorUs } = cost;
   return [
     name,
     formatCount(perSecond),

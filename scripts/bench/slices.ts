@@ -5,9 +5,9 @@
 
 import { sleep } from "../../src/base/async/timer.ts";
 import type { LoadTool } from "../stage/load/scenario.ts";
-import { processorMs } from "../stage/machine-load.ts";
+import { processorMs, totalProcessorMs } from "../stage/machine-load.ts";
 import type { LogProgress } from "../stage/progress-log.ts";
-import { leaderOf, type Stage, type StagedNode } from "../stage/stage.ts";
+import { leaderOf, rolesOf, type Stage, type StagedNode } from "../stage/stage.ts";
 import type { ComparedSlices, Slice } from "./comparison.ts";
 import { isPut, prefill, type Target, targetsAt, warmUpOf } from "./target.ts";
 
@@ -34,10 +34,9 @@ export async function openSide(stage: Stage): Promise<Side> {
 }
 
 export async function sideOf(nodes: Side["nodes"], originOf: (url: string) => string): Promise<Side> {
-  const leader = await leaderOf(nodes);
+  const [leader, ...followers] = await rolesOf(nodes);
   await prefill(leader.url);
-  const followers = nodes.filter((node) => node !== leader);
-  const urls = { leader: originOf(leader.url), follower: originOf(followers[0]?.url ?? leader.url) };
+  const urls = { leader: originOf(leader.url), follower: originOf(followers[0].url) };
   return { nodes: [leader, ...followers], targets: targetsAt(urls) };
 }
 
@@ -52,10 +51,11 @@ export async function compare(
   const allNodes = both.flatMap(({ nodes }) => nodes);
   // Waits for background work after the load, so that it counts towards this slice's CPU time and not the next one's.
   const slice = async ({ nodes, targets }: Side, target: number, run: number): Promise<Slice> => {
-    const before = nodes.map(processorMsOf);
+    const before = nodes.map((node) => processorMs(node.process.pid));
     const measured = await tool.measure((targets[target] as Target).scenario, run, seconds);
     await settle(allNodes);
-    return { ...measured, processorMs: nodes.map((node, at) => processorMsOf(node) - (before[at] ?? Number.NaN)) };
+    const used = nodes.map((node, at) => processorMs(node.process.pid) - (before[at] ?? Number.NaN));
+    return { ...measured, processorMs: used };
   };
   const compared: ComparedSlices[] = [];
   for (const [at, { name, scenario }] of sides.ours.targets.entries()) {
@@ -79,15 +79,10 @@ export async function compare(
 }
 
 async function settle(nodes: readonly StagedNode[]): Promise<void> {
-  const usedByAll = (): number => nodes.reduce((sum, node) => sum + processorMsOf(node), 0);
   const deadline = performance.now() + settleMsMax;
   for (let used = Number.POSITIVE_INFINITY; used > quietShareMax * settleMs && performance.now() < deadline; ) {
-    const before = usedByAll();
+    const before = totalProcessorMs(nodes);
     await sleep(settleMs);
-    used = usedByAll() - before;
+    used = totalProcessorMs(nodes) - before;
   }
-}
-
-function processorMsOf(node: StagedNode): number {
-  return processorMs(node.process.pid);
 }

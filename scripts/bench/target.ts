@@ -24,12 +24,16 @@ export interface Target {
   readonly good: number;
 }
 
+export function newKeyPuts(origin: string): Scenario {
+  return { origin, method: "PUT", path: "/key/new-", query: "", keys: "new", body: value };
+}
+
 /** `leader` and `follower` are `http://host:port`. */
 export function targetsAt({ leader, follower }: Readonly<Record<"leader" | "follower", string>>): readonly Target[] {
   const get = { method: "GET", path: "/key/cycle-", query: "", keys: "cycle", body: "" } as const;
-  const put = { origin: leader, method: "PUT", query: "", body: value } as const;
+  const put = newKeyPuts(leader);
   return [
-    { name: "put, new keys", scenario: { ...put, path: "/key/new-", keys: "new" }, good: 0.15 },
+    { name: "put, new keys", scenario: put, good: 0.15 },
     {
       name: `put over ${formatCount(cycleKeys)} keys`,
       scenario: { ...put, path: "/key/cycle-", keys: "cycle" },

@@ -40,44 +40,21 @@ export const withoutScripts: InstallMethod = {
   program: nodeProgram,
 };
 
+function pnpmMethods(name: string, tool: NonNullable<InstallMethod["tool"]>): readonly InstallMethod[] {
+  return (["tarball", "git"] as const).map((from) => {
+    const files = { "pnpm-workspace.yaml": from === "git" ? gitBuildAllowed : buildsDenied };
+    return { name: `${name}-${from}`, tool, from, add: ["add"], files, program: nodeProgram };
+  });
+}
+
 /** Yarn 4 rejects `git+file:` URLs, so it has no git method. */
 export const installMethods: readonly InstallMethod[] = [
   { name: "npm-tarball", from: "tarball", add: ["install"], program: nodeProgram },
   withoutScripts,
   { name: "npm-client-only", from: "tarball", add: ["install", "--omit=optional"], program: clientProgram },
   { name: "npm-git", from: "git", add: ["install", "--allow-git=root"], program: nodeProgram },
-  {
-    name: "pnpm10-tarball",
-    tool: pnpm10,
-    from: "tarball",
-    add: ["add"],
-    files: { "pnpm-workspace.yaml": buildsDenied },
-    program: nodeProgram,
-  },
-  {
-    name: "pnpm10-git",
-    tool: pnpm10,
-    from: "git",
-    add: ["add"],
-    files: { "pnpm-workspace.yaml": gitBuildAllowed },
-    program: nodeProgram,
-  },
-  {
-    name: "pnpm12-tarball",
-    tool: pnpm12,
-    from: "tarball",
-    add: ["add"],
-    files: { "pnpm-workspace.yaml": buildsDenied },
-    program: nodeProgram,
-  },
-  {
-    name: "pnpm12-git",
-    tool: pnpm12,
-    from: "git",
-    add: ["add"],
-    files: { "pnpm-workspace.yaml": gitBuildAllowed },
-    program: nodeProgram,
-  },
+  ...pnpmMethods("pnpm10", pnpm10),
+  ...pnpmMethods("pnpm12", pnpm12),
   { name: "yarn1-tarball", tool: yarn1, from: "tarball", add: ["add"], program: nodeProgram },
   {
     name: "yarn1-git",

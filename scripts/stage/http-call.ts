@@ -4,6 +4,7 @@
  */
 
 import { type Agent, type IncomingHttpHeaders, request as startRequest } from "node:http";
+import { type RequestOptions, request as startSecureRequest } from "node:https";
 
 export interface CallResponse {
   readonly status: number;
@@ -68,4 +69,19 @@ export async function tryFetch(url: string, init: RequestInit, timeoutMs: number
   } catch {
     return null;
   }
+}
+
+/** The status, or 0 without a response. Uses a new connection and does not read the body, because a watch never ends. */
+export function requestStatus(url: string, options: RequestOptions, body?: string): Promise<number> {
+  return new Promise((resolve) => {
+    const start = url.startsWith("https:") ? startSecureRequest : startRequest;
+    const request = start(url, { ...options, agent: false }, (response) => {
+      resolve(response.statusCode ?? 0);
+      response.on("error", () => undefined);
+      request.destroy();
+    });
+    request.on("timeout", () => request.destroy());
+    request.on("error", () => resolve(0));
+    request.end(body);
+  });
 }

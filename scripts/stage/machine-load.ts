@@ -6,6 +6,7 @@
 import { readFileSync } from "node:fs";
 import { availableParallelism, cpus } from "node:os";
 import { sleep } from "../../src/base/async/timer.ts";
+import type { StagedNode } from "./stage.ts";
 
 /** The share of CPU that other programs may use without a warning. */
 const quietShareMax = 0.1;
@@ -67,6 +68,10 @@ function timesNow(): Times {
 /** CPU time of all threads, in ms with a resolution of 10 ms. NaN without /proc, or if the process has exited. */
 export function processorMs(pid: number): number {
   return statMs(pid, 2);
+}
+
+export function totalProcessorMs(nodes: readonly StagedNode[]): number {
+  return nodes.reduce((sum, node) => sum + processorMs(node.process.pid), 0);
 }
 
 /** Sums the first `count` times of /proc/PID/stat: user and system time, then the same for exited descendants. */

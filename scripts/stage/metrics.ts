@@ -6,11 +6,6 @@
 /** Cumulative counts by upper bound, in the unit of the metric, ascending; the last bound is Infinity. */
 export type Histogram = ReadonlyMap<number, number>;
 
-/** Sums over all label sets. Throws unless the status is 200. */
-export async function readHistogram(url: string, name: string): Promise<Histogram> {
-  return parseHistogram(await metricsOf(url), name);
-}
-
 /** The value of a metric without labels; NaN if it is missing. Throws unless the status is 200. */
 export async function readNumber(url: string, name: string): Promise<number> {
   const line = (await metricsOf(url)).split("\n").find((each) => each.startsWith(`${name} `));
@@ -23,9 +18,10 @@ async function metricsOf(url: string): Promise<string> {
   return await response.text();
 }
 
-export function parseHistogram(text: string, name: string): Histogram {
+/** Sums over all label sets. Throws unless the status is 200. */
+export async function readHistogram(url: string, name: string): Promise<Histogram> {
   const counts = new Map<number, number>();
-  for (const line of text.split("\n")) {
+  for (const line of (await metricsOf(url)).split("\n")) {
     if (!line.startsWith(`${name}_bucket{`)) continue;
     const [, bound, count] = /le="([^"]+)"[^}]*\} (\S+)/.exec(line) ?? [];
     if (bound === undefined || count === undefined) continue;

@@ -5,7 +5,7 @@
 
 import { sleep } from "../../src/base/async/timer.ts";
 import type { FairPicker, Random } from "../stage/random.ts";
-import { leaderOf, type Stage, until } from "../stage/stage.ts";
+import { eventually, leaderOf, type Stage } from "../stage/stage.ts";
 import type { Ability } from "./abilities.ts";
 import type { SupervisedNode } from "./supervised-node.ts";
 
@@ -46,8 +46,8 @@ export class Scene {
   /** Waits until one of `observers`, which must be running, lists the node as a healthy voter. */
   async awaitVote(node: SupervisedNode, observers: readonly SupervisedNode[] = this.nodes): Promise<void> {
     const others = observers.filter((other) => other !== node);
-    const votes = await until(votesMsMax, async () => ((await node.votes(others)) ? true : undefined));
-    if (votes === undefined) throw new Error(`${node.id} has no vote after ${votesMsMax / 1_000} s`);
+    if (!(await eventually(votesMsMax, () => node.votes(others))))
+      throw new Error(`${node.id} has no vote after ${votesMsMax / 1_000} s`);
   }
 }
 

@@ -9,7 +9,7 @@
 import type { DurablePosition, History, ProcessStart } from "./rollback/record.ts";
 import type { ConfigurationChange, Entry, EntryId, LogIndex, NodeId, SnapshotMetadata, Term } from "./types.ts";
 
-interface Envelope {
+export interface Envelope {
   readonly from: NodeId;
   readonly to: NodeId;
   /**

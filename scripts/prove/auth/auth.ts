@@ -8,9 +8,8 @@ import { connect } from "node:tls";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { AuthCluster } from "../../stage/auth-cluster.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import { type Stage, until } from "../../stage/stage.ts";
-import { formatCount, formatMs } from "../../stage/table.ts";
-import type { Check, Experiment } from "../experiment.ts";
+import { eventually, type Stage } from "../../stage/stage.ts";
+import { type Check, type Experiment, none, noneOf, same, withinMs } from "../experiment.ts";
 import { ClientLoad } from "./load.ts";
 import { type Attempt, operationsWith, principals, tryAll } from "./operations.ts";
 
@@ -42,7 +41,8 @@ async function securedFromTheStart(stage: Stage): Promise<readonly Check[]> {
     await node.stop();
     await cluster.start(node, "required", "required");
   }
-  for (const [name, rights] of Object.entries(principals)) if (name !== "root") await cluster.createToken(name, rights);
+  for (const [name, permissions] of Object.entries(principals))
+    if (name !== "root") await cluster.createToken(name, permissions);
   const checks = [await matrix(stage, cluster), await revocation(stage, cluster)];
   for (const node of cluster.nodes) await node.stop();
   return checks;
@@ -65,15 +65,15 @@ async function matrix(stage: Stage, cluster: AuthCluster): Promise<Check> {
   }
   client.close();
   const wrong = attempts.filter(({ wanted, got }) => wanted !== got);
-  const shown = wrong
+  const examples = wrong
     .slice(0, 5)
     .map(({ operation, by, wanted, got }) => `${operation.what} by ${by}: ${got}, not ${wanted}`);
-  return {
-    what: "requests with a wrong authorization decision",
-    wanted: "0",
-    measured: `${wrong.length} of ${formatCount(attempts.length)}${shown.length === 0 ? "" : ` (${shown.join("; ")})`}`,
-    holds: wrong.length === 0 && attempts.length > 0,
-  };
+  return noneOf(
+    "requests with a wrong authorization decision",
+    wrong.length,
+    attempts.length,
+    examples.join("; ") || null,
+  );
 }
 
 async function revocation(stage: Stage, cluster: AuthCluster): Promise<Check> {
@@ -82,23 +82,12 @@ async function revocation(stage: Stage, cluster: AuthCluster): Promise<Check> {
   const watch = client.watch({ prefix: "a/" });
   await watch.started;
   stage.log("balsa token revoke, while a watch is open");
-  const ended = watch.next().then(
-    () => "a change",
-    (cause: unknown) => ({ cause, at: now() }),
-  );
-  const root = cluster.client(true, cluster.tokens.get("root"));
+  const ended = watch.next().then(() => Number.POSITIVE_INFINITY, now);
   await cluster.balsa(["token", "revoke", "leaving"]);
   const revokedAt = now();
-  const end = await Promise.race([ended, sleep(10_000).then(() => "nothing")]);
+  const endedAt = await Promise.race([ended, sleep(10_000).then(() => Number.POSITIVE_INFINITY)]);
   client.close();
-  root.close();
-  const ms = typeof end === "string" ? Number.POSITIVE_INFINITY : Math.max(0, end.at - revokedAt);
-  return {
-    what: "an open watch ends after its token is revoked",
-    wanted: `<= ${formatMs(revokedMsMax)}`,
-    measured: typeof end === "string" ? `${end} came instead` : formatMs(ms),
-    holds: ms <= revokedMsMax,
-  };
+  return withinMs("an open watch ends after its token is revoked", revokedMsMax, Math.max(0, endedAt - revokedAt));
 }
 
 async function securedUnderLoad(stage: Stage): Promise<readonly Check[]> {
@@ -133,21 +122,14 @@ async function securedUnderLoad(stage: Stage): Promise<readonly Check[]> {
   for (const client of [open, secure]) client.close();
   return [
     failures("while an open cluster was secured", calls, load.failures.slice(0, failed)),
-    { what: "nodes that accept a plain request afterwards", wanted: "0", ...counted(stillOpen) },
+    none("nodes that accept a plain request afterwards", stillOpen.filter(Boolean).length),
     failures("while certificates were replaced", load.calls - calls, load.failures.slice(failed)),
-    { what: "nodes that show their new certificate", wanted: "3", measured: String(replaced), holds: replaced === 3 },
+    same("nodes that show their new certificate", "3", String(replaced)),
   ];
 }
 
 function failures(when: string, calls: number, failed: readonly string[]): Check {
-  const [first] = failed;
-  const measured = `${failed.length} of ${formatCount(calls)}${first === undefined ? "" : ` (${first})`}`;
-  return { what: `requests that failed ${when}`, wanted: "0", measured, holds: failed.length === 0 && calls > 0 };
-}
-
-function counted(open: readonly boolean[]): Pick<Check, "measured" | "holds"> {
-  const count = open.filter(Boolean).length;
-  return { measured: String(count), holds: count === 0 };
+  return noneOf(`requests that failed ${when}`, failed.length, calls, failed[0]);
 }
 
 /** Whether a client without TLS and token can read from this host. */
@@ -164,8 +146,7 @@ async function replaceCertificates(stage: Stage, cluster: AuthCluster): Promise<
   for (const [at, host] of cluster.hosts.entries()) {
     const before = await fingerprintAt(host, ca);
     await cluster.renew(cluster.nodes[at]?.id ?? "");
-    const isNew = await until(30_000, async () => ((await fingerprintAt(host, ca)) === before ? undefined : true));
-    if (isNew === true) replaced += 1;
+    if (await eventually(30_000, async () => (await fingerprintAt(host, ca)) !== before)) replaced += 1;
   }
   return replaced;
 }

@@ -4,7 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { request as startRequest } from "node:https";
+import { requestStatus } from "../../stage/http-call.ts";
 
 /** Two more callers are tried: `nobody` has no token, and `stranger` has one that the cluster did not issue. */
 export const principals = {
@@ -113,11 +113,15 @@ export async function tryAll(
   operation: Operation,
   { host, ca, tokens }: { readonly host: string; readonly ca: Buffer; readonly tokens: ReadonlyMap<string, string> },
 ): Promise<readonly Attempt[]> {
+  const { method = "GET", path, body, headers } = operation;
+  const text = body === undefined || typeof body === "string" ? body : JSON.stringify(body);
   const attempts: Attempt[] = [];
   const known = [...tokens].toSorted(([one], [other]) => Number(one === "root") - Number(other === "root"));
   const callers = [["nobody", undefined], ["stranger", unknownToken(tokens)], ...known] as const;
   for (const [by, token] of callers) {
-    const status = await statusOf(operation, { host, ca, token });
+    const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
+    const options = { method, ca, headers: { ...headers, ...authorization }, timeout: 10_000 };
+    const status = await requestStatus(`https://${host}${path}`, options, text);
     attempts.push({ operation, by, wanted: wantedOf(operation, by), got: decisionOf(status) });
   }
   return attempts;
@@ -131,37 +135,12 @@ function unknownToken(tokens: ReadonlyMap<string, string>): string {
 }
 
 function wantedOf({ may }: Operation, by: string): string {
-  if (may === "anybody" || by === "root") return "let in";
+  if (may === "anybody" || by === "root") return "allowed";
   if (by === "nobody" || by === "stranger") return "401";
-  return (may as readonly string[]).includes(by) ? "let in" : "403";
+  return (may as readonly string[]).includes(by) ? "allowed" : "403";
 }
 
 /** An authorized request may still fail with 404, 409 or 410. */
 function decisionOf(status: number): string {
-  return (status >= 200 && status < 400) || [404, 409, 410].includes(status) ? "let in" : String(status);
-}
-
-interface Endpoint {
-  readonly host: string;
-  readonly ca: Buffer;
-  readonly token: string | undefined;
-}
-
-/** The response status, or 0 without a response. Does not wait for the body, because a watch never ends. */
-function statusOf(
-  { method = "GET", path, body, headers = {} }: Operation,
-  { host, ca, token }: Endpoint,
-): Promise<number> {
-  const authorization = token === undefined ? {} : { authorization: `Bearer ${token}` };
-  return new Promise((resolve) => {
-    const options = { method, ca, agent: false, headers: { ...headers, ...authorization }, timeout: 10_000 } as const;
-    const request = startRequest(`https://${host}${path}`, options, (response) => {
-      resolve(response.statusCode ?? 0);
-      response.on("error", () => undefined);
-      request.destroy();
-    });
-    request.on("timeout", () => request.destroy());
-    request.on("error", () => resolve(0));
-    request.end(body === undefined || typeof body === "string" ? body : JSON.stringify(body));
-  });
+  return (status >= 200 && status < 400) || [404, 409, 410].includes(status) ? "allowed" : String(status);
 }

@@ -46,16 +46,18 @@ export const backup: Experiment = {
     stage.defer(() => client.close());
     stage.log(`putting ${formatCount(keys)} keys`);
     await putKeys(client, keys);
-    const churn = new Churn(client);
+    const stop = new AbortController();
+    const churning = churn(client, stop.signal);
     await sleep(beforeMs);
     const backups: Backup[] = [];
     for (const node of nodes) backups.push(await save(node, join(stage.directory, `${node.id}.balsa`)));
     await sleep(beforeMs);
-    await churn.stop();
+    stop.abort();
+    const changes = await churning;
     const report = await load.stop();
     const checks: Check[] = [];
     for (const one of backups) checks.push(...(await compare(stage, client, one, report)));
-    return [...duringChecks(backups, report, churn.changes), ...checks];
+    return [...duringChecks(backups, report, changes), ...checks];
   },
 };
 
@@ -80,28 +82,15 @@ async function putKeys(client: BalsaClient, count: number): Promise<void> {
   }
 }
 
-/** Overwrites some keys and deletes others, so that the past differs from the present. */
-class Churn {
-  changes = 0;
-  readonly #running: Promise<void>;
-  #stopping = false;
-
-  constructor(client: BalsaClient) {
-    this.#running = this.#run(client);
+/** Overwrites some keys and deletes others, so that the past differs from the present. Returns how many it changed. */
+async function churn(client: BalsaClient, signal: AbortSignal): Promise<number> {
+  let changes = 0;
+  for (; !signal.aborted; changes++) {
+    const key = `churn/${(changes * 7) % churnedKeys}`;
+    if (changes % 3 === 2) await client.delete(key);
+    else await client.put(key, `change ${changes}`);
   }
-
-  async stop(): Promise<void> {
-    this.#stopping = true;
-    await this.#running;
-  }
-
-  async #run(client: BalsaClient): Promise<void> {
-    for (; !this.#stopping; this.changes++) {
-      const key = `churn/${(this.changes * 7) % churnedKeys}`;
-      if (this.changes % 3 === 2) await client.delete(key);
-      else await client.put(key, `change ${this.changes}`);
-    }
-  }
+  return changes;
 }
 
 function duringChecks(backups: readonly Backup[], report: LoadReport, changes: number): readonly Check[] {

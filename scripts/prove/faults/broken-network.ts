@@ -4,6 +4,7 @@
  */
 
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { fileURLToPath } from "node:url";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { Load, resumedAfter } from "../../stage/load/load.ts";
@@ -55,42 +56,33 @@ export const partitions: Experiment = {
 async function runInNamespaces(): Promise<readonly Check[]> {
   const args = ["--net", "--mount", "--kill-child", process.execPath, child];
   const inside = spawn("unshare", args, { stdio: ["ignore", "inherit", "inherit", "ipc"] });
-  return await new Promise((resolve, reject) => {
-    let checks: readonly Check[] | undefined;
-    inside.once("message", (message) => {
-      checks = message as readonly Check[];
-    });
-    inside.once("error", reject);
-    inside.once("exit", (code) => {
-      // Its nodes and their directory are gone by now.
-      if (checks !== undefined) resolve(checks);
-      else reject(new Error(`the process in its own network ended with code ${code}`));
-    });
+  let checks: readonly Check[] | undefined;
+  inside.once("message", (message) => {
+    checks = message as readonly Check[];
   });
+  // Its nodes and their directory are gone once it exits.
+  const [code] = await once(inside, "exit");
+  if (checks === undefined) throw new Error(`the process in its own network ended with code ${code}`);
+  return checks;
 }
 
 export async function breakNetwork(stage: Stage, network: Network): Promise<readonly Check[]> {
   const nodes = await network.cluster(stage, nodeCount);
   const load = new Load(nodes, { writers: nodeCount * 2, prefix: "cut", writePauseMs: 20 });
-  try {
-    const register = new RegisterWatch(nodes);
-    const rounds: Round[] = [];
-    for (let time = 0; time < times; time++) {
-      for (const shape of shapes) rounds.push(await breakOnce(nodes, network, load, shape));
-    }
-    const [report, reads] = [await load.stop(), await register.stop()];
-    return [
-      note("broken by", network.how),
-      ...shapes.map((shape) => resumption(shape, rounds, report)),
-      atMost("terms that one cut and its healing took, most", 4, Math.max(...rounds.map(({ terms }) => terms))),
-      staleReadCheck(reads),
-      ...(await lossChecks(nodes, report)),
-    ];
-  } finally {
-    network.heal();
-    await load.terminate();
-    await network.close();
+  stage.defer(() => network.heal());
+  const register = new RegisterWatch(nodes);
+  const rounds: Round[] = [];
+  for (let time = 0; time < times; time++) {
+    for (const shape of shapes) rounds.push(await breakOnce(nodes, network, load, shape));
   }
+  const [report, reads] = [await load.stop(), await register.stop()];
+  return [
+    note("broken by", network.how),
+    ...shapes.map((shape) => resumption(shape, rounds, report)),
+    atMost("terms that one cut and its healing took, most", 4, Math.max(...rounds.map(({ terms }) => terms))),
+    staleReadCheck(reads),
+    ...(await lossChecks(nodes, report)),
+  ];
 }
 
 interface Round {

@@ -6,6 +6,7 @@
 
 import { sleep } from "../../../src/base/async/timer.ts";
 import type { Recorded } from "../../history/json-lines.ts";
+import { FairPicker, Random } from "../../stage/random.ts";
 import { leaderOf, type StagedNode } from "../../stage/stage.ts";
 import { leavesMajority, partitionsOf } from "./partitions.ts";
 import type { Healing, PeerNetwork } from "./peer-network.ts";
@@ -27,6 +28,9 @@ export interface Injected extends Pick<Fault, "name" | "leavesMajority"> {
   readonly endedAt: number;
 }
 
+const random = new Random(Date.now());
+const pick = <T>(from: readonly T[]): T => random.pick(from);
+
 const settleMs = [300, 900] as const;
 const killedMs = [200, 1_500] as const;
 const pausedMs = [500, 3_000] as const;
@@ -40,12 +44,11 @@ export async function injectFaults(
 ): Promise<readonly Injected[]> {
   const injected: Injected[] = [];
   const until = performance.now() + forMs;
-  let waiting: string[] = [];
+  const picker = new FairPicker();
   while (performance.now() < until) {
     const faults = faultsOf(nodes, await leaderOf(nodes), network);
-    if (waiting.length === 0) waiting = faults.map(({ name }) => name);
-    const name = pick(waiting);
-    waiting = waiting.filter((other) => other !== name);
+    const names = faults.map((fault) => fault.name);
+    const name = picker.next(names, random);
     const fault = faults.find((candidate) => candidate.name === name);
     if (fault === undefined) continue;
     const beganAt = performance.now();
@@ -104,12 +107,6 @@ function stop(name: string, node: StagedNode): Fault {
 
 function between([least, most]: readonly [number, number]): number {
   return least + Math.random() * (most - least);
-}
-
-function pick<T>(from: readonly T[]): T {
-  const picked = from[Math.floor(Math.random() * from.length)];
-  if (picked === undefined) throw new RangeError("nothing to pick from");
-  return picked;
 }
 
 /** How long clients could not write after one fault. */

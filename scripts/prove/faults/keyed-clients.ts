@@ -141,12 +141,6 @@ export class KeyedClients {
   /** Retries the write until its outcome is known. */
   async #settle(request: WriteRequest, nextRequestId: NextRequestId): Promise<CallResponse> {
     const name = await nextRequestId();
-    const response = await this.#retry(request, name);
-    name.settle();
-    return response;
-  }
-
-  async #retry(request: WriteRequest, name: RequestId): Promise<CallResponse> {
     for (let at = randomInt(this.#urls.length); ; at += 1) {
       this.counts.sent += 1;
       const headers = {
@@ -159,6 +153,7 @@ export class KeyedClients {
       if (typeof response === "object" && response.status < 500) {
         if (response.status === 412) this.counts.conflicts += 1;
         else if (response.status >= 300) this.#recordUnexpected(response);
+        name.settle();
         return response;
       }
       const isNotApplied = wasNotApplied(response);

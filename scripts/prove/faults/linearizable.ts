@@ -34,19 +34,14 @@ export const linearizable: Experiment = {
     const checks: Check[] = [];
     for (const size of sizes) {
       const forMs = (seconds / sizes.length) * 1_000;
-      checks.push(...(await underFaults(stage, size, { forMs, path: join(directory, `${size}-nodes.jsonl`) })));
+      checks.push(...(await underFaults(stage, size, forMs, join(directory, `${size}-nodes.jsonl`))));
     }
     return checks;
   },
 };
 
-interface Run {
-  readonly forMs: number;
-  /** Where the history is written. */
-  readonly path: string;
-}
-
-async function underFaults(stage: Stage, size: number, { forMs, path }: Run): Promise<readonly Check[]> {
+/** Writes the history to `path`. */
+async function underFaults(stage: Stage, size: number, forMs: number, path: string): Promise<readonly Check[]> {
   const network = new PeerNetwork();
   const nodes = await stage.cluster(size, (id, port) => network.addProxy(id, port));
   const clients = new HistoryClients({ nodes, lanes, clientsPerLane, prefix: `n${size}` });
@@ -77,10 +72,8 @@ function checksOf(name: string, recorded: readonly Recorded[], injected: readonl
   if (report.verdict !== "linearizable") process.stdout.write(`  ${name}: ${explain(report)}`);
   const violations = revisionViolations(recorded);
   const resumptions = resumptionsOf(recorded, injected);
-  const resumption = (what: string, majority: boolean): Check => {
-    const measured = slowest(resumptions.filter(({ fault }) => fault.leavesMajority === majority));
-    return { what, wanted: "", measured, holds: true };
-  };
+  const resumption = (what: string, majority: boolean): Check =>
+    note(what, slowest(resumptions.filter(({ fault }) => fault.leavesMajority === majority)));
   return [
     { what: `${name}: operations`, wanted: "every kind", measured: kindsOf(recorded), holds: hasEveryKind(recorded) },
     note(

@@ -84,7 +84,7 @@ class MembershipScenario {
     await Promise.all([third.start(["--join", first.url]), fourth.start(["--join", second.url])]);
     this.#step("the fifth joins");
     await fifth.start(["--join", third.url]);
-    this.#note("grown from 1 to 5 within", formatMs(now() - startedAt));
+    this.#checks.push(note("grown from 1 to 5 within", formatMs(now() - startedAt)));
     this.#check("members then", "5 voters", await rolesAt(fifth));
   }
 
@@ -110,7 +110,7 @@ class MembershipScenario {
       "200",
       await post(`${contactNode.url}/remove`, { id: leader.id }),
     );
-    this.#note("responded after", formatMs(now() - startedAt));
+    this.#checks.push(note("responded after", formatMs(now() - startedAt)));
     this.#members = others;
     this.#step("the removed leader is ended");
     await leader.stop();
@@ -163,10 +163,6 @@ class MembershipScenario {
 
   #check(what: string, wanted: string, measured: string): void {
     this.#checks.push(same(what, wanted, measured));
-  }
-
-  #note(what: string, measured: string): void {
-    this.#checks.push(note(what, measured));
   }
 }
 

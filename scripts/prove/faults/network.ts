@@ -15,7 +15,6 @@ export interface Network {
   /** Cuts these links before it returns, and restores all others. */
   cut(links: readonly Direction[]): void;
   heal(): void;
-  close(): Promise<void>;
 }
 
 /** Both directions between each of `some` and each of `others`. */
@@ -33,6 +32,7 @@ export class ProxyNetwork implements Network {
   readonly #network = new PeerNetwork();
 
   async cluster(stage: Stage, count: number): Promise<readonly StagedNode[]> {
+    stage.defer(() => this.#network.close());
     return await stage.cluster(count, (id, port) => this.#network.addProxy(id, port));
   }
 
@@ -42,10 +42,6 @@ export class ProxyNetwork implements Network {
 
   heal(): void {
     this.#network.heal("resume");
-  }
-
-  async close(): Promise<void> {
-    await this.#network.close();
   }
 }
 
@@ -82,10 +78,6 @@ export class NamespaceNetwork implements Network {
 
   heal(): void {
     for (const id of this.#hosts.keys()) runSync("ip", "netns", "exec", id, "nft", "flush chain inet balsa door");
-  }
-
-  async close(): Promise<void> {
-    // The namespaces go with the process.
   }
 
   #site(id: string): NodeSpec {

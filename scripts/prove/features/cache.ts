@@ -7,10 +7,10 @@ import { startBareServer } from "../../stage/hello.ts";
 import { getCrowd } from "../../stage/load/get-crowd.ts";
 import type { Scenario } from "../../stage/load/scenario.ts";
 import { findLoadTool } from "../../stage/load/wrk.ts";
-import { localSpecs, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { eventually, localSpecs, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs, median } from "../../stage/table.ts";
-import { type Check, check, type Experiment } from "../experiment.ts";
-import { CachedOrigin } from "./cached-origin.ts";
+import { type Check, type Experiment, withinMs } from "../experiment.ts";
+import { type CachedOrigin, startOrigin } from "./cached-origin.ts";
 
 const valueBytes = 256;
 const rounds = 9;
@@ -31,8 +31,7 @@ export const cache: Experiment = {
     `Three nodes with a cache group over an HTTP server; a cached value under load in turn with a bare node:http server; ` +
     `${formatCount(stampedeSize)} requests at once for one missing key; then SIGSTOP of a node that owns a third of the keys.`,
   async run(stage: Stage) {
-    const origin = await CachedOrigin.start(valueBytes);
-    stage.defer(() => origin.stop());
+    const origin = await startOrigin(stage, valueBytes);
     const hello = await startBareServer(stage);
     const nodes = await stage.clusterAt(await localSpecs(3, ["--cache-origin", origin.url]));
     await makeGroup(nodes, origin.url);
@@ -47,12 +46,10 @@ export const cache: Experiment = {
 /** Resolves when all nodes have the group. */
 async function makeGroup(nodes: readonly StagedNode[], url: string): Promise<void> {
   const body = JSON.stringify({ timeout: "60s", source: { origin: { url } } });
-  const made = await until(30_000, async () => {
-    const { status } = await fetch(`${nodes[0]?.url}/cache/g`, { method: "PUT", body });
-    return status === 201 ? true : undefined;
-  });
-  if (made === undefined) throw new Error("the cluster has not made the cache group");
-  for (const node of nodes) await until(10_000, async () => ((await countsOf(node)) === null ? undefined : true));
+  const put = (): Promise<Response> => fetch(`${nodes[0]?.url}/cache/g`, { method: "PUT", body });
+  if (!(await eventually(30_000, async () => (await put()).status === 201)))
+    throw new Error("the cluster has not made the cache group");
+  for (const node of nodes) await eventually(10_000, async () => (await countsOf(node)) !== null);
 }
 
 interface Counts {
@@ -109,13 +106,12 @@ async function stampede(stage: Stage, origin: CachedOrigin, nodes: readonly Stag
   if (node === undefined) return [];
   stage.log(`${formatCount(stampedeSize)} requests for one missing key`);
   const before = (await countsOf(node))?.misses ?? 0;
-  origin.hold();
   const done = getCrowd(`${node.url}/_geecache/g/missing`, stampedeSize, stampedeMsMax);
-  const waiting = await until(stampedeMsMax / 2, async () => {
+  const allWaiting = until(stampedeMsMax / 2, async () => {
     const misses = ((await countsOf(node))?.misses ?? 0) - before;
     return misses >= stampedeSize ? misses : undefined;
   });
-  origin.release();
+  const waiting = await origin.holdDuring(allWaiting);
   const report = await done;
   const loads = origin.requestCounts.get("/missing") ?? 0;
   return [
@@ -157,7 +153,7 @@ async function freezeOwner(nodes: readonly StagedNode[]): Promise<readonly Check
         measured: `${formatMs(longestMs)}, ${failed} failed`,
         holds: longestMs <= frozenMsMax && failed === 0 && peerErrors > 0,
       },
-      check("median of these reads", "<= 50 ms", formatMs(median(tookMs)), median(tookMs) <= 50),
+      withinMs("median of these reads", 50, median(tookMs)),
     ];
   } finally {
     frozen.process.signal("SIGCONT");

@@ -3,52 +3,34 @@
  * The origin server for the cache experiment. It counts requests and can hold back its responses.
  */
 
-import { createServer, type Server, type ServerResponse } from "node:http";
+import { once } from "node:events";
+import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import type { Stage } from "../../stage/stage.ts";
 
-export class CachedOrigin {
-  /** The number of requests, by path. */
-  readonly requestCounts: Map<string, number> = new Map();
-  readonly #server: Server;
-  readonly #value: Buffer;
-  /** Responses that are held back; undefined if not holding. */
-  #held: ServerResponse[] | undefined;
-
-  private constructor(valueBytes: number) {
-    this.#value = Buffer.alloc(valueBytes, "v");
-    this.#server = createServer(({ url = "" }, response) => {
-      this.requestCounts.set(url, (this.requestCounts.get(url) ?? 0) + 1);
-      if (this.#held === undefined) response.end(this.#value);
-      else this.#held.push(response);
-    });
-  }
-
-  static async start(valueBytes: number): Promise<CachedOrigin> {
-    const origin = new CachedOrigin(valueBytes);
-    await new Promise<void>((resolve) => {
-      origin.#server.listen(0, "127.0.0.1", resolve);
-    });
-    return origin;
-  }
-
+export interface CachedOrigin {
   /** Ends in `/`. */
-  get url(): string {
-    return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}/`;
-  }
+  readonly url: string;
+  /** The number of requests, by path. */
+  readonly requestCounts: ReadonlyMap<string, number>;
+  /** Holds back all responses until `work` has resolved. */
+  holdDuring<T>(work: Promise<T>): Promise<T>;
+}
 
-  /** Holds all responses until `release`. */
-  hold(): void {
-    this.#held = [];
-  }
-
-  release(): void {
-    const held = this.#held ?? [];
-    this.#held = undefined;
-    for (const response of held) response.end(this.#value);
-  }
-
-  stop(): void {
-    this.#server.closeAllConnections();
-    this.#server.close();
-  }
+/** It stops with the stage. */
+export async function startOrigin(stage: Stage, valueBytes: number): Promise<CachedOrigin> {
+  const value = Buffer.alloc(valueBytes, "v");
+  const requestCounts = new Map<string, number>();
+  let held: Promise<unknown> = Promise.resolve();
+  const server = createServer(({ url = "" }, response) => {
+    requestCounts.set(url, (requestCounts.get(url) ?? 0) + 1);
+    void Promise.allSettled([held]).then(() => response.end(value));
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  stage.defer(() => server.close().closeAllConnections());
+  const holdDuring = <T>(work: Promise<T>): Promise<T> => {
+    held = work;
+    return work;
+  };
+  return { url: `http://127.0.0.1:${(server.address() as AddressInfo).port}/`, requestCounts, holdDuring };
 }

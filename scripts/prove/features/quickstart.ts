@@ -3,10 +3,11 @@
  * Experiment: runs the commands of the README's quick start as a user would.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
+import { once } from "node:events";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { binaryPath } from "../../../src/cluster/package-files.ts";
+import { Child } from "../../stage/child.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { freePortRange } from "../../stage/ports.ts";
 import type { LogProgress } from "../../stage/progress-log.ts";
@@ -27,16 +28,10 @@ export const quickstart: Experiment = {
   async run(stage: Stage) {
     const alone = await startAlone(stage);
     stage.log("balsa cluster --nodes 3");
-    const cluster = await LaunchedCluster.start(join(stage.directory, "cluster"));
-    process.once("exit", cluster.kill);
-    try {
-      const used = await useCluster(cluster, stage.log);
-      stage.log("SIGTERM to the launcher");
-      return [alone, ...used, await endCluster(cluster)];
-    } finally {
-      cluster.kill();
-      process.off("exit", cluster.kill);
-    }
+    const cluster = await launch(stage);
+    const used = await useCluster(cluster, stage.log);
+    stage.log("SIGTERM to the launcher");
+    return [alone, ...used, await endCluster(cluster)];
   },
 };
 
@@ -81,7 +76,8 @@ async function useCluster(cluster: LaunchedCluster, log: LogProgress): Promise<r
 
 async function endCluster(cluster: LaunchedCluster): Promise<Check> {
   const startedAt = now();
-  const code = await cluster.terminate();
+  cluster.child.process.kill("SIGTERM");
+  const [code] = await once(cluster.child.process, "exit");
   const survivors = [...cluster.pids.values()].filter(isAlive).length;
   const measured = `exit ${code} after ${formatMs(now() - startedAt)}, ${survivors} processes left`;
   const holds = code === 0 && survivors === 0 && now() - startedAt < 10_000;
@@ -89,53 +85,30 @@ async function endCluster(cluster: LaunchedCluster): Promise<Check> {
 }
 
 /** A `balsa cluster` process. Its URLs and pids are parsed from its output. */
-class LaunchedCluster {
+interface LaunchedCluster {
+  readonly child: Child;
   readonly urls: readonly string[];
   readonly pids: ReadonlyMap<string, number>;
   readonly readyMs: number;
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<number | null>;
+}
 
-  private constructor(child: ChildProcess, seen: { urls: string[]; pids: Map<string, number>; readyMs: number }) {
-    this.#child = child;
-    this.urls = seen.urls;
-    this.pids = seen.pids;
-    this.readyMs = seen.readyMs;
-    this.#ended = new Promise((resolve) => {
-      child.once("exit", (code) => resolve(code));
-    });
+async function launch(stage: Stage): Promise<LaunchedCluster> {
+  const [httpPort, raftPort] = [await freePortRange(3), await freePortRange(3)];
+  const args = ["cluster", "--nodes", "3", "--data", join(stage.directory, "cluster"), "--log-level", "warn"];
+  const ports = ["--http-port", String(httpPort), "--raft-port", String(raftPort)];
+  const startedAt = now();
+  const child = new Child(process.execPath, [binaryPath(), ...args, ...ports], { ownGroup: true });
+  // The nodes exit when their parent does.
+  stage.defer(() => child.process.kill("SIGKILL"));
+  for await (const line of createInterface({ input: child.process.stdout })) {
+    if (!line.startsWith("cluster ready ")) continue;
+    const readyMs = now() - startedAt;
+    child.process.stdout.resume();
+    const started = [...String(child.output("stderr")).matchAll(/^(n\d+) \| started, pid (\d+)/gm)];
+    const pids = new Map(started.map(([, id = "", pid]) => [id, Number(pid)]));
+    return { child, urls: line.split(" ").slice(2), pids, readyMs };
   }
-
-  static async start(directory: string): Promise<LaunchedCluster> {
-    const [httpPort, raftPort] = [await freePortRange(3), await freePortRange(3)];
-    const args = ["cluster", "--nodes", "3", "--data", directory, "--log-level", "warn"];
-    const ports = ["--http-port", String(httpPort), "--raft-port", String(raftPort)];
-    const startedAt = now();
-    const child = spawn(process.execPath, [binaryPath(), ...args, ...ports], { stdio: ["ignore", "pipe", "pipe"] });
-    const pids = new Map<string, number>();
-    createInterface({ input: child.stderr }).on("line", (line) => {
-      const [, id, pid] = /^(n\d+) \| started, pid (\d+)/.exec(line) ?? [];
-      if (id !== undefined) pids.set(id, Number(pid));
-    });
-    return await new Promise((resolve, reject) => {
-      createInterface({ input: child.stdout }).on("line", (line) => {
-        if (!line.startsWith("cluster ready ")) return;
-        const urls = line.split(" ").slice(2);
-        resolve(new LaunchedCluster(child, { urls, pids, readyMs: now() - startedAt }));
-      });
-      child.once("exit", (code) => reject(new Error(`balsa cluster exited with code ${code} before it was ready`)));
-    });
-  }
-
-  async terminate(): Promise<number | null> {
-    this.#child.kill("SIGTERM");
-    return await this.#ended;
-  }
-
-  /** The nodes exit when their parent does. */
-  readonly kill = (): void => {
-    if (this.#child.exitCode === null) this.#child.kill("SIGKILL");
-  };
+  throw new Error(`balsa cluster exited with code ${(await child.exited).code} before it was ready`);
 }
 
 async function leaderAt(urls: readonly string[]): Promise<{ readonly id: string; readonly url: string }> {

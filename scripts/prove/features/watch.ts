@@ -5,7 +5,7 @@
 
 import { Agent } from "node:http";
 import { sleep } from "../../../src/base/async/timer.ts";
-import { leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { eventually, leaderOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import { atLeast, type Check, type Experiment, noneOf, note, type RunOptions } from "../experiment.ts";
 import { jsonCall } from "./watch-calls.ts";
@@ -38,11 +38,8 @@ export const watch: Experiment = {
       ...nodes.map((node) => new EventSourceClient(`EventSource on ${node.id}`, `${node.url}/watch?prefix=w/&since=0`)),
       ...nodes.map((node) => new EventSourceClient(`one key on ${node.id}`, `${node.url}/watch?key=w/0&since=0`)),
     ];
-    try {
-      return await writeAndKill(nodes, clients, seconds * 1_000);
-    } finally {
-      for (const client of clients) client.close();
-    }
+    for (const client of clients) stage.defer(() => client.close());
+    return await writeAndKill(nodes, clients, seconds * 1_000);
   },
 };
 
@@ -70,7 +67,7 @@ async function writeAndKill(
   const history = await historyFrom(nodes, last);
   for (const client of clients) {
     const wanted = client.name.startsWith("one key") ? history.filter(({ key }) => key === "w/0") : history;
-    await until(catchUpMs, async () => (client.seen.length >= wanted.length ? true : undefined));
+    await eventually(catchUpMs, () => client.seen.length >= wanted.length);
   }
   return [
     atLeast("leaders killed", Math.floor(forMs / killEveryMs / 3), kills),
@@ -120,7 +117,7 @@ async function historyFrom(nodes: readonly StagedNode[], last: number): Promise<
   const histories: (readonly SeenEvent[])[] = [];
   for (const node of nodes) {
     const client = new RoamingClient(node.id, [node.url], "prefix=w/&since=0", Number.POSITIVE_INFINITY);
-    await until(catchUpMs, async () => (client.seen.at(-1)?.id === String(last) ? true : undefined));
+    await eventually(catchUpMs, () => client.seen.at(-1)?.id === String(last));
     client.close();
     histories.push(client.seen);
   }

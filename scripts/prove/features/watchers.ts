@@ -9,7 +9,7 @@ import { Load } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
 import { processorMs } from "../../stage/machine-load.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
-import { rolesOf, type Stage, type StagedNode, until } from "../../stage/stage.ts";
+import { eventually, rolesOf, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import { type Check, check, type Experiment, none, note } from "../experiment.ts";
 
@@ -70,7 +70,7 @@ async function round(leader: StagedNode, watched: StagedNode, unwatched: StagedN
       });
       used.writing = sum(used.writing, await writing);
     }
-    await until(settleMs, async () => (seeing.every(({ events }) => events >= puts) ? true : undefined));
+    await eventually(settleMs, () => seeing.every(({ events }) => events >= puts));
     const perPut = used.writing.map((ms, at) => ((ms - (used.idle[at] ?? 0)) * 1_000) / puts);
     const perSecond = used.idle.map((ms) => (ms * 1_000) / (periods * periodMs));
     return {

@@ -4,8 +4,10 @@
  */
 
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { createServer, type Server } from "node:http";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { run } from "../../stage/child.ts";
 
 const names: readonly string[] = ["chromium", "chromium-browser", "google-chrome"];
@@ -29,12 +31,8 @@ export interface Browser {
 /** Null if no browser is on the PATH. */
 export async function findBrowser(): Promise<Browser | null> {
   for (const program of names) {
-    try {
-      const { stdout } = await run(program, ["--version"]);
-      return { program, title: stdout.trim().split(" ").slice(0, 2).join(" ") };
-    } catch {
-      // Not under this name.
-    }
+    const version = await run(program, ["--version"]).catch(() => null);
+    if (version !== null) return { program, title: version.stdout.trim().split(" ").slice(0, 2).join(" ") };
   }
   return null;
 }
@@ -44,14 +42,9 @@ export async function runInPage(
   { program }: Browser,
   { port, directory, script }: { readonly port: number; readonly directory: string; readonly script: string },
 ): Promise<unknown> {
-  let onReport: (report: unknown) => void = () => undefined;
-  const reported = new Promise<unknown>((resolve) => {
-    onReport = resolve;
-  });
-  const server = servePage(script, onReport);
-  await new Promise<void>((resolve, reject) => {
-    server.once("error", reject).listen(port, "127.0.0.1", resolve);
-  });
+  const server = servePage(script);
+  const reported = once(server, "report").then(([report]: unknown[]) => report);
+  await once(server.listen(port, "127.0.0.1"), "listening");
   // Chromium does not start as root with its sandbox.
   const asRoot = process.getuid?.() === 0 ? ["--no-sandbox"] : [];
   const args = [...quiet, ...asRoot, `--user-data-dir=${join(directory, "browser")}`, `http://127.0.0.1:${port}/`];
@@ -71,20 +64,18 @@ export async function runInPage(
   }
 }
 
-function servePage(script: string, onReport: (report: unknown) => void): Server {
+/** Emits `report` with the result that the page posts. */
+function servePage(script: string): Server {
   const run = `report().catch(String).then((found) => fetch("/", { method: "POST", body: JSON.stringify(found) }));`;
-  return createServer((request, response) => {
+  const server = createServer((request, response) => {
     if (request.method !== "POST") {
       response.writeHead(200, { "content-type": "text/html" }).end(`<script type="module">${script}\n${run}</script>`);
       return;
     }
-    let body = "";
-    request.setEncoding("utf8").on("data", (text: string) => {
-      body += text;
-    });
-    request.on("end", () => {
+    void text(request).then((body) => {
       response.end();
-      onReport(JSON.parse(body));
+      server.emit("report", JSON.parse(body));
     });
   });
+  return server;
 }

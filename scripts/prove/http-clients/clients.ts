@@ -9,9 +9,9 @@ import { join } from "node:path";
 import { freePorts } from "../../stage/ports.ts";
 import { localSpecs, type Stage, type StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
-import { type Check, type Experiment, same } from "../experiment.ts";
+import { type Check, type Experiment, note, same } from "../experiment.ts";
 import { findBrowser, runInPage } from "./browser.ts";
-import { curlChecks, curlVersion } from "./curl.ts";
+import { curlChecks, hasCurl } from "./curl.ts";
 import type { ClientLibrary } from "./libraries.ts";
 import { clientPackages } from "./packages.ts";
 import { quietWatchChecks } from "./watches.ts";
@@ -42,7 +42,7 @@ export const clients: Experiment = {
     for (const [at, library] of packages.libraries.entries())
       checks.push(...(await libraryChecks(library, `/key/clients/${at}`, first, last)));
     if (packages.without !== "") checks.push(skipped("the newest got and eventsource", packages.without));
-    if ((await curlVersion()) === null) checks.push(skipped("curl", "it is not on this machine"));
+    if (!(await hasCurl())) checks.push(skipped("curl", "it is not on this machine"));
     else checks.push(...(await curlChecks([first.url, last.url], randomBytes(fileBytes), directory("curl"))));
     checks.push(await browserCheck(first, pagePort, directory("page")));
     checks.push(...(await quietWatchChecks(packages, last, second)));
@@ -117,5 +117,5 @@ async function browserCheck({ url }: StagedNode, port: number, directory: string
 }
 
 function skipped(what: string, why: string): Check {
-  return { what, wanted: "", measured: `skipped: ${why}`, holds: true };
+  return note(what, `skipped: ${why}`);
 }

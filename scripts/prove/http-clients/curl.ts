@@ -8,13 +8,8 @@ import { join } from "node:path";
 import { run } from "../../stage/child.ts";
 import type { Check } from "../experiment.ts";
 
-/** Null when this machine has no curl. */
-export async function curlVersion(): Promise<string | null> {
-  try {
-    return (await run("curl", ["--version"])).stdout.split(" ").slice(0, 2).join(" ");
-  } catch {
-    return null;
-  }
+export async function hasCurl(): Promise<boolean> {
+  return (await run("curl", ["--version"]).catch(() => null)) !== null;
 }
 
 /** `urls` are nodes of one cluster; `bytes` is put at the first and read at the last. */

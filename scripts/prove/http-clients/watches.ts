@@ -4,9 +4,9 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
-import { type StagedNode, until } from "../../stage/stage.ts";
+import { eventually, type StagedNode } from "../../stage/stage.ts";
 import type { Check } from "../experiment.ts";
-import type { ClientPackages, EventSourceClass } from "./packages.ts";
+import type { ClientPackages } from "./packages.ts";
 
 /** Longer than the keep-alive interval of an idle watch. */
 const quietMs = 13_000;
@@ -20,50 +20,30 @@ export async function quietWatchChecks(
   other: StagedNode,
 ): Promise<readonly Check[]> {
   const key = "clients/quiet";
-  const watches = eventSources.map(
-    ([name, constructor]) => new QuietWatch(name, constructor, `${node.url}/watch?key=${key}`),
-  );
-  try {
-    await Promise.all(watches.map(({ opened }) => opened));
-    await sleep(quietMs);
-    await node.kill();
-    await put(other, key, "while the node is gone");
-    await node.start();
-    await until(reconnectMsMax, async () => (watches.every(({ seen }) => seen.length > 0) ? true : undefined));
-    await put(other, key, "after it");
-    await until(reconnectMsMax, async () => (watches.every(({ seen }) => seen.length > 1) ? true : undefined));
-    return watches.map(({ name, seen }) => ({
-      what: `${name}: events on an idle watch whose node was down for the first`,
-      wanted: "2",
-      measured: String(seen.length),
-      holds: seen.join() === "while the node is gone,after it",
-    }));
-  } finally {
-    for (const watch of watches) watch.close();
-  }
-}
-
-class QuietWatch {
-  readonly name: string;
-  readonly seen: string[] = [];
-  readonly opened: Promise<void>;
-  readonly #source: InstanceType<EventSourceClass>;
-
-  constructor(name: string, constructor: EventSourceClass, url: string) {
-    this.name = name;
-    this.#source = new constructor(url);
-    this.#source.addEventListener("put", ({ data }) => {
-      const { value } = JSON.parse(String(data)) as { readonly value: string };
-      this.seen.push(value);
+  const watches = eventSources.map(([name, Source]) => {
+    const source = new Source(`${node.url}/watch?key=${key}`);
+    node.stage.defer(() => source.close());
+    const seen: string[] = [];
+    source.addEventListener("put", ({ data }) => seen.push((JSON.parse(String(data)) as { value: string }).value));
+    const opened = new Promise((resolve) => {
+      source.addEventListener("open", resolve);
     });
-    this.opened = new Promise((resolve) => {
-      this.#source.addEventListener("open", () => resolve());
-    });
-  }
-
-  close(): void {
-    this.#source.close();
-  }
+    return { name, seen, opened };
+  });
+  await Promise.all(watches.map(({ opened }) => opened));
+  await sleep(quietMs);
+  await node.kill();
+  await put(other, key, "while the node is gone");
+  await node.start();
+  await eventually(reconnectMsMax, () => watches.every(({ seen }) => seen.length > 0));
+  await put(other, key, "after it");
+  await eventually(reconnectMsMax, () => watches.every(({ seen }) => seen.length > 1));
+  return watches.map(({ name, seen }) => ({
+    what: `${name}: events on an idle watch whose node was down for the first`,
+    wanted: "2",
+    measured: String(seen.length),
+    holds: seen.join() === "while the node is gone,after it",
+  }));
 }
 
 async function put(node: StagedNode, key: string, body: string): Promise<void> {

@@ -25,10 +25,6 @@ export class BadClients {
     }
   }
 
-  get open(): number {
-    return this.#sockets.filter((socket) => !socket.destroyed).length;
-  }
-
   close(): void {
     for (const timer of this.#timers) clearInterval(timer);
     for (const socket of this.#sockets) socket.destroy();

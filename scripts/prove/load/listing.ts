@@ -29,38 +29,22 @@ interface Item {
 const pageItems = 10_000;
 
 class Tally {
-  readonly others = new Set<string>();
-  readonly revisions = new Set<number>();
-  readonly #isLoaded: (key: string) => boolean;
-  #items = 0;
-  #loaded = 0;
-  #misplaced = 0;
-  #tooNew = 0;
+  readonly seen = { items: 0, missing: 0, misplaced: 0, tooNew: 0, others: new Set<string>() };
+  readonly #isLoaded: Loaded["isLoaded"];
   #last = "";
 
-  constructor(isLoaded: (key: string) => boolean) {
+  constructor({ count, isLoaded }: Loaded) {
+    this.seen.missing = count;
     this.#isLoaded = isLoaded;
   }
 
   add({ key, modRevision }: Item, revision: number): void {
-    this.#items += 1;
-    if (this.#isLoaded(key)) this.#loaded += 1;
-    else this.others.add(key);
-    if (key <= this.#last) this.#misplaced += 1;
-    if (modRevision > revision) this.#tooNew += 1;
+    this.seen.items += 1;
+    if (this.#isLoaded(key)) this.seen.missing -= 1;
+    else this.seen.others.add(key);
+    if (key <= this.#last) this.seen.misplaced += 1;
+    if (modRevision > revision) this.seen.tooNew += 1;
     this.#last = key;
-  }
-
-  listed(loaded: number, ms: number): Listed {
-    return {
-      items: this.#items,
-      missing: loaded - this.#loaded,
-      misplaced: this.#misplaced,
-      tooNew: this.#tooNew,
-      revisions: [...this.revisions],
-      ms,
-      others: this.others,
-    };
   }
 }
 
@@ -70,30 +54,30 @@ export interface Loaded {
   readonly isLoaded: (key: string) => boolean;
 }
 
-export async function listByPages(url: string, prefix: string, { count, isLoaded }: Loaded): Promise<Listed> {
+export async function listByPages(url: string, prefix: string, loaded: Loaded): Promise<Listed> {
   const startedAt = performance.now();
-  const tally = new Tally(isLoaded);
+  const tally = new Tally(loaded);
+  const revisions = new Set<number>();
   let cursor: string | undefined;
   do {
     const rest = cursor === undefined ? "" : `&cursor=${encodeURIComponent(cursor)}`;
     const response = await fetch(`${url}/keys?prefix=${prefix}&limit=${pageItems}${rest}`);
     if (response.status !== 200) throw new Error(`a page returned ${response.status}: ${await response.text()}`);
     const page = (await response.json()) as { revision: number; items: readonly Item[]; cursor?: string };
-    tally.revisions.add(page.revision);
+    revisions.add(page.revision);
     for (const item of page.items) tally.add(item, page.revision);
     cursor = page.cursor;
   } while (cursor !== undefined);
-  return tally.listed(count, performance.now() - startedAt);
+  return { ...tally.seen, revisions: [...revisions], ms: performance.now() - startedAt };
 }
 
-export async function listAsStream(url: string, prefix: string, { count, isLoaded }: Loaded): Promise<Listed> {
+export async function listAsStream(url: string, prefix: string, loaded: Loaded): Promise<Listed> {
   const startedAt = performance.now();
-  const tally = new Tally(isLoaded);
+  const tally = new Tally(loaded);
   const response = await fetch(`${url}/keys?prefix=${prefix}`, { headers: { accept: "application/x-ndjson" } });
   if (response.status !== 200 || response.body === null) throw new Error(`the stream returned ${response.status}`);
   const revision = Number(response.headers.get("balsa-revision"));
-  tally.revisions.add(revision);
   const lines = createInterface({ input: Readable.fromWeb(response.body), crlfDelay: Number.POSITIVE_INFINITY });
   for await (const line of lines) tally.add(JSON.parse(line) as Item, revision);
-  return tally.listed(count, performance.now() - startedAt);
+  return { ...tally.seen, revisions: [revision], ms: performance.now() - startedAt };
 }

@@ -14,6 +14,7 @@ import {
 import { defaultLinkLimits } from "../../../src/actors/transport/wire/limits.ts";
 import { peerMessageToWire } from "../../../src/actors/transport/wire/message-parser.ts";
 import { orProtocolError, PeerProtocolError } from "../../../src/actors/transport/wire/protocol-error.ts";
+import type { Address } from "../../../src/base/address/address.ts";
 import type { Message } from "../../../src/raft/message.ts";
 import { inLanes } from "../../stage/concurrency.ts";
 import type { Random } from "../../stage/random.ts";
@@ -62,11 +63,6 @@ export async function sendRequests(address: Address, count: number, random: Rand
     socket.end(mutated(random.pick(encoded), random));
     return await timeUntilClosed(socket);
   });
-}
-
-interface Address {
-  readonly host: string;
-  readonly port: number;
 }
 
 /** Sends each frame on its own connection after a valid handshake. No frame is a valid message. */

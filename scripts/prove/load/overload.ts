@@ -4,6 +4,7 @@
  */
 
 import { randomInt } from "node:crypto";
+import type { Address } from "../../../src/base/address/address.ts";
 import { sleep } from "../../../src/base/async/timer.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { burstWithProbe } from "../../stage/load/burst.ts";
@@ -49,6 +50,7 @@ export const overload: Experiment = {
     const memory = new MemoryWatch(nodes);
     const leader = await leaderOf(nodes);
     const before = await leader.status();
+    if (before === null) throw new Error("the leader does not respond");
     const phases: readonly (readonly [string, () => Promise<readonly Check[]>])[] = [
       ["connections", async () => throughputChecks(nodes, await findLoadTool(stage.directory))],
       ["burst", () => burstChecks(leader)],
@@ -63,15 +65,9 @@ export const overload: Experiment = {
     }
     const after = await leader.status();
     memory.stop();
-    const isLeaderUnchanged = before !== null && before.term === after?.term && after.role === "leader";
     return [
       ...checks,
-      check(
-        "term and role of the leader all the while",
-        `${before?.term} leader`,
-        `${after?.term} ${after?.role}`,
-        isLeaderUnchanged,
-      ),
+      same("term and role of the leader all the while", `${before.term} leader`, `${after?.term} ${after?.role}`),
       ...nodes.map((node) => memoryCheck(node, memory)),
     ];
   },
@@ -104,8 +100,8 @@ async function throughputChecks(nodes: readonly StagedNode[], tool: LoadTool): P
   const rates: number[] = [];
   let failed = 0;
   for (const [run, connections] of connectionCounts.entries()) {
-    await writeWith(tool, nodes, connections, { run: 2 * run, seconds: warmMs / 1_000 });
-    const written = await writeWith(tool, nodes, connections, { run: 2 * run + 1, seconds: countedMs / 1_000 });
+    await writeWith(tool, nodes, connections, 2 * run, warmMs / 1_000);
+    const written = await writeWith(tool, nodes, connections, 2 * run + 1, countedMs / 1_000);
     rates.push(written.perSecond);
     failed += written.failed;
   }
@@ -124,17 +120,13 @@ async function throughputChecks(nodes: readonly StagedNode[], tool: LoadTool): P
   ];
 }
 
-interface LoadRun {
-  readonly run: number;
-  readonly seconds: number;
-}
-
 /** Spreads the connections over the nodes. Every write uses a new key. */
 async function writeWith(
   tool: LoadTool,
   nodes: readonly StagedNode[],
   connections: number,
-  { run, seconds }: LoadRun,
+  run: number,
+  seconds: number,
 ): Promise<{ readonly perSecond: number; readonly failed: number }> {
   const shares = await Promise.all(
     nodes.map(({ url: origin }, at) => {
@@ -178,7 +170,11 @@ async function badClientChecks(nodes: readonly StagedNode[]): Promise<readonly C
   const usual = rateOf(await loadWith(nodes, connectionCounts[0]));
   const [first] = nodes;
   await fetch(`${first?.url}/key/large`, { method: "PUT", body: "x".repeat(1_000_000) });
-  const bad = new BadClients(nodes.map(addressOf), badClientsEach, "/key/large");
+  const bad = new BadClients(
+    nodes.map(({ url }) => addressOf(url)),
+    badClientsEach,
+    "/key/large",
+  );
   try {
     const loaded = await loadWith(nodes, connectionCounts[0]);
     const rate = rateOf(loaded);
@@ -251,8 +247,8 @@ async function sendMalformed(nodes: readonly StagedNode[], seed: number): Promis
   } as const;
   const [requests, frames] = [new Random(seed), new Random(seed + 1)];
   return [
-    await sendRequests(addressOf(target), requestCount, requests),
-    await sendFrames(splitAddress(raftAddr), hello, frameCount, frames),
+    await sendRequests(addressOf(target.url), requestCount, requests),
+    await sendFrames(addressOf(`tcp://${raftAddr}`), hello, frameCount, frames),
   ];
 }
 
@@ -277,11 +273,7 @@ function memoryCheck(node: StagedNode, memory: MemoryWatch): Check {
   );
 }
 
-function addressOf(node: StagedNode): { readonly host: string; readonly port: number } {
-  return splitAddress(new URL(node.url).host);
-}
-
-function splitAddress(text: string): { readonly host: string; readonly port: number } {
-  const colon = text.lastIndexOf(":");
-  return { host: text.slice(0, colon), port: Number(text.slice(colon + 1)) };
+function addressOf(url: string): Address {
+  const { hostname, port } = new URL(url);
+  return { host: hostname, port: Number(port) };
 }

@@ -67,7 +67,10 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
   const nodes = await stage.cluster(3);
   const [leader, lagging, follower] = await rolesOf(nodes);
   const probes = await LatencyProbes.start(leader, follower);
-  const logs = new LogSizes(nodes);
+  let logBytes = 0;
+  const sampler = setInterval(() => {
+    logBytes = Math.max(logBytes, ...nodes.map(({ data }) => bytesIn(join(data, "log", "segments"))));
+  }, sampleMs);
   const { perSecond, valueBytes, waitingMax } = returning;
   const puts = new PacedPuts({ url: leader.url, prefix: "large", perSecond, valueBytes, waitingMax });
   try {
@@ -99,13 +102,13 @@ async function run(stage: Stage, returning: Returning, size: number): Promise<re
       none(`${of}: elections`, elections),
       note(`${of}: puts a second meanwhile`, rate.toFixed(0)),
       none(`${of}: puts rejected or unknown`, puts.failed),
-      check(`${of}: largest log`, `<= ${mebibytes(logBytesMax)}`, mebibytes(logs.most), logs.most <= logBytesMax),
+      check(`${of}: largest log`, `<= ${mebibytes(logBytesMax)}`, mebibytes(logBytes), logBytes <= logBytesMax),
       ...waits.map((wait) =>
         withinMs(`${of}: longest ${wait.name}`, wait.name === "stale read" ? staleMsMax : probeMsMax, wait.longestMs),
       ),
     ];
   } finally {
-    logs.stop();
+    clearInterval(sampler);
     await puts.stop();
     await probes.terminate();
     await Promise.all(nodes.map((node) => node.kill()));
@@ -127,22 +130,6 @@ async function termOf(node: StagedNode): Promise<number> {
   const status = await node.status();
   if (status === null) throw new Error(`${node.id} does not respond`);
   return status.term;
-}
-
-/** Samples the largest log size of any node. */
-class LogSizes {
-  most = 0;
-  readonly #timer: NodeJS.Timeout;
-
-  constructor(nodes: readonly StagedNode[]) {
-    this.#timer = setInterval(() => {
-      for (const { data } of nodes) this.most = Math.max(this.most, bytesIn(join(data, "log", "segments")));
-    }, sampleMs);
-  }
-
-  stop(): void {
-    clearInterval(this.#timer);
-  }
 }
 
 /** Files may be deleted while they are counted. */

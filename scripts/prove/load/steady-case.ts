@@ -20,7 +20,10 @@ export interface SteadyCase {
   /** This machine's limit, if it may be below the sizes. */
   readonly most?: () => SizeLimit;
   /** Does the unmeasured setup, and returns the heavy part that is measured. */
-  readonly prepare: (nodes: readonly StagedNode[], size: number) => Promise<() => Promise<HeavyResult>>;
+  readonly prepare: (
+    nodes: readonly [leader: StagedNode, ...StagedNode[]],
+    size: number,
+  ) => Promise<() => Promise<HeavyResult>>;
 }
 
 export interface SizeLimit {

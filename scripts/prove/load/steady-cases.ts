@@ -7,9 +7,9 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { boundsWithin, readOpenFiles } from "../../../src/cluster/host/open-files.ts";
 import { inLanes } from "../../stage/concurrency.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import { longestWaitFor, WatchCrowd } from "../../stage/load/watch-crowd.ts";
+import { longestWaitFor, openWatchCrowd } from "../../stage/load/watch-crowd.ts";
 import { readNumber } from "../../stage/metrics.ts";
-import { type StagedNode, until } from "../../stage/stage.ts";
+import { eventually, type StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
 import type { SteadyCase } from "./steady-case.ts";
 import { sustainedWrites } from "./steady-writes.ts";
@@ -37,11 +37,10 @@ export const steadyCases: readonly SteadyCase[] = [
     sizes: [10_000, 100_000],
     writeMsMax: 5_000,
     prepare: async ([node], size) => {
-      await putKeys(node, "range", size, valueBytes);
-      return async () => {
-        await send(node, "DELETE", "/keys?prefix=range/");
-        return {};
-      };
+      await inBatches(size, pairsAtOnce, (from, to) =>
+        send(node, "POST", "/key", Object.fromEntries(pairs("range", from, to))),
+      );
+      return () => send(node, "DELETE", "/keys?prefix=range/").then(() => ({}));
     },
   },
   {
@@ -50,10 +49,8 @@ export const steadyCases: readonly SteadyCase[] = [
     writeMsMax: 2_000,
     prepare:
       async ([node], size) =>
-      async () => {
-        await send(node, "POST", "/key", Object.fromEntries(pairs("many", 0, size, valueBytes)));
-        return {};
-      },
+      () =>
+        send(node, "POST", "/key", Object.fromEntries(pairs("many", 0, size))).then(() => ({})),
   },
   {
     name: "a lease ends with its keys",
@@ -62,10 +59,7 @@ export const steadyCases: readonly SteadyCase[] = [
     prepare: async ([node], size) => {
       const { id } = (await send(node, "POST", "/lease", { ttl: "1h" })) as { readonly id: string };
       await putLeased(node, "lease", size, () => ({ lease: id }));
-      return async () => {
-        await send(node, "DELETE", `/lease/${id}`);
-        return {};
-      };
+      return () => send(node, "DELETE", `/lease/${id}`).then(() => ({}));
     },
   },
   {
@@ -77,11 +71,12 @@ export const steadyCases: readonly SteadyCase[] = [
       await putLeased(node, "leases", size, () => ({ ttl: `${Math.max(1_000, Math.round(endsAt - now()))}ms` }));
       await sleep(endsAt - 500 - now());
       return async () => {
-        const gone = await until(120_000, async () => {
+        const gone = await eventually(120_000, async () => {
           await sleep(pollMs);
-          return (await leasesOf(node)) === 0 ? true : undefined;
+          // Listing the keys would cost more than expiring them, because the iterator steps over all deleted keys.
+          return (await readNumber(node.url, "balsa_leases")) === 0;
         });
-        return { lateMs: gone === undefined ? Number.POSITIVE_INFINITY : now() - endsAt };
+        return { lateMs: gone ? now() - endsAt : Number.POSITIVE_INFINITY };
       };
     },
   },
@@ -95,10 +90,10 @@ export const steadyCases: readonly SteadyCase[] = [
       return { size: watchesMax, because: `a process may open ${formatCount(limit)} files here` };
     },
     prepare: async ([node], size) => {
-      const url = node?.url ?? "";
-      const crowd = await WatchCrowd.open({ url, watches: size });
+      const url = node.url;
+      const killCrowd = await openWatchCrowd({ url, watches: size });
       return async () => {
-        await crowd.kill();
+        await killCrowd();
         const [watchMs, probeMs] = await Promise.all([
           longestWaitFor(url, "/watch?key=new"),
           longestWaitFor(url, "/readyz"),
@@ -119,72 +114,46 @@ export const steadyCases: readonly SteadyCase[] = [
     retainedMiBMax: 550,
     prepare:
       async ([node], size) =>
-      async () => {
-        await replaceValues(node, size);
-        return {};
-      },
+      () =>
+        replaceValues(node, size).then(() => ({})),
   },
   sustainedWrites,
 ];
 
 /** Sends `count` sequential puts over ten keys. */
-async function replaceValues(node: StagedNode | undefined, count: number): Promise<void> {
+async function replaceValues(node: StagedNode, count: number): Promise<void> {
   for (let at = 0; at < count; at += 1) {
-    const url = `${node?.url}/key/large/${at % 10}`;
+    const url = `${node.url}/key/large/${at % 10}`;
     const body = new Uint8Array(mebibyte).fill(at);
     const response = await fetch(url, { method: "PUT", headers: { "balsa-timeout": timeout }, body });
     if (!response.ok) throw new Error(`PUT ${url} returned ${response.status}: ${await response.text()}`);
   }
 }
 
-async function putKeys(node: StagedNode | undefined, prefix: string, count: number, bytes: number): Promise<void> {
-  await inBatches(count, pairsAtOnce, async (from, to) => {
-    await send(node, "POST", "/key", Object.fromEntries(pairs(prefix, from, to, bytes)));
-  });
-}
-
-async function putLeased(
-  node: StagedNode | undefined,
-  prefix: string,
-  count: number,
-  lease: () => object,
-): Promise<void> {
+async function putLeased(node: StagedNode, prefix: string, count: number, lease: () => object): Promise<void> {
   await inBatches(count, operationsAtOnce, async (from, to) => {
-    const puts = pairs(prefix, from, to, valueBytes).map(([key, value]) => ({ put: { key, value, ...lease() } }));
+    const puts = pairs(prefix, from, to).map(([key, value]) => ({ put: { key, value, ...lease() } }));
     // biome-ignore lint/suspicious/noThenProperty: the name of the API
     await send(node, "POST", "/txn", { then: puts });
   });
 }
 
-function inBatches(count: number, size: number, work: (from: number, to: number) => Promise<void>): Promise<void> {
+function inBatches(count: number, size: number, work: (from: number, to: number) => Promise<unknown>): Promise<void> {
   return inLanes(lanes, count, (from) => work(from, Math.min(count, from + size)), size);
 }
 
-function pairs(prefix: string, from: number, to: number, bytes: number): (readonly [string, string])[] {
+function pairs(prefix: string, from: number, to: number): (readonly [string, string])[] {
   return Array.from({ length: to - from }, (_, at) => {
     const key = `${prefix}/${String(from + at).padStart(9, "0")}`;
-    return [key, key.padEnd(bytes, ".")] as const;
+    return [key, key.padEnd(valueBytes, ".")] as const;
   });
 }
 
-/**
- * Reads the metric. Listing the keys would cost more than expiring them, because the iterator steps over all deleted
- * keys.
- */
-async function leasesOf(node: StagedNode | undefined): Promise<number> {
-  return await readNumber(node?.url ?? "", "balsa_leases");
-}
-
 /** Throws unless the response is a success. */
-export async function send(
-  node: StagedNode | undefined,
-  method: string,
-  path: string,
-  body?: object,
-): Promise<unknown> {
+export async function send(node: StagedNode, method: string, path: string, body?: object): Promise<unknown> {
   const content = body === undefined ? {} : { body: JSON.stringify(body) };
   const headers = { "balsa-timeout": timeout, "content-type": "application/json" };
-  const response = await fetch(`${node?.url}${path}`, { method, headers, ...content });
+  const response = await fetch(`${node.url}${path}`, { method, headers, ...content });
   const text = await response.text();
   if (!response.ok) throw new Error(`${method} ${path} returned ${response.status}: ${text}`);
   return text === "" ? null : JSON.parse(text);

@@ -9,9 +9,8 @@ import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { inLanes } from "../../stage/concurrency.ts";
 import { FaultProxy } from "../../stage/fault-proxy.ts";
 import { readNumber } from "../../stage/metrics.ts";
-import type { StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
-import { atLeast, atMost, type Check, none, same } from "../experiment.ts";
+import { atLeast, atMost, none, same } from "../experiment.ts";
 import type { SteadyCase } from "./steady-case.ts";
 
 const writesAtOnce = 64;
@@ -30,7 +29,8 @@ export const sustainedWrites: SteadyCase = {
   sizes: [5_000, 50_000],
   writeMsMax: 2_000,
   prepare: async (nodes, size) => {
-    const before = await versionsOf(nodes[0]);
+    const [{ url }] = nodes;
+    const before = await versionsOf(url);
     let [responses, lost] = [0, 0];
     const resetAfter = (_: Buffer, isResponse: boolean): number | undefined => {
       if (!isResponse || ++responses % lostEvery !== 0) return undefined;
@@ -38,15 +38,22 @@ export const sustainedWrites: SteadyCase = {
       return 0;
     };
     const proxies = await Promise.all(
-      nodes.map(({ url }) => FaultProxy.listen({ resetAfter }, Number(new URL(url).port))),
+      nodes.map((node) => FaultProxy.listen({ resetAfter }, Number(new URL(node.url).port))),
     );
     return async () => {
       const client = new BalsaClient({ endpoints: proxies.map(({ port }) => `http://127.0.0.1:${port}`), timeoutMs });
       try {
         await client.put(readKey, new Uint8Array(readBytes));
         const failed = await write(client, size);
-        const counted = (await versionsOf(nodes[0])) - before;
-        return { checks: [...outcomeChecks({ size, failed, lost, counted }), ...(await memoryChecks(nodes[0]))] };
+        const counted = (await versionsOf(url)) - before;
+        const checks = [
+          none("its writes that were rejected or unknown", failed),
+          atLeast("its responses that were lost", size / lostEvery / 4, lost),
+          same("its writes as the versions of the keys count them", formatCount(size), formatCount(counted)),
+          atMost("bytes of idempotency keys", idempotencyBytesMax, await readNumber(url, "balsa_idempotency_bytes")),
+          atMost("bytes of write sessions", sessionBytesMax, await readNumber(url, "balsa_write_session_bytes")),
+        ];
+        return { checks };
       } finally {
         client.close();
         await Promise.all(proxies.map((proxy) => proxy.close()));
@@ -68,27 +75,8 @@ async function write(client: BalsaClient, size: number): Promise<number> {
   return failed;
 }
 
-function outcomeChecks(seen: Readonly<Record<"size" | "failed" | "lost" | "counted", number>>): readonly Check[] {
-  const { size, failed, lost, counted } = seen;
-  return [
-    none("its writes that were rejected or unknown", failed),
-    atLeast("its responses that were lost", size / lostEvery / 4, lost),
-    same("its writes as the versions of the keys count them", formatCount(size), formatCount(counted)),
-  ];
-}
-
-async function memoryChecks(node: StagedNode | undefined): Promise<readonly Check[]> {
-  const url = node?.url ?? "";
-  const idempotencyBytes = await readNumber(url, "balsa_idempotency_bytes");
-  const sessionBytes = await readNumber(url, "balsa_write_session_bytes");
-  return [
-    atMost("bytes of idempotency keys", idempotencyBytesMax, idempotencyBytes),
-    atMost("bytes of write sessions", sessionBytesMax, sessionBytes),
-  ];
-}
-
-async function versionsOf(node: StagedNode | undefined): Promise<number> {
-  const response = await fetch(`${node?.url}/keys?prefix=long/&limit=${keys}&values=false`);
+async function versionsOf(url: string): Promise<number> {
+  const response = await fetch(`${url}/keys?prefix=long/&limit=${keys}&values=false`);
   const { items } = (await response.json()) as { readonly items: readonly { readonly version: number }[] };
   return items.reduce((sum, { version }) => sum + version, 0);
 }

@@ -6,7 +6,7 @@
 import { sleep } from "../../../src/base/async/timer.ts";
 import { LatencyProbes, type Waits } from "../../stage/load/beside.ts";
 import { now } from "../../stage/load/load-protocol.ts";
-import { processorMs } from "../../stage/machine-load.ts";
+import { totalProcessorMs } from "../../stage/machine-load.ts";
 import { MemoryWatch } from "../../stage/memory-watch.ts";
 import { type Histogram, quantileBetween, readHistogram } from "../../stage/metrics.ts";
 import { newestTerm, rolesOf, type Stage, type StagedNode } from "../../stage/stage.ts";
@@ -71,12 +71,12 @@ interface Measured {
   /** CPU time of all nodes, which does not depend on other load on the machine. */
   readonly processorMs: number;
   readonly memoryMiB: readonly [before: number, most: number];
-  /** The highest memory of any node after the idle time; null if the case does not check it. */
-  readonly retainedMiB: number | null;
+  /** The highest memory of any node after the idle time. */
+  readonly retainedMiB: number;
 }
 
 async function measured(
-  nodes: readonly StagedNode[],
+  nodes: readonly [StagedNode, ...StagedNode[]],
   probes: LatencyProbes,
   steadyCase: SteadyCase,
   size: number,
@@ -87,11 +87,11 @@ async function measured(
   await probes.waits();
   const memory = new MemoryWatch(nodes);
   try {
-    const processorBefore = processorOf(nodes);
+    const processorBefore = totalProcessorMs(nodes);
     const beganAt = now();
     const heavy = await heavyPart();
     const tookMs = now() - beganAt;
-    const usedMs = processorOf(nodes) - processorBefore;
+    const usedMs = totalProcessorMs(nodes) - processorBefore;
     const waits = await probes.waits();
     const elections = (await newestTerm(nodes)) - termBefore;
     const after = await histogramsOf(nodes);
@@ -99,7 +99,8 @@ async function measured(
     const coreMs = Math.max(...longest.map(({ count, upperBound }) => (count === 0 ? 0 : upperBound * 1_000)));
     const most = Math.max(...nodes.map((node) => memory.peak(node).mebibytes));
     const grown = Math.max(...nodes.map((node) => memory.grownMiB(node).own));
-    const retainedMiB = steadyCase.retainedMiBMax === undefined ? null : await retainedAfterIdle(nodes, memory);
+    if (steadyCase.retainedMiBMax !== undefined) await sleep(restMs);
+    const retainedMiB = Math.max(...nodes.map((node) => memory.currentMiB(node)));
     const memoryMiB = [most - grown, most] as const;
     return { heavy, tookMs, waits, elections, coreMs, processorMs: usedMs, memoryMiB, retainedMiB };
   } finally {
@@ -107,16 +108,7 @@ async function measured(
   }
 }
 
-async function retainedAfterIdle(nodes: readonly StagedNode[], memory: MemoryWatch): Promise<number> {
-  await sleep(restMs);
-  return Math.max(...nodes.map((node) => memory.currentMiB(node)));
-}
-
-function checksOf(
-  { name, writeMsMax, retainedMiBMax = 0 }: SteadyCase,
-  size: number,
-  seen: Measured,
-): readonly Check[] {
+function checksOf({ name, writeMsMax, retainedMiBMax }: SteadyCase, size: number, seen: Measured): readonly Check[] {
   const of = `${name}, ${formatCount(size)}`;
   const { heavy, tookMs, waits, elections, coreMs, memoryMiB, retainedMiB } = seen;
   const failed = waits.reduce((sum, wait) => sum + wait.failed, 0);
@@ -136,14 +128,12 @@ function checksOf(
     ...(heavy.checks ?? []).map((one) => ({ ...one, what: `${of}: ${one.what}` })),
     none(`${of}: elections`, elections),
     note(`${of}: memory of a node, before and at most`, memoryMiB.map((each) => `${each} MiB`).join(", ")),
-    ...(retainedMiB === null ? [] : [atMost(`${of}: half a minute later`, retainedMiBMax, retainedMiB, " MiB")]),
+    ...(retainedMiBMax === undefined
+      ? []
+      : [atMost(`${of}: half a minute later`, retainedMiBMax, retainedMiB, " MiB")]),
   ];
 }
 
 async function histogramsOf(nodes: readonly StagedNode[]): Promise<readonly Histogram[]> {
   return await Promise.all(nodes.flatMap((node) => gauges.map((gauge) => readHistogram(node.url, gauge))));
-}
-
-function processorOf(nodes: readonly StagedNode[]): number {
-  return nodes.reduce((sum, node) => sum + processorMs(node.process.pid), 0);
 }

@@ -28,10 +28,7 @@ export class RegisterWatch {
   /** The revision of the latest acknowledged write. */
   #acknowledgedRevision = 0;
   #valueAt = new Map<number, string>();
-  #written = 0;
-  #reads = 0;
-  #rejected = 0;
-  #stale = 0;
+  readonly #counts = { written: 0, reads: 0, rejected: 0, stale: 0 };
   #example: string | null = null;
 
   constructor(nodes: readonly StagedNode[]) {
@@ -42,8 +39,7 @@ export class RegisterWatch {
   async stop(): Promise<RegisterReport> {
     this.#stopping = true;
     await this.#done;
-    const [written, reads, rejected, stale] = [this.#written, this.#reads, this.#rejected, this.#stale];
-    return { written, reads, rejected, stale, example: this.#example };
+    return { ...this.#counts, example: this.#example };
   }
 
   async #write(): Promise<void> {
@@ -55,7 +51,7 @@ export class RegisterWatch {
       else {
         this.#valueAt.set(reply.modRevision, value);
         this.#acknowledgedRevision = Math.max(this.#acknowledgedRevision, reply.modRevision);
-        this.#written += 1;
+        this.#counts.written += 1;
       }
       await sleep(betweenWritesMs);
     }
@@ -66,13 +62,13 @@ export class RegisterWatch {
     while (!this.#stopping) {
       const revisionMin = this.#acknowledgedRevision;
       const reply = await send(node, "GET");
-      if (reply?.status !== 200) this.#rejected += revisionMin === 0 ? 0 : 1;
+      if (reply?.status !== 200) this.#counts.rejected += revisionMin === 0 ? 0 : 1;
       else {
-        this.#reads += 1;
+        this.#counts.reads += 1;
         const expected = this.#valueAt.get(reply.modRevision);
         const isOld = reply.modRevision < revisionMin;
         if (isOld || (expected !== undefined && expected !== reply.body)) {
-          this.#stale += 1;
+          this.#counts.stale += 1;
           this.#example ??= `${node.id} returned ${reply.body} of ${reply.modRevision} after ${revisionMin} was acknowledged`;
         }
       }

@@ -1,6 +1,6 @@
 /**
  * @module
- * The child process of `WatchCrowd`. It exits with its parent.
+ * The child process of `openWatchCrowd`. It exits with its parent.
  */
 
 import { IdleWatches } from "./idle-watches.ts";

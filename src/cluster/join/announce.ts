@@ -7,7 +7,7 @@
 import type { PeerAddress } from "../../actors/runtime/context.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { LogLine } from "../options/options.ts";
-import { detailOf } from "./http-exchange.ts";
+import { detailOf, type JsonResponse } from "./http-exchange.ts";
 import { type MemberEndpoints, membersIn, type NodeCalls, type NodeEndpoint } from "./node-calls.ts";
 
 const pollMs = 200;
@@ -65,9 +65,11 @@ export async function announce(localNode: NodeLocation, dependencies: AnnounceDe
     ) {
       await dialMovedPeers(members, localNode.id, dependencies);
       const others = members.filter(({ id }) => id !== localNode.id).map(({ httpAddr }) => httpAddr);
-      const reason = (await hasLeader(calls, ownEndpoint, signal))
-        ? await trySendAddresses([ownEndpoint, ...others], localNode, dependencies)
-        : `${localNode.id} has no leader, and the cluster knows it at ${ownMember.httpAddr} / ${ownMember.raftAddr}`;
+      const leader = (await tryGet(calls, ownEndpoint, "/status", signal))?.body["leader"] ?? null;
+      const reason =
+        leader !== null
+          ? await trySendAddresses([ownEndpoint, ...others], localNode, dependencies)
+          : `${localNode.id} has no leader, and the cluster knows it at ${ownMember.httpAddr} / ${ownMember.raftAddr}`;
       if (reason === null || signal.aborted) return;
       if (performance.now() - startedAt >= adviceDelayMs && lastLogged !== reason) {
         logMessage("error", `${reason}. Run: ${updateCommand(localNode)} --endpoints URL-OF-A-MEMBER`);
@@ -76,7 +78,7 @@ export async function announce(localNode: NodeLocation, dependencies: AnnounceDe
     } else if (isCaughtUp) {
       return;
     }
-    isCaughtUp = await isReady(calls, ownEndpoint, signal);
+    isCaughtUp = (await tryGet(calls, ownEndpoint, "/readyz", signal))?.status === 200;
     await sleep(retryMs, signal);
   }
 }
@@ -89,8 +91,8 @@ export async function discoverMembers(
   { calls, expectPeers, signal }: Pick<AnnounceDependencies, "calls" | "expectPeers" | "signal">,
   node: NodeEndpoint,
 ): Promise<void> {
-  const pending = calls.request("GET", node, "/status", undefined, { timeoutMs: requestTimeoutMs, signal });
-  await expectPeers(membersIn(await pending.catch(() => null)).map(({ id, raftAddr }) => ({ id, raftAddr })));
+  const members = membersIn(await tryGet(calls, node, "/status", signal));
+  await expectPeers(members.map(({ id, raftAddr }) => ({ id, raftAddr })));
 }
 
 /** Queries the peer URLs, and dials the members whose Raft address differs from the configuration. */
@@ -100,13 +102,10 @@ async function dialMovedPeers(
   dependencies: AnnounceDependencies,
 ): Promise<void> {
   const { calls, clusterId, peerUrls, expectPeers, signal } = dependencies;
-  const pending = peerUrls.map((url) => {
-    return calls.request("GET", url, "/status", undefined, { timeoutMs: requestTimeoutMs, signal });
-  });
   const peerAddresses: PeerAddress[] = [];
-  for (const response of await Promise.allSettled(pending)) {
-    if (response.status === "rejected" || response.value.body["clusterId"] !== clusterId) continue;
-    const { id, raftAddr } = response.value.body;
+  for (const response of await Promise.all(peerUrls.map((url) => tryGet(calls, url, "/status", signal)))) {
+    if (response?.body["clusterId"] !== clusterId) continue;
+    const { id, raftAddr } = response.body;
     const configured = members.find((member) => member.id === id);
     if (configured === undefined || configured.id === ownId || typeof raftAddr !== "string") continue;
     if (raftAddr !== configured.raftAddr) peerAddresses.push({ id: configured.id, raftAddr });
@@ -114,14 +113,9 @@ async function dialMovedPeers(
   if (peerAddresses.length > 0) await expectPeers(peerAddresses);
 }
 
-async function hasLeader(calls: NodeCalls, node: NodeEndpoint, signal: AbortSignal): Promise<boolean> {
-  const pending = calls.request("GET", node, "/status", undefined, { timeoutMs: requestTimeoutMs, signal });
-  return ((await pending.catch(() => null))?.body["leader"] ?? null) !== null;
-}
-
-async function isReady(calls: NodeCalls, node: NodeEndpoint, signal: AbortSignal): Promise<boolean> {
-  const pending = calls.request("GET", node, "/readyz", undefined, { timeoutMs: requestTimeoutMs, signal });
-  return (await pending.catch(() => null))?.status === 200;
+/** Null if the request fails. */
+function tryGet(calls: NodeCalls, node: NodeEndpoint, path: string, signal: AbortSignal): Promise<JsonResponse | null> {
+  return calls.request("GET", node, path, undefined, { timeoutMs: requestTimeoutMs, signal }).catch(() => null);
 }
 
 /**
@@ -168,9 +162,7 @@ async function waitForMembers(
   signal: AbortSignal,
 ): Promise<readonly MemberEndpoints[]> {
   while (!signal.aborted) {
-    const pending = calls.request("GET", node, "/status", undefined, { timeoutMs: requestTimeoutMs, signal });
-    const response = await pending.catch(() => null);
-    const members = membersIn(response);
+    const members = membersIn(await tryGet(calls, node, "/status", signal));
     if (members.length > 0) return members;
     await sleep(pollMs, signal);
   }

@@ -10,6 +10,7 @@ import { metadataNameBytesMax } from "../../kv/limits.ts";
 import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
 import { metadataSpaceCodes, metadataSpaces } from "../../kv/rows/keys.ts";
+import { isNonNegativeInteger } from "../snapshot/format.ts";
 import {
   type BackupHeader,
   type BackupKey,
@@ -245,10 +246,6 @@ function metadataItemOf(item: unknown): PlainMetadataItem | undefined {
   const space = metadataSpaces.find((each) => metadataSpaceCodes[each] === code);
   const isValid = isBytes(name) && name.byteLength > 0 && name.byteLength <= metadataNameBytesMax && isBytes(value);
   return isValid && space !== undefined ? { space, name, value } : undefined;
-}
-
-function isNonNegativeInteger(value: unknown): value is number {
-  return Number.isSafeInteger(value) && Number(value) >= 0;
 }
 
 function fail(error: Error): never {

@@ -243,7 +243,7 @@ function metaOf(row: unknown): StateMeta {
   }
 }
 
-function isNonNegativeInteger(value: unknown): value is number {
+export function isNonNegativeInteger(value: unknown): value is number {
   return Number.isSafeInteger(value) && Number(value) >= 0;
 }
 

@@ -10,7 +10,7 @@ import { errorCode } from "../disk/files.ts";
 import type { StateDatabase } from "./level-state-storage.ts";
 import { cursorBytes, type RowCursor, type RowView } from "./state-storage.ts";
 
-interface RowIterator {
+export interface RowIterator {
   nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
   close(): Promise<void>;
 }

@@ -13,6 +13,7 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
 import { stateDatabaseOptions } from "./generation.ts";
+import type { RowIterator } from "./level-row-view.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
 import type { ReclaimableRows } from "./space-reclaimer.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "./state-storage.ts";
@@ -213,11 +214,6 @@ function bytesOf(rows: RowChanges): number {
   let bytes = 0;
   for (const { key, value } of rows) bytes += key.length + (value === null ? 0 : value.length);
   return bytes;
-}
-
-interface RowIterator {
-  nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
-  close(): Promise<void>;
 }
 
 class LevelStateSnapshot implements StateSnapshot {

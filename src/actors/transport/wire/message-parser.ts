@@ -5,8 +5,8 @@
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
-import type { AppendEntriesRequest, CampaignMessage, Message, Proposal } from "../../../raft/message.ts";
-import type { NodeId, Term } from "../../../raft/types.ts";
+import type { AppendEntriesRequest, CampaignMessage, Envelope, Message, Proposal } from "../../../raft/message.ts";
+import type { NodeId } from "../../../raft/types.ts";
 import { parseConfigurationChange, snapshotFromWire } from "../../../storage/format/configuration.ts";
 import { entriesFromPeer } from "../../../storage/format/entries.ts";
 import {
@@ -40,12 +40,6 @@ export function peerMessageToWire(peerMessage: PeerMessage): unknown {
   return peerMessage.kind === "service"
     ? serviceToWire(peerMessage.message)
     : messageToWire(peerMessage.message, peerMessage.entries);
-}
-
-interface Envelope {
-  readonly from: NodeId;
-  readonly to: NodeId;
-  readonly term: Term;
 }
 
 /**

@@ -4,17 +4,9 @@
  */
 
 import { type Command, Option } from "commander";
-import { addSettings, outputOption } from "../args/option.ts";
-import { clientSettings } from "../args/settings.ts";
 import type { CacheCommandName } from "./cache-command.ts";
+import { addCommand, type CommandSpec } from "./data-program.ts";
 import type { Run } from "./run-program.ts";
-
-interface CommandSpec {
-  readonly usage: string;
-  readonly description: string;
-  readonly options?: readonly Option[];
-  readonly example: string;
-}
 
 const groupOptions: readonly Option[] = [
   new Option("--prefix <prefix>", "values are those of the store's keys with this prefix").conflicts("origin"),
@@ -61,14 +53,11 @@ const commandSpecs: Readonly<Record<CacheCommandName, CommandSpec>> = {
 /** `run.code` receives the command's exit code. */
 export function addCacheCommands(program: Command, run: Run): void {
   const cache = program.command("cache").description("cache groups, which keep values in memory").exitOverride();
-  for (const [name, { usage, description, options = [], example }] of Object.entries(commandSpecs)) {
-    const command = cache.command(usage).description(description);
-    for (const option of [...options, outputOption()]) command.addOption(option);
-    addSettings(command, clientSettings)
-      .addHelpText("after", `\nExample:\n  ${example.replaceAll("\n", "\n  ")}`)
-      .action(async () => {
-        const { runCacheCommand } = await import("./cache-command.ts");
-        run.code = await runCacheCommand(name as CacheCommandName, command.args, command.opts());
-      });
+  for (const [name, spec] of Object.entries(commandSpecs)) {
+    const command = addCommand(cache, spec);
+    command.action(async () => {
+      const { runCacheCommand } = await import("./cache-command.ts");
+      run.code = await runCacheCommand(name as CacheCommandName, command.args, command.opts());
+    });
   }
 }

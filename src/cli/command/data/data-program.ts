@@ -9,7 +9,7 @@ import { clientSettings } from "../args/settings.ts";
 import type { DataCommandName } from "./data-command.ts";
 import type { LeaseCommandName } from "./lease-command.ts";
 
-interface CommandSpec {
+export interface CommandSpec {
   readonly usage: string;
   readonly description: string;
   readonly options?: readonly Option[];
@@ -130,7 +130,7 @@ export function addDataCommands(program: Command, exit: { code: number }): void 
   }
 }
 
-function addCommand(parent: Command, { usage, description, options = [], example }: CommandSpec): Command {
+export function addCommand(parent: Command, { usage, description, options = [], example }: CommandSpec): Command {
   const command = parent.command(usage).description(description);
   for (const option of [...options, outputOption()]) command.addOption(option);
   const indented = example.replaceAll("\n", "\n  ");
