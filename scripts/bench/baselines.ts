@@ -10,7 +10,7 @@ import { cpus } from "node:os";
 import { startBareServer } from "../stage/hello.ts";
 import { connections, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
 import type { LogProgress } from "../stage/progress-log.ts";
-import { rolesOf, Stage, type StagedNode } from "../stage/stage.ts";
+import { rolesOf, type Stage, type StagedNode } from "../stage/stage.ts";
 import { formatCount, median, renderTable } from "../stage/table.ts";
 import type { Comparison } from "./comparison.ts";
 import { startEtcd } from "./etcd.ts";

@@ -5,7 +5,7 @@
 
 import { AuthCluster } from "../stage/auth-cluster.ts";
 import type { LoadTool } from "../stage/load/scenario.ts";
-import { Stage } from "../stage/stage.ts";
+import type { Stage } from "../stage/stage.ts";
 import { type Comparison, renderComparison } from "./comparison.ts";
 import { compare, openSide, type Side, sideOf } from "./slices.ts";
 

@@ -6,7 +6,7 @@
 import { cycleKeys, type LoadTool, type Measurement, type Scenario } from "../stage/load/scenario.ts";
 import { openWatchCrowd } from "../stage/load/watch-crowd.ts";
 import { totalProcessorMs } from "../stage/machine-load.ts";
-import { leaderOf, Stage } from "../stage/stage.ts";
+import { leaderOf, type Stage } from "../stage/stage.ts";
 import { formatCount, formatMs, renderTable } from "../stage/table.ts";
 import type { Comparison } from "./comparison.ts";
 import { newKeyPuts, prefill, putWarmUpSeconds, valueBytes, warmUpSeconds } from "./target.ts";
