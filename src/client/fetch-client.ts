@@ -15,7 +15,7 @@ export { textOf } from "./support/bytes.ts";
 export class BalsaClient extends StoreClient {
   /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
   constructor(options: ClientOptions) {
-    super(options, new FetchTransport());
+    super(options, new FetchTransport(options?.followMembers === true));
     if (options.tls !== undefined)
       throw new OptionError("tls works in Node.js only: here, the platform decides which CAs are trusted");
   }

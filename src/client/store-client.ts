@@ -25,8 +25,9 @@ import {
 } from "./api/transaction.ts";
 import { type Watch, type Watched, watch } from "./api/watch.ts";
 import { type CallOptions, once, read, type WriteOptions } from "./call/call.ts";
-import { Caller } from "./call/caller.ts";
+import type { Caller } from "./call/caller.ts";
 import { ClusterLink, expectJson, jsonBody } from "./call/cluster-link.ts";
+import { createCaller } from "./call/member-follower.ts";
 import { type KeyRange, levelPairs, queryOf, type ReadOptions } from "./call/range.ts";
 import type { JsonObject } from "./call/response.ts";
 import {
@@ -49,7 +50,6 @@ import { elect, type Leader, type Leadership, leaderOf } from "./recipes/electio
 import { type Lock, lock } from "./recipes/lock.ts";
 import { bytesOf, type KeyLike, textOf } from "./support/bytes.ts";
 import { formatValue, runCall } from "./support/call-error.ts";
-import { Endpoints } from "./transport/endpoints.ts";
 import type { BufferedResponse } from "./transport/exchange.ts";
 import type { Transport } from "./transport/transport.ts";
 
@@ -61,7 +61,6 @@ import type { Transport } from "./transport/transport.ts";
  * whole call: it is `not-applied` only if no attempt may have been applied.
  */
 export class StoreClient implements AsyncDisposable {
-  readonly endpoints: readonly URL[];
   readonly members: Members;
   /** Requires a token with the admin permission. */
   readonly tokens: Tokens;
@@ -75,10 +74,7 @@ export class StoreClient implements AsyncDisposable {
   /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
   constructor(options: ClientOptions, transport: Transport) {
     checkClientOptions(options);
-    const endpoints = new Endpoints(options.endpoints, transport.protocols, options);
-    const { timeoutMs = 5_000, roundsMax = Number.POSITIVE_INFINITY } = options;
-    this.endpoints = endpoints.urls;
-    this.#caller = new Caller({ transport, endpoints, timeoutMs, roundsMax, token: options.token?.trim() });
+    this.#caller = createCaller(options, transport);
     const { session = false, repeatWrites = true } = options;
     this.#link = new ClusterLink(this.#caller, { session, repeatWrites });
     this.#keyValues = new KeyValues(this.#link);
@@ -93,6 +89,16 @@ export class StoreClient implements AsyncDisposable {
     };
     this.members = new Members(sendRequest);
     this.tokens = new Tokens(sendRequest);
+  }
+
+  /**
+   * Where calls go: the option `endpoints`, or the members' addresses with `followMembers`.
+   *
+   * @example
+   * console.log(client.endpoints.map(({ host }) => host));
+   */
+  get endpoints(): readonly URL[] {
+    return this.#caller.endpoints;
   }
 
   /**

@@ -104,12 +104,17 @@ export function isConclusive({ kind }: RetryPolicy, error: BalsaError): boolean 
 
 /**
  * The headers that name the revision and the cluster which an attempt relies on. With the id, another cluster rejects the
- * request at once: it neither waits for a foreign revision nor touches a lease that has the same id.
+ * request at once: it neither waits for a foreign revision nor touches a lease that has the same id. `memberOf` is
+ * the cluster whose members the client follows.
  */
-export function expectationHeaders(call: Call, current: KnownCluster): Readonly<Record<string, string>> {
+export function expectationHeaders(
+  call: Call,
+  current: KnownCluster,
+  memberOf?: string,
+): Readonly<Record<string, string>> {
   const seen = call.isMonotonic === true ? current.revision : 0;
   const minRevision = Math.max(call.minRevision ?? 0, seen);
-  const id = call.cluster?.id ?? (seen > 0 ? current.id : undefined);
+  const id = call.cluster?.id ?? (seen > 0 ? current.id : memberOf);
   const fields: Record<string, string> = {};
   if (minRevision > 0) fields["balsa-min-revision"] = String(minRevision);
   if (id !== undefined) fields[clusterIdHeader] = id;

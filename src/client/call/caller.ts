@@ -7,7 +7,14 @@ import { Semaphore } from "../../base/async/semaphore.ts";
 import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { formatValue, OptionError } from "../support/call-error.ts";
-import { baseOf, basicAuthorization, type Endpoints, hasCredentials, leavesPrefix } from "../transport/endpoints.ts";
+import {
+  baseOf,
+  basicAuthorization,
+  type Endpoints,
+  hasCredentials,
+  leavesPrefix,
+  Rotation,
+} from "../transport/endpoints.ts";
 import {
   type BufferedResponse,
   type Exchange,
@@ -18,8 +25,15 @@ import {
 } from "../transport/exchange.ts";
 import type { Transport } from "../transport/transport.ts";
 import { type Call, expectationHeaders, isTransient, mayRetry, nextRetryPolicy, requestIdHeaders } from "./call.ts";
-import { type AttemptResult, connectionErrorOf, Failures, finalResponse, replacedError } from "./failures.ts";
-import { ClusterTracker } from "./known-cluster.ts";
+import {
+  type AttemptResult,
+  connectionErrorOf,
+  Failures,
+  finalResponse,
+  foreignError,
+  replacedError,
+} from "./failures.ts";
+import { ClusterTracker, clusterIdHeader } from "./known-cluster.ts";
 import { type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
 import { errorOf, gatewayFailureOf } from "./response.ts";
 
@@ -31,6 +45,8 @@ export interface CallerOptions {
   readonly roundsMax: number;
   /** The bearer token. It is sent only to the endpoints. */
   readonly token: string | undefined;
+  /** Called when an endpoint fails in a way that another one may not. */
+  readonly onEndpointFailure?: () => void;
 }
 
 /** How much longer the client waits than the timeout that it sends to the node. */
@@ -49,6 +65,10 @@ const pauseMsMax = 1_000;
 interface AuthorizedCall extends Call {
   /** Headers that replace the client's own credentials. */
   readonly credentials?: Readonly<Record<string, string>>;
+  /** Receives the credentials, as the endpoints do. */
+  readonly trustedEndpoint?: URL;
+  /** The cluster that the endpoint was a member of. Its address may since have passed to another. */
+  readonly memberOf?: string | undefined;
 }
 
 type Send<A> = (transport: Transport, request: Exchange) => Promise<A>;
@@ -60,12 +80,14 @@ export class Caller {
   readonly #roundsMax: number;
   readonly #transport: Transport;
   readonly #credentials: Readonly<Record<string, string>>;
+  readonly #onEndpointFailure: (() => void) | undefined;
   readonly #closing = new AbortController();
   readonly #semaphore = new Semaphore(callsMax);
   /** For calls that wait by design, so that no other call queues behind them. */
   readonly #waitingSemaphore = new Semaphore(callsMax);
 
-  constructor({ transport, endpoints, timeoutMs, roundsMax, token }: CallerOptions) {
+  constructor({ transport, endpoints, timeoutMs, roundsMax, token, onEndpointFailure }: CallerOptions) {
+    this.#onEndpointFailure = onEndpointFailure;
     this.#transport = transport;
     this.#endpoints = endpoints;
     this.#timeoutMs = checkedTimeout(timeoutMs);
@@ -112,6 +134,21 @@ export class Caller {
     return await this.#attempt(endpoint, current, { attemptMs: timeoutMs, remainingMs: timeoutMs }, exchange);
   }
 
+  /** Like `callAt`, and sends the credentials although the node may not be one of the endpoints yet. */
+  async callAtSeed(endpoint: URL, call: Call): Promise<BufferedResponse> {
+    const trusted: AuthorizedCall = { ...call, trustedEndpoint: endpoint };
+    return await this.callAt(endpoint, trusted);
+  }
+
+  get endpoints(): readonly URL[] {
+    return this.#endpoints.urls;
+  }
+
+  /** Fires when the client is closed. */
+  get closing(): AbortSignal {
+    return this.#closing.signal;
+  }
+
   get closed(): boolean {
     return this.#closing.signal.aborted;
   }
@@ -154,26 +191,26 @@ export class Caller {
     deadline: number,
     send: Send<A>,
   ): Promise<A> {
-    const { first, count } = this.#endpoints;
+    const rotation = new Rotation(this.#endpoints);
     const failures = new Failures();
     let { retryPolicy, cluster } = call;
     let pauseMs = 0;
-    for (let attempt = 0; attempt < count * this.#roundsMax; attempt++) {
+    while (rotation.rounds < this.#roundsMax) {
       const remainingMs = Math.ceil(deadline - performance.now() - pauseMs);
       if (remainingMs <= 0 || this.closed) break;
       if (pauseMs > 0) {
         await sleep(pauseMs, call.signal, call);
         call.signal?.throwIfAborted();
       }
-      const canFailOver = count > 1 && retryPolicy.kind !== "once";
+      const canFailOver = this.#endpoints.urls.length > 1 && retryPolicy.kind !== "once";
       const attemptMs = canFailOver
         ? Math.max(Math.ceil(remainingMs / 2), Math.min(remainingMs, attemptMsMin))
         : remainingMs;
       if (cluster?.replaced.aborted === true) throw replacedError(call, cluster, failures.uncertainError);
       const sentTo = this.clusters.current;
       const result = await this.#try(
-        first + attempt,
-        { ...call, retryPolicy, cluster },
+        rotation.current(),
+        { ...call, retryPolicy, cluster, memberOf: this.#endpoints.clusterId },
         { attemptMs, remainingMs },
         send,
       );
@@ -185,7 +222,6 @@ export class Caller {
       }
       if (call.isMonotonic === true && error !== undefined && sentTo.replaced.aborted) {
         // The read required a revision of the previous cluster. It starts over without that requirement.
-        attempt -= 1;
         pauseMs = 0;
         continue;
       }
@@ -196,7 +232,6 @@ export class Caller {
       if (isSessionUnknown && failures.uncertainError === undefined) {
         // The node cannot tell whether this is a retry. It is not, so it was not applied: resend it immediately.
         retryPolicy = withGeneratedKey();
-        attempt -= 1;
         pauseMs = 0;
         continue;
       }
@@ -207,8 +242,7 @@ export class Caller {
       if (failures.uncertainError !== undefined && retryPolicy.kind !== "idempotent")
         cluster ??= response === undefined ? sentTo : this.clusters.of(response);
       retryPolicy = nextRetryPolicy(retryPolicy, error, failures.uncertainError !== undefined);
-      const roundEnds = (attempt + 1) % count === 0;
-      pauseMs = roundEnds ? pauseAfter((attempt + 1) / count, response) : 0;
+      pauseMs = rotation.advance() ? pauseAfter(rotation.rounds, response) : 0;
     }
     throw failures.finalError(this.closed ? "this client is closed" : "timed out before the request was sent");
   }
@@ -219,21 +253,30 @@ export class Caller {
   }
 
   async #try<A extends BufferedResponse | StreamingResponse>(
-    index: number,
-    call: Call,
+    endpoint: URL,
+    call: AuthorizedCall,
     timeouts: Timeouts,
     send: Send<A>,
   ): Promise<AttemptResult<A>> {
     try {
       const sentTo = this.clusters.current;
-      const response = await this.#attempt(this.#endpoints.at(index), call, timeouts, send);
-      this.clusters.observe(response, sentTo);
+      const response = await this.#attempt(endpoint, call, timeouts, send);
       const error = response.status >= 400 && "body" in response ? errorOf(response) : undefined;
-      if (error === undefined || !mayRetry(call.retryPolicy, error)) this.#endpoints.prefer(index);
+      const { clusterId } = this.#endpoints;
+      if (clusterId !== undefined && (response.headers.get(clusterIdHeader) ?? clusterId) !== clusterId) {
+        if ("close" in response) response.close();
+        throw foreignError(endpoint, error);
+      }
+      this.clusters.observe(response, sentTo);
+      if (error === undefined || !mayRetry(call.retryPolicy, error)) this.#endpoints.prefer(endpoint);
+      else this.#onEndpointFailure?.();
       return { kind: "responded", response, error };
     } catch (cause) {
       if (!(cause instanceof BalsaError)) throw cause;
-      if (isTransient(cause)) this.#endpoints.avoid(index);
+      if (isTransient(cause)) {
+        this.#endpoints.avoid(endpoint);
+        this.#onEndpointFailure?.();
+      }
       return { kind: "failed", response: undefined, error: cause };
     }
   }
@@ -267,10 +310,10 @@ export class Caller {
 
   #credentialsFor(
     endpoint: URL,
-    { credentials = this.#credentials }: AuthorizedCall,
+    { credentials = this.#credentials, trustedEndpoint }: AuthorizedCall,
   ): Readonly<Record<string, string>> {
     if (hasCredentials(endpoint)) return { authorization: basicAuthorization(endpoint) };
-    return this.#endpoints.includes(endpoint) ? credentials : {};
+    return endpoint === trustedEndpoint || this.#endpoints.includes(endpoint) ? credentials : {};
   }
 
   async #sendRequest<A>(
@@ -284,7 +327,7 @@ export class Caller {
     if (leavesPrefix(endpoint, path))
       throw new BalsaError("BAD_REQUEST", `the .. segments of the key would lead out of ${baseOf(endpoint)}/`);
     const credentials = this.#credentialsFor(endpoint, call);
-    const expected = expectationHeaders(call, this.clusters.current);
+    const expected = expectationHeaders(call, this.clusters.current, call.memberOf);
     const request: Exchange = {
       method,
       endpoint,

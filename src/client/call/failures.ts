@@ -73,3 +73,9 @@ export function connectionErrorOf(cause: ExchangeError, endpoint: URL): BalsaErr
   if (!cause.sent) return new BalsaError("UNREACHABLE", detail);
   return new BalsaError(cause.timedOut ? "TIMEOUT" : "CONNECTION_LOST", detail);
 }
+
+/** The failure of an attempt at a member's address that now belongs to another cluster. `error` is its response's. */
+export function foreignError(endpoint: URL, error: BalsaError | undefined): BalsaError {
+  const code = error?.outcome === "not-applied" ? "UNREACHABLE" : "CONNECTION_LOST";
+  return new BalsaError(code, `${baseOf(endpoint)}: this address now belongs to another cluster`);
+}

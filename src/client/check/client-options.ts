@@ -25,6 +25,11 @@ export interface ClientOptions {
    * Basic authentication.
    */
   readonly endpoints: readonly string[];
+  /**
+   * Keeps the endpoints equal to the members' addresses, so that the client outlives every node that it started with.
+   * `endpoints` are then tried again only when no known member responds. Default false.
+   */
+  readonly followMembers?: boolean | undefined;
   /** The trusted CAs and the client certificate for `https://`. Node.js only: elsewhere the platform decides. */
   readonly tls?: TlsOptions | undefined;
   /** Authenticates this client (`balsa token create`). Sent only to the endpoints. */
@@ -47,6 +52,7 @@ export interface ClientOptions {
 
 const known = namesOf<ClientOptions>({
   ...{ endpoints: true, tls: true, token: true, timeoutMs: true, session: true, repeatWrites: true, roundsMax: true },
+  followMembers: true,
 });
 const knownTlsOptions = namesOf<TlsOptions>({ ca: true, cert: true, key: true });
 
@@ -56,12 +62,14 @@ export function checkClientOptions(options: unknown): asserts options is ClientO
     throw new OptionError(
       `a client is made with an object such as { endpoints: ${example} }, not with ${formatValue(options)}`,
     );
-  const { endpoints, tls, token, roundsMax } = options as Partial<ClientOptions>;
+  const { endpoints, tls, token, roundsMax, followMembers } = options as Partial<ClientOptions>;
   checkOptions("a client", options, { known });
   if (!Array.isArray(endpoints))
     throw new OptionError(`endpoints is ${formatValue(endpoints)}, and has to be an array such as ${example}`);
   if (roundsMax !== undefined && !(roundsMax >= 1))
     throw new OptionError(`roundsMax is 1 at least, not ${formatValue(roundsMax)}`);
+  if (followMembers !== undefined && typeof followMembers !== "boolean")
+    throw new OptionError(`followMembers is ${formatValue(followMembers)}, and has to be true or false`);
   if (tls !== undefined) checkTls(tls);
   if (token !== undefined) checkToken(token);
 }

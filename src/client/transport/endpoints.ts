@@ -8,43 +8,75 @@ import { formatValue, OptionError } from "../support/call-error.ts";
 
 /** Endpoints are tried in list order, starting with the one that responded last. */
 export class Endpoints {
-  readonly urls: readonly URL[];
+  /** The endpoints of the client's options. */
+  readonly seeds: readonly URL[];
+  readonly #protocols: readonly string[];
+  readonly #access: Access;
+  #urls: readonly URL[];
   #preferred = 0;
+  #clusterId: string | undefined;
 
   /** `access` decides the scheme of an endpoint that has none. Throws an OptionError for an invalid list or URL. */
   constructor(texts: readonly string[], protocols: readonly string[], access: Access = {}) {
-    this.urls = texts.map((text) => parseEndpoint(text, protocols, access));
-    if (this.urls.length === 0) throw new OptionError("a client needs at least one endpoint");
+    this.#protocols = protocols;
+    this.#access = access;
+    this.seeds = texts.map((text) => this.parse(text));
+    this.#urls = this.seeds;
+    if (this.seeds.length === 0) throw new OptionError("a client needs at least one endpoint");
   }
 
-  get count(): number {
-    return this.urls.length;
+  /** Where calls go. The same array until the list changes. */
+  get urls(): readonly URL[] {
+    return this.#urls;
   }
 
-  /** The index at which a call starts: the endpoint that responded last. */
-  get first(): number {
-    return this.#preferred;
+  /** The cluster whose members `urls` are; undefined while they are the seeds. */
+  get clusterId(): string | undefined {
+    return this.#clusterId;
   }
 
-  /** The endpoint at an index, which wraps around the end of the list. */
-  at(index: number): URL {
-    const url = this.urls[index % this.urls.length];
-    if (url === undefined) throw new RangeError(`there is no endpoint ${index}`);
-    return url;
+  /** All endpoints, starting with the one that responded last. */
+  inOrder(): readonly URL[] {
+    const first = this.#preferred;
+    return first === 0 ? this.#urls : [...this.#urls.slice(first), ...this.#urls.slice(0, first)];
   }
 
-  prefer(index: number): void {
-    this.#preferred = index % this.urls.length;
+  prefer(url: URL): void {
+    const index = this.#urls.indexOf(url);
+    if (index >= 0) this.#preferred = index;
   }
 
-  /** After a failure at this index, later calls start at the next one. A call that cannot be repeated gets only one try. */
-  avoid(index: number): void {
-    if (this.#preferred === index % this.urls.length) this.prefer(index + 1);
+  /** After a failure there, later calls start at the next endpoint. A call that cannot be repeated gets only one try. */
+  avoid(url: URL): void {
+    if (this.#urls[this.#preferred] === url) this.#preferred = (this.#preferred + 1) % this.#urls.length;
+  }
+
+  /** Throws an OptionError. */
+  parse(text: string): URL {
+    return parseEndpoint(text, this.#protocols, this.#access);
+  }
+
+  /**
+   * Replaces the list by the members that `source` has named, as `host:port`. `source` stays in the list, because the
+   * members' own addresses may be unreachable from here. Throws an OptionError for an invalid address.
+   */
+  replace(clusterId: string, source: URL, addresses: readonly string[]): void {
+    // A token that was meant for loopback must not cross the network without TLS.
+    const isLocalOnly = this.#access.token !== undefined && source.protocol === "http:" && loopback.test(source.host);
+    const members = addresses
+      .filter((address) => !isLocalOnly || loopback.test(address))
+      .map((address) => this.parse(`${source.protocol}//${address}`));
+    const next = new Map([source, ...members].map((url) => [url.href, url]));
+    this.#clusterId = clusterId;
+    if (next.size === this.#urls.length && this.#urls.every(({ href }) => next.has(href))) return;
+    this.#urls = [...next.values()];
+    this.#preferred = 0;
   }
 
   /** Whether the URL is one of these endpoints. No other server may see tokens or stored data. */
   includes(url: URL): boolean {
-    return this.urls.some((own) => isSameServer(own, url) && prefixOf(own) === prefixOf(url));
+    const matches = (own: URL): boolean => isSameServer(own, url) && prefixOf(own) === prefixOf(url);
+    return this.#urls.some(matches) || this.seeds.some(matches);
   }
 
   /**
@@ -64,6 +96,39 @@ export class Endpoints {
     endpoint.protocol = url.protocol;
     endpoint.port = url.port;
     return { endpoint, path: path.slice(prefixOf(own).length) };
+  }
+}
+
+/** The order of one call's attempts: rounds over all endpoints. A round starts again if the list changes. */
+export class Rotation {
+  /** The number of completed rounds. */
+  rounds = 0;
+  readonly #endpoints: Endpoints;
+  #urls: readonly URL[] = [];
+  #order: readonly URL[] = [];
+  #index = 0;
+
+  constructor(endpoints: Endpoints) {
+    this.#endpoints = endpoints;
+  }
+
+  /** The endpoint of the next attempt. */
+  current(): URL {
+    if (this.#urls !== this.#endpoints.urls) {
+      this.#urls = this.#endpoints.urls;
+      this.#order = this.#endpoints.inOrder();
+      this.#index = 0;
+    }
+    const url = this.#order[this.#index];
+    if (url === undefined) throw new RangeError(`there is no endpoint ${this.#index}`);
+    return url;
+  }
+
+  /** Moves to the next endpoint. Returns whether that completes a round. */
+  advance(): boolean {
+    this.#index = (this.#index + 1) % this.#order.length;
+    if (this.#index === 0) this.rounds += 1;
+    return this.#index === 0;
   }
 }
 

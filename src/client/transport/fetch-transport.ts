@@ -19,12 +19,18 @@ export class FetchTransport implements Transport {
   readonly protocols = ["http:", "https:"] as const;
   /** Endpoints that know `Balsa-Cluster-Id`. A node of an older release would fail a browser's preflight for it. */
   readonly #endpointsWithId = new Set<string>();
+  readonly #alwaysSendsId: boolean;
+
+  /** `alwaysSendsId`: even the first request to an endpoint names its cluster. */
+  constructor(alwaysSendsId = false) {
+    this.#alwaysSendsId = alwaysSendsId;
+  }
 
   async request(request: TransportRequest): Promise<TransportResponse> {
     const { method, endpoint, path, body, ending: cancellation } = request;
     const headers = { ...request.headers };
     const base = baseOf(endpoint);
-    if (!this.#endpointsWithId.has(base)) delete headers[clusterIdHeader];
+    if (!this.#alwaysSendsId && !this.#endpointsWithId.has(base)) delete headers[clusterIdHeader];
     const controller = new AbortController();
     cancellation.onEnd(() => controller.abort(cancellation.reason));
     if (typeof fetch !== "function")

@@ -60,6 +60,8 @@ export interface Transport {
   readonly protocols: readonly string[];
   /** Replaces the client's `token`. Commands set it for a token file. */
   tokenSource?: { read(): Promise<string> } | undefined;
+  /** With `followMembers`: more endpoints to try when no known member responds. `auto` sets it to its peers. */
+  seedSource?: (() => readonly string[] | Promise<readonly string[]>) | undefined;
   /**
    * Resolves with the response's head. Rejects with a TransportError, or with a BalsaError `BAD_REQUEST` if the request
    * cannot be sent.

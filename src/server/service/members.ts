@@ -4,12 +4,16 @@
  */
 
 import type { IngressRequest, MemberEdit, Outcome } from "../../actors/ingress/request.ts";
+import type { AccessRequest } from "../../kv/permission.ts";
 import type { Call } from "./auth/access.ts";
 import { type Dispatcher, linearizableRead } from "./dispatcher.ts";
 import type { ServiceRequest } from "./request.ts";
 
 /** `created`: the change added a member. */
 type OnMembers = (body: object, created: boolean) => void;
+
+/** Reading no key needs no permission. */
+const anyToken: AccessRequest = { kind: "readKeys", keys: [] };
 
 export class MemberService {
   readonly #dispatcher: Dispatcher;
@@ -21,6 +25,15 @@ export class MemberService {
   list(call: Call, onDone: OnMembers): void {
     call.authorize({ kind: "observe" });
     this.#dispatcher.submit(call, { kind: "members" }, this.#dispatcher.timeoutMsOf(call), deliverDone, onDone);
+  }
+
+  /** The members' HTTP addresses, for any valid token. The barrier keeps a removed node from naming former members. */
+  endpoints(call: Call, onDone: (addresses: readonly string[]) => void): void {
+    call.authorize(anyToken);
+    this.#dispatcher.wait(call, linearizableRead, this.#dispatcher.timeoutMsOf(call), () => {
+      call.authorize(anyToken);
+      onDone(this.#dispatcher.backend.members().map(({ httpAddr }) => httpAddr));
+    });
   }
 
   /** Unless the call has its own timeout, an unreachable member is reported sooner than the change would time out. */

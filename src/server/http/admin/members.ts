@@ -20,6 +20,12 @@ export function listMembers({ service }: Context, call: ExchangeCall, { query }:
   service.members.list(call, (members) => call.request.json(200, members));
 }
 
+export function listEndpoints({ service }: Context, call: ExchangeCall, { query }: Target): void {
+  parseQuery(query, []);
+  call.request.kind = "cluster";
+  service.members.endpoints(call, (endpoints) => call.request.json(200, { endpoints }));
+}
+
 export function joinMember(context: Context, call: ExchangeCall, { query }: Target): void {
   changeMember(context, call, query, joinOf);
 }

@@ -26,6 +26,8 @@ type Sender = keyof typeof senders;
 
 /** The senders that are allowed, besides `admin`. */
 const allSenders: readonly Sender[] = ["reader", "writer", "both", "stranger", "observer", "cached", "nothing"];
+/** Unlike `allSenders`, which marks a route that needs no token. */
+const anyToken: readonly Sender[] = [...allSenders];
 const observers: readonly Sender[] = ["observer"];
 const readers: readonly Sender[] = ["reader", "both"];
 const writers: readonly Sender[] = ["writer", "both"];
@@ -119,6 +121,7 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
   "POST /join": [{ target: "/join", body: "{}", allowed: adminOnly }],
   "POST /remove": [{ target: "/remove", body: "{}", allowed: adminOnly }],
   "GET /cluster/members": [{ target: "/cluster/members", allowed: observers }],
+  "GET /cluster/endpoints": [{ target: "/cluster/endpoints", allowed: anyToken }],
   "POST /cluster/members": [{ target: "/cluster/members", body: "{}", allowed: adminOnly }],
   "PATCH /cluster/members/:id": [{ target: "/cluster/members/n9", body: "{}", allowed: adminOnly }],
   "DELETE /cluster/members/:id": [{ target: "/cluster/members/n9", allowed: adminOnly }],

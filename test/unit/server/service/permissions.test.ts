@@ -66,6 +66,10 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   ],
   "watches.watch": [["reader"], watch("a/", new RecordingSink())],
   "members.list": [["observer"], ({ members }, call, send) => members.list(call, () => send())],
+  "members.endpoints": [
+    ["reader", "writer", "other", "observer"],
+    ({ members }, call, send) => members.endpoints(call, () => send()),
+  ],
   "members.change": [
     [],
     ({ members }, call, send) => members.change(call, { kind: "remove", nodeId: "n2" }, () => send()),
@@ -149,10 +153,11 @@ describe("service: permissions", () => {
       }
     });
 
-    it(`${name} ${allowed.includes("observer") ? "accepts" : "rejects"} a node's certificate without a recent leader`, async () => {
+    const onlyObserves = allowed.join() === "observer";
+    it(`${name} ${onlyObserves ? "accepts" : "rejects"} a node's certificate without a recent leader`, async () => {
       node.certificate = "n2";
       node.ageMs = 5_000;
-      expect(await codeOf(invoke)).to.equal(allowed.includes("observer") ? "ok" : "NO_LEADER");
+      expect(await codeOf(invoke)).to.equal(onlyObserves ? "ok" : "NO_LEADER");
       node.ageMs = 0;
       expect(await codeOf(invoke)).to.equal("ok");
       node.revoked = ["n2"];
@@ -190,6 +195,7 @@ describe("service: permissions", () => {
     ["kv.get", "reader"],
     ["kv.range", "reader"],
     ["watches.watch", "reader"],
+    ["members.endpoints", "reader"],
     ["members.change", "admin"],
   ] as const) {
     it(`${name} checks the token again after its read barrier`, async () => {
