@@ -4,7 +4,7 @@
  * types are those of `index.ts`.
  */
 
-import type { ClientOptions } from "./check/client-options.ts";
+import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
 import { StoreClient } from "./store-client.ts";
 import { OptionError } from "./support/call-error.ts";
 import { FetchTransport } from "./transport/fetch-transport.ts";
@@ -15,8 +15,9 @@ export { textOf } from "./support/bytes.ts";
 export class BalsaClient extends StoreClient {
   /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
   constructor(options: ClientOptions) {
-    super(options, new FetchTransport(options?.followMembers === true));
+    checkClientOptions(options);
     if (options.tls !== undefined)
       throw new OptionError("tls works in Node.js only: here, the platform decides which CAs are trusted");
+    super(options, new FetchTransport(options.followMembers));
   }
 }
