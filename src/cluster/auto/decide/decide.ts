@@ -1,0 +1,131 @@
+/**
+ * @module
+ * The next step of an instance of `auto`, as a pure function of its situation (docs/architecture/auto.md).
+ */
+
+import { decideEmpty, decidePromised, write } from "./founding.ts";
+import {
+  type Action,
+  type Expect,
+  type InstanceStatus,
+  identityOf,
+  type NodeView,
+  type Settled,
+  type Situation,
+} from "./instance.ts";
+import { candidatesOf, describePolls, type Peer, peersOf } from "./survey.ts";
+
+/** How often a client requests a slot. */
+const joinIntervalMs = 1_000;
+
+type SettledPeer = Peer & { readonly stage: Settled };
+
+export function decide(situation: Situation): Action {
+  const { options, record, node } = situation;
+  const { stage } = record;
+  if (record.name !== options.name) {
+    return { kind: "reject", message: `the data directory belongs to "${record.name}", not to "${options.name}"` };
+  }
+  if (stage.kind === "settled" && stage.expect !== options.expect) return rejectExpect(stage.expect, situation);
+  if (node !== null) return decideWithNode(situation, node);
+  if (stage.kind === "settled") return decideWithoutNode(situation, stage);
+  if (stage.kind === "promised") return decidePromised(situation, stage);
+
+  const [known] = currentPeers(situation);
+  if (known === undefined) return decideEmpty(situation);
+  const alarm = alarmOf(situation);
+  if (alarm !== null) return { kind: "wait", reason: alarm };
+  return known.stage.expect === options.expect ? follow(situation, known) : rejectExpect(known.stage.expect, situation);
+}
+
+/** What the instance shows to its peers. */
+export function statusOf(situation: Situation): InstanceStatus {
+  const { record, node } = situation;
+  const { expect, httpAddr, raftAddr } = situation.options;
+  return { ...record, expect, httpAddr, raftAddr, candidates: candidatesOf(situation), node };
+}
+
+/** The error to log if there are two clusters of this name. Each keeps running. */
+export function alarmOf(situation: Situation): string | null {
+  const { name, stage } = situation.record;
+  const places = new Map(currentPeers(situation).map((peer) => [peer.stage.clusterId, peer.address]));
+  if (stage.kind === "settled") places.set(stage.clusterId, "this instance");
+  if (places.size < 2) return null;
+  const clusters = [...places].map(([clusterId, place]) => `${clusterId} (${place})`).sort();
+  return (
+    `${places.size} clusters have the name "${name}": ${clusters.join(", ")}. They never merge. ` +
+    "Keep one: stop the instances of the others, and delete their data directories"
+  );
+}
+
+function decideWithNode(situation: Situation, node: NodeView): Action {
+  const { record, options } = situation;
+  const { stage } = record;
+  if (stage.kind !== "settled" || stage.clusterId !== node.clusterId) {
+    // The node was created by `balsa recover` or without `auto`, or the record was lost.
+    const replaces = stage.kind === "settled" ? stage.clusterId : null;
+    const { clusterId } = node;
+    return write(record, { kind: "settled", clusterId, expect: options.expect, replaces, founding: null, hadNode: true });
+  }
+  if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });
+  const others = membersOf(situation, stage).map((member) => member.node);
+  if (situation.isDropped || others.some((other) => showsRemoval(other, node))) return { kind: "retire" };
+  if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation) };
+  return { kind: "run", waitsFor: node.isVoter ? awaitedResilience(situation, [node]) : "this node is catching up" };
+}
+
+/** Node ids are never reused, so a node that is missing from a later committed configuration was removed for good. */
+function showsRemoval(other: NodeView, node: NodeView): boolean {
+  const isLater = other.appliedIndex > node.appliedIndex;
+  return isLater && node.memberIds.includes(node.id) && !other.memberIds.includes(node.id);
+}
+
+function decideWithoutNode(situation: Situation, stage: Settled): Action {
+  const { record } = situation;
+  // The former node's votes and entries are gone, so the next one needs another id.
+  if (stage.hadNode) return write({ ...record, round: record.round + 1 }, { ...stage, hadNode: false });
+  const successor = currentPeers(situation).find((peer) => peer.stage.replaces === stage.clusterId);
+  if (successor !== undefined) return follow(situation, successor);
+  const identity = identityOf(record);
+  if (stage.founding !== null) return { kind: "found", founding: stage.founding, identity };
+
+  const members = membersOf(situation, stage).filter(({ node }) => node.hasLeader);
+  if (members.length === 0) return { kind: "wait", reason: describeNoLeader(situation) };
+  const addresses = members.map(({ address }) => address);
+  if (situation.noSlotAgeMs >= joinIntervalMs) return { kind: "join", clusterId: stage.clusterId, addresses, identity };
+  const nodes = members.map(({ node }) => node);
+  return { kind: "client", addresses, waitsFor: awaitedResilience(situation, nodes) };
+}
+
+function follow({ record }: Situation, { stage }: SettledPeer): Action {
+  return write(record, { ...stage, founding: null, hadNode: false });
+}
+
+function awaitedResilience(situation: Situation, nodes: readonly NodeView[]): string | null {
+  if (!situation.isNewcomer || situation.options.expect === 1 || nodes.some((node) => node.isResilient)) return null;
+  return `${describePolls(situation)}; the cluster could not yet lose a voter`;
+}
+
+function describeNoLeader(situation: Situation): string {
+  return (
+    `${describePolls(situation)}; the cluster has no leader. ` +
+    "If a majority of its voters has lost its disks, run `balsa recover` on a remaining one"
+  );
+}
+
+function rejectExpect(expect: Expect, { options }: Situation): Action {
+  const message = `the cluster "${options.name}" was founded with expect ${expect}, not ${options.expect}`;
+  return { kind: "reject", message };
+}
+
+/** The peers that belong to a cluster, except those without a node whose cluster was replaced. */
+function currentPeers(situation: Situation): SettledPeer[] {
+  const peers = peersOf(situation).filter((peer): peer is SettledPeer => peer.stage.kind === "settled");
+  const replaced = [situation.record, ...peers].map(({ stage }) => (stage.kind === "settled" ? stage.replaces : null));
+  return peers.filter(({ stage, node }) => node !== null || !replaced.includes(stage.clusterId));
+}
+
+/** The peers that run a node of this cluster. */
+function membersOf(situation: Situation, { clusterId }: Settled): { address: string; node: NodeView }[] {
+  return peersOf(situation).flatMap(({ address, node }) => (node?.clusterId === clusterId ? [{ address, node }] : []));
+}

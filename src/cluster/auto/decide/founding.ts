@@ -1,0 +1,171 @@
+/**
+ * @module
+ * How empty instances found a cluster (docs/architecture/auto.md). One proposes, and all promise. The voters then agree
+ * by single-decree Paxos on whether the founding takes place. No node exists before they have.
+ */
+
+import type { Action, Founding, InstanceRecord, Participant, Promised, Situation, Vote } from "./instance.ts";
+import { candidatesOf, describePolls, obstacleToFounding, type Peer, peersOf } from "./survey.ts";
+
+const votersMax = 5;
+
+/** How long a voter waits for progress before it starts a ballot. Each later voter waits half of this longer. */
+const ballotTimeoutMs = 2_000;
+
+/** For an empty instance whose peers know no cluster. */
+export function decideEmpty(situation: Situation): Action {
+  const { record } = situation;
+  const peers = peersOf(situation);
+  const candidates = candidatesOf(situation);
+  const offer = peers
+    .flatMap(({ stage }) => (stage.kind === "promised" ? [stage.founding] : []))
+    .find((founding) => roundIn(founding, record) === record.round);
+  if (offer !== undefined) {
+    const ids = participantsOf(offer).map(({ id }) => id);
+    return sameIds(candidates, ids) ? promise(record, offer) : nextRound(record);
+  }
+  if (candidates === null) return { kind: "wait", reason: obstacleToFounding(situation) ?? describePolls(situation) };
+  for (const peer of peers) {
+    const delay = delayBy(peer, candidates);
+    if (delay !== null) return { kind: "wait", reason: `${describePolls(situation)}; ${peer.address} ${delay}` };
+  }
+  if (candidates[0] === record.id) return promise(record, proposal(situation, peers));
+  return { kind: "wait", reason: `${describePolls(situation)}; one of them is about to propose a new cluster` };
+}
+
+function delayBy(peer: Peer, candidates: readonly string[]): string | null {
+  if (peer.stage.kind === "promised") return "takes part in an unfinished founding";
+  if (peer.candidates === null) return "is not ready to found a cluster, and its log says why";
+  return sameIds(peer.candidates, candidates) ? null : "has a different list of peers";
+}
+
+function proposal({ options, record, unusedClusterId }: Situation, peers: readonly Peer[]): Founding {
+  const all = [{ ...options, ...record }, ...peers.toSorted((a, b) => (a.id < b.id ? -1 : 1))];
+  return {
+    clusterId: unusedClusterId,
+    voters: all.slice(0, votersMax).map(({ id, round, httpAddr, raftAddr }) => ({ id, round, httpAddr, raftAddr })),
+    clients: all.slice(votersMax).map(({ id, round }) => ({ id, round })),
+    expect: options.expect,
+    dropAfterMs: options.dropAfterMs,
+  };
+}
+
+/** For an instance that has promised a founding. */
+export function decidePromised(situation: Situation, own: Promised): Action {
+  const { record } = situation;
+  const { founding } = own;
+  const peers = peersOf(situation);
+  const states = [record, ...peers].flatMap(({ id, stage }) =>
+    stage.kind === "promised" && stage.founding.clusterId === founding.clusterId ? [{ ...stage, id }] : [],
+  );
+  const voters = states.filter(({ id }) => positionOf(founding, id) >= 0);
+  const outcome = outcomeShownBy(peers, founding) ?? chosenOutcome(voters, founding);
+  if (outcome === "abandon") return nextRound(record);
+  if (outcome === "found") return settle(record, founding);
+
+  const position = positionOf(founding, record.id);
+  if (position === 0 && own.ballot === 0 && own.vote === null) {
+    const haveAllPromised = states.length === participantsOf(founding).length;
+    if (haveAllPromised) return write(record, { ...own, vote: { ballot: 0, outcome: "found" } });
+    // Every vote for "found" descends from the proposer's, so the founding cannot have taken place.
+    if (situation.recordAgeMs >= ballotTimeoutMs) return nextRound(record);
+  }
+  const next = position < 0 ? null : nextPaxosState(own, { voters, position, ageMs: situation.recordAgeMs });
+  return next === null ? { kind: "wait", reason: describeWait(situation, founding, voters) } : write(record, next);
+}
+
+/** The outcome, if a peer has acted on it, or can never promise. */
+function outcomeShownBy(peers: readonly Peer[], founding: Founding): Vote["outcome"] | null {
+  const { clusterId } = founding;
+  if (peers.some(({ stage }) => stage.kind === "settled" && stage.clusterId === clusterId)) return "found";
+  const hasLeft = (peer: Peer): boolean => {
+    const round = roundIn(founding, peer);
+    // A status from an earlier round is stale, and proves nothing.
+    if (round === undefined || peer.round < round) return false;
+    if (peer.round > round || peer.stage.kind === "settled") return true;
+    return peer.stage.kind === "promised" && peer.stage.founding.clusterId !== clusterId;
+  };
+  return peers.some(hasLeft) ? "abandon" : null;
+}
+
+/** The outcome for which a majority of the voters has voted in one ballot. */
+function chosenOutcome(voters: readonly Promised[], founding: Founding): Vote["outcome"] | null {
+  const votes = votesOf(voters);
+  const isChosen = ({ ballot }: Vote): boolean =>
+    votes.filter((vote) => vote.ballot === ballot).length >= majorityOf(founding);
+  return votes.find(isChosen)?.outcome ?? null;
+}
+
+/** A voter's next step, if it has one. The voter at position `ballot % voters` leads a ballot. */
+function nextPaxosState(
+  own: Promised,
+  { voters, position, ageMs }: { voters: readonly Promised[]; position: number; ageMs: number },
+): Promised | null {
+  const size = own.founding.voters.length;
+  const ballot = Math.max(...voters.map((voter) => voter.ballot));
+  if (ballot > own.ballot) return { ...own, ballot };
+  const hasQuorum = (some: readonly Promised[]): boolean => some.length >= majorityOf(own.founding);
+  if (own.vote?.ballot !== ballot) {
+    const [latest] = votesOf(voters).sort((a, b) => b.ballot - a.ballot);
+    if (latest?.ballot === ballot) return { ...own, vote: latest };
+    const leads = ballot > 0 && ballot % size === position;
+    if (leads && hasQuorum(voters.filter((voter) => voter.ballot === ballot))) {
+      return { ...own, vote: { ballot, outcome: latest?.outcome ?? "abandon" } };
+    }
+  }
+  if (ageMs < ballotTimeoutMs * (1 + position / 2) || !hasQuorum(voters)) return null;
+  return { ...own, ballot: ballot - (ballot % size) + size + position };
+}
+
+function describeWait(situation: Situation, founding: Founding, voters: readonly Promised[]): string {
+  const state = `${describePolls(situation)}; a founding is in progress`;
+  if (voters.length >= majorityOf(founding) || situation.recordAgeMs < ballotTimeoutMs) return state;
+  return (
+    `${state}, and needs ${majorityOf(founding)} of its voters (${founding.voters.map(({ httpAddr }) => httpAddr).join(", ")}). ` +
+    "If their disks are lost, delete this instance's data directory: it holds no data yet"
+  );
+}
+
+function promise(record: InstanceRecord, founding: Founding): Action {
+  return write(record, { kind: "promised", founding, ballot: 0, vote: null });
+}
+
+function settle(record: InstanceRecord, founding: Founding): Action {
+  const { clusterId, expect } = founding;
+  const toStore = positionOf(founding, record.id) >= 0 ? founding : null;
+  return write(record, { kind: "settled", clusterId, expect, replaces: null, founding: toStore, hadNode: false });
+}
+
+/** Leaves or declines every founding that names the current round. */
+function nextRound(record: InstanceRecord): Action {
+  return write({ ...record, round: record.round + 1 }, { kind: "empty" });
+}
+
+export function write(record: InstanceRecord, stage: InstanceRecord["stage"]): Action {
+  return { kind: "write", record: { ...record, stage } };
+}
+
+function participantsOf({ voters, clients }: Founding): Participant[] {
+  return [...voters, ...clients];
+}
+
+function roundIn(founding: Founding, instance: Participant): number | undefined {
+  return participantsOf(founding).find(({ id }) => id === instance.id)?.round;
+}
+
+/** The instance's position among the voters, or -1. */
+function positionOf({ voters }: Founding, instanceId: string): number {
+  return voters.findIndex(({ id }) => id === instanceId);
+}
+
+function majorityOf({ voters }: Founding): number {
+  return Math.floor(voters.length / 2) + 1;
+}
+
+function votesOf(voters: readonly Promised[]): Vote[] {
+  return voters.flatMap(({ vote }) => vote ?? []);
+}
+
+function sameIds(ids: readonly string[] | null, others: readonly string[]): boolean {
+  return ids?.length === others.length && ids.every((id) => others.includes(id));
+}

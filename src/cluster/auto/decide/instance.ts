@@ -1,0 +1,166 @@
+/**
+ * @module
+ * What an instance of `auto` stores, and what it shows to its peers (docs/architecture/auto.md). The field names are
+ * part of both formats.
+ */
+
+export type Expect = 1 | 3 | 5;
+
+/** An instance in one of its rounds. */
+export interface Participant {
+  readonly id: string;
+  readonly round: number;
+}
+
+export interface FoundingVoter extends Participant {
+  readonly httpAddr: string;
+  readonly raftAddr: string;
+}
+
+/** A proposal for a new cluster. It never changes. The first voter proposed it. */
+export interface Founding {
+  readonly clusterId: string;
+  readonly voters: readonly FoundingVoter[];
+  /** The listed instances beyond the voters. */
+  readonly clients: readonly Participant[];
+  readonly expect: Expect;
+  readonly dropAfterMs: number;
+}
+
+export interface Vote {
+  readonly ballot: number;
+  readonly outcome: "found" | "abandon";
+}
+
+/** The instance takes part in this founding alone, until its outcome is known. */
+export interface Promised {
+  readonly kind: "promised";
+  readonly founding: Founding;
+  /** The instance casts no vote in a lower ballot. */
+  readonly ballot: number;
+  readonly vote: Vote | null;
+}
+
+/** The instance belongs to a cluster, as a member or as a client. It never becomes empty again. */
+export interface Settled {
+  readonly kind: "settled";
+  readonly clusterId: string;
+  readonly expect: Expect;
+  /** The cluster that this one replaced through `balsa recover`. */
+  readonly replaces: string | null;
+  /** The founding of which the instance is a voter, until its node exists. */
+  readonly founding: Founding | null;
+  /** Whether a node has existed in this round. */
+  readonly hadNode: boolean;
+}
+
+export type Stage = { readonly kind: "empty" } | Promised | Settled;
+
+/** The durable state of an instance. Peers must see a record only after it is on disk. */
+export interface InstanceRecord extends Participant {
+  readonly name: string;
+  /** Random, and created with the record: a lost disk gives another instance. */
+  readonly id: string;
+  /** Only increases. In each round the instance promises at most one founding, and creates at most one node. */
+  readonly round: number;
+  readonly stage: Stage;
+}
+
+/** The state of an instance's node. */
+export interface NodeView {
+  readonly id: string;
+  readonly clusterId: string;
+  readonly isVoter: boolean;
+  readonly hasLeader: boolean;
+  /** Whether the cluster could lose any one voter. */
+  readonly isResilient: boolean;
+  /** The members of the applied configuration. */
+  readonly memberIds: readonly string[];
+  /** A log index at which `memberIds` was the committed configuration. */
+  readonly appliedIndex: number;
+}
+
+/** The response to `GET /cluster/instance`. */
+export interface InstanceStatus extends InstanceRecord {
+  readonly expect: Expect;
+  readonly httpAddr: string;
+  readonly raftAddr: string;
+  /** The sorted ids of the listed instances, if this one is ready to found a cluster with them. */
+  readonly candidates: readonly string[] | null;
+  readonly node: NodeView | null;
+}
+
+/** The result of the latest request for a peer's status. `failure` follows the address: "refuses the connection". */
+export type Poll =
+  | { readonly address: string; readonly status: InstanceStatus }
+  | { readonly address: string; readonly failure: string };
+
+export interface InstanceOptions {
+  readonly name: string;
+  readonly expect: Expect;
+  readonly dropAfterMs: number;
+  readonly found: boolean;
+  /** The advertised addresses, as `host:port`. */
+  readonly httpAddr: string;
+  readonly raftAddr: string;
+}
+
+/** Everything that a decision depends on. */
+export interface Situation {
+  readonly options: InstanceOptions;
+  /** The record that is on disk. */
+  readonly record: InstanceRecord;
+  /** The time since the record was written or the process started, whichever is shorter. */
+  readonly recordAgeMs: number;
+  /** One for each listed address, this instance's included. */
+  readonly polls: readonly Poll[];
+  /** How long the list has been unchanged. Infinity for a fixed list. */
+  readonly listAgeMs: number;
+  /** Null only if the directory has no node: an existing node is started before the first decision. */
+  readonly node: NodeView | null;
+  /** Whether the node has learned that a committed configuration removed it. */
+  readonly isDropped: boolean;
+  /** Whether the directory had no node when the process started. */
+  readonly isNewcomer: boolean;
+  /** The time since the cluster last rejected a join for lack of a free slot. Infinity if it has not. */
+  readonly noSlotAgeMs: number;
+  /** A random cluster id that no record contains. */
+  readonly unusedClusterId: string;
+}
+
+export interface NodeIdentity {
+  readonly id: string;
+  readonly incarnation: string;
+}
+
+export type Action =
+  /** Write the record durably, then decide again at once. */
+  | { readonly kind: "write"; readonly record: InstanceRecord }
+  | { readonly kind: "wait"; readonly reason: string }
+  /** Create the node with the founding's first entry. `identityOf` gives each voter's id and incarnation. */
+  | { readonly kind: "found"; readonly founding: Founding; readonly identity: NodeIdentity }
+  /** Request admission at one of the addresses, and create the node if the cluster has a free slot. */
+  | {
+      readonly kind: "join";
+      readonly clusterId: string;
+      readonly addresses: readonly string[];
+      readonly identity: NodeIdentity;
+    }
+  /** Use the members at these addresses. `waitsFor` is null once the instance is ready. */
+  | { readonly kind: "client"; readonly addresses: readonly string[]; readonly waitsFor: string | null }
+  /** Keep the node running. `waitsFor` is null once the instance is ready. */
+  | { readonly kind: "run"; readonly waitsFor: string | null }
+  /** The node was dropped: stop it, set its files aside, and decide again without it. */
+  | { readonly kind: "retire" }
+  /** Fail with a StartError. */
+  | { readonly kind: "reject"; readonly message: string };
+
+/** The record of an empty directory. `id` is random, and has the format of an incarnation. */
+export function emptyRecord(name: string, id: string): InstanceRecord {
+  return { name, id, round: 1, stage: { kind: "empty" } };
+}
+
+/** The node that an instance creates in a round. No two nodes ever have the same id. */
+export function identityOf({ id, round }: Participant): NodeIdentity {
+  return { id: `${id.replaceAll("-", "").slice(0, 12)}-${round}`, incarnation: id };
+}
