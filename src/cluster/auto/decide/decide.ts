@@ -15,8 +15,11 @@ import {
 } from "./instance.ts";
 import { candidatesOf, describePolls, type Peer, peersOf } from "./survey.ts";
 
-/** How often a client requests a slot. */
-const joinIntervalMs = 1_000;
+/** How long a client waits after the cluster had no slot for it. */
+const joinBackoffMs = 2_000;
+
+/** How long others leave a free slot to an instance that has not been admitted yet. */
+const slotReservedMs = 3_000;
 
 type SettledPeer = Peer & { readonly stage: Settled };
 
@@ -41,8 +44,9 @@ export function decide(situation: Situation): Action {
 /** What the instance shows to its peers. */
 export function statusOf(situation: Situation): InstanceStatus {
   const { record, node } = situation;
-  const { expect, httpAddr, raftAddr } = situation.options;
-  return { ...record, expect, httpAddr, raftAddr, candidates: candidatesOf(situation), node };
+  const { expect, fixedNodeId, httpAddr, raftAddr } = situation.options;
+  const [candidates, wantsSlot] = [candidatesOf(situation), isSeekingSlot(situation)];
+  return { ...record, expect, fixedNodeId, httpAddr, raftAddr, candidates, wantsSlot, node };
 }
 
 /** The error to log if there are two clusters of this name. Each keeps running. */
@@ -65,36 +69,54 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
     // The node was created by `balsa recover` or without `auto`, or the record was lost.
     const replaces = stage.kind === "settled" ? stage.clusterId : null;
     const { clusterId } = node;
-    return write(record, { kind: "settled", clusterId, expect: options.expect, replaces, founding: null, hadNode: true });
+    return write(record, {
+      kind: "settled",
+      clusterId,
+      expect: options.expect,
+      replaces,
+      founding: null,
+      hadNode: true,
+    });
   }
   if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });
-  const others = membersOf(situation, stage).map((member) => member.node);
-  if (situation.isDropped || others.some((other) => showsRemoval(other, node))) return { kind: "retire" };
+  if (node.state === "dropped" || node.state === "noFreeSlot") return { kind: "retire" };
   if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation) };
-  return { kind: "run", waitsFor: node.isVoter ? awaitedResilience(situation, [node]) : "this node is catching up" };
-}
-
-/** Node ids are never reused, so a node that is missing from a later committed configuration was removed for good. */
-function showsRemoval(other: NodeView, node: NodeView): boolean {
-  const isLater = other.appliedIndex > node.appliedIndex;
-  return isLater && node.memberIds.includes(node.id) && !other.memberIds.includes(node.id);
+  return {
+    kind: "run",
+    waitsFor: node.state === "voter" ? awaitedResilience(situation, [node]) : "this node is catching up",
+  };
 }
 
 function decideWithoutNode(situation: Situation, stage: Settled): Action {
   const { record } = situation;
-  // The former node's votes and entries are gone, so the next one needs another id.
+  // The former node's votes and entries are gone, so the next one needs another identity.
   if (stage.hadNode) return write({ ...record, round: record.round + 1 }, { ...stage, hadNode: false });
   const successor = currentPeers(situation).find((peer) => peer.stage.replaces === stage.clusterId);
   if (successor !== undefined) return follow(situation, successor);
-  const identity = identityOf(record);
-  if (stage.founding !== null) return { kind: "found", founding: stage.founding, identity };
+  const { clusterId, founding } = stage;
+  const voter = founding?.voters.find(({ id }) => id === record.id);
+  if (founding !== null && voter !== undefined) {
+    return { kind: "found", founding, identity: { nodeId: voter.nodeId, incarnation: voter.incarnation } };
+  }
 
-  const members = membersOf(situation, stage).filter(({ node }) => node.hasLeader);
-  if (members.length === 0) return { kind: "wait", reason: describeNoLeader(situation) };
-  const addresses = members.map(({ address }) => address);
-  if (situation.noSlotAgeMs >= joinIntervalMs) return { kind: "join", clusterId: stage.clusterId, addresses, identity };
-  const nodes = members.map(({ node }) => node);
+  const voters = votersWithLeader(situation, stage);
+  if (voters.length === 0) return { kind: "wait", reason: describeNoLeader(situation) };
+  const addresses = voters.map(({ address }) => address);
+  const nodes = voters.map(({ node }) => node);
+  // The leader decides. This only keeps all clients from starting a node for one slot.
+  const ahead = peersOf(situation).filter((peer) => peer.wantsSlot && (peer.node !== null || peer.id < record.id));
+  if (isSeekingSlot(situation) && nodes.some(({ freeSlots }) => freeSlots > ahead.length)) {
+    return { kind: "join", clusterId, addresses, identity: identityOf(record, situation.options.fixedNodeId) };
+  }
   return { kind: "client", addresses, waitsFor: awaitedResilience(situation, nodes) };
+}
+
+function isSeekingSlot(situation: Situation): boolean {
+  const { record, recordAgeMs, node, noSlotAgeMs } = situation;
+  const { stage } = record;
+  if (node !== null) return node.state === "joining" && !node.hasLeader && recordAgeMs < slotReservedMs;
+  if (stage.kind !== "settled") return recordAgeMs < slotReservedMs;
+  return noSlotAgeMs >= joinBackoffMs && votersWithLeader(situation, stage).length > 0;
 }
 
 function follow({ record }: Situation, { stage }: SettledPeer): Action {
@@ -102,7 +124,7 @@ function follow({ record }: Situation, { stage }: SettledPeer): Action {
 }
 
 function awaitedResilience(situation: Situation, nodes: readonly NodeView[]): string | null {
-  if (!situation.isNewcomer || situation.options.expect === 1 || nodes.some((node) => node.isResilient)) return null;
+  if (!situation.isNewcomer || situation.options.expect === 1 || nodes.some((node) => node.toleratesLoss)) return null;
   return `${describePolls(situation)}; the cluster could not yet lose a voter`;
 }
 
@@ -125,7 +147,8 @@ function currentPeers(situation: Situation): SettledPeer[] {
   return peers.filter(({ stage, node }) => node !== null || !replaced.includes(stage.clusterId));
 }
 
-/** The peers that run a node of this cluster. */
-function membersOf(situation: Situation, { clusterId }: Settled): { address: string; node: NodeView }[] {
-  return peersOf(situation).flatMap(({ address, node }) => (node?.clusterId === clusterId ? [{ address, node }] : []));
+function votersWithLeader(situation: Situation, { clusterId }: Settled): { address: string; node: NodeView }[] {
+  return peersOf(situation).flatMap(({ address, node }) =>
+    node?.clusterId === clusterId && node.state === "voter" && node.hasLeader ? [{ address, node }] : [],
+  );
 }

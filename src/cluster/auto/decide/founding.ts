@@ -4,7 +4,16 @@
  * by single-decree Paxos on whether the founding takes place. No node exists before they have.
  */
 
-import type { Action, Founding, InstanceRecord, Participant, Promised, Situation, Vote } from "./instance.ts";
+import {
+  type Action,
+  type Founding,
+  type InstanceRecord,
+  identityOf,
+  type Participant,
+  type Promised,
+  type Situation,
+  type Vote,
+} from "./instance.ts";
 import { candidatesOf, describePolls, obstacleToFounding, type Peer, peersOf } from "./survey.ts";
 
 const votersMax = 5;
@@ -43,7 +52,15 @@ function proposal({ options, record, unusedClusterId }: Situation, peers: readon
   const all = [{ ...options, ...record }, ...peers.toSorted((a, b) => (a.id < b.id ? -1 : 1))];
   return {
     clusterId: unusedClusterId,
-    voters: all.slice(0, votersMax).map(({ id, round, httpAddr, raftAddr }) => ({ id, round, httpAddr, raftAddr })),
+    voters: all
+      .slice(0, votersMax)
+      .map(({ id, round, fixedNodeId, httpAddr, raftAddr }) => ({
+        id,
+        round,
+        ...identityOf({ id, round }, fixedNodeId),
+        httpAddr,
+        raftAddr,
+      })),
     clients: all.slice(votersMax).map(({ id, round }) => ({ id, round })),
     expect: options.expect,
     dropAfterMs: options.dropAfterMs,

@@ -13,6 +13,8 @@ export interface Participant {
 }
 
 export interface FoundingVoter extends Participant {
+  readonly nodeId: string;
+  readonly incarnation: string;
   readonly httpAddr: string;
   readonly raftAddr: string;
 }
@@ -68,25 +70,26 @@ export interface InstanceRecord extends Participant {
 
 /** The state of an instance's node. */
 export interface NodeView {
-  readonly id: string;
   readonly clusterId: string;
-  readonly isVoter: boolean;
+  /** `dropped` and `noFreeSlot` are final. */
+  readonly state: "joining" | "voter" | "dropped" | "noFreeSlot";
   readonly hasLeader: boolean;
-  /** Whether the cluster could lose any one voter. */
-  readonly isResilient: boolean;
-  /** The members of the applied configuration. */
-  readonly memberIds: readonly string[];
-  /** A log index at which `memberIds` was the committed configuration. */
-  readonly appliedIndex: number;
+  /** Whether the node is a voter, and the cluster could lose any one voter. */
+  readonly toleratesLoss: boolean;
+  /** How many newcomers the leader would admit. */
+  readonly freeSlots: number;
 }
 
 /** The response to `GET /cluster/instance`. */
 export interface InstanceStatus extends InstanceRecord {
   readonly expect: Expect;
+  readonly fixedNodeId: string | null;
   readonly httpAddr: string;
   readonly raftAddr: string;
   /** The sorted ids of the listed instances, if this one is ready to found a cluster with them. */
   readonly candidates: readonly string[] | null;
+  /** Whether it is about to take a free slot, if there is one. */
+  readonly wantsSlot: boolean;
   readonly node: NodeView | null;
 }
 
@@ -100,6 +103,8 @@ export interface InstanceOptions {
   readonly expect: Expect;
   readonly dropAfterMs: number;
   readonly found: boolean;
+  /** The node id that the instance's certificate requires, if any. */
+  readonly fixedNodeId: string | null;
   /** The advertised addresses, as `host:port`. */
   readonly httpAddr: string;
   readonly raftAddr: string;
@@ -118,8 +123,6 @@ export interface Situation {
   readonly listAgeMs: number;
   /** Null only if the directory has no node: an existing node is started before the first decision. */
   readonly node: NodeView | null;
-  /** Whether the node has learned that a committed configuration removed it. */
-  readonly isDropped: boolean;
   /** Whether the directory had no node when the process started. */
   readonly isNewcomer: boolean;
   /** The time since the cluster last rejected a join for lack of a free slot. Infinity if it has not. */
@@ -129,7 +132,7 @@ export interface Situation {
 }
 
 export interface NodeIdentity {
-  readonly id: string;
+  readonly nodeId: string;
   readonly incarnation: string;
 }
 
@@ -137,9 +140,9 @@ export type Action =
   /** Write the record durably, then decide again at once. */
   | { readonly kind: "write"; readonly record: InstanceRecord }
   | { readonly kind: "wait"; readonly reason: string }
-  /** Create the node with the founding's first entry. `identityOf` gives each voter's id and incarnation. */
+  /** Create the node with the founding's first entry. */
   | { readonly kind: "found"; readonly founding: Founding; readonly identity: NodeIdentity }
-  /** Request admission at one of the addresses, and create the node if the cluster has a free slot. */
+  /** Create a node that joins at one of the addresses. */
   | {
       readonly kind: "join";
       readonly clusterId: string;
@@ -150,17 +153,20 @@ export type Action =
   | { readonly kind: "client"; readonly addresses: readonly string[]; readonly waitsFor: string | null }
   /** Keep the node running. `waitsFor` is null once the instance is ready. */
   | { readonly kind: "run"; readonly waitsFor: string | null }
-  /** The node was dropped: stop it, set its files aside, and decide again without it. */
+  /** The node was dropped or got no slot: stop it, set its files aside, and decide again without it. */
   | { readonly kind: "retire" }
   /** Fail with a StartError. */
   | { readonly kind: "reject"; readonly message: string };
 
-/** The record of an empty directory. `id` is random, and has the format of an incarnation. */
+/** The record of an empty directory. `id` is 32 random hex digits. */
 export function emptyRecord(name: string, id: string): InstanceRecord {
   return { name, id, round: 1, stage: { kind: "empty" } };
 }
 
-/** The node that an instance creates in a round. No two nodes ever have the same id. */
-export function identityOf({ id, round }: Participant): NodeIdentity {
-  return { id: `${id.replaceAll("-", "").slice(0, 12)}-${round}`, incarnation: id };
+/** The node that an instance creates in a round. No two nodes ever have the same incarnation. */
+export function identityOf({ id, round }: Participant, fixedNodeId: string | null): NodeIdentity {
+  return {
+    nodeId: fixedNodeId ?? `${id.slice(0, 12)}-${round}`,
+    incarnation: id.slice(0, 24) + round.toString(16).padStart(8, "0"),
+  };
 }

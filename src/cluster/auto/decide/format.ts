@@ -1,0 +1,153 @@
+/**
+ * @module
+ * The JSON formats of an instance's record and status. Every known field is checked. Unknown fields are ignored, so
+ * that a later release can add some.
+ */
+
+import { parseDialledAddress } from "../../../base/address/address.ts";
+import { isNodeId } from "../../../base/address/node-id.ts";
+import { parseJsonText } from "../../../base/json/parse.ts";
+import type {
+  Founding,
+  FoundingVoter,
+  InstanceRecord,
+  InstanceStatus,
+  NodeView,
+  Participant,
+  Promised,
+  Settled,
+  Stage,
+  Vote,
+} from "./instance.ts";
+
+export function formatRecord(record: InstanceRecord): string {
+  return `${JSON.stringify(record, null, 2)}\n`;
+}
+
+/** Throws a RangeError that names the invalid field. */
+export function parseRecord(text: string): InstanceRecord {
+  return record(jsonOf(text), "record");
+}
+
+/** Throws a RangeError that names the invalid field. */
+export function parseStatus(text: string): InstanceStatus {
+  const value = jsonOf(text);
+  return { ...record(value, "status"), ...statusFields(value, "status") };
+}
+
+function jsonOf(text: string): unknown {
+  const parsed = parseJsonText(text);
+  if (parsed.kind === "fault") throw new RangeError(`invalid JSON: ${parsed.why}`);
+  return parsed.value;
+}
+
+type Parser<T> = (value: unknown, path: string) => T;
+
+function checked<T>(expected: string, isValid: (value: unknown) => value is T): Parser<T> {
+  return (value, path) => {
+    if (isValid(value)) return value;
+    throw new RangeError(`${path} must be ${expected}`);
+  };
+}
+
+function oneOf<const T>(...allowed: T[]): Parser<T> {
+  return checked(`one of ${allowed.join(", ")}`, (value): value is T => allowed.includes(value as T));
+}
+
+function textThat(expected: string, isValid: (text: string) => boolean): Parser<string> {
+  return checked(expected, (value): value is string => typeof value === "string" && isValid(value));
+}
+
+function nullable<T>(parse: Parser<T>): Parser<T | null> {
+  return (value, path) => (value === null ? null : parse(value, path));
+}
+
+function listOf<T>(parse: Parser<T>): Parser<T[]> {
+  const list = checked("a list", (value): value is unknown[] => Array.isArray(value));
+  return (value, path) => list(value, path).map((item, index) => parse(item, `${path}[${index}]`));
+}
+
+const object = checked(
+  "an object",
+  (value): value is Record<string, unknown> => typeof value === "object" && value !== null && !Array.isArray(value),
+);
+
+function objectOf<T>(fields: { readonly [Name in keyof T]: Parser<T[Name]> }): Parser<T> {
+  return (value, path) => {
+    const given = object(value, path);
+    const parsers = Object.entries<Parser<unknown>>(fields);
+    return Object.fromEntries(parsers.map(([name, parse]) => [name, parse(given[name], `${path}.${name}`)])) as T;
+  };
+}
+
+const flag = oneOf(true, false);
+const expect = oneOf(1, 3, 5);
+const count = checked("a whole number", (value): value is number => Number.isSafeInteger(value) && Number(value) >= 0);
+const duration = checked("a positive number", (value): value is number => Number.isFinite(value) && Number(value) > 0);
+const randomId = textThat("32 hex digits", (text) => /^[0-9a-f]{32}$/.test(text));
+const address = textThat("host:port", (text) => parseDialledAddress(text) !== null);
+const nodeId = checked("a node id", isNodeId);
+
+const participant = { id: randomId, round: count };
+
+const foundingFields = objectOf<Founding>({
+  clusterId: randomId,
+  voters: listOf(
+    objectOf<FoundingVoter>({ ...participant, nodeId, incarnation: randomId, httpAddr: address, raftAddr: address }),
+  ),
+  clients: listOf(objectOf<Participant>(participant)),
+  expect,
+  dropAfterMs: duration,
+});
+
+function founding(value: unknown, path: string): Founding {
+  const parsed = foundingFields(value, path);
+  const ids = [...parsed.voters, ...parsed.clients].map(({ id }) => id);
+  if (parsed.voters.length < parsed.expect) throw new RangeError(`${path} must have at least ${parsed.expect} voters`);
+  if (new Set(ids).size < ids.length) throw new RangeError(`${path} must name each instance once`);
+  return parsed;
+}
+
+const stages: { readonly [Kind in Stage["kind"]]: Parser<Stage> } = {
+  empty: () => ({ kind: "empty" }),
+  promised: objectOf<Promised>({
+    kind: oneOf("promised"),
+    founding,
+    ballot: count,
+    vote: nullable(objectOf<Vote>({ ballot: count, outcome: oneOf("found", "abandon") })),
+  }),
+  settled: objectOf<Settled>({
+    kind: oneOf("settled"),
+    clusterId: randomId,
+    expect,
+    replaces: nullable(randomId),
+    founding: nullable(founding),
+    hadNode: flag,
+  }),
+};
+
+const stageKind = objectOf<Pick<Stage, "kind">>({ kind: oneOf("empty", "promised", "settled") });
+
+const record = objectOf<InstanceRecord>({
+  name: textThat("a name", (text) => text !== ""),
+  ...participant,
+  stage: (value, path) => stages[stageKind(value, path).kind](value, path),
+});
+
+const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
+  expect,
+  fixedNodeId: nullable(nodeId),
+  httpAddr: address,
+  raftAddr: address,
+  candidates: nullable(listOf(randomId)),
+  wantsSlot: flag,
+  node: nullable(
+    objectOf<NodeView>({
+      clusterId: randomId,
+      state: oneOf("joining", "voter", "dropped", "noFreeSlot"),
+      hasLeader: flag,
+      toleratesLoss: flag,
+      freeSlots: count,
+    }),
+  ),
+});
