@@ -44,9 +44,9 @@ export function decide(situation: Situation): Action {
 /** What the instance shows to its peers. */
 export function statusOf(situation: Situation): InstanceStatus {
   const { record, node } = situation;
-  const { expect, fixedNodeId, httpAddr, raftAddr } = situation.options;
+  const { expect, httpAddr, raftAddr } = situation.options;
   const [candidates, wantsSlot] = [candidatesOf(situation), isSeekingSlot(situation)];
-  return { ...record, expect, fixedNodeId, httpAddr, raftAddr, candidates, wantsSlot, node };
+  return { ...record, expect, httpAddr, raftAddr, candidates, wantsSlot, node };
 }
 
 /** The error to log if there are two clusters of this name. Each keeps running. */
@@ -106,7 +106,7 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
   // The leader decides. This only keeps all clients from starting a node for one slot.
   const ahead = peersOf(situation).filter((peer) => peer.wantsSlot && (peer.node !== null || peer.id < record.id));
   if (isSeekingSlot(situation) && nodes.some(({ freeSlots }) => freeSlots > ahead.length)) {
-    return { kind: "join", clusterId, addresses, identity: identityOf(record, situation.options.fixedNodeId) };
+    return { kind: "join", clusterId, addresses, identity: identityOf(record) };
   }
   return { kind: "client", addresses, waitsFor: awaitedResilience(situation, nodes) };
 }

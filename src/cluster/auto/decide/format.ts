@@ -136,7 +136,6 @@ const record = objectOf<InstanceRecord>({
 
 const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
   expect,
-  fixedNodeId: nullable(nodeId),
   httpAddr: address,
   raftAddr: address,
   candidates: nullable(listOf(randomId)),

@@ -52,15 +52,13 @@ function proposal({ options, record, unusedClusterId }: Situation, peers: readon
   const all = [{ ...options, ...record }, ...peers.toSorted((a, b) => (a.id < b.id ? -1 : 1))];
   return {
     clusterId: unusedClusterId,
-    voters: all
-      .slice(0, votersMax)
-      .map(({ id, round, fixedNodeId, httpAddr, raftAddr }) => ({
-        id,
-        round,
-        ...identityOf({ id, round }, fixedNodeId),
-        httpAddr,
-        raftAddr,
-      })),
+    voters: all.slice(0, votersMax).map(({ id, round, httpAddr, raftAddr }) => ({
+      id,
+      round,
+      ...identityOf({ id, round }),
+      httpAddr,
+      raftAddr,
+    })),
     clients: all.slice(votersMax).map(({ id, round }) => ({ id, round })),
     expect: options.expect,
     dropAfterMs: options.dropAfterMs,

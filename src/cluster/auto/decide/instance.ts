@@ -83,7 +83,6 @@ export interface NodeView {
 /** The response to `GET /cluster/instance`. */
 export interface InstanceStatus extends InstanceRecord {
   readonly expect: Expect;
-  readonly fixedNodeId: string | null;
   readonly httpAddr: string;
   readonly raftAddr: string;
   /** The sorted ids of the listed instances, if this one is ready to found a cluster with them. */
@@ -103,8 +102,6 @@ export interface InstanceOptions {
   readonly expect: Expect;
   readonly dropAfterMs: number;
   readonly found: boolean;
-  /** The node id that the instance's certificate requires, if any. */
-  readonly fixedNodeId: string | null;
   /** The advertised addresses, as `host:port`. */
   readonly httpAddr: string;
   readonly raftAddr: string;
@@ -163,10 +160,10 @@ export function emptyRecord(name: string, id: string): InstanceRecord {
   return { name, id, round: 1, stage: { kind: "empty" } };
 }
 
-/** The node that an instance creates in a round. No two nodes ever have the same incarnation. */
-export function identityOf({ id, round }: Participant, fixedNodeId: string | null): NodeIdentity {
+/** The node that an instance creates in a round. No two nodes ever have the same id or incarnation. */
+export function identityOf({ id, round }: Participant): NodeIdentity {
   return {
-    nodeId: fixedNodeId ?? `${id.slice(0, 12)}-${round}`,
+    nodeId: `${id.slice(0, 12)}-${round}`,
     incarnation: id.slice(0, 24) + round.toString(16).padStart(8, "0"),
   };
 }

@@ -60,11 +60,8 @@ function conflictWith(peer: Peer, { options }: Situation, responses: readonly Pe
   if (peer.stage.kind === "settled") return "belongs to a cluster";
   const copy = responses.find(({ id, raftAddr }) => id === peer.id && raftAddr !== peer.raftAddr);
   if (copy !== undefined) return `and ${copy.address} have copies of one data directory`;
-  const others = responses.filter(({ id }) => id !== peer.id);
-  const twin = others.find(({ raftAddr }) => raftAddr === peer.raftAddr);
-  if (twin !== undefined) return `and ${twin.address} both advertise ${peer.raftAddr}`;
-  const namesake = others.find(({ fixedNodeId }) => fixedNodeId !== null && fixedNodeId === peer.fixedNodeId);
-  return namesake === undefined ? null : `and ${namesake.address} both have a certificate for ${peer.fixedNodeId}`;
+  const twin = responses.find(({ id, raftAddr }) => id !== peer.id && raftAddr === peer.raftAddr);
+  return twin === undefined ? null : `and ${twin.address} both advertise ${peer.raftAddr}`;
 }
 
 function responsesOf(polls: readonly Poll[]): Peer[] {
