@@ -22,7 +22,10 @@ export type { ClientOptions } from "./check/client-options.ts";
  */
 export class BalsaClient extends StoreClient {
   /** Throws a RangeError for an invalid endpoint list, URL or timeout. `transport` is for internal use. */
-  constructor(options: ClientOptions, transport: Transport = new NodeTransport({}, options?.tls)) {
+  constructor(
+    options: ClientOptions,
+    transport: Transport = new NodeTransport({}, { ...options?.tls, secret: options?.secret }),
+  ) {
     super(options, transport);
   }
 }

@@ -6,6 +6,7 @@
 import type { IngressLimits } from "../actors/ingress/context.ts";
 import { ingressDefaults } from "../actors/ingress/limits.ts";
 import type { IngressConfig } from "../actors/protocol/config.ts";
+import { isLoopback, parseAddress } from "../base/address/address.ts";
 import type { PortTls } from "../base/tls/mode.ts";
 import { type HttpOptions, httpDefaults } from "./http/exchange/options.ts";
 import { type ServiceOptions, serviceDefaults } from "./service/options.ts";
@@ -25,7 +26,8 @@ export function limitsOf(config: IngressConfig): IngressLimits {
 
 export function serviceOptionsOf(config: IngressConfig): ServiceOptions {
   const { clusterId, nodeId } = config.identity;
-  return { ...serviceDefaults, ...config, clusterId, nodeId };
+  const isExposed = !isLoopback(parseAddress(config.addresses.httpListen)?.host ?? "localhost");
+  return { ...serviceDefaults, ...config, clusterId, nodeId, isExposed };
 }
 
 export function httpOptionsOf(config: IngressConfig): HttpOptions {

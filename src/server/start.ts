@@ -29,7 +29,7 @@ import { type HangLimits, Watchdog, type WatchedActor } from "../actors/runtime/
 import { type Address, parseAddress } from "../base/address/address.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import type { Credentials } from "../base/tls/credentials.ts";
-import type { PortTls, TlsPort } from "../base/tls/mode.ts";
+import { hasSecret, type PortTls, type TlsPort } from "../base/tls/mode.ts";
 import { NodeCallers } from "../base/tls/node-callers.ts";
 import type { StateView } from "../kv/state-view.ts";
 import { LevelStateView } from "../storage/state/level-state-view.ts";
@@ -239,6 +239,10 @@ class IngressThread implements RunningActor, Backend {
     const { members } = this.#ingress.node.leadership.configuration;
     const hosts = Object.entries(members).map(([id, { raftAddr }]) => [id, hostOf(raftAddr)] as const);
     return this.#nodes.idOf(connection, hosts);
+  }
+
+  isAdminAt(connection: object): boolean {
+    return connection instanceof Socket && hasSecret(this.#tls.peer) && this.#nodes.isAdmin(connection);
   }
 
   revokedNodes(): readonly string[] | undefined {

@@ -8,12 +8,14 @@ import { isError } from "./caught.ts";
 const hidden = "[hidden: may be a secret]";
 
 /** Every form below contains one of these. Most messages do not, and error responses are frequent. */
-const suspect = /[@=]|-----|[\w+/-]{32}/;
+const suspect = /[@=]|-----|balsa-secret-|[\w+/-]{32}/i;
 
 /** Each form with its replacement. A match never splits an escape or includes a quote, so JSON stays valid. */
 const forms: readonly (readonly [RegExp, string])[] = [
   // A PEM block, or the header of one that was cut off.
   [/-----BEGIN [A-Z\d ]+-----(?:(?:(?!-----)[^"])*-----END [A-Z\d ]+-----)?/g, hidden],
+  // A cluster's secret, also if it is cut off or mistyped.
+  [/balsa-secret-[\da-z]{16,}/gi, "balsa-secret-…"],
   [/balsa_[\w-]{43}/g, "balsa_…"],
   // The user and password of a URL. A password may contain a slash, but a port and a path are no password.
   [/(?<=:\/\/)(?:[^\s"/:@[]{0,256}:(?!\/\/|\d+[/,])(?:(?!:\/\/)[^\s"]){0,1024}|[^\s"/]{1,1024})@/g, "…@"],
@@ -35,7 +37,7 @@ const plainDirectories = /^\/?(?:[a-z_-]{3,}\/)+/;
 const encodedForms: readonly RegExp[] = [/[A-Za-z\d+/]{32,}/g, /[\w-]{32,}/g];
 
 /**
- * Replaces what may be a secret: PEM, a token, a password in a URL, or long random text in base64 or hexadecimal.
+ * Replaces what may be a secret: PEM, a token, a cluster's secret, a password in a URL, or long random text in base64 or hexadecimal.
  *
  * @example
  * withoutSecrets("cannot reach http://ops:hunter2@db:8091"); // "cannot reach http://…@db:8091"

@@ -5,11 +5,12 @@
  * The package that encodes certificates takes 0.2 s to load, so it is loaded on first use.
  */
 
-import { createPrivateKey, KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
+import { createPrivateKey, createPublicKey, KeyObject, randomBytes, webcrypto, X509Certificate } from "node:crypto";
 import type * as X509 from "@peculiar/x509";
 import { isNodeId } from "../address/node-id.ts";
 import { messageOf } from "../errors/caught.ts";
 import { parseCertificateHost } from "./certificate-host.ts";
+import { adminUri, nodeUriOf } from "./node-identity.ts";
 
 /** A certificate and its private key (PKCS #8), both as PEM. */
 export interface KeyPair {
@@ -22,13 +23,44 @@ const daysMax = 36_500;
 /** Certificates are backdated by this much, because other machines' clocks may be behind. */
 const clockSkewMs = 3_600_000;
 
+const p256 = { name: "ECDSA", namedCurve: "P-256" };
+
+interface Validity {
+  readonly notBefore: Date;
+  readonly notAfter: Date;
+}
+
+interface ValidityOptions {
+  readonly days?: number;
+  /** How long before now the certificate becomes valid. Default: an hour. */
+  readonly backdateMs?: number;
+}
+
 /** Creates a CA that signs for nodes and clients. Default validity: 10 years. */
 export async function createCa(options: { readonly name?: string; readonly days?: number } = {}): Promise<KeyPair> {
   // During a CA rotation two are trusted at once, so each gets a unique name.
   const name = commonName(options.name ?? `Balsa authority ${randomBytes(4).toString("hex")}`);
-  const validity = validityOf(options.days ?? 3650);
+  return selfSign(name, validityOf(options.days ?? 3650), await generateKeys());
+}
+
+/** Creates a CA for an existing P-256 key. It never expires (RFC 5280, section 4.1.2.5). */
+export async function createLastingCa(key: KeyObject, name: string): Promise<KeyPair> {
+  const { subtle } = webcrypto;
+  const publicDer = createPublicKey(key).export({ type: "spki", format: "der" });
+  const keys = {
+    privateKey: await subtle.importKey("pkcs8", key.export({ type: "pkcs8", format: "der" }), p256, true, ["sign"]),
+    publicKey: await subtle.importKey("spki", publicDer, p256, true, ["verify"]),
+  };
+  const validity = { notBefore: new Date("2000-01-01T00:00:00Z"), notAfter: new Date("9999-12-31T23:59:59Z") };
+  return selfSign(commonName(name), validity, keys);
+}
+
+async function selfSign(
+  name: X509.JsonNameParams,
+  validity: Validity,
+  keys: webcrypto.CryptoKeyPair,
+): Promise<KeyPair> {
   const x509 = await loadEncoder();
-  const keys = await generateKeys();
   const certificate = await x509.X509CertificateGenerator.createSelfSigned(
     {
       ...validity,
@@ -51,16 +83,16 @@ export async function createCa(options: { readonly name?: string; readonly days?
  */
 export async function issueNode(
   ca: KeyPair,
-  options: { readonly id: string; readonly hosts: readonly string[]; readonly days?: number },
+  options: { readonly id: string; readonly hosts: readonly string[] } & ValidityOptions,
 ): Promise<KeyPair> {
-  const { id, hosts, days } = options;
+  const { id, hosts } = options;
   if (!isNodeId(id)) throw new RangeError(`${JSON.stringify(id)} is not a node's id: 1 to 64 of A-Z a-z 0-9 . _ -`);
   const names = new Map(hosts.map(parseCertificateHost).map((host) => [host.value, host]));
   const alternativeNames: X509.JsonGeneralNames = [
-    { type: "url", value: `balsa://node/${encodeURIComponent(id)}` },
+    { type: "url", value: nodeUriOf(id) },
     ...[...names.values()].map(({ kind, value }) => ({ type: kind, value })),
   ];
-  return issue(ca, { name: id, days, alternativeNames, isServer: true });
+  return issue(ca, { ...options, name: id, alternativeNames, isServer: true });
 }
 
 /** Issues a client certificate. Default validity: a year, but never beyond the CA's. */
@@ -68,19 +100,28 @@ export async function issueClient(
   ca: KeyPair,
   options: { readonly name: string; readonly days?: number },
 ): Promise<KeyPair> {
-  return issue(ca, { name: options.name, days: options.days, alternativeNames: [], isServer: false });
+  return issue(ca, { ...options, alternativeNames: [], isServer: false });
 }
 
-interface Request {
+/** Issues the client certificate of a holder of the secret. It is valid neither for a server nor for a peer link. */
+export async function issueAdmin(ca: KeyPair, options: ValidityOptions): Promise<KeyPair> {
+  return issue(ca, {
+    ...options,
+    name: "admin",
+    alternativeNames: [{ type: "url", value: adminUri }],
+    isServer: false,
+  });
+}
+
+interface Request extends ValidityOptions {
   readonly name: string;
-  readonly days: number | undefined;
   readonly alternativeNames: X509.JsonGeneralNames;
   readonly isServer: boolean;
 }
 
 async function issue(ca: KeyPair, request: Request): Promise<KeyPair> {
   const subject = commonName(request.name);
-  const validity = validityOf(request.days ?? 365);
+  const validity = validityOf(request.days ?? 365, request.backdateMs);
   const { signingKey, notAfter } = await readCa(ca);
   const x509 = await loadEncoder();
   const issuer = new x509.X509Certificate(ca.certificate);
@@ -146,7 +187,7 @@ function algorithmOf(key: KeyObject): { readonly name: string; readonly namedCur
 }
 
 function generateKeys(): Promise<webcrypto.CryptoKeyPair> {
-  return webcrypto.subtle.generateKey({ name: "ECDSA", namedCurve: "P-256" }, true, ["sign", "verify"]);
+  return webcrypto.subtle.generateKey(p256, true, ["sign", "verify"]);
 }
 
 /** The PEM text with a final line break, because such files are concatenated. */
@@ -158,12 +199,12 @@ function pemOf(key: webcrypto.CryptoKey): string {
   return KeyObject.from(key).export({ type: "pkcs8", format: "pem" }).toString();
 }
 
-function validityOf(days: number): { readonly notBefore: Date; readonly notAfter: Date } {
+function validityOf(days: number, backdateMs = clockSkewMs): Validity {
   if (!Number.isInteger(days) || days < 1 || days > daysMax) {
     throw new RangeError(`a certificate is valid for 1 to ${daysMax} days, not ${days}`);
   }
   const now = Date.now();
-  return { notBefore: new Date(now - clockSkewMs), notAfter: new Date(now + days * dayMs) };
+  return { notBefore: new Date(now - backdateMs), notAfter: new Date(now + days * dayMs) };
 }
 
 /**

@@ -28,6 +28,8 @@ export interface Credentials {
   readonly cert: string;
   readonly key: string;
   readonly ca?: string;
+  /** Whether they were derived from the cluster's secret. */
+  readonly isFromSecret?: true;
 }
 
 /** Credentials, with their validity and any problems. */

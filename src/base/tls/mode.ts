@@ -14,5 +14,10 @@ export type PortTls =
   | { readonly mode: "off" }
   | { readonly mode: "both" | "required"; readonly credentials: Credentials };
 
+/** Whether the cluster's secret secures the port. */
+export function hasSecret(tls: PortTls): boolean {
+  return tls.mode !== "off" && tls.credentials.isFromSecret === true;
+}
+
 /** The two ports that have credentials of their own. */
 export type TlsPort = "http" | "peer";

@@ -6,9 +6,9 @@
 import { Agent, type AgentOptions } from "node:https";
 import { checkServerIdentity, createSecureContext, type DetailedPeerCertificate, rootCertificates } from "node:tls";
 import { messageOf } from "../errors/caught.ts";
-import type { PortTls, TlsPort } from "./mode.ts";
+import { hasSecret, type PortTls, type TlsPort } from "./mode.ts";
 import { certificatesIn, isSignedBy } from "./node-callers.ts";
-import { nodeIdOf } from "./node-identity.ts";
+import { checkIsNode, nodeIdOf } from "./node-identity.ts";
 
 /** OpenSSL's errors for a plain response to a TLS handshake. */
 const plainResponse = /wrong version number|packet length too long|record layer failure/;
@@ -53,17 +53,22 @@ export class NodeAgents {
   }
 }
 
-/** Trusts the peer CAs, the client CAs and the public roots, and presents this node's certificate. */
+/**
+ * Trusts the peer CAs, the client CAs and the public roots, and presents this node's certificate. With a secret, it
+ * trusts only nodes that hold the secret.
+ */
 function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
   const own = peer.mode === "off" ? null : peer.credentials;
   const clientCa = http.mode === "off" ? undefined : http.credentials.ca;
   const peerCas = certificatesIn(own?.ca ?? "");
   const trustedCas = [own?.ca, clientCa].filter((ca) => ca !== undefined);
+  const isExclusive = hasSecret(peer);
+  const roots = isExclusive ? [] : rootCertificates;
   const secureContext = createSecureContext({
     minVersion: "TLSv1.2",
     ...(own === null ? {} : { cert: own.cert, key: own.key }),
     // Without `ca`, Node.js uses the public roots and NODE_EXTRA_CA_CERTS.
-    ...(trustedCas.length === 0 ? {} : { ca: [...trustedCas, ...rootCertificates], allowPartialTrustChain: true }),
+    ...(trustedCas.length === 0 ? {} : { ca: [...trustedCas, ...roots], allowPartialTrustChain: true }),
   });
   return new Agent({
     ...options,
@@ -73,6 +78,7 @@ function agentOf(http: PortTls, peer: PortTls, options: AgentOptions): Agent {
     maxCachedSessions: 0,
     // A node's certificate is valid at any address.
     checkServerIdentity: (host, certificate) => {
+      if (isExclusive) return checkIsNode(host, certificate);
       const isNode = nodeIdOf(certificate) !== undefined;
       if (isNode && isSignedBy(certificate as DetailedPeerCertificate, peerCas)) return undefined;
       return checkServerIdentity(host, certificate);

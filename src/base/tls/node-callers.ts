@@ -7,7 +7,7 @@
 import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { type DetailedPeerCertificate, type PeerCertificate, TLSSocket } from "node:tls";
-import { certificateOf, memberIdOf } from "./node-identity.ts";
+import { certificateOf, isAdminCertificate, memberIdOf } from "./node-identity.ts";
 import { readPem } from "./pem.ts";
 
 /** The maximum number of intermediates between a node's certificate and its CA. */
@@ -34,14 +34,25 @@ export class NodeCallers {
    * certificates without a node URI (see `memberIdOf`). The connection's TLS context must trust the peer CAs.
    */
   idOf(socket: Socket, hosts: Iterable<readonly [id: string, host: string]> = []): string | undefined {
-    if (!(socket instanceof TLSSocket) || !socket.authorized) return undefined;
+    const presented = this.#certificateOf(socket);
+    return presented === null ? undefined : memberIdOf(presented, hosts);
+  }
+
+  /** Whether the other end is a client that holds the cluster's secret. */
+  isAdmin(socket: Socket): boolean {
+    const presented = this.#certificateOf(socket);
+    return presented !== null && isAdminCertificate(presented);
+  }
+
+  #certificateOf(socket: Socket): PeerCertificate | null {
+    if (!(socket instanceof TLSSocket) || !socket.authorized) return null;
     let presented = this.#presented.get(socket);
     if (presented === undefined) {
       const certificate = certificateOf(socket);
       presented = certificate !== undefined && isSignedBy(certificate, this.#cas) ? certificate : null;
       this.#presented.set(socket, presented);
     }
-    return presented === null ? undefined : memberIdOf(presented, hosts);
+    return presented;
   }
 }
 

@@ -9,6 +9,18 @@ import { isNodeId } from "../address/node-id.ts";
 
 const nodeUriStart = "balsa://node/";
 
+/** Identifies a client that holds the cluster's secret. */
+export const adminUri = "balsa://admin";
+
+export function isAdminCertificate(certificate: Pick<PeerCertificate, "subjectaltname">): boolean {
+  return namesIn(certificate).includes(`URI:${adminUri}`);
+}
+
+/** The `checkServerIdentity` of a holder of the secret. Addresses change, so a node is accepted at any address. */
+export function checkIsNode(_host: string, certificate: Pick<PeerCertificate, "subjectaltname">): Error | undefined {
+  return nodeIdOf(certificate) === undefined ? new Error("the certificate of that server names no node") : undefined;
+}
+
 /**
  * The other end's certificate with its chain. Undefined if it presented none, or once the connection is closed.
  * `authorized` is no substitute: it is true for every resumed TLS 1.3 session.

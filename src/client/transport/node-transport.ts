@@ -9,8 +9,10 @@ import type { SecureContext } from "node:tls";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../../base/errors/secret.ts";
+import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import type { TlsOptions } from "../check/client-options.ts";
 import { portOf, prefixOf } from "./endpoints.ts";
+import type { SecretAgent } from "./secret-agent.ts";
 import { isClientCertificateRejected, isTlsResponse, tlsFailureOf } from "./tls-failure.ts";
 import {
   describeError,
@@ -23,14 +25,20 @@ import {
 /** The connect timeout: a machine that is down does not refuse a connection, it never responds. */
 const connectMsMax = 1_000;
 
+/** With `secret`, the other options are ignored. */
+export interface TransportTls extends TlsOptions {
+  readonly secret?: ClusterSecret | undefined;
+}
+
 export class NodeTransport implements Transport {
   readonly protocols = ["http:", "https:"] as const;
   readonly #options: AgentOptions;
-  readonly #tls: TlsOptions;
+  readonly #tls: TransportTls;
   readonly #agent: Agent;
   #secureAgent: Promise<SecureAgent> | undefined;
+  #secretAgent: Promise<SecretAgent> | undefined;
 
-  constructor(options: AgentOptions = {}, tls: TlsOptions = {}) {
+  constructor(options: AgentOptions = {}, tls: TransportTls = {}) {
     this.#options = { keepAlive: true, ...options };
     this.#tls = tls;
     this.#agent = new Agent(this.#options);
@@ -38,6 +46,7 @@ export class NodeTransport implements Transport {
 
   request(request: TransportRequest): Promise<TransportResponse> {
     if (request.endpoint.protocol === "http:") return send(request, this.#agent);
+    if (this.#tls.secret !== undefined) return this.#requestWithSecret(request, this.#tls.secret);
     this.#secureAgent ??= createSecureAgent(this.#options, this.#tls).catch((cause: unknown) => {
       this.#secureAgent = undefined; // The files may exist by the next request.
       throw cause;
@@ -52,9 +61,19 @@ export class NodeTransport implements Transport {
     });
   }
 
+  async #requestWithSecret(request: TransportRequest, secret: ClusterSecret): Promise<TransportResponse> {
+    this.#secretAgent ??= import("./secret-agent.ts").then(({ SecretAgent }) =>
+      SecretAgent.create(secret, this.#options),
+    );
+    const agent = await this.#secretAgent;
+    await agent.renewIfDue();
+    return await send(request, agent, true);
+  }
+
   close(): void {
     this.#agent.destroy();
-    this.#secureAgent?.then((agent) => agent.destroy()).catch(() => undefined);
+    for (const created of [this.#secureAgent, this.#secretAgent])
+      created?.then((agent) => agent.destroy()).catch(() => undefined);
   }
 }
 
@@ -103,13 +122,13 @@ function isPath(source: string | Uint8Array | undefined): source is string {
   return typeof source === "string" && !source.includes("-----BEGIN ");
 }
 
-function send(options: TransportRequest, agent: Agent): Promise<TransportResponse> {
+function send(options: TransportRequest, agent: Agent, usesSecret = false): Promise<TransportResponse> {
   return new Promise((resolve, reject) => {
     const isSecure = options.endpoint.protocol === "https:";
     const request = start(options, agent);
     let sent = false;
     // Both listeners stay for the life of the request, so that a late error is still handled.
-    request.on("error", (error) => reject(failureOf(error, options.endpoint, sent)));
+    request.on("error", (error) => reject(failureOf(error, options.endpoint, sent, usesSecret)));
     request.on("response", (response) => resolve(new NodeResponse(response)));
     const connecting = setTimeout(() => {
       if (!sent) request.destroy(new Error(`no connection within ${connectMsMax} ms`));
@@ -157,10 +176,10 @@ function hostOf({ hostname }: URL): string {
   return hostname.replace(/^\[|\]$/g, "");
 }
 
-function failureOf(error: Error, endpoint: URL, sent: boolean): TransportError {
+function failureOf(error: Error, endpoint: URL, sent: boolean, usesSecret: boolean): TransportError {
   if (endpoint.protocol === "https:")
     return new TransportError(
-      tlsFailureOf(error, hostOf(endpoint)) ?? describeError(error),
+      tlsFailureOf(error, hostOf(endpoint), usesSecret) ?? describeError(error),
       sent && !isClientCertificateRejected(error),
     );
   if (isTlsResponse(error)) return new TransportError("this port speaks TLS: its endpoint begins with https://", false);

@@ -21,8 +21,10 @@ const byCode: Readonly<Record<string, string>> = {
 };
 
 /** The message for a failed TLS connection; undefined if TLS is not the cause. */
-export function tlsFailureOf(error: Error, host: string): string | undefined {
+export function tlsFailureOf(error: Error, host: string, usesSecret = false): string | undefined {
   const code = "code" in error ? String(error.code) : "";
+  if (usesSecret && untrusted.has(code))
+    return "the certificate of the node is not from this secret: the node has another secret, or none";
   if (untrusted.has(code))
     return "the certificate of the node is from a CA that is not trusted here: trust the cluster's CA (ca.crt)";
   if (Object.hasOwn(byCode, code)) return byCode[code];
@@ -30,7 +32,7 @@ export function tlsFailureOf(error: Error, host: string): string | undefined {
     return `the certificate of the node is not for ${host}${namesIn(error)}: connect with one of its names, or add this one to it`;
   }
   if (/wrong version number|packet length too long|record layer failure|unknown protocol/.test(error.message))
-    return "this port speaks plain HTTP and no TLS: its endpoint begins with http://";
+    return `this port speaks plain HTTP and no TLS: ${usesSecret ? "the node has no secret" : "its endpoint begins with http://"}`;
   if (isClientCertificateRejected(error)) return "the node rejects the certificate of this client, or requires one";
   return error.message.startsWith("Client network socket disconnected before secure TLS")
     ? "the connection ended before TLS had begun"

@@ -1,10 +1,13 @@
 /**
  * @module
- * The TLS credentials of a node's two ports. They are read before startup, and reloaded while the node runs.
+ * The TLS credentials of a node's two ports. They are read from files or derived from the secret before startup, and
+ * renewed while the node runs.
  */
 
+import { hostname, networkInterfaces } from "node:os";
 import { isLoopback, isUnspecified, parseAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
+import { parseCertificateHost } from "../../base/tls/certificate-host.ts";
 import { isTrustedBy } from "../../base/tls/chain.ts";
 import { type Credentials, isForHost } from "../../base/tls/credentials.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
@@ -13,32 +16,49 @@ import { ownCertificateFault } from "../../base/tls/node-identity.ts";
 import { ReloadingCredentials, type ValidateCredentials } from "../../base/tls/reloading-credentials.ts";
 import type { NodeOptions } from "../options/options.ts";
 
-export class NodeCredentials {
-  readonly #options: Pick<NodeOptions, "tls" | "peerTls">;
-  readonly #byPort: ReadonlyMap<TlsPort, ReloadingCredentials>;
+type CredentialOptions = Pick<
+  NodeOptions,
+  "id" | "http" | "advertiseHttp" | "allowedHosts" | "secret" | "tls" | "peerTls" | "log"
+>;
 
-  private constructor(options: NodeOptions, byPort: ReadonlyMap<TlsPort, ReloadingCredentials>) {
+interface CredentialSource {
+  readonly newest: Credentials;
+  watch(onRenewed: (credentials: Credentials) => void, onFailed: (message: string) => void): void;
+  close(): void;
+}
+
+export class NodeCredentials {
+  readonly #options: CredentialOptions;
+  /** With a secret, both ports have the same source. */
+  readonly #byPort: ReadonlyMap<TlsPort, CredentialSource>;
+
+  private constructor(options: CredentialOptions, byPort: ReadonlyMap<TlsPort, CredentialSource>) {
     this.#options = options;
     this.#byPort = byPort;
   }
 
   /** Throws a StartError that names the file and the cause. */
-  static async read(options: NodeOptions): Promise<NodeCredentials> {
-    const { tls, peerTls, log } = options;
-    const byPort = new Map<TlsPort, ReloadingCredentials>();
+  static async read(options: CredentialOptions): Promise<NodeCredentials> {
+    const { id, secret, tls, peerTls, log } = options;
+    const byPort = new Map<TlsPort, CredentialSource>();
+    if (secret !== undefined) {
+      const { SecretCredentials } = await import("../../base/tls/secret-credentials.ts");
+      const source = await SecretCredentials.issue(secret, { id, hosts: certificateHostsOf(options) });
+      return new NodeCredentials(options, byPort.set("http", source).set("peer", source));
+    }
     const logMessage = (level: "info" | "warn" | "error", message: string): void =>
       log({ level, actor: "main", message, fields: {} });
     for (const [port, files] of [["http", tls] as const, ["peer", peerTls] as const]) {
       if (files === undefined || files.mode === "off") continue;
       const validate: ValidateCredentials = (presented) =>
-        port === "peer" ? peerFaultOf(options.id, presented) : clientFaultOf(options, presented);
+        port === "peer" ? peerFaultOf(id, presented) : clientFaultOf(options, presented);
       const loaded = await ReloadingCredentials.read(
         files,
         logMessage,
         validate,
         port === "peer" ? ["server", "client"] : ["server"],
       );
-      const fault = port === "peer" ? ownCertificateFault(options.id, loaded.newest.cert) : undefined;
+      const fault = port === "peer" ? ownCertificateFault(id, loaded.newest.cert) : undefined;
       if (fault !== undefined) throw new StartError(fault);
       const warning = validate(loaded.newest);
       if (warning !== undefined) logMessage("warn", warning);
@@ -54,9 +74,15 @@ export class NodeCredentials {
     return source === undefined || mode === "off" ? { mode: "off" } : { mode, credentials: source.newest };
   }
 
-  /** Calls `onRenewed` after each reload, until `close`. */
+  /** Calls `onRenewed` after each renewal, until `close`. */
   watch(onRenewed: (port: TlsPort, credentials: Credentials) => void): void {
-    for (const [port, source] of this.#byPort) source.watch((credentials) => onRenewed(port, credentials));
+    const onFailed = (message: string): void =>
+      this.#options.log({ level: "error", actor: "main", message, fields: {} });
+    for (const source of new Set(this.#byPort.values())) {
+      source.watch((credentials) => {
+        for (const [port, other] of this.#byPort) if (other === source) onRenewed(port, credentials);
+      }, onFailed);
+    }
   }
 
   close(): void {
@@ -64,15 +90,30 @@ export class NodeCredentials {
   }
 }
 
+/** The hosts by which clients without the secret may reach this node. Skips those that no certificate can hold. */
+function certificateHostsOf({ http, advertiseHttp = http, allowedHosts }: CredentialOptions): readonly string[] {
+  const interfaces = isUnspecified(parseAddress(http)?.host ?? "") ? Object.values(networkInterfaces()).flat() : [];
+  const addresses = interfaces.map((each) => each?.address ?? "");
+  return [advertiseHttp, http, ...allowedHosts, ...addresses, hostname(), "localhost", "127.0.0.1", "::1"].flatMap(
+    (text) => {
+      try {
+        return [parseCertificateHost(text).value];
+      } catch {
+        return [];
+      }
+    },
+  );
+}
+
 /** Returns why clients would reject the certificate at the advertised host, or undefined. */
-function clientFaultOf(options: NodeOptions, presented: Credentials): string | undefined {
+function clientFaultOf(options: CredentialOptions, presented: Credentials): string | undefined {
   const host = hostForClients(options);
   if (host === undefined || isForHost(presented, host)) return undefined;
   return `clients are told to reach this node at ${host}, and its certificate for them does not name that`;
 }
 
 /** Undefined on loopback, where a certificate for other names is common. */
-function hostForClients({ advertiseHttp, http }: NodeOptions): string | undefined {
+function hostForClients({ advertiseHttp, http }: CredentialOptions): string | undefined {
   const host = parseAddress(advertiseHttp ?? http)?.host;
   return host === undefined || isLoopback(host) || isUnspecified(host) ? undefined : host;
 }

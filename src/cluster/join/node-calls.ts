@@ -7,6 +7,7 @@
 
 import { Agent } from "node:https";
 import { isError } from "../../base/errors/caught.ts";
+import { hasSecret } from "../../base/tls/mode.ts";
 import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
 import { tlsFailureOf } from "../../client/transport/tls-failure.ts";
@@ -82,7 +83,8 @@ export class NodeCalls {
         const secureUrl = url.replace("http:", "https:");
         return await this.#exchange(method, secureUrl, path, body, { ...limits, isOwn }).catch(() => response);
       } catch (cause) {
-        if (!isPlainResponse(cause) || at + 1 === urls.length) throw explainTlsError(cause, url);
+        if (!isPlainResponse(cause) || at + 1 === urls.length)
+          throw explainTlsError(cause, url, hasSecret(this.#credentials.of("peer")));
       }
     }
     throw new RangeError(`there is no way to ask ${node}`);
@@ -105,8 +107,13 @@ export class NodeCalls {
   }
 
   #urlsOf(node: NodeEndpoint, isOwn: boolean): readonly string[] {
-    if (/^https?:/i.test(node))
-      return [node.replace(/^https?:/i, (scheme) => scheme.toLowerCase()).replace(/\/+$/, "")];
+    if (/^https?:/i.test(node)) {
+      // With a secret, every member has TLS, and a plain response could come from anyone.
+      const isUpgraded = hasSecret(this.#credentials.of("peer"));
+      return [
+        node.replace(/^https?:/i, (scheme) => (isUpgraded ? "https:" : scheme.toLowerCase())).replace(/\/+$/, ""),
+      ];
+    }
     const schemes = isOwn && this.#credentials.of("http").mode === "both" ? ["http:"] : this.#agents.schemes;
     return schemes.map((scheme) => `${scheme}//${node}`);
   }
@@ -118,13 +125,13 @@ export class NodeCalls {
  */
 const ownAgent = new Agent({ rejectUnauthorized: false });
 
-function explainTlsError(cause: unknown, url: string): unknown {
+function explainTlsError(cause: unknown, url: string, usesSecret: boolean): unknown {
   if (!isError(cause) || !url.startsWith("https:")) return cause;
-  if ("code" in cause && untrustedCaCodes.test(String(cause.code))) {
+  if (!usesSecret && "code" in cause && untrustedCaCodes.test(String(cause.code))) {
     const message = "no CA that this node trusts has signed the certificate there: name it with --peer-tls-ca";
     return new TlsCallError(message, { cause });
   }
-  const message = tlsFailureOf(cause, new URL(url).hostname);
+  const message = tlsFailureOf(cause, new URL(url).hostname, usesSecret);
   return message === undefined ? cause : new TlsCallError(message, { cause });
 }
 

@@ -34,10 +34,16 @@ export function addressesOf(options: NodeOptions): Addresses {
 }
 
 /** Returns which ports require both TLS and authentication. */
-export function securedPorts({ tls, peerTls, tokens }: Pick<NodeOptions, "tls" | "peerTls" | "tokens">): {
+export function securedPorts({
+  secret,
+  tls,
+  peerTls,
+  tokens,
+}: Pick<NodeOptions, "secret" | "tls" | "peerTls" | "tokens">): {
   readonly http: boolean;
   readonly raft: boolean;
 } {
+  if (secret !== undefined) return { http: true, raft: true };
   const isRequired = (options: { readonly mode?: TlsMode } | undefined): boolean =>
     options !== undefined && (options.mode ?? "required") === "required";
   return { http: isRequired(tls) && tokens === "required", raft: isRequired(peerTls) };
@@ -83,7 +89,7 @@ function listenAddress(option: "http" | "raft", text: string, allowsNonLoopback:
   if (!isLoopback(address.host) && !allowsNonLoopback) {
     const needed = option === "http" ? 'tls and tokens: "required"' : "peerTls";
     throw new StartError(
-      `${option} is "${text}", which is not a loopback address, and needs ${needed}; ` +
+      `${option} is "${text}", which is not a loopback address, and needs ${needed}, or a secret; ` +
         "listen on 127.0.0.1, or set insecure: true if everyone who can reach the node may read and change everything",
     );
   }

@@ -6,6 +6,8 @@
 
 import { isNodeId } from "../../base/address/node-id.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
 import { isObject } from "../../client/call/response.ts";
 import { hasCredentials } from "../../client/transport/endpoints.ts";
@@ -48,6 +50,7 @@ const nodeExpectations: Expectations<StartOptions> = {
   advertiseRaft: anAddress,
   heal: aBoolean,
   insecure: aBoolean,
+  secret: () => null, // See `checkSecret`, whose errors omit the value.
   tls: oneOf('{ cert: "node.pem", key: "node.key" }', isObject),
   peerTls: oneOf('{ cert: "node.pem", key: "node.key", ca: "ca.pem" }', isObject),
   allowedHosts: stringsLike("balsa.example"),
@@ -108,6 +111,7 @@ export function checkNodeOptions(options: StartOptions): void {
   }
   checkTls("tls", options.tls, ["cert", "key"]);
   checkTls("peerTls", options.peerTls, ["cert", "key", "ca"]);
+  checkSecret(options);
   checkCredentials(options);
   checkData(options);
 }
@@ -146,6 +150,23 @@ export function checkClusterOptions(options: ClusterOptions): void {
   const { nodes: _, ...shared } = options;
   checkValues("", shared, nodeExpectations);
   checkTls("tls", options.tls, ["cert", "key"]);
+  checkSecret(options);
+}
+
+function checkSecret(options: Pick<StartOptions, "secret" | "tls" | "peerTls" | "tokens" | "nodeToken">): void {
+  const { secret, tokens = "required", nodeToken = "" } = options;
+  if (containsSecret(String(nodeToken)))
+    throw new StartError("nodeToken holds the cluster's secret, which must never be sent: pass it as secret");
+  if (secret === undefined) return;
+  try {
+    parseSecrets(secret);
+  } catch (cause) {
+    throw new StartError(messageOf(cause));
+  }
+  const files = (["tls", "peerTls"] as const).find((name) => options[name] !== undefined);
+  if (files !== undefined) throw new StartError(`${files} cannot be used with secret, which provides the certificates`);
+  if (tokens !== "required")
+    throw new StartError(`tokens is "${tokens}", and a secret always requires authentication: leave tokens out`);
 }
 
 /** Rejects unknown names: an ignored option such as `requestCert` would give a false sense of security. */

@@ -4,6 +4,7 @@
  */
 
 import type { ActorName, LinkCuts, LogFields } from "../../actors/runtime/context.ts";
+import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import type { CredentialFiles } from "../../base/tls/credentials.ts";
 import type { TlsMode } from "../../base/tls/mode.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
@@ -108,6 +109,11 @@ export interface NodeOptions {
   readonly advertiseRaft?: string;
   /** Allows addresses outside loopback, without encryption or authentication. */
   readonly insecure: boolean;
+  /**
+   * The cluster's secret, from `balsa secret`. Both ports then require TLS and authentication, without `tls`, `peerTls`
+   * and `tokens`. In a list, the first secret signs and all are trusted.
+   */
+  readonly secret?: ClusterSecret | undefined;
   /** TLS for the client port. Default: none. */
   readonly tls?: TlsOptions;
   /** Mutual TLS between nodes. */

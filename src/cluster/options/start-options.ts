@@ -35,6 +35,7 @@ export async function completeOptions(
     slowRequestMs: defaults.slowRequestMs,
     ...defined,
     ...intendedPaths(defined),
+    ...(defined.secret !== undefined && { tokens: "required" }),
     log: (line) => defined.log?.(lineWithoutSecrets(line)),
     data: defined.data === undefined ? await temporaryDirectory() : intendedPath(defined.data, "data"),
   };

@@ -16,6 +16,8 @@ export interface Backend {
    * The id of the node at the other end of this connection, if its certificate proves that it belongs to the cluster.
    */
   nodeAt(connection: object): string | undefined;
+  /** Whether the certificate of this connection proves that the client holds the cluster's secret. */
+  isAdminAt?(connection: object): boolean;
   /** The removed nodes whose certificates grant nothing; undefined when there are none. */
   revokedNodes(): readonly string[] | undefined;
   /** The state of this node; undefined until it is open. */

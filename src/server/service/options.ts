@@ -33,6 +33,8 @@ interface FixedOptions {
 export interface ServiceOptions extends ConfiguredOptions, FixedOptions {
   readonly clusterId: string;
   readonly nodeId: string;
+  /** Whether the port for clients listens outside loopback. Default: false. */
+  readonly isExposed?: boolean;
   readonly nodeToken?: string | undefined;
   readonly nodeTokenFile?: string | undefined;
 }

@@ -1,13 +1,17 @@
 /**
  * @module
- * `balsa cert init|node|client`: writes certificates and keys to files.
+ * `balsa cert init|node|client`: writes certificates and keys to files. `balsa cert ca`: prints the CA of a secret.
  */
 
 import { X509Certificate } from "node:crypto";
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import { createCa, issueClient, issueNode, type KeyPair } from "../../../base/tls/certificate-authority.ts";
+import { secretCaPem } from "../../../base/tls/secret-credentials.ts";
+import { readSettings } from "../args/config-file.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
+import { secretOf } from "../args/secret-flags.ts";
+import { secretSetting } from "../args/settings.ts";
 import { printFields } from "../backup/backup-print.ts";
 import { confirm, terminalOf } from "../io/confirm.ts";
 import { outputOf, printNotice, textFlag } from "../io/open-client.ts";
@@ -42,6 +46,13 @@ export async function runCertCommand(name: CertCommandName, subject: string, fla
     printNotice(cause.message);
     return 1;
   }
+}
+
+export async function printSecretCa(flags: Flags): Promise<void> {
+  const secret = secretOf(flags, readSettings([secretSetting], flags));
+  if (secret === undefined)
+    throw new UsageError("--secret-file is required (or BALSA_SECRET); balsa cert init creates a CA without a secret");
+  process.stdout.write(await secretCaPem(secret));
 }
 
 async function init(dir: string, flags: Flags): Promise<number> {

@@ -1,10 +1,12 @@
 /**
  * @module
- * Defines `balsa cert`: its subcommands, options and examples.
+ * Defines `balsa secret` and `balsa cert`: their subcommands, options and examples.
  */
 
 import { type Command, Option } from "commander";
-import { outputOption, yesOption } from "../args/option.ts";
+import { addSettings, outputOption, yesOption } from "../args/option.ts";
+import type { Flags } from "../args/resolve.ts";
+import { secretSetting } from "../args/settings.ts";
 import type { CertCommandName } from "./cert-command.ts";
 
 const initHelp = `
@@ -28,8 +30,32 @@ With it, a client identifies itself to nodes that ask for a certificate.
 Example:
   balsa cert client ci`;
 
+const secretHelp = `
+One secret gives a cluster TLS and authentication on both ports. Anyone who has it is an admin: store it like a
+private key.
+
+Example:
+  (umask 077; balsa secret > balsa.secret)`;
+
+const caHelp = `
+For curl and other clients that have a token instead of the secret. The certificate is not confidential. For a list of
+secrets, it prints one certificate for each.
+
+Example:
+  balsa cert ca --secret-file balsa.secret > ca.crt`;
+
 /** `exit.code` receives the command's exit code. */
 export function addCertCommands(program: Command, exit: { code: number }): void {
+  program
+    .command("secret")
+    .description("print a new secret for a cluster")
+    .exitOverride()
+    .allowExcessArguments(false)
+    .addHelpText("after", secretHelp)
+    .action(async () => {
+      const { newSecret } = await import("../../../base/tls/secret-credentials.ts");
+      process.stdout.write(`${newSecret()}\n`);
+    });
   const cert = program.command("cert").description("make certificates for TLS").exitOverride();
   const add = (usage: string, description: string, help: string, options: readonly Option[]): void => {
     const command = cert.command(usage).description(description);
@@ -50,6 +76,12 @@ export function addCertCommands(program: Command, exit: { code: number }): void 
   add("init", "create a certificate authority (CA), which signs all other certificates", initHelp, []);
   add("node <id>", "make a node's certificate", nodeHelp, [host, yes]);
   add("client <name>", "make a client's certificate", clientHelp, [yes]);
+  addSettings(cert.command("ca").description("print the CA certificate of a cluster's secret"), [secretSetting])
+    .addHelpText("after", caHelp)
+    .action(async (flags: Flags) => {
+      const { printSecretCa } = await import("./cert-command.ts");
+      await printSecretCa(flags);
+    });
 }
 
 function common(): readonly Option[] {

@@ -34,6 +34,13 @@ const leaseReads: Setting = {
   help: "serve level=lease from the leader's clock; set it on all nodes of a cluster or on none",
 };
 
+export const secretSetting: Setting = {
+  name: "secret-file",
+  type: "path",
+  placeholder: "file",
+  help: "the cluster's secret, for TLS and authentication; the variable BALSA_SECRET can hold the secret itself",
+};
+
 export const tlsSettings: readonly Setting[] = [
   ...settingsOf("tls", "clients", "CAs of client certificates, which are optional"),
   ...settingsOf("peer-tls", "other nodes", "CAs of the nodes' certificates"),
@@ -126,6 +133,7 @@ export const serveSettings: readonly Setting[] = [
     type: "boolean",
     help: "allow addresses outside loopback, without encryption or authentication",
   },
+  secretSetting,
   ...tlsSettings,
   {
     name: "allowed-host",
@@ -149,7 +157,7 @@ export const serveSettings: readonly Setting[] = [
     name: "tokens",
     type: "string",
     placeholder: "mode",
-    default: "off",
+    defaultText: "required with a secret, else off",
     choices: tokenModes,
     help: "whether requests may or must have a token",
   },
@@ -271,6 +279,7 @@ export const clusterSettings: readonly Setting[] = [
 
 /** A client's TLS and authentication settings. */
 export const accessSettings: readonly Setting[] = [
+  secretSetting,
   {
     name: "tls-ca",
     type: "path",
@@ -303,7 +312,7 @@ export const clientSettings: readonly Setting[] = [
     type: "list",
     placeholder: "urls",
     default: ["127.0.0.1:8091", "127.0.0.1:8092", "127.0.0.1:8093"],
-    help: "nodes to ask, separated by commas; with --tls-ca or --tls-cert, https:// is meant",
+    help: "nodes to ask, separated by commas; with a secret, --tls-ca or --tls-cert, https:// is meant",
   },
   ...accessSettings,
   {
@@ -321,7 +330,14 @@ export const everySetting: readonly Setting[] = [...serveSettings, ...clusterSet
 /** Holds the token itself. There is no such flag, because every user of a machine can see command lines. */
 export const tokenVariable = "BALSA_TOKEN";
 
-export const knownVariables: readonly string[] = ["BALSA_CONFIG", tokenVariable, ...everySetting.map(variableOf)];
+export const secretVariable = "BALSA_SECRET";
+
+export const knownVariables: readonly string[] = [
+  "BALSA_CONFIG",
+  tokenVariable,
+  secretVariable,
+  ...everySetting.map(variableOf),
+];
 
 /**
  * Returns one warning per name that is close to a known one. Other names are ignored: Kubernetes sets variables such as

@@ -175,8 +175,8 @@ function tokenWarning(tokens: number, withTokens: boolean, data: string): string
   if (!withTokens) return tokens === 0 ? undefined : "the backup's tokens were left out; --with-tokens restores them";
   if (tokens > 0) return undefined;
   return (
-    "the backup holds no tokens (save it with --with-tokens, or schedule it with --backup-tokens), so the node cannot start " +
-    `with --tokens required. Start it with --tokens accepted, and run balsa token create NAME --admin --data ${data}`
+    "the backup holds no tokens (save it with --with-tokens, or schedule it with --backup-tokens), so once the node runs, " +
+    `run balsa token create NAME --admin --data ${data}. On loopback and without a secret, start it with --tokens accepted first`
   );
 }
 

@@ -20,6 +20,9 @@ export function adviceOn(error: BalsaError, endpoints: readonly URL[], flags: Fl
 
 function adviceOnToken(flags: Flags): string {
   const isGiven = [flags["tokenFile"], process.env["BALSA_TOKEN"], process.env["BALSA_TOKEN_FILE"]].some(Boolean);
+  const hasSecret = [flags["secretFile"], process.env["BALSA_SECRET"], process.env["BALSA_SECRET_FILE"]].some(Boolean);
+  if (hasSecret && !isGiven)
+    return "the node does not trust the first secret of this list: put the node's secret first";
   return isGiven
     ? "the token may have expired or be revoked: balsa token create makes another"
     : "--token-file names a file with a token, and the variable BALSA_TOKEN can hold one";
@@ -29,7 +32,8 @@ function adviceOnConnection({ message }: BalsaError, endpoints: readonly URL[], 
   if (message.includes("Parse Error")) {
     return "that server does not speak HTTP; use the --http address of a node, not its --raft address";
   }
-  if (message.includes("that is not trusted")) return "--tls-ca names the file with that CA: ca.crt";
+  if (message.includes("that is not trusted"))
+    return "--tls-ca names the file with that CA: ca.crt; for a cluster with a secret, use --secret-file";
   if (["speaks", "certificate of", "a proxy responded"].some((phrase) => message.includes(phrase))) return undefined;
   if (message.includes("socket hang up") && endpoints.some(({ protocol }) => protocol === "http:"))
     return "if that node takes connections with TLS only, its endpoint begins with https://";

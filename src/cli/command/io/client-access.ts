@@ -6,6 +6,7 @@
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../../../base/errors/secret.ts";
+import { containsSecret } from "../../../base/tls/cluster-secret.ts";
 import { isToken, tokenTextIn } from "../../../base/tls/token-file.ts";
 import type { TlsOptions } from "../../../client/check/client-options.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
@@ -55,6 +56,10 @@ export function tokenOf(flags: Flags, settings: Settings): { readonly token?: st
 /** Errors never include the text, which may contain a secret. */
 function requireToken(text: string, where: string): string {
   if (text === "") throw new UsageError(`${where} is empty`);
+  if (containsSecret(text))
+    throw new UsageError(
+      `${where} holds the cluster's secret, which must never be sent: use --secret-file or BALSA_SECRET`,
+    );
   if (isToken(text)) return text;
   throw new UsageError(`${where} holds more than a token: only what balsa token create prints belongs there`);
 }

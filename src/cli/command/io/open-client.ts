@@ -18,8 +18,9 @@ import { onStopSignal } from "../../../cluster/launch/stop-signal.ts";
 import { readSettings } from "../args/config-file.ts";
 import { isStream } from "../args/file-name.ts";
 import { type Flags, flagAttribute, UsageError } from "../args/resolve.ts";
+import { rejectBesideSecret, secretOf } from "../args/secret-flags.ts";
 import { variableOf } from "../args/setting.ts";
-import { clientSettings, tokenVariable } from "../args/settings.ts";
+import { clientSettings, secretVariable, tokenVariable } from "../args/settings.ts";
 import { adviceOn } from "./advice.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import type { OutputFormat } from "./print.ts";
@@ -86,12 +87,14 @@ export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: Lo
   }
   if (localEndpoint !== undefined)
     return makeLocalClient({ endpoints: [localEndpoint.url], token: localEndpoint.token, timeoutMs, roundsMax });
+  const secret = secretOf(flags, settings);
+  if (secret !== undefined) rejectBesideSecret(settings, ["tls-ca", "tls-cert", "tls-key"]);
   const tls = await tlsOf(settings);
   const { token, path } = tokenOf(flags, settings);
-  const transport: Transport = new NodeTransport({}, tls);
+  const transport: Transport = new NodeTransport({}, { ...tls, secret });
   transport.tokenSource = TokenFile.of(path, token);
   try {
-    return new BalsaClient({ endpoints, tls, token, timeoutMs, roundsMax }, transport);
+    return new BalsaClient({ endpoints, tls, secret, token, timeoutMs, roundsMax }, transport);
   } catch (cause) {
     throw cause instanceof RangeError ? new UsageError(cause.message) : cause;
   }
@@ -104,14 +107,22 @@ export function clientVariables(flags: Flags): Readonly<Record<string, string>> 
     const isFromFlag = flags[flagAttribute({ name })] !== undefined && name !== "timeout-ms";
     return isFromFlag ? [[variableOf({ name }), String(value)]] : [];
   });
-  const tokenFile = settings.text("token-file");
-  // A stream is already consumed, so the child gets the token itself.
-  if (tokenFile !== undefined && isStream(tokenFile)) {
-    const others = variables.filter(([name]) => name !== variableOf({ name: "token-file" }));
-    return { ...Object.fromEntries(others), [tokenVariable]: tokenOf(flags, settings).token ?? "" };
+  const environment: Record<string, string> = Object.fromEntries(variables);
+  const files = [
+    { name: "token-file", variable: tokenVariable, read: () => tokenOf(flags, settings).token },
+    { name: "secret-file", variable: secretVariable, read: () => secretOf(flags, settings)?.join() },
+  ];
+  for (const { name, variable, read } of files) {
+    const path = settings.text(name);
+    if (path !== undefined && isStream(path)) {
+      // A stream is already consumed, so the child gets its content.
+      delete environment[variableOf({ name })];
+      environment[variable] = read() ?? "";
+    }
+    // The flag takes precedence over a value in the environment.
+    else if (flags[flagAttribute({ name })] !== undefined) environment[variable] = "";
   }
-  // `--token-file` takes precedence over a token in the environment.
-  return { ...Object.fromEntries(variables), ...(flags["tokenFile"] === undefined ? {} : { [tokenVariable]: "" }) };
+  return environment;
 }
 
 export function outputOf(flags: Flags): OutputFormat {

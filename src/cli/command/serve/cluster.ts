@@ -12,7 +12,8 @@ import { JsonLog, type LauncherLog, PrefixedLog } from "../../../cluster/launch/
 import { configPathOf, readSettings } from "../args/config-file.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { clusterSettings, tlsSettings } from "../args/settings.ts";
+import { secretOf } from "../args/secret-flags.ts";
+import { clusterSettings, secretSetting, tlsSettings } from "../args/settings.ts";
 import { tlsOptionsOf } from "../args/tls-flags.ts";
 import { shellWord } from "../io/print.ts";
 
@@ -36,7 +37,7 @@ export async function cluster(flags: Flags): Promise<number> {
   const sources = [tls, peerTls].flatMap((files) => [files?.cert, files?.key, files?.ca]);
   if (sources.some((source) => typeof source === "object"))
     throw new UsageError("the TLS files of a cluster cannot be stdin or pipes, because each node reads them");
-  const isSecure = tls !== undefined && (tls.mode ?? "required") === "required";
+  const isSecure = inheritsSecret(flags) || (tls !== undefined && (tls.mode ?? "required") === "required");
   const data = settings.text("data") ?? "./data";
   return await launchOrExplain({
     nodes,
@@ -50,8 +51,17 @@ export async function cluster(flags: Flags): Promise<number> {
     log,
     config: configForNodes(configPathOf(flags)),
     scheme: isSecure ? "https" : "http",
-    curl: isSecure && typeof tls.ca === "string" ? `curl --cacert ${shellWord(tls.ca)}` : "curl",
+    curl: isSecure && typeof tls?.ca === "string" ? `curl --cacert ${shellWord(tls.ca)}` : "curl",
   });
+}
+
+/** Whether the nodes find a secret in the environment or the config file. */
+function inheritsSecret(flags: Flags): boolean {
+  const settings = readSettings([secretSetting], flags);
+  const path = settings.text("secret-file");
+  if (path !== undefined && isStream(path))
+    throw new UsageError("the secret file of a cluster cannot be stdin or a pipe, because each node reads it");
+  return secretOf(flags, settings) !== undefined;
 }
 
 /** Each node reads the config file itself, so one from a stream is copied to a private file until this process exits. */

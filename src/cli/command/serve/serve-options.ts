@@ -14,19 +14,23 @@ import { nodeLimits } from "../../../cluster/options/defaults.ts";
 import { type Begin, backupEveryMsMin, type LogLine, type NodeOptions } from "../../../cluster/options/options.ts";
 import { tokenModes } from "../../../cluster/options/token-mode.ts";
 import { type Settings, UsageError } from "../args/resolve.ts";
+import { rejectBesideSecret } from "../args/secret-flags.ts";
 import type { Setting } from "../args/setting.ts";
-import { serveSettings } from "../args/settings.ts";
+import { serveSettings, tlsSettings } from "../args/settings.ts";
 import { tlsOptionsOf } from "../args/tls-flags.ts";
 
 /** Returns the node's complete options. Throws a UsageError that says what to fix. */
-export function nodeOptionsOf(settings: Settings, log: (line: LogLine) => void): NodeOptions {
+export function nodeOptionsOf(
+  settings: Settings,
+  log: (line: LogLine) => void,
+  secret?: readonly string[],
+): NodeOptions {
   const id = requiredId(settings);
   const data = settings.requiredText(settingNamed("data"));
   const begin = beginOf(settings, data);
   const insecure = settings.switch("insecure");
-  const tls = tlsOptionsOf(settings, (message) => log({ level: "warn", actor: "main", message, fields: {} }));
-  const tokens = tokenModes.find((mode) => mode === settings.text("tokens")) ?? "off";
-  const isSecured = securedPorts({ ...tls, tokens });
+  const security = securityOf(settings, log, secret);
+  const isSecured = securedPorts(security);
   const advertiseHttp = addressOf(settings, "advertise-http");
   const advertiseRaft = addressOf(settings, "advertise-raft");
   const http = listenAddressOf(settings, "http", insecure || isSecured.http);
@@ -46,11 +50,10 @@ export function nodeOptionsOf(settings: Settings, log: (line: LogLine) => void):
     ...(advertiseRaft === undefined ? {} : { advertiseRaft }),
     heal: !settings.switch("no-heal"),
     insecure,
-    ...tls,
+    ...security,
     allowedHosts: settings.list("allowed-host"),
     corsOrigins: settings.list("cors-origin"),
     cacheOrigins: settings.list("cache-origin").map(folderOf),
-    tokens,
     valueBytesMax: countWithin(settings, "value-bytes-max", 1, nodeLimits.valueBytesMaxMax),
     tickMs: countWithin(settings, "tick-ms", nodeLimits.tickMsMin, nodeLimits.tickMsMax),
     electionTimeoutTicks: countWithin(
@@ -66,6 +69,24 @@ export function nodeOptionsOf(settings: Settings, log: (line: LogLine) => void):
     ...backupsOf(settings),
     log,
   };
+}
+
+function securityOf(
+  settings: Settings,
+  log: (line: LogLine) => void,
+  secret: readonly string[] | undefined,
+): Pick<NodeOptions, "secret" | "tls" | "peerTls" | "tokens"> {
+  const tokens = tokenModes.find((mode) => mode === settings.text("tokens"));
+  if (secret === undefined) {
+    const tls = tlsOptionsOf(settings, (message) => log({ level: "warn", actor: "main", message, fields: {} }));
+    return { ...tls, tokens: tokens ?? "off" };
+  }
+  rejectBesideSecret(
+    settings,
+    tlsSettings.map(({ name }) => name),
+  );
+  if (tokens === undefined || tokens === "required") return { secret, tokens: "required" };
+  throw new UsageError(`--tokens ${tokens} cannot be used with a secret, which always requires authentication`);
 }
 
 function settingNamed(name: string): Setting {
@@ -94,7 +115,7 @@ function listenAddressOf(settings: Settings, name: "http" | "raft", allowsNonLoo
   if (allowsNonLoopback || isLoopback(address.host)) return text;
   const needed = name === "http" ? "--tls-cert and --tokens required" : "--peer-tls-cert";
   throw new UsageError(
-    `--${name} ${text} is outside loopback, where it needs ${needed}; ` +
+    `--${name} ${text} is outside loopback, where it needs ${needed}, or --secret-file; ` +
       "use an address of 127.0.0.0/8, ::1 or localhost, or allow this one with --insecure",
   );
 }

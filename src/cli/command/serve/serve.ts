@@ -18,6 +18,7 @@ import type { BalsaNode, LogLine, NodeOptions } from "../../../cluster/options/o
 import type { startNodeOfFlags as StartNode } from "../../../cluster/start-node.ts";
 import { readSettings } from "../args/config-file.ts";
 import type { Flags, Settings } from "../args/resolve.ts";
+import { secretOf } from "../args/secret-flags.ts";
 import { serveSettings } from "../args/settings.ts";
 import { tokenOf } from "../io/client-access.ts";
 import { type LogLevel, LogPrinter, type LogStyle, logLevelOf } from "../io/log-line.ts";
@@ -37,7 +38,10 @@ export async function serve(flags: Flags): Promise<never> {
   const settings = readSettings(serveSettings, flags);
   const printer = new LogPrinter(logStyleOf(settings), (text) => process.stderr.write(text));
   const { token: nodeToken, path: tokenFile } = tokenOf(flags, settings);
-  const options = { ...nodeOptionsOf(settings, printer.print), ...(nodeToken === undefined ? {} : { nodeToken }) };
+  const options = {
+    ...nodeOptionsOf(settings, printer.print, secretOf(flags, settings)),
+    ...(nodeToken === undefined ? {} : { nodeToken }),
+  };
   let started: BalsaNode | null = null;
   const nodeFields = (): LogLine["fields"] => (started === null ? {} : statusLogFields(started.standing));
   process.on("SIGUSR2", () => printer.toggleDebug(nodeFields()));

@@ -40,6 +40,8 @@ export class Guard {
   readonly #allowedHosts: ReadonlySet<string>;
   readonly #corsOrigins: ReadonlySet<string>;
   #certificateHosts: ReadonlySet<string> = new Set();
+  /** Holders of a secret reach a node by any name, since they verify its CA instead. */
+  #acceptsAnyName = false;
   /** The last Host that was accepted by name, which holds on any address. Nearly every request repeats it. */
   #lastAcceptedHost = "";
 
@@ -51,6 +53,7 @@ export class Guard {
 
   setCredentials(credentials: Credentials): void {
     this.#certificateHosts = new Set(dnsNamesOf(credentials));
+    this.#acceptsAnyName = credentials.isFromSecret === true;
   }
 
   /**
@@ -79,7 +82,7 @@ export class Guard {
       return;
     }
     // With a rebound name, a browser fails certificate verification before it sends a request.
-    if (request.socket.encrypted === true && this.#certificateHosts.has(name)) return;
+    if (request.socket.encrypted === true && (this.#acceptsAnyName || this.#certificateHosts.has(name))) return;
     // An IP address cannot be rebound. On loopback, no client needs any other address.
     const isOutside = !isLoopback(request.socket.localAddress ?? "127.0.0.1");
     if (isOutside && (isIP(address) !== 0 || probePath.test(request.url ?? ""))) return;

@@ -6,6 +6,7 @@
 
 import { timingSafeEqual } from "node:crypto";
 import { BalsaError, StartError } from "../../../base/errors/balsa-error.ts";
+import { hasSecret } from "../../../base/tls/mode.ts";
 import { type AccessRequest, isAllowed } from "../../../kv/permission.ts";
 import type { Backend } from "../backend.ts";
 import type { ServiceOptions } from "../options.ts";
@@ -48,7 +49,7 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
     this.node = node;
   }
 
-  /** Whether every check passes: the request needs no credentials, or has this node's own token. */
+  /** Whether every check passes: the request needs no credentials, or has this node's own token or the secret. */
   get isUnrestricted(): boolean {
     return this.grant === undefined && this.node === "";
   }
@@ -136,6 +137,11 @@ export class Access {
     if (options.tokens === "off") return this.#unrestricted(request);
     const { authorization, connection } = request;
     if (authorization === undefined) {
+      // Only a rotation revokes the secret, so this needs neither the cluster's state nor a leader.
+      if (backend.isAdminAt?.(connection) === true) {
+        request.sender = "a holder of the secret";
+        return this.#unrestricted(request);
+      }
       const node = backend.nodeAt(connection);
       if (node !== undefined && !isRevoked(backend, node)) return this.#nodeCall(request, node);
       if (options.tokens === "accepted") return this.#unrestricted(request);
@@ -204,19 +210,26 @@ export class Access {
    * Call once the node has loaded the cluster's tokens. If tokens are required and there are none, it would lock out
    * every client, so this throws. A missing admin token is only a warning: it may have expired or been revoked, and
    * clients with valid tokens must not lose the node when it restarts.
+   *
+   * Outside loopback, no other mode is secure, so the node keeps running until the first token is created through its
+   * directory. A cluster with a secret needs no token.
    */
   requireTokens(): void {
     const { backend, options, tokens } = this.#state;
     if (options.tokens !== "required" || this.#hadTokens) return;
-    if (tokens.isEmpty) throw new StartError(noTokens);
+    if (hasSecret(backend.credentialsOf("peer"))) return;
+    if (tokens.isEmpty && options.isExposed !== true) throw new StartError(noTokens);
     this.#hadTokens = true;
-    if (!tokens.hasAdmin) backend.warn(noAdmin, {});
+    if (!tokens.hasAdmin) backend.warn(tokens.isEmpty ? awaitsToken : noAdmin, {});
   }
 }
 
 const noTokens =
   "tokens are required, and there is none: start with --tokens accepted, run balsa token create NAME --admin --data DIRECTORY, " +
   "then start with --tokens required";
+const awaitsToken =
+  "tokens are required, and there is none yet, so clients are rejected: run balsa token create NAME --admin --data DIRECTORY " +
+  "with this node's directory";
 const noAdmin =
   "no valid token may create others: run balsa token create NAME --admin --data DIRECTORY with this node's directory";
 
