@@ -18,6 +18,8 @@ export class BalsaClient extends StoreClient {
     checkClientOptions(options);
     if (options.tls !== undefined)
       throw new OptionError("tls works in Node.js only: here, the platform decides which CAs are trusted");
+    if (options.secret !== undefined)
+      throw new OptionError("secret works in Node.js only: fetch cannot present a certificate. Use a token here");
     super(options, new FetchTransport(options.followMembers));
   }
 }

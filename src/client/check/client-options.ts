@@ -3,6 +3,8 @@
  * Validates the options of the client's constructor.
  */
 
+import { messageOf } from "../../base/errors/caught.ts";
+import { type ClusterSecret, containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { formatValue, isBytes, OptionError } from "../support/call-error.ts";
 import { checkOptions, namesOf } from "./options.ts";
 
@@ -32,6 +34,11 @@ export interface ClientOptions {
   readonly followMembers?: boolean | undefined;
   /** The trusted CAs and the client certificate for `https://`. Node.js only: elsewhere the platform decides. */
   readonly tls?: TlsOptions | undefined;
+  /**
+   * The cluster's secret (`balsa secret`), or a list during a rotation. It replaces `tls`, implies `https://`, and makes this
+   * client an admin unless it has a `token`. It is never sent. Node.js only.
+   */
+  readonly secret?: ClusterSecret | undefined;
   /** Authenticates this client (`balsa token create`). Sent only to the endpoints. */
   readonly token?: string | undefined;
   /** The time limit for a whole call, retries included: 1 to 60 000. Default 5 000. */
@@ -52,6 +59,7 @@ export interface ClientOptions {
 
 const known = namesOf<ClientOptions>({
   ...{ endpoints: true, tls: true, token: true, timeoutMs: true, session: true, repeatWrites: true, roundsMax: true },
+  secret: true,
   followMembers: true,
 });
 const knownTlsOptions = namesOf<TlsOptions>({ ca: true, cert: true, key: true });
@@ -62,7 +70,7 @@ export function checkClientOptions(options: unknown): asserts options is ClientO
     throw new OptionError(
       `a client is made with an object such as { endpoints: ${example} }, not with ${formatValue(options)}`,
     );
-  const { endpoints, tls, token, roundsMax, followMembers } = options as Partial<ClientOptions>;
+  const { endpoints, tls, secret, token, roundsMax, followMembers } = options as Partial<ClientOptions>;
   checkOptions("a client", options, { known });
   if (!Array.isArray(endpoints))
     throw new OptionError(`endpoints is ${formatValue(endpoints)}, and has to be an array such as ${example}`);
@@ -72,6 +80,16 @@ export function checkClientOptions(options: unknown): asserts options is ClientO
     throw new OptionError(`followMembers is ${formatValue(followMembers)}, and has to be true or false`);
   if (tls !== undefined) checkTls(tls);
   if (token !== undefined) checkToken(token);
+  if (secret !== undefined) checkSecret(secret, tls);
+}
+
+function checkSecret(secret: unknown, tls: unknown): void {
+  if (tls !== undefined) throw new OptionError("tls cannot be used with secret, which provides the certificates");
+  try {
+    parseSecrets(secret);
+  } catch (cause) {
+    throw new OptionError(messageOf(cause));
+  }
 }
 
 function checkTls(tls: unknown): void {
@@ -87,6 +105,8 @@ function checkTls(tls: unknown): void {
 
 /** The error omits the value, which may be a secret even if it is invalid. */
 function checkToken(token: unknown): void {
+  if (typeof token === "string" && containsSecret(token))
+    throw new OptionError("token holds the cluster's secret, which must never be sent: pass it as secret");
   if (typeof token === "string" && /^\s*[\x21-\x7e]+\s*$/.test(token)) return;
   throw new OptionError("token has to be a text without spaces, as balsa token create prints it");
 }

@@ -183,26 +183,29 @@ export function portOf({ port, protocol }: URL): number {
   return protocol === "https:" ? 443 : 80;
 }
 
-/** The client's TLS options and token. */
+/** The client's TLS options, secret and token. */
 interface Access {
   readonly tls?: unknown;
+  readonly secret?: unknown;
   readonly token?: unknown;
 }
 
 const loopback = /^(?:[^/]*@)?(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d*)?(?:\/|$)/i;
 
-function parseEndpoint(given: string, protocols: readonly string[], { tls, token }: Access): URL {
+function parseEndpoint(given: string, protocols: readonly string[], { tls, secret, token }: Access): URL {
   // Also accepts a URL object.
   const text = String(given);
   // A missing scheme must not expose a token or a password on the network.
   const hasSecret = token !== undefined || /^[^/]*@/.test(text);
-  const isSecure = tls !== undefined || (hasSecret && !loopback.test(text));
+  const isSecure = tls !== undefined || secret !== undefined || (hasSecret && !loopback.test(text));
   const full = text.includes("://") ? text : `${isSecure ? "https" : "http"}://${text}`;
   const url = URL.canParse(full) ? new URL(full) : undefined;
   // With a scheme, a password is recognized and hidden.
   const name = formatValue(text.includes("@") ? full : text);
   if (url === undefined || !protocols.includes(url.protocol))
     throw new OptionError(`${name} is not an endpoint as http://127.0.0.1:8091`);
+  // A cluster with a secret always has TLS, and a plain response could come from anyone.
+  if (secret !== undefined) url.protocol = "https:";
   if (url.search !== "" || url.hash !== "")
     throw new OptionError(`the endpoint ${name} has a query or a fragment; only a path may follow the port`);
   // The route of keys is no prefix: below it, a node would take the path of every request for a key.
