@@ -8,11 +8,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { readLocalEndpoint } from "../../../src/cluster/host/local-access.ts";
+import { createCa, issueNode } from "../../../src/base/tls/certificate-authority.ts";
+import { makeLocalClient, readLocalEndpoint } from "../../../src/cluster/host/local-access.ts";
 import { BalsaClient, type BalsaNode, type StartOptions, startCluster, startNode } from "../../../src/cluster/index.ts";
 import { completeOptions } from "../../../src/cluster/options/start-options.ts";
 import { startNodeOfFlags } from "../../../src/cluster/start-node.ts";
-import { failureOf, until } from "../../support/until.ts";
+import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 describe("a cluster with tokens", () => {
   let directory: string;
@@ -62,6 +63,27 @@ describe("a cluster with tokens", () => {
     nodes.push(node);
     const cause = await node.ready().catch((error: Error) => error);
     expect(String(cause)).to.contain("balsa token create");
+  });
+
+  it("keeps such a node running outside loopback, where the first token is created through its directory", async () => {
+    const data = join(directory, "n1");
+    const { certificate, key } = await issueNode(await createCa(), { id: "n1", hosts: ["127.0.0.1"] });
+    const lines: string[] = [];
+    const { options } = await completeOptions({
+      ...{ data, begin: { kind: "bootstrap" }, tokens: "required", tls: { cert: certificate, key } },
+      ...{ http: "0.0.0.0:0", advertiseHttp: "127.0.0.1:0", log: ({ message }) => void lines.push(message) },
+    });
+    const node = await startNodeOfFlags(options);
+    nodes.push(node);
+    await node.ready();
+    await untilTrue("the log advises", () => lines.some((line) => line.includes("balsa token create")));
+    expect(lines.join()).not.to.contain("--tokens accepted");
+    const { url, token } = readLocalEndpoint(data);
+    const [nobody, local] = [makeLocalClient({ endpoints: [url] }), makeLocalClient({ endpoints: [url], token })];
+    expect(await codeOf(nobody.get("a"))).to.equal("UNAUTHENTICATED");
+    const ops = makeLocalClient({ endpoints: [url], token: (await local.tokens.create("ops", { admin: true })).token });
+    await ops.put("a", "1");
+    for (const client of [nobody, local, ops]) client.close();
   });
 
   it("lets a program start a node that requires them, and create the first one", async () => {
