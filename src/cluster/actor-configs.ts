@@ -72,6 +72,7 @@ function raftConfig({ identity, begin, addresses, options, seed, connections, cr
     peerTls: credentials.of("peer"),
     options: raftOptions(identity.nodeId, seed, { ...options, snapshotLogBytes }),
     bootstrap: begin.kind === "bootstrap",
+    ...(begin.kind === "found" ? { founding: begin } : {}),
     snapshotLogBytes,
     usesLogAllowance: options.snapshotLogBytes === undefined,
     peerQueueBytesMax: nodeLimits.peerQueueBytesMax,

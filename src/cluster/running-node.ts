@@ -6,7 +6,7 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { Addresses, Identity } from "../actors/protocol/config.ts";
 import type { IngressToMain, MainToIngress } from "../actors/protocol/main-ingress.ts";
-import type { ActorName, LinkCuts, PeerAddress } from "../actors/runtime/context.ts";
+import type { ActorName, LinkCuts } from "../actors/runtime/context.ts";
 import { watchEventLoop } from "../actors/runtime/loop-delay.ts";
 import { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { ActorEndedError, Threads } from "../actors/runtime/threads.ts";
@@ -25,16 +25,17 @@ import type { NodeCredentials } from "./host/node-credentials.ts";
 import { readNodeStatus, statusLogFields } from "./host/node-status.ts";
 import { isTestRunner } from "./host/process.ts";
 import { removeDirectory } from "./host/temporary-directory.ts";
-import { announce, discoverMembers } from "./join/announce.ts";
+import { type AnnounceDependencies, announce, discoverMembers, type NodeLocation } from "./join/announce.ts";
 import type { JsonResponse, Method } from "./join/http-exchange.ts";
 import { join } from "./join/join.ts";
+import { ManagedMember, type ManagedOptions } from "./join/managed-member.ts";
 import { type CallLimits, type NodeCalls, type NodeEndpoint, pollPauseMs } from "./join/node-calls.ts";
 import { yieldToOlderCluster } from "./join/other-cluster.ts";
 import { watchForReplacement } from "./join/replaced.ts";
 import { localAddress, localUrl, withPorts } from "./options/addresses.ts";
 import { checkActor, checkCuts, checkDuration } from "./options/check-arguments.ts";
 import { healSilenceMs } from "./options/defaults.ts";
-import type { BalsaNode, LogLine, NodeOptions, NodeStanding, ProgramCaches } from "./options/options.ts";
+import type { BalsaNode, NodeOptions, NodeStanding, ProgramCaches } from "./options/options.ts";
 import { ProgramLoader } from "./options/program-caches.ts";
 
 /** Ingress stops first, so no new requests arrive. Then raft transfers leadership, and then the disk actors stop. */
@@ -49,6 +50,8 @@ export class RunningNode implements BalsaNode {
   readonly data: string;
   readonly closed: Promise<void>;
   readonly counters: SharedCounters;
+  /** Set once a node of a managed cluster has started. */
+  managed: ManagedMember | null = null;
   readonly #isTemporary: boolean;
   readonly #options: NodeOptions;
   #addresses: Addresses;
@@ -142,7 +145,7 @@ export class RunningNode implements BalsaNode {
    * Waits for the actors to start, then joins or announces in the background. Aborting `signal` meanwhile stops the
    * node.
    */
-  async start(cuts: LinkCuts, signal?: AbortSignal): Promise<void> {
+  async start(cuts: LinkCuts, signal?: AbortSignal, managed?: ManagedOptions): Promise<void> {
     const abort = (): void => this.#fail(signal?.reason);
     signal?.addEventListener("abort", abort, { once: true });
     try {
@@ -164,7 +167,7 @@ export class RunningNode implements BalsaNode {
     if (isTestRunner()) this.#threads.letProcessEnd();
     // `setCredentials` rejects only if the thread has stopped, which stops the node too.
     this.#credentials.watch((port, renewed) => void this.#threads.setCredentials(port, renewed).catch(() => undefined));
-    this.#joining = this.#joinOrAnnounce();
+    this.#joining = managed === undefined ? this.#joinOrAnnounce() : this.#runManaged(managed);
   }
 
   /** Closes the node once `signal` aborts. */
@@ -197,7 +200,8 @@ export class RunningNode implements BalsaNode {
     const startedAtMs = performance.now();
     while (!(await Promise.race([this.#isReady(), ended]))) await sleep(pollPauseMs(performance.now() - startedAtMs));
     // The join response arrives once the other members also know this node.
-    if (this.#begin.kind === "join") await Promise.race([this.#joining, sleep(joinResponseMsMax), ended]);
+    if (this.#begin.kind === "join" && this.managed === null)
+      await Promise.race([this.#joining, sleep(joinResponseMsMax), ended]);
   }
 
   close(): Promise<void> {
@@ -290,20 +294,39 @@ export class RunningNode implements BalsaNode {
     if (this.#isTemporary) await removeDirectory(this.data);
   }
 
+  /** What joining and announcing need from this node. */
+  get #membership(): Omit<AnnounceDependencies, "peerUrls"> & { readonly localNode: NodeLocation } {
+    const { httpAdvertise: httpAddr, raftAdvertise: raftAddr } = this.#addresses;
+    const { clusterId, incarnation } = this.#identity;
+    return {
+      localNode: { id: this.id, httpAddr, raftAddr, incarnation },
+      clusterId,
+      calls: this.#calls,
+      own: this.#ownEndpoint,
+      signal: this.#cancellation.signal,
+      expectPeers: (peerAddresses) => this.#threads.expectPeers(peerAddresses),
+      logMessage: (level, message) =>
+        this.#options.log({ level, actor: "main", message, fields: statusLogFields(this.standing) }),
+    };
+  }
+
+  #runManaged(options: ManagedOptions): Promise<void> {
+    const { localNode, ...membership } = this.#membership;
+    this.managed = new ManagedMember(localNode, {
+      ...membership,
+      peerUrls: () => options.peerUrls(),
+      joinUrl: this.#begin.kind === "join" ? this.#begin.url : null,
+      hasNeverJoined: () => this.#hasNeverJoined(),
+    });
+    return this.managed.run().catch((cause: unknown) => this.#fail(cause));
+  }
+
   /** Joins the cluster, or announces this node's addresses. Never rejects: a rejected join stops the node. */
   async #joinOrAnnounce(): Promise<void> {
     const begin = this.#begin;
-    const { httpAdvertise: httpAddr, raftAdvertise: raftAddr } = this.#addresses;
-    const localNode = { id: this.id, httpAddr, raftAddr, incarnation: this.#identity.incarnation };
-    const logMessage = (level: LogLine["level"], message: string): void => {
-      this.#options.log({ level, actor: "main", message, fields: statusLogFields(this.standing) });
-    };
-    const { signal } = this.#cancellation;
+    const { localNode, ...membership } = this.#membership;
+    const { clusterId, calls, own, signal, expectPeers, logMessage } = membership;
     const { heal, peers = [] } = this.#options;
-    const { clusterId } = this.#identity;
-    const [calls, own] = [this.#calls, this.#ownEndpoint];
-    const expectPeers = (peerAddresses: readonly PeerAddress[]): Promise<void> =>
-      this.#threads.expectPeers(peerAddresses);
     // Call only once it is a member: until a rejoin completes, the cluster lists the old incarnation.
     const stopWhenReplaced = (): void => {
       const check = { ...localNode, clusterId, calls, own, peers, silenceMs: healSilenceMs(this.#options), signal };
@@ -321,15 +344,7 @@ export class RunningNode implements BalsaNode {
         stopWhenReplaced();
       } else {
         stopWhenReplaced();
-        const announced = announce(localNode, {
-          clusterId,
-          calls,
-          own,
-          peerUrls: peers,
-          expectPeers,
-          signal,
-          logMessage,
-        });
+        const announced = announce(localNode, { ...membership, peerUrls: peers });
         const bootstrapNode = { localNode, clusterId, calls, own, peers, mayHeal: heal, signal };
         if (begin.kind === "bootstrap" && peers.length > 0)
           await yieldToOlderCluster({ ...bootstrapNode, logMessage: (message) => logMessage("error", message) });

@@ -25,6 +25,7 @@ import { requireNodeJs } from "./host/process.ts";
 import { removeDirectory } from "./host/temporary-directory.ts";
 import { renewVoteHold } from "./host/vote-hold.ts";
 import { identify } from "./join/identify.ts";
+import type { ManagedOptions } from "./join/managed-member.ts";
 import { NodeCalls } from "./join/node-calls.ts";
 import { addressesOf } from "./options/addresses.ts";
 import { healSilenceMs, voteHoldMs } from "./options/defaults.ts";
@@ -47,6 +48,8 @@ export interface NodeEnvironment {
   readonly localToken?: string;
   /** The file that `nodeToken` was read from. It may be replaced while the node runs. */
   readonly nodeTokenFile?: string | undefined;
+  /** Set for a node of a managed cluster. Replaces the options `begin` and `peers`. */
+  readonly managed?: ManagedOptions;
 }
 
 export const singleNodeEnvironment: NodeEnvironment = {
@@ -140,9 +143,9 @@ function removeWhenReady(node: RunningNode, directory: DataDirectory): void {
 async function resync(
   directory: DataDirectory,
   { message }: LostDataError,
-  { options, calls }: StartContext,
+  { options, calls, environment }: StartContext,
 ): Promise<void> {
-  const { heal: mayHeal, peers = [], signal, log } = options;
+  const { heal: mayHeal, peers = environment.managed?.peerUrls() ?? [], signal, log } = options;
   if (!mayHeal) throw new StartError(`${message}. Without --no-heal (heal: false) its cluster would resync it`);
   const logMessage = (level: LogLine["level"], text: string): void =>
     log({ level, actor: "main", message: text, fields: {} });
@@ -157,7 +160,8 @@ async function startActors(
 ): Promise<RunningNode> {
   const { signal } = options;
   const addresses = addressesOf(options);
-  const { begin, ...identity } = await identify(directory, options, environment.syntax, calls);
+  const { syntax, managed } = environment;
+  const { begin, ...identity } = await identify(directory, options, syntax, calls, managed?.identity);
   await renewVoteHold(directory.voteHoldFile, voteHoldMs(options));
   signal?.throwIfAborted();
   const connections = chooseBounds(environment.nodesInProcess, options.log);
@@ -166,7 +170,7 @@ async function startActors(
     { options, addresses, directory, identity, begin, connections, credentials, calls, hasProgram, nodeTokenFile },
     { isTemporary: temporary, localToken: environment.localToken ?? newLocalToken() },
   );
-  await node.start(environment.cuts, signal);
+  await node.start(environment.cuts, signal, managed);
   if (options.backups !== undefined) scheduleBackups(node, options.backups, options.log);
   return node;
 }

@@ -245,5 +245,7 @@ export type ProposalRejection =
   | "configurationPending"
   /** It would leave no voter. */
   | "lastVoter"
+  /** A managed cluster has as many voters, present and future, as it admits. */
+  | "noFreeSlot"
   /** The change does not fit the current configuration: an unknown id, or a joint configuration entered twice. */
   | "invalidConfiguration";

@@ -1,20 +1,21 @@
 /**
  * @module
- * Creates a core from what its disk held, and bootstraps the first node of a cluster.
+ * Creates a core from what its disk held, and writes the first entry of a new cluster.
  */
 
 import { assert } from "./assert.ts";
 import { appendToLog, createLog } from "./log/log.ts";
 import { lastTermOf, termAt } from "./log/term-runs.ts";
+import { policyClusterVersion } from "./members/configuration.ts";
 import type { BootPeerRecords, RaftBoot, RaftOptions } from "./options.ts";
 import { createRandom, drawBelow, drawElectionTimeout } from "./random.ts";
 import { createLease } from "./reads/lease.ts";
 import { noneAcknowledged } from "./replication/acknowledge.ts";
 import { noPace } from "./replication/commit-notice.ts";
-import { becomeFollower } from "./role.ts";
+import { becomeFollower, expectNewLeader } from "./role.ts";
 import { firstRollbackCheck } from "./rollback/rollback-check-state.ts";
 import { createOutbox, noStall, type RaftState, wireIdsPerSeries } from "./state.ts";
-import type { Member } from "./types.ts";
+import type { ConfigurationChange, Founding, Member } from "./types.ts";
 
 /**
  * Creates a follower without a leader. `options.seed` must differ from that of the node's earlier processes, because it
@@ -26,7 +27,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
   const nextWireId = drawBelow(random, 2 ** 32) * wireIdsPerSeries + drawBelow(random, wireIdsPerSeries);
   const log = createLog(boot);
   assert(lastTermOf(log) <= currentTerm, "a term is durable before its entries are");
-  // Without members, the first entry is the bootstrap entry, which is always committed (bootstrap.ts).
+  // Without members, the first entry is that of `bootstrap` or `found`, which is always committed.
   const hasUnappliedBootstrap = boot.configuration.voters.length === 0 && log.startIndex === 0 && log.lastIndex > 0;
   if (hasUnappliedBootstrap) log.commitIndex = Math.max(log.commitIndex, 1);
   const change = boot.peerRecords?.committedChange ?? null;
@@ -64,6 +65,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     pendingConfigurationIndex: 0,
     leavingIndex: 0,
     leaveNoopIndex: 0,
+    transferDelayTicks: 0,
     uncommittedBytes: 0,
     electedAt: 0,
     ticksSinceElected: 0,
@@ -137,10 +139,34 @@ export function createRollbackState(boot: BootPeerRecords | undefined): Rollback
  * that it is committed.
  */
 export function bootstrap(state: RaftState, member: Member): void {
+  appendFirstEntry(state, { steps: [{ kind: "addVoter", nodeId: state.id, member }], transition: "auto" });
+}
+
+/**
+ * Like `bootstrap`, for each of the first voters of a managed cluster. All of them must be given the same founding.
+ *
+ * Their first entries are then identical, so no leader ever overwrites one, and each may treat it as committed. Every
+ * later entry needs a leader, and thus a majority of these voters.
+ */
+export function found(state: RaftState, { voters, policy: { expect, dropAfterMs } }: Founding): void {
+  const steps = [...voters]
+    .sort((a, b) => (a.nodeId < b.nodeId ? -1 : 1))
+    .map(({ nodeId, httpAddr, raftAddr, incarnation }) => {
+      return { kind: "addVoter", nodeId, member: { httpAddr, raftAddr, incarnation, standing: "voter" } } as const;
+    });
+  assert(
+    steps.some(({ nodeId }) => nodeId === state.id),
+    "a founder is one of the first voters",
+  );
+  appendFirstEntry(state, { steps, transition: "auto", level: policyClusterVersion, policy: { expect, dropAfterMs } });
+  // There is no leader to wait for.
+  expectNewLeader(state);
+}
+
+function appendFirstEntry(state: RaftState, change: ConfigurationChange): void {
   const { log } = state;
   assert(log.lastIndex === 0 && state.currentTerm === 0, "only an empty node bootstraps a cluster");
   becomeFollower(state, 1, null);
-  const change = { steps: [{ kind: "addVoter", nodeId: state.id, member }], transition: "auto" } as const;
   appendToLog(log, { kind: "configuration", term: 1, index: 1, time: 0, change });
   log.commitIndex = 1;
 }

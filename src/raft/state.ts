@@ -271,6 +271,8 @@ export interface RaftState {
   leavingIndex: LogIndex;
   /** The index of the last noop that a removed leader appended before leaving (`isLeaveNoop`); 0: none. */
   leaveNoopIndex: LogIndex;
+  /** The ticks that a leader still waits before it starts a transfer that its policy demands. */
+  transferDelayTicks: number;
   /** Bytes of entries that this leader has appended and not applied. */
   uncommittedBytes: number;
   /** Cluster time when this leader was elected, and ticks since. */

@@ -65,6 +65,7 @@ function tickFollower(state: RaftState): void {
 function tickLeader(state: RaftState): void {
   const { options } = state;
   state.ticksSinceElected += 1;
+  state.transferDelayTicks = Math.max(0, state.transferDelayTicks - 1);
   state.heartbeatElapsedTicks += 1;
   state.electionElapsedTicks += 1;
   tickPace(state);

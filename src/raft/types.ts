@@ -59,10 +59,29 @@ export interface Member {
   /** The id of its data directory; a wiped disk gets a new one. Empty if not known yet. */
   readonly incarnation: string;
   /**
-   * The intended role: a learner with `voter` is promoted once it has caught up. Members are stored and sent as maps,
-   * so the name of this field is part of those formats.
+   * The intended role: a learner with `voter` is promoted once it has caught up, and a member with `leaving` is
+   * dropped once the policy allows it. Members are stored and sent as maps, so the name of this field is part of those
+   * formats.
    */
-  readonly standing: "voter" | "learner";
+  readonly standing: "voter" | "learner" | "leaving";
+}
+
+/** The rules by which the leader of a managed cluster changes its members (`members/policy.ts`). */
+export interface Policy {
+  /** The fewest voters, except during a replacement. */
+  readonly expect: number;
+  /** How long a member may be silent before it is dropped. */
+  readonly dropAfterMs: number;
+}
+
+export interface FoundingVoter extends Omit<Member, "standing"> {
+  readonly nodeId: NodeId;
+}
+
+/** The first configuration of a managed cluster. */
+export interface Founding {
+  readonly voters: readonly FoundingVoter[];
+  readonly policy: Policy;
 }
 
 /**
@@ -85,6 +104,8 @@ export interface Configuration {
   readonly level?: number;
   /** Removed ids whose certificates grant nothing, oldest first (`members/configuration.ts`). Omitted when empty. */
   readonly revoked?: readonly NodeId[];
+  /** Only a managed cluster has one. */
+  readonly policy?: Policy;
 }
 
 export type ConfigurationStep =
@@ -103,6 +124,8 @@ export interface ConfigurationChange {
   readonly transition: "auto" | "jointImplicit" | "jointExplicit";
   /** Raises the cluster version, and changes no members. The field's name is part of the stored format. */
   readonly level?: number;
+  /** Only in the first entry of a managed cluster, which sets all voters, the cluster version and the policy at once. */
+  readonly policy?: Policy;
 }
 
 /** The state that must be durable before a message with this term or vote is sent (Figure 2, persistent state). */

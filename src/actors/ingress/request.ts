@@ -18,6 +18,9 @@ export interface JoiningMember {
   readonly joinsAs: "voter" | "learner";
 }
 
+/** Whether a member of a managed cluster wants to be dropped. */
+export type MemberIntent = "stay" | "leave";
+
 /** A membership change, requested by an operator or by a node itself. */
 export type MemberChange = MemberEdit & {
   /** The node whose certificate authenticated the request, if any. */
@@ -36,6 +39,8 @@ export type MemberEdit =
       readonly raftAddr: string | null;
       /** The incarnation of the member's data directory; empty if the request omits it. */
       readonly incarnation: string;
+      /** If omitted, it stays as it is. */
+      readonly intent?: MemberIntent;
     };
 
 export type IngressRequest =

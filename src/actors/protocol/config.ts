@@ -5,7 +5,7 @@
 
 import type { PortTls } from "../../base/tls/mode.ts";
 import type { RaftOptions } from "../../raft/options.ts";
-import type { NodeId } from "../../raft/types.ts";
+import type { Founding, NodeId } from "../../raft/types.ts";
 
 /** Whether requests need tokens. With `accepted`, a request without a token is served as if tokens were off. */
 export type TokenMode = "off" | "accepted" | "required";
@@ -57,6 +57,8 @@ export interface RaftConfig {
   readonly options: RaftOptions;
   /** Whether this node bootstraps a new cluster if its log is empty. */
   readonly bootstrap: boolean;
+  /** The managed cluster that this node founds, with the other voters in it, if its log is empty. */
+  readonly founding?: Founding;
   /** A snapshot is due when the log exceeds this, or half the last snapshot. */
   readonly snapshotLogBytes: number;
   /** Whether the log must also exceed its allowance (`log-allowance.ts`). */

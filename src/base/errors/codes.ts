@@ -43,6 +43,7 @@ export type ErrorCode =
   | "CONFIG_CHANGE_PENDING"
   | "LAST_VOTER"
   | "QUORUM_AT_RISK"
+  | "NO_FREE_SLOT"
   | "COMPACTED"
   | "SESSION_EXPIRED"
   | "PRECONDITION_FAILED"
@@ -89,6 +90,7 @@ export const errorKinds: Readonly<Record<ErrorCode, ErrorKind>> = {
     "The change would leave too few live voters for a quorum",
     "Bring a voter back, or remove those that are dead first.",
   ),
+  NO_FREE_SLOT: rejected(409, "The managed cluster admits no more voters", "Use the cluster as a client."),
   COMPACTED: rejected(410, "The revision is compacted", "Start again from a current revision."),
   SESSION_EXPIRED: uncertain(
     410,

@@ -96,7 +96,7 @@ export async function discoverMembers(
 }
 
 /** Queries the peer URLs, and dials the members whose Raft address differs from the configuration. */
-async function dialMovedPeers(
+export async function dialMovedPeers(
   members: readonly MemberEndpoints[],
   ownId: string,
   dependencies: AnnounceDependencies,

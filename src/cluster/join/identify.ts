@@ -21,21 +21,30 @@ import { existingClusterError, findCluster, rejoinPlan } from "./other-cluster.t
 
 /**
  * An empty directory bootstraps a cluster only on request: otherwise a wiped disk would start a second cluster beside
- * the first. Throws a StartError with advice.
+ * the first. Throws a StartError with advice. `given` is the identity for an empty directory, if the caller has one.
  */
 export async function identify(
   directory: DataDirectory,
   options: NodeOptions,
   syntax: OptionSyntax,
   calls: NodeCalls,
+  given?: Omit<DirectoryIdentity, "nodeId">,
 ): Promise<DirectoryIdentity> {
   if (directory.identity !== null) return directory.identity;
-  const begin = await rejoinIfMember(beginningOf(options, syntax), options, syntax, calls);
-  const clusterId =
-    begin.kind === "bootstrap" ? randomBytes(16).toString("hex") : await fetchClusterId(begin.url, options, calls);
-  const identity = { nodeId: options.id, clusterId, incarnation: newIncarnation(), begin };
+  const identity = { nodeId: options.id, ...(given ?? (await newIdentity(options, syntax, calls))) };
   await writeIdentity(directory, identity);
   return identity;
+}
+
+async function newIdentity(
+  options: NodeOptions,
+  syntax: OptionSyntax,
+  calls: NodeCalls,
+): Promise<Omit<DirectoryIdentity, "nodeId">> {
+  const begin = await rejoinIfMember(beginningOf(options, syntax), options, syntax, calls);
+  const clusterId =
+    begin.kind === "join" ? await fetchClusterId(begin.url, options, calls) : randomBytes(16).toString("hex");
+  return { clusterId, incarnation: newIncarnation(), begin };
 }
 
 /**

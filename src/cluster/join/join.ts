@@ -110,7 +110,7 @@ export async function join(
 }
 
 /** Logs a new reason immediately, and an unchanged one every `repeatMs`. */
-function withoutRepeats(log: Logger): Logger {
+export function withoutRepeats(log: Logger): Logger {
   let last = { why: "", atMs: 0 };
   return (reason) => {
     const nowMs = performance.now();

@@ -21,6 +21,7 @@ import {
   writeIdentity,
 } from "../../storage/directory/data-directory.ts";
 import { errorCode, writeFileDurably } from "../../storage/disk/files.ts";
+import { parsePolicy } from "../../storage/format/configuration.ts";
 import { restoreAsSnapshot, type ScannedBackup, scanBackup } from "../../storage/snapshot/backup-state.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
@@ -141,23 +142,30 @@ function isLostAndFound(name: string): boolean {
   return name === "lost+found";
 }
 
-// A recovered cluster keeps the revoked node ids, so that the certificate of a removed node stays invalid. A backup has no
-// members, so the ids are saved beside it in `recovery/`, where an interrupted recovery finds them again.
+// A recovered cluster keeps its policy, and the revoked node ids, so that the certificate of a removed node stays invalid.
+// A backup has neither, so they are saved beside it in `recovery/`, where an interrupted recovery finds them again.
 
-/** The ids, with a cluster version that supports them. Empty if no id is revoked. */
-export type Revocations = Pick<Configuration, "level" | "revoked">;
+/** The ids and the policy, with a cluster version that supports them. Empty if there are none. */
+export type Revocations = Pick<Configuration, "level" | "revoked" | "policy">;
 
-export async function saveRevocations(root: string, { level, revoked }: Revocations): Promise<void> {
-  await writeFileDurably(pathIn(root), Buffer.from(JSON.stringify(revoked === undefined ? {} : { level, revoked })));
+export async function saveRevocations(root: string, { level, revoked, policy }: Revocations): Promise<void> {
+  const kept = revoked === undefined && policy === undefined ? {} : { level, revoked, policy };
+  await writeFileDurably(pathIn(root), Buffer.from(JSON.stringify(kept)));
 }
 
 /** Empty if an earlier release started the recovery. Throws a StorageError if the file is damaged. */
 export async function readRevocations(root: string): Promise<Revocations> {
   try {
-    const { level, revoked }: Readonly<Record<string, unknown>> = JSON.parse(await readFile(pathIn(root), "utf8"));
-    if (revoked === undefined) return {};
-    if (typeof level === "number" && Array.isArray(revoked)) return { level, revoked: revoked.map(String) };
-    throw new Error("it holds no list of ids");
+    const { level, revoked, policy }: Readonly<Record<string, unknown>> = JSON.parse(
+      await readFile(pathIn(root), "utf8"),
+    );
+    if (revoked === undefined && policy === undefined) return {};
+    if (typeof level !== "number" || !Array.isArray(revoked ?? [])) throw new Error("it holds no list of ids");
+    return {
+      level,
+      ...(Array.isArray(revoked) ? { revoked: revoked.map(String) } : {}),
+      ...(policy === undefined ? {} : { policy: parsePolicy(policy) }),
+    };
   } catch (cause) {
     if (errorCode(cause) === "ENOENT") return {};
     throw new StorageError(`cannot read ${pathIn(root)}: ${errorCode(cause)}`, { cause });

@@ -4,7 +4,7 @@
  * that keep the quorums of consecutive configurations overlapping.
  */
 
-import type { Configuration, ConfigurationChange, ConfigurationStep, Member, NodeId } from "../types.ts";
+import type { Configuration, ConfigurationChange, ConfigurationStep, Member, NodeId, Policy } from "../types.ts";
 
 export type ChangeOutcome =
   | { readonly kind: "changed"; readonly configuration: Configuration }
@@ -19,10 +19,14 @@ interface Draft {
   readonly members: Record<NodeId, Member>;
   readonly level: number;
   revoked: readonly NodeId[];
+  readonly policy: Policy | undefined;
 }
 
 /** The cluster version of a configuration that names none. */
 const firstClusterVersion = 1;
+
+/** The first cluster version with managed clusters. They have it from their first entry on. */
+export const policyClusterVersion = 6;
 
 export function clusterVersionOf({ level = firstClusterVersion }: Configuration): number {
   return level;
@@ -58,6 +62,7 @@ export function incarnationOf({ members }: Configuration, nodeId: NodeId): strin
  */
 export function tryChange(configuration: Configuration, change: ConfigurationChange): ChangeOutcome {
   const { steps, transition, level } = change;
+  if (change.policy !== undefined) return firstConfiguration(configuration, change);
   if (level !== undefined) return raiseClusterVersion(configuration, level);
   if (steps.length === 0) return leaveJoint(configuration);
   if (steps.length === 1 && transition === "auto") return simpleChange(configuration, steps);
@@ -87,6 +92,8 @@ export function validateChange(
     if (replacesVoter(configuration, step)) return "invalidConfiguration";
     if (step.kind === "remove" && step.revokes && clusterVersionOf(configuration) < revocationClusterVersion)
       return "invalidConfiguration";
+    if (step.kind !== "remove" && step.member.standing === "leaving" && configuration.policy === undefined)
+      return "invalidConfiguration";
     const mustBeKnown = step.kind === "remove" || step.kind === "update";
     if (mustBeKnown && configuration.members[step.nodeId] === undefined) return "invalidConfiguration";
   }
@@ -106,6 +113,17 @@ function replacesVoter(configuration: Configuration, step: ConfigurationStep): b
 
 function removes(nodeId: NodeId): (step: ConfigurationStep) => boolean {
   return (step) => step.kind === "remove" && step.nodeId === nodeId;
+}
+
+/** Several voters may be added at once only here, where there is no earlier quorum to overlap with. */
+function firstConfiguration(
+  configuration: Configuration,
+  { steps, level, policy }: ConfigurationChange,
+): ChangeOutcome {
+  if (configuration.voters.length > 0) return invalid("the cluster is founded already");
+  const draft = { ...draftOf(configuration), level: level ?? policyClusterVersion, policy };
+  for (const step of steps) applyStep(draft, step);
+  return draft.voters.size === 0 ? withoutVoters : { kind: "changed", configuration: configurationOf(draft, false) };
 }
 
 /** The cluster version never decreases, because data in its formats stays in logs and snapshots. */
@@ -204,6 +222,7 @@ function draftOf(configuration: Configuration): Draft {
     members: { ...configuration.members },
     level: clusterVersionOf(configuration),
     revoked: configuration.revoked ?? [],
+    policy: configuration.policy,
   };
 }
 
@@ -217,6 +236,7 @@ function configurationOf(draft: Draft, autoLeave: boolean): Configuration {
     members: draft.members,
     ...(draft.level > firstClusterVersion ? { level: draft.level } : null),
     ...(draft.revoked.length > 0 ? { revoked: draft.revoked } : null),
+    ...(draft.policy === undefined ? null : { policy: draft.policy }),
   };
 }
 

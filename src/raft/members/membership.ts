@@ -13,13 +13,19 @@ import { createProgress, makeDue, type Progress } from "../replication/progress.
 import { sendDueAppends } from "../replication/replication.ts";
 import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
-import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex, NodeId } from "../types.ts";
+import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex, NodeId, Policy } from "../types.ts";
 import { nextClusterVersion } from "./cluster-version.ts";
 import { applyChange, incarnationOf, isJoint, isVoter, memberIds, validateChange } from "./configuration.ts";
+import { freeSlot, type MemberView, nextPolicyAction, type PolicyView } from "./policy.ts";
+import { beginTransfer } from "./transfer.ts";
 
 /** A learner has caught up when it is within both bounds of the commit index: as a voter, it may delay commits by that much. */
 const catchUpEntriesMax = 1000;
 const catchUpBytesMax = 2 * 1024 * 1024;
+/** A voter cannot take over before it has applied the latest change, and does not report when it has. */
+const applyTicks = 3;
+/** A transfer blocks writes, so one that failed is repeated only after this many election timeouts. */
+const transferRetryTimeouts = 4;
 
 /** Makes the configuration of an applied membership change take effect. */
 export function onConfigurationApplied(state: RaftState, change: ConfigurationChange): void {
@@ -31,6 +37,7 @@ export function onConfigurationApplied(state: RaftState, change: ConfigurationCh
 export function switchConfiguration(state: RaftState, configuration: Configuration): void {
   state.configuration = configuration;
   state.configurationChanged = true;
+  state.transferDelayTicks = applyTicks;
   if (configuration.members[state.id] !== undefined) state.wasMember = true;
   const votes = isVoter(configuration, state.id);
   if (state.role === "leader") {
@@ -53,12 +60,25 @@ export function changeRejection(state: RaftState, change: ConfigurationChange): 
   if (change.level !== undefined) return "invalidConfiguration";
   // A joint configuration must be left first, by a change without steps.
   if (isJoint(state.configuration) && change.steps.length > 0) return "configurationPending";
-  return validateChange(state.configuration, change);
+  return validateChange(state.configuration, change) ?? policyRejection(state, change);
+}
+
+/** In a managed cluster, only the leader adds voters, and a member may await promotion only in a free slot. */
+function policyRejection(state: RaftState, { steps, transition }: ConfigurationChange): ProposalRejection | null {
+  const { configuration } = state;
+  const [step] = steps;
+  if (configuration.policy === undefined || step === undefined) return null;
+  if (steps.length > 1 || transition !== "auto" || step.kind === "addVoter") return "invalidConfiguration";
+  if (step.kind === "remove" || step.member.standing !== "voter") return null;
+  if (isVoter(configuration, step.nodeId) || configuration.members[step.nodeId]?.standing === "voter") return null;
+  const slot = freeSlot(policyViewOf(state, configuration.policy));
+  if (slot === "free") return null;
+  return slot === "none" ? "noFreeSlot" : "configurationPending";
 }
 
 /**
  * Appends at most one change: leaves a joint configuration, raises the cluster version, records a voter's incarnation,
- * or promotes a learner that has caught up.
+ * or promotes a learner that has caught up. In a managed cluster, the policy decides about promotions and removals.
  */
 export function appendAutomaticChange(state: RaftState): void {
   if (state.role !== "leader" || state.transferee !== null || state.leavingIndex > 0) return;
@@ -73,8 +93,51 @@ export function appendAutomaticChange(state: RaftState): void {
   if (level !== null && !isChangePending(state)) {
     return appendConfiguration(state, { steps: [], transition: "auto", level });
   }
+  if (configuration.policy !== undefined) return followPolicy(state, configuration.policy);
   const step = nextIncarnationUpdate(state) ?? nextPromotion(state);
   if (step !== null && !isChangePending(state)) appendConfiguration(state, { steps: [step], transition: "auto" });
+}
+
+function followPolicy(state: RaftState, policy: Policy): void {
+  const action = isChangePending(state) ? null : nextPolicyAction(policyViewOf(state, policy));
+  if (action === null) return;
+  const { nodeId } = action;
+  if (action.kind === "transfer") {
+    if (state.transferDelayTicks > 0) return;
+    state.transferDelayTicks = transferRetryTimeouts * state.options.electionTimeoutTicks;
+    note(state, `transfers leadership to ${nodeId}: it is leaving`);
+    return beginTransfer(state, nodeId);
+  }
+  if (action.kind === "drop") {
+    note(state, `drops ${nodeId}: ${action.reason}`);
+    for (const progress of state.progress) if (progress.id === action.replacedBy) progress.hasReplaced = true;
+  }
+  const step = action.kind === "drop" ? ({ kind: "remove", nodeId } as const) : promotionOf(state, nodeId);
+  if (step !== null) appendConfiguration(state, { steps: [step], transition: "auto" });
+}
+
+/** Silence is counted from this leader's election, or from the member's admission. */
+function policyViewOf(state: RaftState, policy: Policy): PolicyView {
+  const { id: leaderId, configuration, options } = state;
+  const members = state.progress.flatMap((progress): MemberView[] => {
+    const { id, silentTicks, hasReplaced } = progress;
+    const member = configuration.members[id];
+    if (member === undefined) return [];
+    const contact = id === leaderId ? "live" : contactOf(progress, options.electionTimeoutTicks);
+    const isCaughtUp = id === leaderId || (contact === "live" && hasCaughtUp(state, progress));
+    const { standing, raftAddr } = member;
+    const silentMs = silentTicks * options.tickMs;
+    return [
+      { id, standing, raftAddr, isVoter: isVoter(configuration, id), contact, silentMs, isCaughtUp, hasReplaced },
+    ];
+  });
+  return { policy, leaderId, members };
+}
+
+function contactOf(progress: Progress, electionTimeoutTicks: number): MemberView["contact"] {
+  const { silentTicks, recentActive, isDisconnected } = progress;
+  if (silentTicks >= electionTimeoutTicks) return "silent";
+  return recentActive && !isDisconnected && silentTicks <= Math.ceil(electionTimeoutTicks / 2) ? "live" : "doubtful";
 }
 
 /**
@@ -109,14 +172,19 @@ function caughtUpIncarnation(state: RaftState, nodeId: NodeId): string {
 /** The first learner that is meant to vote and can keep up with the log (dissertation §4.2.1). */
 function nextPromotion(state: RaftState): ConfigurationStep | null {
   for (const nodeId of state.configuration.learners) {
-    const member = state.configuration.members[nodeId];
-    if (member === undefined || member.standing !== "voter") continue;
-    const progress = progressOfMember(state, nodeId);
-    if (progress === undefined || !hasCaughtUp(state, progress)) continue;
-    // A voter's acknowledgements depend on its data directory, so the promotion records its incarnation.
-    return { kind: "addVoter", nodeId, member: { ...member, incarnation: progress.incarnation } };
+    const step = promotionOf(state, nodeId);
+    if (step !== null) return step;
   }
   return null;
+}
+
+function promotionOf(state: RaftState, nodeId: NodeId): ConfigurationStep | null {
+  const member = state.configuration.members[nodeId];
+  if (member === undefined || member.standing !== "voter") return null;
+  const progress = progressOfMember(state, nodeId);
+  if (progress === undefined || !hasCaughtUp(state, progress)) return null;
+  // A voter's acknowledgements depend on its data directory, so the promotion records its incarnation.
+  return { kind: "addVoter", nodeId, member: { ...member, incarnation: progress.incarnation } };
 }
 
 function hasCaughtUp({ log }: RaftState, progress: Progress): boolean {

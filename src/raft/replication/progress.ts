@@ -60,6 +60,8 @@ export interface Progress {
   sentRound: number;
   /** The last reads were confirmed without this member (`thrift.ts`). */
   isReadSpare: boolean;
+  /** This leader has removed a voter to make room for this learner (`policy.ts`). */
+  hasReplaced: boolean;
 }
 
 /** Marks the member as active, after a message from it or to give it time to respond. */
@@ -98,6 +100,7 @@ export function createProgress(
     ackedRound: 0,
     sentRound: 0,
     isReadSpare: false,
+    hasReplaced: false,
   };
 }
 

@@ -13,7 +13,7 @@ import { voterAlarms } from "../../actors/protocol/status.ts";
 import type { AdvertisedAddresses } from "../../actors/runtime/context.ts";
 import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
-import { clusterVersionOf } from "../../raft/members/configuration.ts";
+import { clusterVersionOf, incarnationOf } from "../../raft/members/configuration.ts";
 import type { Configuration } from "../../raft/types.ts";
 import { runningRepairs } from "./repairs.ts";
 
@@ -59,6 +59,7 @@ export function describeStatus(
     backupAgeMs: backupAgeMs(counters),
     version: config.version,
     level: clusterVersionOf(configuration),
+    ...describePolicy(configuration, config.identity),
     tls,
     storage: {
       logBytes: counters.get("logBytes"),
@@ -73,6 +74,13 @@ export function describeStatus(
       incarnation: config.identity.incarnation,
     },
   };
+}
+
+/** Empty unless the cluster is managed. An earlier data directory may have been a voter under this node's id. */
+function describePolicy(configuration: Configuration, { nodeId, incarnation }: IngressConfig["identity"]): object {
+  const { policy, voters } = configuration;
+  if (policy === undefined) return {};
+  return { policy, isVoter: voters.includes(nodeId) && incarnationOf(configuration, nodeId) === incarnation };
 }
 
 function describeAlarm({ kind, nodes, index }: StateMismatch): object {

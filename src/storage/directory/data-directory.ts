@@ -19,7 +19,7 @@ import { join, resolve } from "node:path";
 import { assert } from "../../base/errors/assert.ts";
 import { StartError, StorageError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
-import type { NodeId } from "../../raft/types.ts";
+import type { Founding, NodeId } from "../../raft/types.ts";
 import {
   errorCode,
   makeDirectoryDurably,
@@ -41,6 +41,8 @@ const lostIdentityAdvice =
 /** How the directory's node became part of its cluster. */
 export type NodeOrigin =
   | { readonly kind: "bootstrap" }
+  /** As one of the first voters of a managed cluster. */
+  | ({ readonly kind: "found" } & Founding)
   /** `url` is where the node sends its join request, until it is a member. */
   | { readonly kind: "join"; readonly url: string; readonly learner: boolean };
 
@@ -276,6 +278,7 @@ function parseIdentity(file: string, text: string): IdentityFile {
 function isNodeOrigin(value: unknown): value is NodeOrigin {
   if (typeof value !== "object" || value === null || !("kind" in value)) return false;
   if (value.kind === "bootstrap") return true;
+  if (value.kind === "found") return "voters" in value && Array.isArray(value.voters) && "policy" in value;
   return value.kind === "join" && "url" in value && typeof value.url === "string";
 }
 

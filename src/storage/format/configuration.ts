@@ -11,6 +11,7 @@ import type {
   ConfigurationStep,
   Member,
   NodeId,
+  Policy,
   SnapshotMetadata,
 } from "../../raft/types.ts";
 import { addressOf, booleanOf, enumOf, incarnationOf, listOf, nodeIdOf, recordOf, tupleOf, uintOf } from "./field.ts";
@@ -20,19 +21,25 @@ export const membersMax = 256;
 
 const stepKinds = ["addVoter", "addLearner", "remove", "update"] as const;
 const transitions = ["auto", "jointImplicit", "jointExplicit"] as const;
-const standings = ["voter", "learner"] as const;
+const standings = ["voter", "learner", "leaving"] as const;
 
 /** Parses a change as `packEntry` writes it: maps with exactly the fields of the type. */
 export function parseConfigurationChange(value: unknown): ConfigurationChange {
-  const hasClusterVersion = typeof value === "object" && value !== null && Object.hasOwn(value, "level");
-  const change = recordOf(value, ["steps", "transition", ...(hasClusterVersion ? ["level"] : [])], "change");
+  const has = (field: string): boolean => typeof value === "object" && value !== null && Object.hasOwn(value, field);
+  const change = recordOf(value, ["steps", "transition", ...["level", "policy"].filter(has)], "change");
   const steps = listOf(change["steps"], "steps");
   if (steps.length > membersMax) throw new CodecError(`more than ${membersMax} steps`, 0);
   return {
     steps: steps.map(parseStep),
     transition: enumOf(change["transition"], transitions, "transition"),
-    ...(hasClusterVersion ? { level: uintOf(change["level"], "level") } : null),
+    ...(has("level") ? { level: uintOf(change["level"], "level") } : null),
+    ...(has("policy") ? { policy: parsePolicy(change["policy"]) } : null),
   };
+}
+
+export function parsePolicy(value: unknown): Policy {
+  const { expect, dropAfterMs } = recordOf(value, ["expect", "dropAfterMs"], "policy");
+  return { expect: uintOf(expect, "expect"), dropAfterMs: uintOf(dropAfterMs, "dropAfterMs") };
 }
 
 function parseStep(value: unknown): ConfigurationStep {
@@ -67,10 +74,11 @@ function memberOf(fields: readonly unknown[]): Member {
 
 /**
  * `[voters, votersOutgoing, learners, learnersNext, autoLeave, [[id, httpAddr, raftAddr, incarnation, standing]]]`,
- * followed by the cluster version from version 2 on, and then by the revoked ids if there are any.
+ * followed by the cluster version from version 2 on, the revoked ids if there are any or a policy follows, and the
+ * policy if there is one.
  */
 export function configurationToWire(configuration: Configuration): unknown {
-  const { voters, votersOutgoing, learners, learnersNext, autoLeave, members, level, revoked } = configuration;
+  const { voters, votersOutgoing, learners, learnersNext, autoLeave, members, level, revoked, policy } = configuration;
   const rows = Object.entries(members).map(([id, { httpAddr, raftAddr, incarnation, standing }]) => [
     id,
     httpAddr,
@@ -78,14 +86,16 @@ export function configurationToWire(configuration: Configuration): unknown {
     incarnation,
     standing,
   ]);
-  const optional = level === undefined ? [] : [level, ...(revoked === undefined ? [] : [revoked])];
+  const optional = [level, policy === undefined ? revoked : (revoked ?? []), policy].filter(
+    (part) => part !== undefined,
+  );
   return [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, ...optional];
 }
 
 /** Checks that the lists are sorted without duplicates, and that `members` has exactly the ids in them. */
 export function configurationFromWire(value: unknown): Configuration {
-  const length = Math.min(Math.max(listOf(value, "configuration").length, 6), 8);
-  const [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, level, revoked] = tupleOf(
+  const length = Math.min(Math.max(listOf(value, "configuration").length, 6), 9);
+  const [voters, votersOutgoing, learners, learnersNext, autoLeave, rows, level, revoked, policy] = tupleOf(
     value,
     length,
     "configuration",
@@ -106,12 +116,14 @@ export function configurationFromWire(value: unknown): Configuration {
   if (memberRows !== members.size || named.size !== members.size || ![...named].every((id) => members.has(id))) {
     throw new CodecError("members are not those that the lists name", 0);
   }
+  const revokedIds = length > 7 ? listOf(revoked, "revoked").map((id) => nodeIdOf(id, "revoked")) : [];
   return {
     ...lists,
     autoLeave: booleanOf(autoLeave, "autoLeave"),
     members: Object.fromEntries(members),
     ...(length > 6 ? { level: uintOf(level, "level") } : null),
-    ...(length > 7 ? { revoked: listOf(revoked, "revoked").map((id) => nodeIdOf(id, "revoked")) } : null),
+    ...(revokedIds.length > 0 ? { revoked: revokedIds } : null),
+    ...(length > 8 ? { policy: parsePolicy(policy) } : null),
   };
 }
 

@@ -64,7 +64,7 @@ function decideJoin(joining: JoiningMember, inputs: DecisionInputs): Decision {
   const { configuration } = inputs.leadership;
   const { nodeId } = joining;
   const existing = memberOf(configuration, nodeId);
-  const taken = takenAddress(configuration, nodeId, joining);
+  const taken = mayShareAddress(configuration, joining) ? null : takenAddress(configuration, nodeId, joining);
   if (taken !== null) return exists(taken);
   // The node was promoted, and that configuration has not fully arrived here yet.
   if (existing === null && isVoter(configuration, nodeId)) return wait;
@@ -94,6 +94,11 @@ function decideJoin(joining: JoiningMember, inputs: DecisionInputs): Decision {
   return votes || joining.joinsAs === "learner" ? done(inputs, nodeId) : awaitPromotion(nodeId, inputs);
 }
 
+/** In a managed cluster, a node that names its incarnation may have inherited the addresses of a stopped member. */
+function mayShareAddress({ policy }: Configuration, { incarnation }: { readonly incarnation: string }): boolean {
+  return policy !== undefined && incarnation !== "";
+}
+
 function decidePromote(nodeId: string, inputs: DecisionInputs): Decision {
   const { configuration } = inputs.leadership;
   const existing = memberOf(configuration, nodeId);
@@ -120,9 +125,13 @@ function awaitPromotion(nodeId: string, { leadership, progress, unreachableMsMax
 
 type Removal = Extract<MemberChange, { kind: "remove" }>;
 
-/** A node that removes itself is being repaired, and needs its certificate to join again. */
+/**
+ * A node that removes itself is being repaired, and needs its certificate to join again. So does every node of a
+ * managed cluster.
+ */
 function removalStep({ nodeId, caller }: Removal, configuration: Configuration): ConfigurationStep {
-  const revokes = caller !== nodeId && clusterVersionOf(configuration) >= revocationClusterVersion;
+  const mayRejoin = caller === nodeId || configuration.policy !== undefined;
+  const revokes = !mayRejoin && clusterVersionOf(configuration) >= revocationClusterVersion;
   return { kind: "remove", nodeId, ...(revokes ? { revokes } : null) };
 }
 
@@ -160,11 +169,17 @@ function decideUpdate(change: Update, inputs: DecisionInputs): Decision {
   const { nodeId } = change;
   const existing = memberOf(configuration, nodeId);
   if (existing === null) return unknown(nodeId);
+  // An intent concerns one data directory, which is no member if another one has its id.
+  if (change.intent !== undefined && isOtherDirectory(existing, change.incarnation)) return unknown(nodeId);
+  if (change.intent === "leave" && configuration.policy === undefined) {
+    const detail = `only members of a managed cluster leave by themselves. Run: balsa member remove ${nodeId}`;
+    return { kind: "refused", code: "BAD_REQUEST", detail };
+  }
   const member: Member = {
     httpAddr: change.httpAddr ?? existing.httpAddr,
     raftAddr: change.raftAddr ?? existing.raftAddr,
     incarnation: existing.incarnation === "" ? change.incarnation : existing.incarnation,
-    standing: existing.standing,
+    standing: standingAfter(existing, change),
   };
   if (member.httpAddr === member.raftAddr) {
     const detail = `${member.httpAddr} cannot be both the HTTP and the peer address of ${nodeId}`;
@@ -173,10 +188,11 @@ function decideUpdate(change: Update, inputs: DecisionInputs): Decision {
   if (isOtherDirectory(existing, change.incarnation)) {
     return exists(replaceAdvice({ ...member, nodeId, incarnation: change.incarnation }, existing));
   }
-  const taken = takenAddress(configuration, nodeId, member);
-  if (taken !== null) return exists(taken);
   const same = existing.httpAddr === member.httpAddr && existing.raftAddr === member.raftAddr;
-  if (same && existing.incarnation === member.incarnation) return done(inputs, nodeId);
+  const taken = same || mayShareAddress(configuration, change) ? null : takenAddress(configuration, nodeId, member);
+  if (taken !== null) return exists(taken);
+  if (same && existing.incarnation === member.incarnation && existing.standing === member.standing)
+    return done(inputs, nodeId);
   const isMoved = existing.raftAddr !== member.raftAddr;
   return (
     (isMoved ? riskOfMove(change, inputs) : null) ?? {
@@ -184,6 +200,11 @@ function decideUpdate(change: Update, inputs: DecisionInputs): Decision {
       step: { kind: "update", nodeId, member },
     }
   );
+}
+
+function standingAfter({ standing }: Member, { intent }: Update): Member["standing"] {
+  if (intent === "leave") return "leaving";
+  return intent === "stay" && standing === "leaving" ? "voter" : standing;
 }
 
 /**

@@ -13,6 +13,8 @@ export interface MemberDescription {
   readonly leader: boolean;
   /** Set for a learner that becomes a voter once it has caught up. */
   readonly joining?: true;
+  /** Set for a member of a managed cluster that is dropped as soon as the policy allows it. */
+  readonly leaving?: true;
 }
 
 export interface InspectedMember extends MemberDescription {
@@ -38,6 +40,7 @@ export function describeMember({ configuration, leaderId }: LeadershipChanged, i
     role: votes ? "voter" : "learner",
     leader: id === leaderId,
     ...(!votes && member?.standing === "voter" ? { joining: true } : {}),
+    ...(member?.standing === "leaving" ? { leaving: true } : {}),
   };
 }
 

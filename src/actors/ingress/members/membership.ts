@@ -13,6 +13,7 @@
  */
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
+import { votersMax } from "../../../raft/members/policy.ts";
 import type { ConfigurationStep } from "../../../raft/types.ts";
 import type { ProposalAccepted, ProposalRejected } from "../../protocol/ingress-raft.ts";
 import type { IngressContext } from "../context.ts";
@@ -141,6 +142,8 @@ export class Membership implements Holder {
     pending.nextAttemptMs = this.#context.node.nowMs + retryMs;
     if (message.reason === "lastVoter" && pending.accepted === 0) {
       this.#reject(pending, "LAST_VOTER", "it would leave no voter");
+    } else if (message.reason === "noFreeSlot" && pending.accepted === 0) {
+      this.#reject(pending, "NO_FREE_SLOT", `${votersMax} members vote, or are about to`);
     } else if (pending.isCaughtUp) {
       this.#catchUp(pending);
     }

@@ -5,7 +5,7 @@
 
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
-import { bootstrap, createRaft } from "../../../raft/start.ts";
+import { bootstrap, createRaft, found } from "../../../raft/start.ts";
 import type { Configuration } from "../../../raft/types.ts";
 import { bootFrom, isPristine } from "../boot.ts";
 import type { RaftActorEffects } from "../input.ts";
@@ -29,7 +29,9 @@ export function bootWhenOpened(state: RaftActorState, effects: RaftActorEffects)
   state.emittedConfiguration = next.boot.configuration;
   state.newestSnapshot = logOpened.snapshot;
   effects.toStore.push({ kind: "keepSnapshot", snapshot: logOpened.snapshot });
-  if (!config.bootstrap || !isPristine(logOpened)) return;
+  if (!isPristine(logOpened)) return;
+  if (config.founding !== undefined) return found(state.core, config.founding);
+  if (!config.bootstrap) return;
   bootstrap(state.core, {
     httpAddr: advertised.httpAdvertise,
     raftAddr: advertised.raftAdvertise,

@@ -44,6 +44,7 @@ const rejectionReasons: Readonly<Record<ProposalRejection, true>> = {
   configurationPending: true,
   lastVoter: true,
   invalidConfiguration: true,
+  noFreeSlot: true,
 };
 
 /** The reasons for which a forwarded proposal may be rejected. They are sent to peers as these strings. */

@@ -22,10 +22,14 @@ export function parseJoin(body: Uint8Array): JoiningMember {
   return { nodeId, httpAddr, raftAddr, incarnation, joinsAs };
 }
 
-/** The body of `PATCH /cluster/members/<id>`: the new addresses. */
+/** The body of `PATCH /cluster/members/<id>`: the new addresses, or the member's intent. */
 export function parseUpdate(body: Uint8Array): Omit<Extract<MemberChange, { kind: "update" }>, "kind" | "nodeId"> {
-  const fields = parseFields(body, ["httpAddr", "raftAddr", "incarnation"]);
+  const fields = parseFields(body, ["httpAddr", "raftAddr", "incarnation", "intent"]);
   const [httpAddr, raftAddr] = [optionalAddress(fields, "httpAddr"), optionalAddress(fields, "raftAddr")];
+  const intent = fields.get("intent");
+  if (intent === "stay" || intent === "leave")
+    return { httpAddr, raftAddr, incarnation: incarnationIn(fields), intent };
+  if (intent !== undefined) throw badRequest("intent takes stay or leave");
   if (httpAddr === null && raftAddr === null) throw badRequest("the body names neither httpAddr nor raftAddr");
   return { httpAddr, raftAddr, incarnation: incarnationIn(fields) };
 }

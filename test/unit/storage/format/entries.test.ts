@@ -123,7 +123,7 @@ describe("entriesFromPeer", () => {
     [
       "a standing that is a role",
       change([{ kind: "update", nodeId: "n1", member: { ...member, standing: "leader" } }]),
-      "standing is not one of voter, learner",
+      "standing is not one of voter, learner, leaving",
     ],
   ];
   for (const [name, value, what] of rejected) {

@@ -1,0 +1,240 @@
+/**
+ * @module
+ * A node's side of membership in a managed cluster: it joins through any peer, tells the cluster whether it stays and at
+ * which addresses, and finds out whether it was dropped.
+ *
+ * Only a member's response counts as proof of a drop, because a member responds after a read barrier. This node's own
+ * configuration proves nothing: it may predate the node's admission, or never receive its removal.
+ */
+
+import type { MemberIntent } from "../../actors/ingress/request.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { votersMax } from "../../raft/members/policy.ts";
+import type { Policy } from "../../raft/types.ts";
+import type { DirectoryIdentity } from "../../storage/directory/data-directory.ts";
+import { type AnnounceDependencies, dialMovedPeers, discoverMembers, type NodeLocation } from "./announce.ts";
+import { detailOf, type JsonResponse, type Method } from "./http-exchange.ts";
+import { withoutRepeats } from "./join.ts";
+import { type MemberEndpoints, membersIn, type NodeEndpoint } from "./node-calls.ts";
+
+const requestTimeoutMs = 2_000;
+const probeTimeoutMs = 1_000;
+const retryMs = 100;
+/** How often a confirmed member checks that it is still ready. */
+const checkMs = 500;
+
+export interface ManagedOptions {
+  /** Written to a directory that has no identity yet; otherwise ignored. */
+  readonly identity?: Omit<DirectoryIdentity, "nodeId">;
+  /** The current URLs of other instances. */
+  peerUrls(): readonly string[];
+}
+
+export interface ObservedMember extends MemberEndpoints {
+  readonly role: "voter" | "learner";
+  readonly healthy: boolean;
+  readonly leaving: boolean;
+}
+
+export interface Observation {
+  /** `dropped` and `noFreeSlot` are final. The node keeps running until it is closed. */
+  readonly state: "joining" | "voter" | "dropped" | "noFreeSlot";
+  readonly hasLeader: boolean;
+  /** This node is a ready voter, and the healthy voters would still be a quorum without any one of them. */
+  readonly toleratesLoss: boolean;
+  /** How many newcomers the leader would probably admit; 0 without a leader. */
+  readonly freeSlots: number;
+  /** Null until this node has applied its first configuration. */
+  readonly policy: Policy | null;
+  readonly members: readonly ObservedMember[];
+}
+
+export interface ManagedDependencies extends Omit<AnnounceDependencies, "peerUrls">, Pick<ManagedOptions, "peerUrls"> {
+  /** The URL to try first when joining; null for a founder. */
+  readonly joinUrl: string | null;
+  /** Whether the log is empty. A node with entries was admitted once, and never joins again. */
+  hasNeverJoined(): Promise<boolean>;
+}
+
+export class ManagedMember {
+  readonly #localNode: NodeLocation;
+  readonly #dependencies: ManagedDependencies;
+  readonly #logWaiting: (reason: string) => void;
+  #intent: MemberIntent = "stay";
+  #outcome: "dropped" | "noFreeSlot" | null = null;
+  /** Interrupts the current request or pause, after the intent has changed. */
+  #interruption = new AbortController();
+  /** The node that receives this one's requests, until one fails. */
+  #preferred: NodeEndpoint | null;
+  /** Nodes at which a request failed. They are tried again once no other is left. */
+  readonly #failed = new Set<NodeEndpoint>();
+  #isDialling = false;
+
+  constructor(localNode: NodeLocation, dependencies: ManagedDependencies) {
+    this.#localNode = localNode;
+    this.#dependencies = dependencies;
+    this.#preferred = dependencies.joinUrl;
+    this.#logWaiting = withoutRepeats((reason) => dependencies.logMessage("info", reason));
+  }
+
+  /** Resolves when the outcome is final or the node stops. */
+  async run(): Promise<void> {
+    const { joinUrl, hasNeverJoined, signal: stopped } = this.#dependencies;
+    let isConfirmed = false;
+    while (!stopped.aborted && this.#outcome === null) {
+      this.#interruption = new AbortController();
+      const signal = AbortSignal.any([stopped, this.#interruption.signal]);
+      const isStaying = this.#intent === "stay";
+      if (isStaying && joinUrl !== null && (await hasNeverJoined())) await this.#join(signal);
+      else if (!isStaying || !isConfirmed || !(await this.#isReady())) isConfirmed = await this.#sendIntent(signal);
+      if (this.#outcome === null) await sleep(isStaying && isConfirmed ? checkMs : retryMs, signal);
+    }
+  }
+
+  /**
+   * Marks this member as leaving. Resolves with true once it is no member, and with false if `signal` aborts or the
+   * node stops first. The mark stays until the node's next start.
+   */
+  async leave(signal: AbortSignal): Promise<boolean> {
+    this.#intent = "leave";
+    this.#interruption.abort();
+    while (this.#outcome === null && !signal.aborted && !this.#dependencies.signal.aborted)
+      await sleep(retryMs / 4, signal);
+    return this.#outcome !== null;
+  }
+
+  /** Never rejects. */
+  async observe(): Promise<Observation> {
+    const status = await this.#getOwn("/status");
+    const hasLeader = hasLeaderIn(status);
+    const listed = hasLeader ? await this.#getOwn("/cluster/members") : null;
+    const members = membersIn(listed?.status === 200 ? listed : status).map(observedMemberOf);
+    const state = this.#outcome ?? (status?.body["isVoter"] === true ? "voter" : "joining");
+    const voters = members.filter(({ role }) => role === "voter");
+    const hasSpareVoter = (voters.filter(({ healthy }) => healthy).length - 1) * 2 > voters.length;
+    const holders = members.filter((member) => member.healthy && member.holdsSlot);
+    // A leader's report shows at least the leader as healthy.
+    const hasReport = members.some(({ healthy }) => healthy);
+    return {
+      state,
+      hasLeader,
+      toleratesLoss: state === "voter" && hasSpareVoter && (await this.#isReady()),
+      freeSlots: hasReport ? Math.max(0, votersMax - holders.length) : 0,
+      policy: (status?.body["policy"] ?? null) as Policy | null,
+      members: members.map(({ holdsSlot: _, ...member }) => member),
+    };
+  }
+
+  async #join(signal: AbortSignal): Promise<void> {
+    const { hasNeverJoined, peerUrls } = this.#dependencies;
+    const node = await this.#findMember(peerUrls(), signal);
+    if (node === null) return this.#logWaiting("not joined yet: no peer responds that knows a leader of the cluster");
+    await discoverMembers({ ...this.#dependencies, signal }, node);
+    const response = await this.#send("POST", node, "/join", { ...this.#localNode, role: "voter" }, signal);
+    // The response comes only after the promotion, which may take longer than the request's timeout.
+    if (signal.aborted || !(await hasNeverJoined())) return;
+    if (typeof response === "object" && response.body["code"] === "NO_FREE_SLOT") {
+      this.#outcome = "noFreeSlot";
+      return;
+    }
+    this.#avoid(node);
+    this.#logWaiting(`not joined yet: ${typeof response === "string" ? response : detailOf(response)}`);
+  }
+
+  /** Returns whether the cluster has this node as a member, with its intent and addresses. */
+  async #sendIntent(signal: AbortSignal): Promise<boolean> {
+    const { own, peerUrls } = this.#dependencies;
+    const { id, httpAddr, raftAddr, incarnation } = this.#localNode;
+    const status = await this.#getOwn("/status");
+    const [members, hasLeader] = [membersIn(status), hasLeaderIn(status)];
+    if (!hasLeader) this.#dialMovedPeers(members);
+    const others = members.flatMap((member) => (member.id === id ? [] : [member.httpAddr]));
+    // Another node is preferred, because this one can no longer respond once it is removed.
+    const node = (await this.#findMember([...others, ...peerUrls()], signal)) ?? (hasLeader ? own : null);
+    if (node === null) return false;
+    // A process on a copy of the directory gets no leader, and must not take over the original's addresses.
+    const body = { incarnation, intent: this.#intent, ...(hasLeader ? { httpAddr, raftAddr } : {}) };
+    const response = await this.#send("PATCH", node, `/cluster/members/${id}`, body, signal);
+    if (typeof response === "object" && response.status === 200) return hasLeader;
+    if (typeof response === "object" && response.body["code"] === "MEMBER_NOT_FOUND") this.#outcome = "dropped";
+    else this.#avoid(node);
+    return false;
+  }
+
+  /** In the background, since a peer that has gone may hang until the timeout. It fails only if the node stops. */
+  #dialMovedPeers(members: readonly MemberEndpoints[]): void {
+    if (this.#isDialling) return;
+    this.#isDialling = true;
+    const dependencies = { ...this.#dependencies, peerUrls: this.#dependencies.peerUrls() };
+    void dialMovedPeers(members, this.#localNode.id, dependencies)
+      .catch(() => undefined)
+      .then(() => {
+        this.#isDialling = false;
+      });
+  }
+
+  /** Another node of this cluster that knows a leader: the same one as last time, or else the first to respond. */
+  async #findMember(nodes: readonly NodeEndpoint[], signal: AbortSignal): Promise<NodeEndpoint | null> {
+    const { calls, clusterId } = this.#dependencies;
+    const probe = async (node: NodeEndpoint): Promise<NodeEndpoint> => {
+      const status = await calls.request("GET", node, "/status", undefined, { timeoutMs: probeTimeoutMs, signal });
+      const isOther = status.body["clusterId"] === clusterId && status.body["id"] !== this.#localNode.id;
+      return isOther && hasLeaderIn(status) ? node : Promise.reject(new Error(`${node} cannot change members`));
+    };
+    const firstOf = (some: readonly NodeEndpoint[]): Promise<NodeEndpoint | null> =>
+      Promise.any([...new Set(some)].map(probe)).catch(() => null);
+    this.#preferred =
+      (await firstOf(this.#preferred === null ? [] : [this.#preferred])) ??
+      (await firstOf(nodes.filter((node) => !this.#failed.has(node))));
+    if (this.#preferred === null) this.#failed.clear();
+    return this.#preferred;
+  }
+
+  #avoid(node: NodeEndpoint): void {
+    this.#failed.add(node);
+    this.#preferred = null;
+  }
+
+  /** Returns the response, or why there is none. */
+  async #send(
+    method: Method,
+    node: NodeEndpoint,
+    path: string,
+    body: unknown,
+    signal: AbortSignal,
+  ): Promise<JsonResponse | string> {
+    const { calls } = this.#dependencies;
+    return await calls
+      .request(method, node, path, body, { timeoutMs: requestTimeoutMs, signal })
+      .catch((cause: unknown) => messageOf(cause));
+  }
+
+  async #getOwn(path: string): Promise<JsonResponse | null> {
+    const { own, signal } = this.#dependencies;
+    const response = await this.#send("GET", own, path, undefined, signal);
+    return typeof response === "string" ? null : response;
+  }
+
+  async #isReady(): Promise<boolean> {
+    return (await this.#getOwn("/readyz"))?.status === 200;
+  }
+}
+
+function hasLeaderIn(status: JsonResponse | null): boolean {
+  return (status?.body["leader"] ?? null) !== null;
+}
+
+function observedMemberOf(member: MemberEndpoints): ObservedMember & { readonly holdsSlot: boolean } {
+  const { id, httpAddr, raftAddr, role, healthy, leaving, joining } = member as MemberEndpoints &
+    Readonly<Record<string, unknown>>;
+  return {
+    id,
+    httpAddr,
+    raftAddr,
+    role: role === "voter" ? "voter" : "learner",
+    healthy: healthy === true,
+    leaving: leaving === true,
+    holdsSlot: leaving !== true && (role === "voter" || joining === true),
+  };
+}
