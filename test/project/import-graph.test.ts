@@ -28,7 +28,7 @@ function graphOf(entry: string): Graph {
   for (const file of files) {
     for (const [, from, bare, dynamic] of readFileSync(file, "utf8").matchAll(importing)) {
       const name = from ?? bare ?? dynamic ?? "";
-      if (!name.startsWith(".")) (dynamic === undefined ? outside : later).add(name);
+      if (dynamic !== undefined || !name.startsWith(".")) (dynamic === undefined ? outside : later).add(name);
       else if (!files.some(({ href }) => href === new URL(name, file).href)) files.push(new URL(name, file));
     }
   }
@@ -39,8 +39,14 @@ describe("the import graph of the client", () => {
   it("has only node:http on Node, loads TLS on demand, and has no package", () => {
     const { outside, later, files } = graphOf("index.js");
     expect([...outside]).to.deep.equal(["node:http"]);
-    expect([...later]).to.deep.equal(["node:https", "node:tls", "node:fs/promises"]);
+    expect([...later]).to.deep.equal(["./secret-agent.js", "node:https", "node:tls", "node:fs/promises"]);
     expect(files.length).to.be.above(20);
+  });
+
+  it("loads the certificate packages only to issue a certificate from a secret", () => {
+    const { outside, later } = graphOf("transport/secret-agent.js");
+    expect([...outside]).to.have.members(["node:https", "node:tls", "node:crypto", "node:net"]);
+    expect([...later]).to.deep.equal(["reflect-metadata", "@peculiar/x509"]);
   });
 
   it("has nothing of Node elsewhere, neither modules nor globals", () => {

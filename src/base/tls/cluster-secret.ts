@@ -27,8 +27,8 @@ export function parseSecrets(value: unknown, name = "secret"): readonly [string,
     if (found.length === 0) throw new RangeError(`${where} is empty: balsa secret prints a new secret`);
     const invalid = found.findIndex((word) => !secretPattern.test(word));
     if (invalid === -1) return found;
-    const subject = found.length === 1 ? where : `entry ${invalid + 1} of ${where}`;
-    throw new RangeError(`${subject} is not in the format of a secret: ${format}`);
+    const problem = invalid === 0 ? "is not in the format of a secret" : `has other text after secret ${invalid}`;
+    throw new RangeError(`${where} ${problem}: expected ${format}`);
   });
   const [first, ...others] = new Set(words);
   if (first === undefined) throw new RangeError(`${name} is an empty list: balsa secret prints a new secret`);

@@ -29,8 +29,8 @@ export interface LaunchOptions {
   readonly config: string | undefined;
   /** The scheme of the nodes' HTTP ports. */
   readonly scheme: "http" | "https";
-  /** The curl command for the example that is printed. */
-  readonly curl: string;
+  /** The curl command for the example that is printed. Undefined for a cluster with a secret, which curl cannot use. */
+  readonly curl: string | undefined;
 }
 
 interface Plan {
@@ -182,11 +182,15 @@ function joinArgs(seed: Plan | undefined): readonly string[] {
   return seed === undefined ? [] : ["--join", seed.url];
 }
 
-function announce(plans: readonly Plan[], curl: string): void {
+function announce(plans: readonly Plan[], curl: string | undefined): void {
   const urls = plans.map(({ url }) => url);
   const [first = "", last = ""] = [urls[0], urls[urls.length - 1]];
   process.stdout.write(`cluster ready ${urls.join(" ")}\n`);
-  process.stdout.write(`try it: ${curl} -X PUT --data-binary hello ${first}/key/a && ${curl} ${last}/key/a\n`);
+  const example =
+    curl === undefined
+      ? `balsa put a hello --endpoints ${first} && balsa get a --endpoints ${last}`
+      : `${curl} -X PUT --data-binary hello ${first}/key/a && ${curl} ${last}/key/a`;
+  process.stdout.write(`try it: ${example}\n`);
 }
 
 /** The running node processes. */

@@ -37,7 +37,9 @@ export async function cluster(flags: Flags): Promise<number> {
   const sources = [tls, peerTls].flatMap((files) => [files?.cert, files?.key, files?.ca]);
   if (sources.some((source) => typeof source === "object"))
     throw new UsageError("the TLS files of a cluster cannot be stdin or pipes, because each node reads them");
-  const isSecure = inheritsSecret(flags) || (tls !== undefined && (tls.mode ?? "required") === "required");
+  const usesSecret = inheritsSecret(flags);
+  const isSecure = usesSecret || (tls !== undefined && (tls.mode ?? "required") === "required");
+  const curl = isSecure && typeof tls?.ca === "string" ? `curl --cacert ${shellWord(tls.ca)}` : "curl";
   const data = settings.text("data") ?? "./data";
   return await launchOrExplain({
     nodes,
@@ -51,7 +53,7 @@ export async function cluster(flags: Flags): Promise<number> {
     log,
     config: configForNodes(configPathOf(flags)),
     scheme: isSecure ? "https" : "http",
-    curl: isSecure && typeof tls?.ca === "string" ? `curl --cacert ${shellWord(tls.ca)}` : "curl",
+    curl: usesSecret ? undefined : curl,
   });
 }
 

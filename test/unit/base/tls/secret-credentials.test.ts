@@ -98,7 +98,7 @@ describe("a certificate from a secret", () => {
   });
 
   it("is renewed for both ports once the clock has moved by a day, in either direction", async () => {
-    const { now } = Date;
+    const now = Date.now.bind(Date);
     const timers = clock();
     const credentials = await NodeCredentials.read({ ...options, allowedHosts: [] });
     let onRenewed: (port: string, renewed: Credentials) => void = () => undefined;

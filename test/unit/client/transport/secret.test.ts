@@ -56,7 +56,7 @@ describe("a client with a secret", () => {
 
   it("renews its certificate", async () => {
     const agent = await SecretAgent.create(secret, {});
-    const [first, { now }] = [agent.options.secureContext, Date];
+    const [first, now] = [agent.options.secureContext, Date.now.bind(Date)];
     await agent.renewIfDue();
     expect(agent.options.secureContext).to.equal(first);
     cleanups.push(() => Object.assign(Date, { now }));
