@@ -16,6 +16,8 @@ export {
 } from "../client/balsa-client.ts";
 export type { ReadLevel, ReadOptions } from "../client/call/range.ts";
 export { type KeyLike, textOf } from "../client/support/bytes.ts";
+export { auto } from "./auto/auto.ts";
+export type { AutoInstance, AutoOptions } from "./auto/options.ts";
 export type { Cluster, ClusterOptions } from "./options/cluster-options.ts";
 export type {
   BackupPlan,

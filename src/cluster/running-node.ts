@@ -6,7 +6,7 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { Addresses, Identity } from "../actors/protocol/config.ts";
 import type { IngressToMain, MainToIngress } from "../actors/protocol/main-ingress.ts";
-import type { ActorName, LinkCuts } from "../actors/runtime/context.ts";
+import type { ActorName, InstanceReport, LinkCuts } from "../actors/runtime/context.ts";
 import { watchEventLoop } from "../actors/runtime/loop-delay.ts";
 import { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { ActorEndedError, Threads } from "../actors/runtime/threads.ts";
@@ -168,6 +168,11 @@ export class RunningNode implements BalsaNode {
     // `setCredentials` rejects only if the thread has stopped, which stops the node too.
     this.#credentials.watch((port, renewed) => void this.#threads.setCredentials(port, renewed).catch(() => undefined));
     this.#joining = managed === undefined ? this.#joinOrAnnounce() : this.#runManaged(managed);
+  }
+
+  /** Sets what the HTTP port reports about the instance of `auto`. Rejects if the node has stopped. */
+  setInstance(report: InstanceReport): Promise<void> {
+    return this.#threads.setInstance(report);
   }
 
   /** Closes the node once `signal` aborts. */

@@ -68,7 +68,7 @@ export async function startNodeIn(environment: NodeEnvironment, startOptions: St
   loadLevel(); // Throws before anything is created if the files or the database are missing.
   const { options, temporary } = await completeOptions(startOptions);
   try {
-    const credentials = await NodeCredentials.read(options);
+    const credentials = await NodeCredentials.read(options, { admitsAnyNode: environment.managed !== undefined });
     const calls = new NodeCalls(credentials, options.nodeToken, environment.nodeTokenFile);
     return await startLocked({ options, environment, credentials, calls, temporary });
   } catch (cause) {

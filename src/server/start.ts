@@ -19,6 +19,7 @@ import { monotonicMs } from "../actors/runtime/clock.ts";
 import type {
   ActorContext,
   AdvertisedAddresses,
+  InstanceReport,
   LogFields,
   RunningActor,
   StartActor,
@@ -84,6 +85,7 @@ class IngressThread implements RunningActor, Backend {
   #advertised: AdvertisedAddresses;
   readonly #nodes: NodeCallers;
   #view: StateView | undefined;
+  #instance: InstanceReport | undefined;
   /** The value last published in the shared counters. */
   #awaitsState = false;
   /** Views are opened and closed one after the other. */
@@ -141,6 +143,10 @@ class IngressThread implements RunningActor, Backend {
 
   setAddresses(advertised: AdvertisedAddresses): void {
     this.#advertised = advertised;
+  }
+
+  setInstance(report: InstanceReport): void {
+    this.#instance = report;
   }
 
   setCredentials(port: TlsPort, credentials: Credentials): void {
@@ -306,9 +312,16 @@ class IngressThread implements RunningActor, Backend {
     });
   }
 
+  instanceStatus(): object | undefined {
+    return this.#instance?.status;
+  }
+
   readiness(): readonly ReadinessCheck[] {
     const { config, counters } = this.#context;
-    return checkReadiness(config, counters, this.#ingress.node, monotonicMs());
+    const checks = checkReadiness(config, counters, this.#ingress.node, monotonicMs());
+    if (this.#instance === undefined) return checks;
+    const { waitsFor } = this.#instance;
+    return [...checks, { name: "instance", ok: waitsFor === null, detail: waitsFor ?? "auto has resolved" }];
   }
 
   async metrics(): Promise<{ readonly contentType: string; readonly text: string }> {

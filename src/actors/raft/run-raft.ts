@@ -152,7 +152,7 @@ export class RaftRunner {
   /** Replaces the peer port's credentials, unless other nodes would reject the certificate. */
   setCredentials(credentials: Credentials): void {
     const { config, supervisor } = this.#context;
-    const fault = ownCertificateFault(config.identity.nodeId, credentials.cert);
+    const fault = ownCertificateFault(config.identity.nodeId, credentials.cert, credentials.admitsAnyNode);
     if (fault !== undefined) supervisor.log("error", `the former certificate stays: ${fault}`);
     else this.#links.setCredentials(credentials);
   }

@@ -17,7 +17,8 @@ import { RaftRunner } from "./run-raft.ts";
  */
 export async function startRaft(context: ActorContext<RaftConfig>): Promise<RunningActor> {
   const { peerTls, identity } = context.config;
-  const fault = peerTls.mode === "off" ? undefined : ownCertificateFault(identity.nodeId, peerTls.credentials.cert);
+  const own = peerTls.mode === "off" ? undefined : peerTls.credentials;
+  const fault = own && ownCertificateFault(identity.nodeId, own.cert, own.admitsAnyNode);
   if (fault !== undefined) throw new StartError(fault);
   const runner = new RaftRunner(context, monotonicMs);
   await runner.start();

@@ -84,6 +84,15 @@ export interface RunningActor {
   setCredentials?(port: TlsPort, credentials: Credentials): void;
   /** Raft actor only. Supplies the addresses of peers that cannot advertise them in a handshake. */
   expectPeers?(peers: readonly PeerAddress[]): void;
+  /** Ingress only. Replaces what the node reports about the instance of `auto` that runs it. */
+  setInstance?(report: InstanceReport): void;
+}
+
+export interface InstanceReport {
+  /** The body of `GET /cluster/instance`. */
+  readonly status: object;
+  /** What `auto` waits for before it resolves; null once it has. */
+  readonly waitsFor: string | null;
 }
 
 export type StartActor<Config> = (context: ActorContext<Config>) => Promise<RunningActor>;

@@ -102,6 +102,10 @@ function controlOf(started: Promise<RunningActor>): ThreadControl {
       const actor = await started;
       actor.setCredentials?.(port, credentials);
     },
+    async setInstance(report) {
+      const actor = await started;
+      actor.setInstance?.(report);
+    },
     async expectPeers(places) {
       const actor = await started;
       actor.expectPeers?.(places);

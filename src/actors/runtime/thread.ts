@@ -8,7 +8,7 @@ import { expose, type Remote, wrap } from "comlink";
 import { isError } from "../../base/errors/caught.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
-import type { ActorName, AdvertisedAddresses, LinkCuts, LogFields, PeerAddress } from "./context.ts";
+import type { ActorName, AdvertisedAddresses, InstanceReport, LinkCuts, LogFields, PeerAddress } from "./context.ts";
 
 /** The thread's `workerData`. */
 export interface ThreadData {
@@ -42,6 +42,7 @@ export interface ThreadControl {
   setAddresses(advertised: AdvertisedAddresses): Promise<void>;
   setCredentials(port: TlsPort, credentials: Credentials): Promise<void>;
   expectPeers(peers: readonly PeerAddress[]): Promise<void>;
+  setInstance(report: InstanceReport): Promise<void>;
 }
 
 /** An actor thread's calls to the main thread (over Comlink). */

@@ -16,6 +16,7 @@ import {
   type AdvertisedAddresses,
   actorChannels,
   actorNames,
+  type InstanceReport,
   type LinkCuts,
   type LogFields,
   type PeerAddress,
@@ -184,6 +185,10 @@ export class Threads {
 
   async expectPeers(peers: readonly PeerAddress[]): Promise<void> {
     await this.#callActor("raft", (control) => control.expectPeers(peers));
+  }
+
+  async setInstance(report: InstanceReport): Promise<void> {
+    await this.#callActor("ingress", (control) => control.setInstance(report));
   }
 
   /** Rejects if the thread ends before it responds. */

@@ -37,11 +37,13 @@ export class PeerTls {
   /** The members' hosts, by id. A certificate without a node URI belongs to the member whose host it names. */
   readonly #hosts: () => Iterable<readonly [NodeId, string]>;
   readonly #server: SecureServer | null;
+  readonly #admitsAnyNode: boolean;
   #context: SecureContext | null;
 
   constructor(tls: PortTls, hosts: () => Iterable<readonly [NodeId, string]>, log: ThrottledLog) {
     this.mode = tls.mode;
     this.#hosts = hosts;
+    this.#admitsAnyNode = tls.mode !== "off" && tls.credentials.admitsAnyNode === true;
     const options = tls.mode === "off" ? null : optionsOf(tls.credentials);
     this.#context = options === null ? null : createSecureContext(options);
     const onFailed = (error: Error, address: string): void => {
@@ -83,7 +85,7 @@ export class PeerTls {
     const certificate = certificateOf(socket);
     if (certificate === undefined) return { code: "wrongCertificate", detail: `${nodeId} presents no certificate` };
     const holder = memberIdOf(certificate, this.#hosts());
-    if (holder === nodeId) return undefined;
+    if (holder === nodeId || (this.#admitsAnyNode && holder !== undefined)) return undefined;
     const names = (certificate.subjectaltname ?? "none").slice(0, namesShownMax);
     const whose = holder === undefined ? "a certificate that names no single member" : `the certificate of ${holder}`;
     const detail = `${nodeId} has ${whose}: it needs the name ${nodeUriOf(nodeId)}, and its names are ${names}`;

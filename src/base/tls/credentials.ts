@@ -28,6 +28,8 @@ export interface Credentials {
   readonly cert: string;
   readonly key: string;
   readonly ca?: string;
+  /** Whether a node certificate is valid for every node id. `auto` generates ids, which no file can name. */
+  readonly admitsAnyNode?: boolean;
   /** Whether they were derived from the cluster's secret. */
   readonly isFromSecret?: true;
 }

@@ -63,9 +63,13 @@ export function memberIdOf(
  * Why no other node would accept the certificate as that of `id`; undefined if they may. Without a URI, that depends on
  * the node's address in the configuration.
  */
-export function ownCertificateFault(id: string, pem: string): string | undefined {
+export function ownCertificateFault(id: string, pem: string, admitsAnyNode = false): string | undefined {
   const names = { subjectaltname: new X509Certificate(pem).subjectAltName ?? "" };
   const holder = nodeIdOf(names);
+  if (admitsAnyNode) {
+    if (holder !== undefined) return undefined;
+    return `the certificate for other nodes names no node: make one with a name such as ${nodeUriOf("app")} (balsa cert node app)`;
+  }
   const mayBeHost = nodeUrisIn(namesIn(names)).length === 0 && namesIn(names).some((name) => name.startsWith("DNS:"));
   if (holder === id || mayBeHost) return undefined;
   const whose = holder === undefined ? "names no single node" : `is that of ${holder}`;

@@ -122,7 +122,7 @@ function isPath(source: string | Uint8Array | undefined): source is string {
   return typeof source === "string" && !source.includes("-----BEGIN ");
 }
 
-function send(options: TransportRequest, agent: Agent, usesSecret = false): Promise<TransportResponse> {
+export function send(options: TransportRequest, agent: Agent, usesSecret = false): Promise<TransportResponse> {
   return new Promise((resolve, reject) => {
     const isSecure = options.endpoint.protocol === "https:";
     const request = start(options, agent);

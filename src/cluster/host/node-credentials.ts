@@ -37,8 +37,11 @@ export class NodeCredentials {
     this.#byPort = byPort;
   }
 
-  /** Throws a StartError that names the file and the cause. */
-  static async read(options: CredentialOptions): Promise<NodeCredentials> {
+  /** Throws a StartError that names the file and the cause. `admitsAnyNode` applies to `peerTls`. */
+  static async read(
+    options: CredentialOptions,
+    { admitsAnyNode = false }: Pick<Credentials, "admitsAnyNode"> = {},
+  ): Promise<NodeCredentials> {
     const { id, secret, tls, peerTls, log } = options;
     const byPort = new Map<TlsPort, CredentialSource>();
     if (secret !== undefined) {
@@ -51,18 +54,18 @@ export class NodeCredentials {
     for (const [port, files] of [["http", tls] as const, ["peer", peerTls] as const]) {
       if (files === undefined || files.mode === "off") continue;
       const validate: ValidateCredentials = (presented) =>
-        port === "peer" ? peerFaultOf(id, presented) : clientFaultOf(options, presented);
+        port === "peer" ? peerFaultOf(id, { ...presented, admitsAnyNode }) : clientFaultOf(options, presented);
       const loaded = await ReloadingCredentials.read(
         files,
         logMessage,
         validate,
         port === "peer" ? ["server", "client"] : ["server"],
       );
-      const fault = port === "peer" ? ownCertificateFault(id, loaded.newest.cert) : undefined;
+      const fault = port === "peer" ? ownCertificateFault(id, loaded.newest.cert, admitsAnyNode) : undefined;
       if (fault !== undefined) throw new StartError(fault);
       const warning = validate(loaded.newest);
       if (warning !== undefined) logMessage("warn", warning);
-      byPort.set(port, loaded);
+      byPort.set(port, port === "peer" && admitsAnyNode ? admittingAnyNode(loaded) : loaded);
     }
     return new NodeCredentials(options, byPort);
   }
@@ -88,6 +91,23 @@ export class NodeCredentials {
   close(): void {
     for (const source of this.#byPort.values()) source.close();
   }
+}
+
+function admittingAnyNode(source: CredentialSource): CredentialSource {
+  // One object for each renewal, because agents compare credentials by identity.
+  let newest: Credentials = { ...source.newest, admitsAnyNode: true };
+  return {
+    get newest() {
+      return newest;
+    },
+    watch(onRenewed, onFailed) {
+      source.watch((credentials) => {
+        newest = { ...credentials, admitsAnyNode: true };
+        onRenewed(newest);
+      }, onFailed);
+    },
+    close: () => source.close(),
+  };
 }
 
 /** The hosts by which clients without the secret may reach this node. Skips those that no certificate can hold. */
@@ -119,8 +139,8 @@ function hostForClients({ advertiseHttp, http }: CredentialOptions): string | un
 }
 
 /** Why they would reject the credentials of node `id`; undefined if no problem is known. */
-export function peerFaultOf(id: string, { cert, ca = "" }: Credentials): string | undefined {
-  const fault = ownCertificateFault(id, cert);
+export function peerFaultOf(id: string, { cert, ca = "", admitsAnyNode }: Credentials): string | undefined {
+  const fault = ownCertificateFault(id, cert, admitsAnyNode);
   if (fault !== undefined) return fault;
   const [leaf, ...others] = certificatesIn(cert);
   if (leaf === undefined || isTrustedBy(certificatesIn(ca), leaf, others)) return undefined;

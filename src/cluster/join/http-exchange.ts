@@ -3,8 +3,8 @@
  * Sends one HTTP request with a JSON body, and parses the JSON response.
  */
 
-import { request as startRequest } from "node:http";
-import { type Agent, request as startSecureRequest } from "node:https";
+import { type Agent, request as startRequest } from "node:http";
+import { request as startSecureRequest } from "node:https";
 
 export interface JsonResponse {
   readonly status: number;

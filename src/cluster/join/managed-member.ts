@@ -216,8 +216,11 @@ export class ManagedMember {
     return typeof response === "string" ? null : response;
   }
 
+  /** Ignores the check of `auto`, which waits for this result. */
   async #isReady(): Promise<boolean> {
-    return (await this.#getOwn("/readyz"))?.status === 200;
+    const response = await this.#getOwn("/readyz");
+    const failing = response?.body["checks"];
+    return response?.status === 200 || (Array.isArray(failing) && failing.every(({ name }) => name === "instance"));
   }
 }
 

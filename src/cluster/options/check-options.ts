@@ -100,10 +100,16 @@ const perNodeOptions: readonly Exclude<OfEachNode, "data" | "peerTls" | "log">[]
   "nodeToken",
 ];
 
-/** Throws a StartError. Undefined options count as omitted. */
-export function checkNodeOptions(options: StartOptions): void {
-  requireObject("startNode", options, '{ data: "./data" }');
-  checkNames("startNode", options, Object.keys(nodeExpectations));
+/** Throws a StartError. Undefined options count as omitted. `names` are the options that `caller` adds. */
+export function checkNodeOptions(
+  options: StartOptions,
+  { caller, names }: { readonly caller: string; readonly names: readonly string[] } = {
+    caller: "startNode",
+    names: [],
+  },
+): void {
+  requireObject(caller, options, '{ data: "./data" }');
+  checkNames(caller, options, [...new Set([...Object.keys(nodeExpectations), ...names])]);
   checkValues("", options, nodeExpectations);
   if (fieldOf(options.begin, "kind") === "join") {
     if (fieldOf(options.begin, "url") === undefined) rejectOption("begin.url", undefined, aUrl(undefined) ?? "");

@@ -62,6 +62,9 @@ export const nodeLimits: NodeLimits = {
   electionTimeoutTicksMax: 1_000,
 };
 
+/** How long a closing instance of `auto` waits for its removal. */
+export const leaveMsMax = 20_000;
+
 interface Timing {
   readonly tickMs: number;
   readonly electionTimeoutTicks: number;

@@ -17,7 +17,7 @@ import {
   transferLeadership,
   updateMember,
 } from "./admin/members.ts";
-import { getLiveness, getMetrics, getReadiness, getStatus } from "./admin/status.ts";
+import { getInstance, getLiveness, getMetrics, getReadiness, getStatus } from "./admin/status.ts";
 import { createToken, listTokens, revokeToken } from "./admin/tokens.ts";
 import { deleteGroup, getGroup, listGroups, putGroup } from "./cache/groups.ts";
 import { getCacheValue, invalidateCacheValue } from "./cache/reads.ts";
@@ -80,6 +80,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/cluster/members/:id/promote": { methods: { POST: admin(promoteMember) } },
   "/cluster/endpoints": { methods: { GET: data(listEndpoints) } },
   "/cluster/transfer": { methods: { POST: admin(transferLeadership) } },
+  "/cluster/instance": { methods: { GET: observe(getInstance) }, observes: true },
   "/status": { methods: { GET: observe(getStatus) }, observes: true },
   "/livez": { methods: { GET: open(getLiveness) }, observes: true },
   "/readyz": { methods: { GET: open(getReadiness) }, observes: true },

@@ -51,6 +51,8 @@ export interface Backend {
   hungActors(): readonly WatchedActor[];
   /** The body of `GET /status`. */
   status(): object;
+  /** The body of `GET /cluster/instance`; undefined unless `auto` runs this node. */
+  instanceStatus(): object | undefined;
   readiness(): readonly ReadinessCheck[];
   metrics(): Promise<{ readonly contentType: string; readonly text: string }>;
   /** Logs a warning for the operator. */

@@ -56,6 +56,11 @@ export class MaintenanceService {
     this.#observe(call, () => onStatus(this.#dispatcher.backend.status()));
   }
 
+  /** Needs no leader, because instances poll each other while there is none. */
+  instance(call: Call, onStatus: (status: object | undefined) => void): void {
+    this.#observe(call, () => onStatus(this.#dispatcher.backend.instanceStatus()));
+  }
+
   metrics(call: Call, onMetrics: (contentType: string, text: string) => void): void {
     const { backend } = this.#dispatcher;
     this.#observe(call, () => {

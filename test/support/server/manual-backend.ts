@@ -74,6 +74,9 @@ export class ManualBackend implements Backend {
   status(): object {
     return {};
   }
+  instanceStatus(): object | undefined {
+    return undefined;
+  }
   readiness(): readonly ReadinessCheck[] {
     return [{ name: "leader", ok: false, detail: "no leader is known" }];
   }

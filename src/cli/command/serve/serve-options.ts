@@ -9,6 +9,7 @@ import { isNodeId } from "../../../base/address/node-id.ts";
 import { originUrl } from "../../../base/cache/group-rules.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import { baseOf, hasCredentials } from "../../../client/transport/endpoints.ts";
+import type { AutoOptions } from "../../../cluster/auto/options.ts";
 import { securedPorts } from "../../../cluster/options/addresses.ts";
 import { nodeLimits } from "../../../cluster/options/defaults.ts";
 import { type Begin, backupEveryMsMin, type LogLine, type NodeOptions } from "../../../cluster/options/options.ts";
@@ -25,6 +26,8 @@ export function nodeOptionsOf(
   log: (line: LogLine) => void,
   secret?: readonly string[],
 ): NodeOptions {
+  const automatic = ["expect", "drop-after", "no-found"].find((name) => isSet(settings, name));
+  if (automatic !== undefined) throw new UsageError(`--${automatic} can only be used with --auto`);
   const id = requiredId(settings);
   const data = settings.requiredText(settingNamed("data"));
   const begin = beginOf(settings, data);
@@ -46,11 +49,61 @@ export function nodeOptionsOf(
     data,
     begin,
     peers: settings.list("peer").map((url) => urlOf("--peer", url)),
+    insecure,
+    ...security,
+    ...commonOptionsOf(settings, log),
+  };
+}
+
+/** The options of `--auto`. `addresses` has `--http` and `--raft` without their defaults. Throws a UsageError. */
+export function autoOptionsOf(
+  settings: Settings,
+  addresses: Settings,
+  log: (line: LogLine) => void,
+  secret?: readonly string[],
+): AutoOptions {
+  const manual = ["id", "bootstrap", "join", "learner"].find((name) => isSet(settings, name));
+  if (manual !== undefined)
+    throw new UsageError(
+      `--${manual} cannot be used with --auto: each instance names its node, and founds or joins by itself`,
+    );
+  if (!settings.has("peer"))
+    throw new UsageError("--auto needs --peer: host:port of every instance, this one included, or dns:host:port");
+  const expect = ([1, 3, 5] as const).find(
+    (count) => count === (settings.has("expect") ? settings.count("expect") : 3),
+  );
+  if (expect === undefined) throw new UsageError(`--expect: ${settings.count("expect")} is not 1, 3 or 5`);
+  const [http, raft] = [addressOf(addresses, "http"), addressOf(addresses, "raft")];
+  return {
+    name: settings.text("auto") ?? "",
+    peers: settings.list("peer"),
+    expect,
+    dropAfter: settings.has("drop-after") ? settings.count("drop-after") : undefined,
+    found: !settings.switch("no-found"),
+    data: settings.requiredText(settingNamed("data")),
+    ...(http === undefined ? {} : { http }),
+    ...(raft === undefined ? {} : { raft }),
+    insecure: settings.switch("insecure"),
+    ...securityOf(settings, log, secret),
+    ...commonOptionsOf(settings, log),
+  };
+}
+
+/** A switch that is `false` in a variable or a config file counts as unset. */
+function isSet(settings: Settings, name: string): boolean {
+  return settings.entries().some(([each, value]) => each === name && value !== false);
+}
+
+/** The options that are the same with and without `--auto`. */
+function commonOptionsOf(
+  settings: Settings,
+  log: (line: LogLine) => void,
+): Omit<NodeOptions, "id" | "http" | "raft" | "data" | "begin" | "peers" | "insecure"> {
+  const [advertiseHttp, advertiseRaft] = [addressOf(settings, "advertise-http"), addressOf(settings, "advertise-raft")];
+  return {
     ...(advertiseHttp === undefined ? {} : { advertiseHttp }),
     ...(advertiseRaft === undefined ? {} : { advertiseRaft }),
     heal: !settings.switch("no-heal"),
-    insecure,
-    ...security,
     allowedHosts: settings.list("allowed-host"),
     corsOrigins: settings.list("cors-origin"),
     cacheOrigins: settings.list("cache-origin").map(folderOf),

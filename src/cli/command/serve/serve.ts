@@ -14,6 +14,7 @@ import { isLoss, LostBootstrapNodeError, operatorErrorIn } from "../../../cluste
 import { statusLogFields } from "../../../cluster/host/node-status.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { endIfHungUp, onStopSignal } from "../../../cluster/launch/stop-signal.ts";
+import { leaveMsMax } from "../../../cluster/options/defaults.ts";
 import type { BalsaNode, LogLine, NodeOptions } from "../../../cluster/options/options.ts";
 import type { startNodeOfFlags as StartNode } from "../../../cluster/start-node.ts";
 import { readSettings } from "../args/config-file.ts";
@@ -22,7 +23,7 @@ import { secretOf } from "../args/secret-flags.ts";
 import { serveSettings } from "../args/settings.ts";
 import { tokenOf } from "../io/client-access.ts";
 import { type LogLevel, LogPrinter, type LogStyle, logLevelOf } from "../io/log-line.ts";
-import { nodeOptionsOf } from "./serve-options.ts";
+import { autoOptionsOf, nodeOptionsOf } from "./serve-options.ts";
 
 /**
  * The time for a graceful shutdown after a signal. With `threadsMsMax` for the threads to exit, the total is under 10
@@ -38,6 +39,7 @@ export async function serve(flags: Flags): Promise<never> {
   const settings = readSettings(serveSettings, flags);
   const printer = new LogPrinter(logStyleOf(settings), (text) => process.stderr.write(text));
   const { token: nodeToken, path: tokenFile } = tokenOf(flags, settings);
+  if (settings.has("auto")) return await serveInstance(flags, settings, printer, nodeToken);
   const options = {
     ...nodeOptionsOf(settings, printer.print, secretOf(flags, settings)),
     ...(nodeToken === undefined ? {} : { nodeToken }),
@@ -49,10 +51,8 @@ export async function serve(flags: Flags): Promise<never> {
   const module = import("../../../cluster/start-node.ts");
   module.catch(() => undefined);
   const logMessage = loggerOf(options, nodeFields);
-  // Loaded now, because a disk that hangs later could not supply the module.
-  const exitModule = import("../../../cluster/host/process.ts");
-  const exit: Exit = async (code, withinMs = threadsMsMax) => (await exitModule).endProcess(code, withinMs);
-  const stop = onStopRequest(logMessage, exit);
+  const exit = loadExit();
+  const stop = onStopRequest(logMessage, exit, closeMsMax);
   const cancellation = new AbortController();
   void stop.requested.then((reason) => cancellation.abort(new Error(reason)));
   const { begin, id } = options;
@@ -89,6 +89,38 @@ export async function serve(flags: Flags): Promise<never> {
   }
 }
 
+/** `balsa serve --auto`. Never returns. */
+async function serveInstance(
+  flags: Flags,
+  settings: Settings,
+  printer: LogPrinter,
+  nodeToken: string | undefined,
+): Promise<never> {
+  const addressSettings = serveSettings.filter(({ name }) => name === "http" || name === "raft");
+  const addresses = readSettings(
+    addressSettings.map(({ default: _, ...setting }) => setting),
+    flags,
+  );
+  const options = autoOptionsOf(settings, addresses, printer.print, secretOf(flags, settings));
+  process.on("SIGUSR2", () => printer.toggleDebug({}));
+  const logMessage = loggerOf({ log: printer.print }, () => ({}));
+  const exit = loadExit();
+  const stop = onStopRequest(logMessage, exit, leaveMsMax + closeMsMax);
+  const cancellation = new AbortController();
+  void stop.requested.then((reason) => cancellation.abort(new Error(reason)));
+  listenToParent(() => logMessage("error", "an instance of --auto injects no faults"), stop.request, logMessage);
+  const { serveAuto } = await import("./serve-auto.ts");
+  const code = await serveAuto({ ...options, ...(nodeToken && { nodeToken }) }, cancellation.signal, logMessage);
+  endIfHungUp();
+  return await exit(code);
+}
+
+/** Loads the module now, because a disk that hangs later could not supply it. */
+function loadExit(): Exit {
+  const exitModule = import("../../../cluster/host/process.ts");
+  return async (code, withinMs = threadsMsMax) => (await exitModule).endProcess(code, withinMs);
+}
+
 /** A failed start removes the directories that it created, if they are still empty. */
 async function start(
   options: NodeOptions,
@@ -109,7 +141,7 @@ async function start(
 /** Logs a line from the main thread. */
 type Logger = (level: LogLevel, message: string, fields?: LogLine["fields"]) => void;
 
-function loggerOf({ log }: NodeOptions, nodeFields: () => LogLine["fields"]): Logger {
+function loggerOf({ log }: Pick<NodeOptions, "log">, nodeFields: () => LogLine["fields"]): Logger {
   return (level, message, fields = {}) =>
     log({ level, actor: "main", message, fields: { ...nodeFields(), ...fields } });
 }
@@ -125,7 +157,7 @@ function logStart(settings: Settings, { id, data, http, raft }: NodeOptions, log
 function logStyleOf(settings: Settings): LogStyle {
   const format = settings.text("log-format") ?? (process.stderr.isTTY ? "pretty" : "json");
   return {
-    node: settings.text("id") ?? "",
+    node: settings.text("id") ?? settings.text("auto") ?? "",
     level: logLevelOf(settings.text("log-level")),
     format: format === "pretty" ? "pretty" : "json",
   };
@@ -206,7 +238,7 @@ interface StopRequest {
 type Exit = (code: number, threadsMsMax?: number) => Promise<never>;
 
 /** The first signal starts a graceful shutdown with a deadline. A second one exits at once. */
-function onStopRequest(logMessage: Logger, exit: Exit): StopRequest {
+function onStopRequest(logMessage: Logger, exit: Exit, withinMs: number): StopRequest {
   let request: (reason: string) => void = () => undefined;
   const requested = new Promise<string>((resolve) => {
     request = resolve;
@@ -223,10 +255,10 @@ function onStopRequest(logMessage: Logger, exit: Exit): StopRequest {
   });
   void requested.then((reason) => {
     const exitOnTimeout = (): void => {
-      logMessage("error", `not closed ${closeMsMax} ms after ${reason}; ending as it is`);
+      logMessage("error", `not closed ${withinMs} ms after ${reason}; ending as it is`);
       void exit(1);
     };
-    setTimeout(exitOnTimeout, closeMsMax).unref();
+    setTimeout(exitOnTimeout, withinMs).unref();
   });
   return { requested, request };
 }

@@ -32,6 +32,14 @@ export function getStatus({ service }: Context, call: ExchangeCall, { query }: T
   service.maintenance.status(call, (status) => call.request.json(200, status));
 }
 
+export function getInstance({ service }: Context, call: ExchangeCall, { query }: Target): void {
+  validate(call.request, query);
+  service.maintenance.instance(call, (status) => {
+    if (status === undefined) call.request.reject("ROUTE_NOT_FOUND", "this node is no instance of auto");
+    else call.request.json(200, status);
+  });
+}
+
 export function getMetrics({ service }: Context, call: ExchangeCall, { query }: Target): void {
   validate(call.request, query);
   service.maintenance.metrics(call, (contentType, text) => call.request.send(200, ["Content-Type", contentType], text));

@@ -106,6 +106,7 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   ],
   "caches.deleteGroup": [[], ({ caches }, call, send) => caches.deleteGroup(call, "store", plain, send)],
   "maintenance.status": [["observer"], ({ maintenance }, call, send) => maintenance.status(call, send)],
+  "maintenance.instance": [["observer"], ({ maintenance }, call, send) => maintenance.instance(call, send)],
   "maintenance.metrics": [["observer"], ({ maintenance }, call, send) => maintenance.metrics(call, send)],
   "maintenance.backup": [
     [],

@@ -1,0 +1,215 @@
+/**
+ * @module
+ * One process that has called `auto`. The process with the directory's lock runs the instance. Others on the same
+ * directory are clients of its cluster, and keep trying to take the lock.
+ */
+
+import { randomBytes } from "node:crypto";
+import { Agent } from "node:https";
+import { onAbort } from "../../base/async/abort.ts";
+import { holdProcess, sleep } from "../../base/async/timer.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import type { BalsaClient } from "../../client/balsa-client.ts";
+import { NodeCredentials } from "../host/node-credentials.ts";
+import { isTestRunner, requireNodeJs } from "../host/process.ts";
+import { removeDirectory } from "../host/temporary-directory.ts";
+import { exchangeJson } from "../join/http-exchange.ts";
+import type { LogLine, NodeOptions } from "../options/options.ts";
+import { completeOptions } from "../options/start-options.ts";
+import { loadLevel } from "../package-files.ts";
+import { type NodeEnvironment, singleNodeEnvironment } from "../start-node-in.ts";
+import { chooseAddresses, type InstanceAddresses } from "./addresses.ts";
+import { type CheckedOptions, requireSecured } from "./check-options.ts";
+import { makeClusterClient } from "./client.ts";
+import { emptyRecord } from "./decide/instance.ts";
+import { InstanceDirectory, type Owner } from "./directory.ts";
+import { PeerList } from "./discovery.ts";
+import { Instance } from "./instance.ts";
+import type { AutoInstance } from "./options.ts";
+import { WaitLog } from "./wait-log.ts";
+
+const retryMs = 200;
+
+/** Skips verification: the request stays on this machine, and carries no credentials. */
+const probeAgent = new Agent({ rejectUnauthorized: false });
+
+export interface StartedInstance extends AutoInstance {
+  /** Where the instance was when it became ready. */
+  readonly owner: Owner;
+}
+
+export class AutoProcess {
+  readonly #checked: CheckedOptions;
+  readonly #options: NodeOptions;
+  readonly #environment: NodeEnvironment;
+  readonly #directory: InstanceDirectory;
+  readonly #stop = new AbortController();
+  readonly #waitLog = new WaitLog((text) => this.#log("info", `waiting: ${text}`));
+  #instance: Instance | null = null;
+  #owner: Owner | null = null;
+  #isReady = false;
+  #onReady: (owner: Owner) => void = () => undefined;
+
+  private constructor(
+    checked: CheckedOptions,
+    options: NodeOptions,
+    environment: NodeEnvironment,
+    directory: InstanceDirectory,
+  ) {
+    this.#checked = checked;
+    this.#options = options;
+    this.#environment = environment;
+    this.#directory = directory;
+  }
+
+  /** Resolves when the instance is ready. Everything has stopped if it rejects. */
+  static async start(checked: CheckedOptions, overrides: Partial<NodeEnvironment> = {}): Promise<StartedInstance> {
+    checked.node.signal?.throwIfAborted();
+    requireNodeJs();
+    loadLevel(); // A client may need it at any time.
+    const { options, temporary } = await completeOptions(checked.node);
+    const directory = await InstanceDirectory.open(options.data);
+    const environment = { ...singleNodeEnvironment, ...overrides };
+    const release = holdProcess();
+    try {
+      return await new AutoProcess(checked, options, environment, directory).#start(temporary);
+    } finally {
+      release();
+    }
+  }
+
+  async #start(isTemporary: boolean): Promise<StartedInstance> {
+    const { signal, data } = this.#options;
+    const ready = new Promise<Owner>((resolve) => {
+      this.#onReady = resolve;
+    });
+    let client: BalsaClient | undefined;
+    const unsubscribe = onAbort(signal, () => this.#stop.abort());
+    const stopped = this.#run().finally(async () => {
+      unsubscribe();
+      client?.close();
+      if (isTemporary) await removeDirectory(data);
+    });
+    const close = (): Promise<void> => {
+      this.#stop.abort();
+      return stopped;
+    };
+    try {
+      await Promise.race([ready, stopped]);
+      this.#isReady = true;
+      signal?.throwIfAborted();
+      client = await makeClusterClient(this.#options, () => this.#instance?.endpoints ?? this.#owner?.endpoints ?? []);
+      signal?.throwIfAborted();
+    } catch (cause) {
+      client?.close();
+      await close().catch(() => undefined);
+      signal?.throwIfAborted();
+      throw cause;
+    }
+    stopped.catch((cause: unknown) => this.#log("error", `the instance did not close in order: ${messageOf(cause)}`));
+    const role = (): AutoInstance["role"] => this.#instance?.role ?? "client";
+    return {
+      client,
+      get role() {
+        return role();
+      },
+      owner: await ready,
+      close,
+      [Symbol.asyncDispose]: close,
+    };
+  }
+
+  async #run(): Promise<void> {
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      try {
+        const release = await this.#directory.tryLock();
+        if (release === null) await this.#followOwner();
+        else await this.#runInstance().finally(release);
+      } catch (cause) {
+        // A process that takes over has resolved long ago, so it can only log.
+        if (!this.#isReady || signal.aborted) throw cause;
+        this.#waitLog.update(`this process cannot take over the instance: ${messageOf(cause)}`);
+      }
+      await sleep(retryMs, signal, { background: isTestRunner() });
+    }
+  }
+
+  async #followOwner(): Promise<void> {
+    this.#owner = (await this.#directory.readOwner()) ?? this.#owner;
+    if (this.#isReady) return;
+    const owner = this.#owner;
+    // The file may be from an earlier run, so the instance has to confirm that it is ready.
+    if (owner === null || !(await isReadyAt(owner.url))) {
+      this.#waitLog.update(`another process runs the instance in ${this.#directory.root}, and is not ready`);
+      return;
+    }
+    const { name, expect } = this.#checked.cluster;
+    if (owner.name !== name || owner.expect !== expect) {
+      throw new StartError(
+        `another process uses ${this.#directory.root} for "${owner.name}" with expect ${owner.expect}, not for "${name}" with expect ${expect}`,
+      );
+    }
+    this.#log("info", `another process runs the instance in ${this.#directory.root}: this one is a client`);
+    this.#onReady(owner);
+  }
+
+  async #runInstance(): Promise<void> {
+    const directory = this.#directory;
+    const list = new PeerList(this.#checked.peers);
+    const addresses = await this.#awaitAddresses(list);
+    if (addresses === null) return;
+    requireSecured(this.#options, [addresses.http, addresses.raft]);
+    const { peers, cluster } = this.#checked;
+    const stored = await directory.readRecord();
+    const record = stored ?? emptyRecord(cluster.name, randomBytes(16).toString("hex"));
+    if (stored === null) await directory.writeRecord(record);
+    // Peers and clients may call this instance by any listed name.
+    const names = peers.kind === "dns" ? [peers.host] : list.addresses.filter((address) => /^[^[]*[a-z]/.test(address));
+    const allowedHosts = [...this.#options.allowedHosts, ...names];
+    const options = { ...this.#options, ...addresses, id: record.id, allowedHosts };
+    const credentials = await NodeCredentials.read(options, { admitsAnyNode: true });
+    this.#instance = new Instance({
+      cluster: { ...cluster, httpAddr: addresses.advertiseHttp, raftAddr: addresses.advertiseRaft },
+      options,
+      environment: this.#environment,
+      directory,
+      record,
+      list,
+      credentials,
+      onReady: this.#onReady,
+    });
+    try {
+      await this.#instance.run(this.#stop.signal);
+    } finally {
+      this.#instance = null;
+      credentials.close();
+    }
+  }
+
+  /** Null if the process stops first. */
+  async #awaitAddresses(list: PeerList): Promise<InstanceAddresses | null> {
+    const { signal } = this.#stop;
+    const previous = (await this.#directory.readOwner())?.httpAddr;
+    while (!signal.aborted) {
+      await sleep(10 * retryMs, signal, { until: list.refresh() });
+      list.requireWellFormed();
+      const { addresses: peers, isFixed } = list;
+      const chosen = await chooseAddresses({ given: this.#checked.node, peers, isFixed, previous });
+      if (!("waitsFor" in chosen)) return signal.aborted ? null : chosen;
+      this.#waitLog.update(list.failure ?? chosen.waitsFor);
+      await sleep(retryMs, signal, { background: isTestRunner() });
+    }
+    return null;
+  }
+
+  #log(level: LogLine["level"], message: string): void {
+    this.#options.log({ level, actor: "main", message, fields: {} });
+  }
+}
+
+async function isReadyAt(url: string): Promise<boolean> {
+  const options = { timeoutMs: 1_000, ...(url.startsWith("https:") && { agent: probeAgent }) };
+  return (await exchangeJson("GET", `${url}/readyz`, undefined, options).catch(() => null))?.status === 200;
+}

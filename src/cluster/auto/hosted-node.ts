@@ -1,0 +1,145 @@
+/**
+ * @module
+ * The node of an instance, from its creation until it is dropped. It may stop and start again in between.
+ */
+
+import type { InstanceReport } from "../../actors/runtime/context.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { readIdentity } from "../../storage/directory/data-directory.ts";
+import { isTestRunner } from "../host/process.ts";
+import type { ManagedOptions, Observation } from "../join/managed-member.ts";
+import type { NodeOptions } from "../options/options.ts";
+import type { RunningNode } from "../running-node.ts";
+import { type NodeEnvironment, startNodeIn } from "../start-node-in.ts";
+import { type InstanceRecord, identityOf, type NodeView } from "./decide/instance.ts";
+
+export interface NodeHost {
+  readonly environment: NodeEnvironment;
+  /** The options of the next start. */
+  options(): NodeOptions;
+  peerUrls(): readonly string[];
+  /** The time between two observations. */
+  pauseMs(): number;
+  /** Called when an observation differs from the previous one, and when the node fails. */
+  onChange(): void;
+}
+
+const unobserved: Observation = {
+  state: "joining",
+  hasLeader: false,
+  toleratesLoss: false,
+  freeSlots: 0,
+  policy: null,
+  members: [],
+};
+
+export class HostedNode {
+  readonly id: string;
+  readonly clusterId: string;
+  /** The latest observation of the running node. */
+  observation: Observation = unobserved;
+  readonly #host: NodeHost;
+  /** Used for the first start only: on a directory that was lost since, the node could vote twice. */
+  #identity: ManagedOptions["identity"];
+  #running: RunningNode | null = null;
+  #failure: { readonly cause: unknown } | null = null;
+  #published = "";
+
+  /** With `identity`, the first start creates the node. */
+  constructor(host: NodeHost, ids: { nodeId: string; clusterId: string }, identity?: ManagedOptions["identity"]) {
+    this.id = ids.nodeId;
+    this.clusterId = ids.clusterId;
+    this.#host = host;
+    this.#identity = identity;
+  }
+
+  /** The node whose files are in `root`. If its identity is damaged, the record names it, and its start repairs it. */
+  static async existing(host: NodeHost, root: string, record: InstanceRecord): Promise<HostedNode> {
+    const { stage } = record;
+    const identity = await readIdentity(root).catch((cause: unknown) => {
+      if (stage.kind !== "settled") throw cause;
+      return null;
+    });
+    const clusterId = stage.kind === "settled" ? stage.clusterId : "";
+    return new HostedNode(host, identity ?? { nodeId: identityOf(record).nodeId, clusterId });
+  }
+
+  get isRunning(): boolean {
+    return this.#running !== null;
+  }
+
+  get view(): NodeView {
+    const { state, hasLeader, toleratesLoss, freeSlots } = this.observation;
+    return { clusterId: this.clusterId, state, hasLeader, toleratesLoss, freeSlots };
+  }
+
+  /** Throws once, if the node has failed since the last call. */
+  throwIfFailed(): void {
+    const failure = this.#failure;
+    this.#failure = null;
+    if (failure !== null) throw failure.cause;
+  }
+
+  /** `signal` cancels only the start. */
+  async start(signal: AbortSignal): Promise<void> {
+    const host = this.#host;
+    const identity = this.#identity;
+    const managed = { peerUrls: () => host.peerUrls(), ...(identity !== undefined && { identity }) };
+    const node = await startNodeIn({ ...host.environment, managed }, { ...host.options(), id: this.id, signal });
+    this.#identity = undefined;
+    this.#running = node;
+    this.#published = "";
+    node.closed.catch((cause: unknown) => {
+      if (this.#running !== node) return;
+      this.#forget();
+      this.#failure = { cause };
+      host.onChange();
+    });
+    void this.#keepObserving(node);
+  }
+
+  /** Has the node's HTTP port serve this report. */
+  publish(report: InstanceReport): void {
+    const text = JSON.stringify(report);
+    if (text === this.#published) return;
+    this.#published = text;
+    // It rejects only if the thread has stopped, which stops the node too.
+    this.#running?.setInstance(report).catch(() => undefined);
+  }
+
+  /** Updates `observation`. */
+  async observe(): Promise<void> {
+    const node = this.#running;
+    const observation = await node?.managed?.observe();
+    if (observation === undefined || this.#running !== node) return;
+    const isChanged = JSON.stringify(observation) !== JSON.stringify(this.observation);
+    this.observation = observation;
+    if (isChanged) this.#host.onChange();
+  }
+
+  /** Resolves with true once the node's removal is committed, and with false if `signal` aborts first. */
+  async leave(signal: AbortSignal): Promise<boolean> {
+    return (await this.#running?.managed?.leave(signal)) ?? false;
+  }
+
+  async stop(): Promise<void> {
+    const node = this.#running;
+    this.#forget();
+    await node?.close();
+  }
+
+  #forget(): void {
+    this.#running = null;
+    this.observation = unobserved;
+  }
+
+  async #keepObserving(node: RunningNode): Promise<void> {
+    const stopped = new AbortController();
+    const abort = (): void => stopped.abort();
+    node.closed.then(abort, abort);
+    while (this.#running === node) {
+      await this.observe();
+      await sleep(this.#host.pauseMs(), stopped.signal, { background: isTestRunner() });
+    }
+  }
+}

@@ -1,0 +1,41 @@
+/**
+ * @module
+ * The options and the result of `auto`. This file's declarations are published, so they use no internal types.
+ */
+
+import type { BalsaClient } from "../../client/balsa-client.ts";
+import type { StartOptions } from "../options/options.ts";
+
+/** The options of `startNode` without `id` and `begin`, and those that describe the cluster. */
+export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers" | "secret"> {
+  /** Instances with different names never mix. */
+  readonly name: string;
+  /**
+   * The `http` addresses of all instances, including this one and those that are not ready: a list of `host:port`,
+   * `"dns:host:port"`, or a function that returns a list. It is read again while the instance runs.
+   */
+  readonly peers: readonly string[] | string | (() => Promise<readonly string[]> | readonly string[]);
+  /** The fewest voters. Default: 3. */
+  readonly expect?: 1 | 3 | 5 | undefined;
+  /** How long a voter may be silent before it is dropped, as `"30s"` (the default) or in milliseconds. */
+  readonly dropAfter?: string | number | undefined;
+  /** `false` forbids founding a cluster. Default: true. */
+  readonly found?: boolean | undefined;
+  /** What `balsa secret` prints. Of a list, the first signs and all are trusted. */
+  readonly secret?: string | readonly string[] | undefined;
+}
+
+/** One of the identical processes that form a cluster. */
+export interface AutoInstance extends AsyncDisposable {
+  /** A client of the cluster, which follows the members' addresses. Closed with the instance. */
+  readonly client: BalsaClient;
+  /** Whether this process runs a voting node now. */
+  readonly role: "voter" | "client";
+  /**
+   * Leaves the cluster and stops. A voter that cannot be spared, or is not removed within 20 s, stays a member.
+   *
+   * @example
+   * process.on("SIGTERM", () => void balsa.close());
+   */
+  close(): Promise<void>;
+}

@@ -1,0 +1,85 @@
+/**
+ * @module
+ * The HTTP port of an instance without a node. It serves the instance's status and the probes. Every other request gets
+ * a 503, on which a client tries its next endpoint.
+ */
+
+import type { IncomingMessage } from "node:http";
+import { TLSSocket } from "node:tls";
+import type { InstanceReport } from "../../actors/runtime/context.ts";
+import { parseAddress } from "../../base/address/address.ts";
+import { assert } from "../../base/errors/assert.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { certificateOf } from "../../base/tls/node-identity.ts";
+import { errorCode } from "../../storage/disk/files.ts";
+import { json, MainServer, problem, type Reply, readPathOf } from "../host/main-server.ts";
+import type { NodeCredentials } from "../host/node-credentials.ts";
+import { isTestRunner } from "../host/process.ts";
+import type { NodeOptions } from "../options/options.ts";
+import { statusPath } from "./polls.ts";
+
+export class StatusServer {
+  readonly #options: NodeOptions;
+  readonly #credentials: Pick<NodeCredentials, "of">;
+  readonly #report: () => InstanceReport;
+  #server: MainServer | null = null;
+
+  constructor(options: NodeOptions, credentials: Pick<NodeCredentials, "of">, report: () => InstanceReport) {
+    this.#options = options;
+    this.#credentials = credentials;
+    this.#report = report;
+  }
+
+  /** Does nothing if it is open. Throws a StartError if the port cannot be bound. */
+  async open(): Promise<void> {
+    if (this.#server !== null) return;
+    const { http } = this.#options;
+    const address = parseAddress(http);
+    assert(address !== null, "the addresses of an instance are validated");
+    const tls = this.#credentials.of("http");
+    const server = new MainServer(this.#options, tls, (request) => this.#replyTo(request), this.#peerCas);
+    if (isTestRunner()) server.unref();
+    await server.listen(address).catch((cause: unknown) => {
+      throw new StartError(`http ${http} cannot be used: ${errorCode(cause)}`, { cause });
+    });
+    this.#server = server;
+  }
+
+  /** Call it when the credentials were renewed. */
+  reloadCredentials(): void {
+    const tls = this.#credentials.of("http");
+    if (tls.mode !== "off") this.#server?.setCredentials(tls.credentials, this.#peerCas);
+  }
+
+  /** Resolves once the port is free for a node. */
+  async close(): Promise<void> {
+    const server = this.#server;
+    this.#server = null;
+    await server?.close();
+  }
+
+  get #peerCas(): string {
+    const peer = this.#credentials.of("peer");
+    return peer.mode === "off" ? "" : (peer.credentials.ca ?? "");
+  }
+
+  #replyTo(request: IncomingMessage): Reply {
+    const path = readPathOf(request);
+    if (path === "/livez") return json(200, { live: true });
+    if (path === "/readyz") {
+      const { waitsFor } = this.#report();
+      const checks = [{ name: "instance", ok: false, detail: waitsFor }];
+      return waitsFor === null ? json(200, { ready: true }) : json(503, { ready: false, checks });
+    }
+    if (path !== statusPath) return problem("NO_LEADER", "this instance runs no node now: try another one");
+    // Tokens are stored in the state, so only a certificate can be verified here.
+    const { socket } = request;
+    const hasCertificate = socket instanceof TLSSocket && socket.authorized && certificateOf(socket) !== undefined;
+    if (this.#options.tokens === "required" && !hasCertificate)
+      return problem(
+        "UNAUTHENTICATED",
+        "this instance runs no node, and accepts only the secret or a node's certificate",
+      );
+    return { ...json(200, this.#report().status), keepAlive: true };
+  }
+}

@@ -1,0 +1,141 @@
+/**
+ * @module
+ * A small HTTP server on the main thread. It holds the HTTP port while no ingress actor runs: during a repair, and for
+ * an instance of `auto` without a node.
+ */
+
+import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { Socket } from "node:net";
+import type { TlsOptions } from "node:tls";
+import type { Address } from "../../base/address/address.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
+import type { Credentials } from "../../base/tls/credentials.ts";
+import type { PortTls } from "../../base/tls/mode.ts";
+import { onFirstByte, SecureServer } from "../../base/tls/secure-server.ts";
+import { interceptConnections } from "../../server/http/connection/serve-http.ts";
+import { problemBody, problemType, rawProblem } from "../../server/http/exchange/problem.ts";
+import { Guard } from "../../server/http/guard/guard.ts";
+import { addressesOf } from "../options/addresses.ts";
+import type { NodeOptions } from "../options/options.ts";
+
+const connectionsMax = 256;
+/** A connection is closed this long after it was accepted, or after the last reply that kept it open. */
+const connectionMsMax = 5_000;
+
+export interface Reply {
+  readonly status: number;
+  readonly type: string;
+  readonly body: string;
+  /** Whether the connection may carry another request. Default: false. */
+  readonly keepAlive?: boolean;
+}
+
+export class MainServer {
+  readonly #replyTo: (request: IncomingMessage) => Reply;
+  readonly #guard: Guard;
+  readonly #server: Server;
+  readonly #secure: SecureServer | undefined;
+  readonly #sockets = new Set<Socket>();
+  /** The timer that closes a connection, by the socket that its requests arrive on. */
+  readonly #timers = new WeakMap<Socket, NodeJS.Timeout>();
+
+  /** `replyTo` receives the requests that pass the guard. With `clientCas`, clients are asked for a certificate. */
+  constructor(options: NodeOptions, tls: PortTls, replyTo: (request: IncomingMessage) => Reply, clientCas = "") {
+    this.#replyTo = replyTo;
+    const advertised = addressesOf(options).httpAdvertise.replace(/:\d+$/, "");
+    const { allowedHosts, corsOrigins } = options;
+    this.#guard = new Guard({ allowedHosts: [...allowedHosts, advertised], corsOrigins, tls });
+    this.#server = createServer({ requireHostHeader: false }, (request, response) =>
+      this.#onRequest(request, response),
+    );
+    this.#server.maxConnections = connectionsMax;
+    if (tls.mode !== "off") this.#secure = new SecureServer(tlsOptionsOf(tls.credentials, clientCas), () => undefined);
+    const serveHttp = interceptConnections(this.#server);
+    this.#server.on("connection", (socket) => this.#accept(socket, tls, serveHttp));
+  }
+
+  /** Rejects if the address cannot be bound. */
+  listen({ host, port }: Address): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#server.on("error", reject);
+      // Without `exclusive`, the primary process of node:cluster would hold the port.
+      this.#server.listen({ host, port, exclusive: true }, resolve);
+    });
+  }
+
+  /** Lets the process exit while this server listens. */
+  unref(): void {
+    this.#server.unref();
+    this.#server.on("connection", (socket) => socket.unref());
+  }
+
+  /** Applies to new connections. */
+  setCredentials(credentials: Credentials, clientCas: string): void {
+    this.#guard.setCredentials(credentials);
+    this.#secure?.setOptions(tlsOptionsOf(credentials, clientCas));
+  }
+
+  /** Resolves once the port is free for the ingress actor. */
+  close(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#server.close(() => resolve());
+      for (const socket of this.#sockets) socket.destroy();
+    });
+  }
+
+  /** Passes the connection to `serveHttp`, with TLS as the port's mode demands. */
+  #accept(socket: Socket, { mode }: PortTls, serveHttp: (socket: Socket) => void): void {
+    const timer = setTimeout(() => socket.destroy(), connectionMsMax).unref();
+    this.#sockets.add(socket);
+    socket.on("error", () => undefined); // The socket closes itself.
+    socket.once("close", () => {
+      clearTimeout(timer);
+      this.#sockets.delete(socket);
+    });
+    const serve = (stream: Socket): void => {
+      this.#timers.set(stream, timer);
+      serveHttp(stream);
+    };
+    if (mode === "off") return serve(socket);
+    onFirstByte(socket, (isTls) => {
+      if (isTls) this.#secure?.accept(socket, serve);
+      else if (mode === "both") serve(socket);
+      else socket.resume().end(rawProblem("BAD_REQUEST", "this port accepts only TLS: use https://"));
+    });
+  }
+
+  #onRequest(request: IncomingMessage, response: ServerResponse): void {
+    const { status, type, body, keepAlive = false } = this.#guardedReply(request);
+    if (keepAlive) this.#timers.get(request.socket)?.refresh();
+    const headers = { "Content-Type": type, "Cache-Control": "no-store", ...(!keepAlive && { Connection: "close" }) };
+    response.writeHead(status, headers).end(body);
+  }
+
+  #guardedReply(request: IncomingMessage): Reply {
+    try {
+      this.#guard.admit(request);
+    } catch (error) {
+      if (error instanceof BalsaError) return problem(error.code, error.message);
+      throw error;
+    }
+    return this.#replyTo(request);
+  }
+}
+
+function tlsOptionsOf({ cert, key }: Credentials, ca: string): TlsOptions {
+  return { cert, key, minVersion: "TLSv1.2", ...(ca !== "" && { ca, requestCert: true, rejectUnauthorized: false }) };
+}
+
+/** The path of a GET or HEAD request, without its query. Undefined for other methods. */
+export function readPathOf({ method, url = "" }: IncomingMessage): string | undefined {
+  return method === "GET" || method === "HEAD" ? url.split("?")[0] : undefined;
+}
+
+export function json(status: number, body: object): Reply {
+  return { status, type: "application/json", body: JSON.stringify(body) };
+}
+
+export function problem(code: ErrorCode, detail: string): Reply {
+  return { status: errorKinds[code].status, type: problemType, body: problemBody(code, detail) };
+}
