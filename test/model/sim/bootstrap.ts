@@ -16,12 +16,13 @@ import type { Machine } from "./node/process.ts";
 const bootstrapNode = "n1";
 const term = 2;
 
-/** Adds machines with identical logs; a single machine bootstraps by itself. Resolves when the logs are durable. */
+/** Adds machines with identical logs; a single machine, or founders, write their own. Resolves when the logs are durable. */
 export async function bootstrap(cluster: Cluster): Promise<void> {
-  const { nodes } = cluster.world.swarm;
+  const { nodes, policy } = cluster.world.swarm;
   const ids = Array.from({ length: nodes }, (_, at) => `n${at + 1}`);
-  const machines = ids.map((id) => cluster.addMachine(id, nodes === 1));
-  if (nodes === 1) return;
+  const startsEmpty = nodes === 1 || policy !== undefined;
+  const machines = ids.map((id) => cluster.addMachine(id, startsEmpty));
+  if (startsEmpty) return;
   const entries = entriesOf(ids, cluster.world.swarm.isUpgraded ? 1 : newestClusterVersion);
   cluster.ledger.onLeader(bootstrapNode, term);
   for (const [at, entry] of entries.entries())

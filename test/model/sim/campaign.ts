@@ -5,6 +5,7 @@
 
 import { Coverage } from "./coverage.ts";
 import { type RunResult, simulate } from "./simulation.ts";
+import { managedSeedsFrom } from "./swarm.ts";
 
 export interface CampaignOptions {
   readonly firstSeed: number;
@@ -40,7 +41,7 @@ export const coveringSeeds = 200;
 
 /** Stops at the first seed that fails. */
 export async function runCampaign(options: CampaignOptions): Promise<CampaignResult> {
-  const coverage = new Coverage();
+  const coverage = new Coverage(options.firstSeed >= managedSeedsFrom);
   const startedAt = performance.now();
   let [seeds, simulatedUs, events, repeated] = [0, 0, 0, 0];
   let failure: Failure | null = null;
@@ -50,7 +51,7 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
     wallSeconds: (performance.now() - startedAt) / 1000,
   });
   while (failure === null && seeds < options.seeds && performance.now() - startedAt < options.wallMsMax) {
-    const seed = (options.firstSeed + seeds) % 2 ** 31;
+    const seed = (options.firstSeed + seeds) % (2 * managedSeedsFrom);
     const result = await simulate({ seed, coverage });
     seeds += 1;
     simulatedUs += result.simulatedUs;

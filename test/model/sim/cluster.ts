@@ -14,6 +14,7 @@ import type { RaftState } from "../../../src/raft/state.ts";
 import type { Configuration, Member } from "../../../src/raft/types.ts";
 import { ClientChecker } from "./checkers/client-checker.ts";
 import { Ledger } from "./checkers/ledger.ts";
+import { PolicyChecker } from "./checkers/policy-checker.ts";
 import { RaftChecker } from "./checkers/raft-checker.ts";
 import { ReadChecker } from "./checkers/read-checker.ts";
 import { StoreChecker } from "./checkers/store-checker.ts";
@@ -35,6 +36,7 @@ export class Cluster implements ProcessHooks {
   readonly storeChecker: StoreChecker;
   readonly #raftChecker: RaftChecker;
   readonly #readChecker: ReadChecker;
+  readonly #policyChecker: PolicyChecker | null;
   readonly #transfers: SnapshotTransfers;
   /** Called for every response. `onEnded` is called when a process exits. */
   onResponse: OnResponse = () => undefined;
@@ -49,6 +51,7 @@ export class Cluster implements ProcessHooks {
     this.ledger = new Ledger(world);
     this.#raftChecker = new RaftChecker(world, this.ledger, this.machines);
     this.#readChecker = new ReadChecker(world, this.ledger);
+    this.#policyChecker = world.swarm.policy === undefined ? null : new PolicyChecker(world, world.swarm.policy);
     this.storeChecker = new StoreChecker(world, this.ledger);
     this.clientChecker = new ClientChecker(world, this.ledger);
   }
@@ -133,11 +136,13 @@ export class Cluster implements ProcessHooks {
   beforeRaftStep: ProcessHooks["beforeRaftStep"] = (process, inputs) => {
     this.#raftChecker.before(process, inputs);
     this.#readChecker.before(process, inputs);
+    this.#policyChecker?.before(process);
   };
 
   afterRaftStep(process: SimulatedProcess, effects: RaftActorEffects): void {
     this.#raftChecker.after(process, effects);
     this.#readChecker.after(process, effects);
+    this.#policyChecker?.after(process);
     // Only rollbacks that the other nodes can detect are injected, so committed histories never conflict.
     const { core } = process.raft;
     const conflictingNode = core?.rollbackCheck?.contradictedBy ?? core?.ignoredLeader?.nodeId ?? null;
@@ -210,6 +215,15 @@ export class Cluster implements ProcessHooks {
     });
   }
 
+  /** Each founder lists itself first. */
+  #beginningOf(machine: Machine): Pick<RaftConfig, "bootstrap" | "founding"> {
+    const { policy } = this.world.swarm;
+    if (policy === undefined || !machine.bootstraps) return { bootstrap: machine.bootstraps };
+    const founders = new Set([machine, ...[...this.machines.values()].filter(({ bootstraps }) => bootstraps)]);
+    const voters = [...founders].map(({ id, nodeId }) => ({ ...memberOf(id), nodeId }));
+    return { bootstrap: false, founding: { voters, policy } };
+  }
+
   #configOf(machine: Machine, seed: number): RaftConfig {
     const { swarm } = this.world;
     const { httpAddr, raftAddr } = memberOf(machine.id);
@@ -242,7 +256,7 @@ export class Cluster implements ProcessHooks {
         readConfirmation: swarm.readConfirmation,
         clusterVersionMax: machine.clusterVersionMax,
       },
-      bootstrap: machine.bootstraps,
+      ...this.#beginningOf(machine),
       snapshotLogBytes: swarm.snapshotLogBytes,
       usesLogAllowance: false,
       peerQueueBytesMax: 1 << 26,

@@ -85,11 +85,24 @@ const sometimes = [
   "a voter was lost permanently",
 ] as const;
 
-export type Sometimes = (typeof sometimes)[number];
+/** The points that seeds of managed clusters must hit. */
+const sometimesManaged = [
+  "a newcomer found no free slot",
+  "a leaving voter was dropped",
+  "a silent voter was dropped",
+  "a silent voter was replaced",
+  "an instance learned that it was dropped",
+] as const;
+
+export type Sometimes = (typeof sometimes | typeof sometimesManaged)[number];
 
 export class Coverage {
-  readonly counts: Map<string, number> = new Map<string, number>(sometimes.map((name) => [name, 0]));
+  readonly counts: Map<string, number>;
   readonly faults: Map<FaultClass, number> = new Map();
+
+  constructor(isManaged = false) {
+    this.counts = new Map((isManaged ? sometimesManaged : sometimes).map((name) => [name, 0]));
+  }
 
   sometimes(name: Sometimes): void {
     this.counts.set(name, (this.counts.get(name) ?? 0) + 1);

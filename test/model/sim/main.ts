@@ -9,7 +9,7 @@ import { findPlanted } from "./bugs/planted.ts";
 import { type CampaignResult, coveringSeeds, type Progress, runCampaign } from "./campaign.ts";
 import { shrink } from "./shrink.ts";
 import { simulate } from "./simulation.ts";
-import { drawSwarm, faultClasses } from "./swarm.ts";
+import { drawSwarm, faultClasses, managedSeedsFrom } from "./swarm.ts";
 
 const plantedSeedsMax = 2000;
 const mutantSeeds = 60;
@@ -20,6 +20,7 @@ const usage = `Usage: npm run sim -- [options]
   --seeds N        run N seeds (200), each twice, which must give the same trace
   --minutes M      run seeds for M minutes
   --first N        the first seed (random)
+  --managed        draw the first seed among those of managed clusters, which start at ${managedSeedsFrom}
   --seed N         run one seed and print its trace, one line an event
   --quiet          with --seed: no trace
   --without a,b    with --seed: leave out these classes of faults
@@ -44,6 +45,7 @@ const { values } = parseArgs({
     without: { type: "string" },
     skip: { type: "string" },
     quiet: { type: "boolean", default: false },
+    managed: { type: "boolean", default: false },
     once: { type: "boolean", default: false },
     brief: { type: "boolean", default: false },
     planted: { type: "boolean", default: false },
@@ -108,7 +110,8 @@ async function runMutants(): Promise<number> {
 
 /** Printed, so that the same seeds can be run again. */
 function firstSeed(): number {
-  const first = values.first === undefined ? Date.now() % 2 ** 31 : numberOf(values.first, "--first");
+  const drawn = (Date.now() % managedSeedsFrom) + (values.managed ? managedSeedsFrom : 0);
+  const first = values.first === undefined ? drawn : numberOf(values.first, "--first");
   out(`first seed ${first}`);
   return first;
 }

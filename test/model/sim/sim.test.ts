@@ -5,9 +5,11 @@ import { mutationsOf } from "./bugs/mutants.ts";
 import { allPlanted, plantIn } from "./bugs/planted.ts";
 import { runCampaign } from "./campaign.ts";
 import { simulate } from "./simulation.ts";
+import { managedSeedsFrom } from "./swarm.ts";
 
 /** The seeds differ on every run. A failure is reproduced by its seed. */
 const freshSeeds = 200;
+const managedSeeds = 20;
 
 describe("simulated clusters", function () {
   // A seed is bounded in simulated time, and one may cost fifty times another. No real timer fires while seeds run, so a
@@ -26,6 +28,18 @@ describe("simulated clusters", function () {
     expect(failure, `npm run sim -- --seed ${failure?.seed ?? 0}`).to.equal(null);
     expect(seeds, "seeds run").to.equal(freshSeeds);
     expect(coverage.missing(), `npm run sim -- --first ${firstSeed} --seeds ${freshSeeds}`).to.have.lengthOf.below(3);
+  });
+
+  it("follow the policy if they are managed", async () => {
+    const { failure, seeds } = await runCampaign({
+      firstSeed: managedSeedsFrom + (Date.now() % 2 ** 30),
+      seeds: managedSeeds,
+      wallMsMax: Number.POSITIVE_INFINITY,
+      repeatEvery: 10,
+      onProgress: () => undefined,
+    });
+    expect(failure, `npm run sim -- --seed ${failure?.seed ?? 0}`).to.equal(null);
+    expect(seeds, "seeds run").to.equal(managedSeeds);
   });
 
   it("produce the same trace for the same seed", async () => {

@@ -15,6 +15,7 @@ import { Clients } from "./clients/clients.ts";
 import { Requests } from "./clients/requests.ts";
 import { Cluster } from "./cluster.ts";
 import { Coverage } from "./coverage.ts";
+import { Deployment } from "./deployment.ts";
 import { withoutProcessTime } from "./forbidden.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { Machine, SimulatedProcess } from "./node/process.ts";
@@ -53,6 +54,7 @@ const electionTimeoutsMax = 10;
  */
 const timeoutsWithoutPreVoteMax = 20;
 const settleUs = 20_000_000;
+const replaceUs = 6_000_000;
 const recoveryUs = 500_000;
 const stepUs = 50_000;
 const leasesLateMsMax = 2_000;
@@ -82,6 +84,7 @@ class Simulation {
   readonly #requests: Requests;
   readonly #clients: Clients;
   readonly #nemesis: Nemesis;
+  readonly #deployment: Deployment | null;
 
   constructor({ seed, without, skipped, coverage, print }: RunOptions) {
     this.#seed = seed;
@@ -92,6 +95,8 @@ class Simulation {
     this.#requests = new Requests(this.#cluster);
     this.#clients = new Clients(this.#cluster, this.#requests);
     this.#nemesis = new Nemesis(this.#cluster, this.#requests);
+    const { policy } = this.#world.swarm;
+    this.#deployment = policy === undefined ? null : new Deployment(this.#cluster, this.#requests, policy);
     this.#cluster.onResyncNeeded = (machine) => resync(this.#cluster, this.#requests, machine);
   }
 
@@ -130,15 +135,18 @@ class Simulation {
     for (const machine of this.#cluster.machines.values()) this.#cluster.start(machine);
     this.#clients.start();
     this.#nemesis.start();
+    this.#deployment?.start();
     await this.#runTo(this.#schedule.now + this.#world.swarm.faultPhaseUs);
   }
 
   async #runRecoveryPhase(): Promise<void> {
+    this.#deployment?.endFaults();
     this.#nemesis.end(this.#staysDown());
     await this.#runTo(this.#world.disruptedUntil);
     await this.#until("a leader is elected", this.#electionUs, () => this.#hasLeader());
     await this.#runTo(this.#schedule.now + recoveryUs);
     this.#clients.close();
+    if (this.#deployment !== null) await this.#settle(this.#deployment);
     await this.#until("every request has a response", settleUs, () => {
       const overdue = this.#requests.overdue(1_000);
       this.#world.check(
@@ -154,7 +162,7 @@ class Simulation {
     await this.#until("every rollback is resolved", settleUs, () => !this.#cluster.isAnyRolledBack);
     this.#nemesis.stopReplaced();
     await this.#until("no membership change is in progress", settleUs, () => this.#isSettledConfiguration());
-    await this.#loseOne();
+    if (this.#deployment === null) await this.#loseOne();
     await this.#checkAvailability();
     await this.#until("all members are equal", settleUs, () => this.#areEqual());
     for (const { id, store } of this.#members()) {
@@ -168,6 +176,16 @@ class Simulation {
     await this.#until("watches have received every change", settleUs, () => this.#clients.haveSeenAll);
   }
 
+  /** Once the policy has nothing left to do, a newcomer must replace a dead voter without waiting for `dropAfter`. */
+  async #settle(deployment: Deployment): Promise<void> {
+    await this.#until("the instances are the voters", 2 * settleUs, () => deployment.isSettled);
+    if (deployment.replaceVoter()) {
+      await this.#elect();
+      await this.#until("a dead voter is replaced", replaceUs, () => deployment.isSettled);
+    }
+    deployment.stop();
+  }
+
   /** One voter may stay down permanently, unless a membership change might depend on it. */
   #staysDown(): string | null {
     return this.#areMembersChanged ? null : (this.#drawLost()?.lost.id ?? null);
@@ -175,7 +193,7 @@ class Simulation {
 
   get #areMembersChanged(): boolean {
     const { faults } = this.#world.swarm;
-    return (["churn", "jointChange", "replace"] as const).some((name) => faults.has(name));
+    return this.#deployment !== null || (["churn", "jointChange", "replace"] as const).some((name) => faults.has(name));
   }
 
   /**

@@ -4,6 +4,7 @@
  * class is enabled in half of the seeds, so that no class masks another (swarm testing).
  */
 
+import type { Policy } from "../../../src/raft/types.ts";
 import { redoBytesMax } from "../../../src/storage/state/redo-file.ts";
 import { Random } from "./random.ts";
 
@@ -96,8 +97,13 @@ export const tickMs = 100;
 /** The maximum clock drift when lease reads are enabled. */
 const driftOfLeasesMax = 0.05;
 
+/** Seeds from this one on, up to twice as much, simulate a managed cluster. */
+export const managedSeedsFrom: number = 2 ** 31;
+
 export interface Swarm {
   readonly seed: number;
+  /** Only a managed cluster has one. */
+  readonly policy?: Policy;
   /** Voters at the start, from 1 to 7. */
   readonly nodes: number;
   /** The length of the fault phase, in simulated microseconds. */
@@ -212,6 +218,20 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     slowStateUs: 0,
     faults,
     ...drawLoad(seed),
+    ...(seed < managedSeedsFrom ? {} : drawManaged(seed, faults)),
+  };
+}
+
+/** No operator changes the members of a managed cluster (`deployment.ts`). A rollback needs members that stay. */
+function drawManaged(seed: number, faults: ReadonlyMap<FaultClass, number>): Partial<Swarm> {
+  const random = new Random(seed, "policy");
+  const expect = random.pick([1, 3, 3, 3, 5]);
+  const excluded: readonly FaultClass[] = ["churn", "replace", "jointChange", "oldImage"];
+  return {
+    policy: { expect, dropAfterMs: random.pick([1_000, 2_000, 10_000]) },
+    nodes: random.between(expect, 6),
+    isUpgraded: false,
+    faults: new Map([...faults].filter(([name]) => !excluded.includes(name))),
   };
 }
 

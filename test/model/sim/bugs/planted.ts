@@ -5,7 +5,9 @@
 
 import { availableParallelism } from "node:os";
 import { Random } from "../random.ts";
+import { managedSeedsFrom } from "../swarm.ts";
 import { type PlantedBug, plantedBugs } from "./planted-bugs.ts";
+import { plantedPolicy } from "./planted-policy.ts";
 import { plantedTokens } from "./planted-tokens.ts";
 import { plantedVariants } from "./planted-variants.ts";
 import { ProjectCopy } from "./project-copy.ts";
@@ -33,7 +35,7 @@ const othersWallMsMax = 10 * 60_000;
 /** Folders of tests that need no processes: they are quick, and whom they find need not be held against all others. */
 const quickTests = "dist/test/{unit,model/paper,model/scenarios,model/conformance}/**/*.test.js";
 
-export const allPlanted: readonly PlantedBug[] = [...plantedBugs, ...plantedVariants, ...plantedTokens];
+export const allPlanted: readonly PlantedBug[] = [...plantedBugs, ...plantedVariants, ...plantedTokens, ...plantedPolicy];
 
 interface Found {
   readonly bug: PlantedBug;
@@ -78,7 +80,8 @@ async function findAll(chosen: readonly PlantedBug[], options: PlantedOptions): 
     try {
       for (let bug = left.pop(); bug !== undefined; bug = left.pop()) {
         options.onProgress(`${found.length} of ${chosen.length}: ${bug.name}`);
-        found.push({ bug, ...(await find(copy, bug, search)) });
+        const firstSeed = (search.firstSeed % managedSeedsFrom) + (plantedPolicy.includes(bug) ? managedSeedsFrom : 0);
+        found.push({ bug, ...(await find(copy, bug, { ...search, firstSeed })) });
       }
     } finally {
       copy.remove();

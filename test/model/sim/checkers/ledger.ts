@@ -172,7 +172,7 @@ function describeEntry(entry: Entry): string {
  */
 function doQuorumsOverlap(one: Configuration, other: Configuration): boolean {
   const [before, after] = [serversOf(one), serversOf(other)];
-  if (before.voters.length === 0) return after.voters.length === 1;
+  if (before.voters.length === 0) return after.voters.length === 1 || other.policy !== undefined;
   if (before.votersOutgoing.length > 0)
     return after.votersOutgoing.length > 0 || isSameList(before.voters, after.voters);
   if (after.votersOutgoing.length > 0) return isSameList(before.voters, after.votersOutgoing);

@@ -238,3 +238,40 @@ describe("ingress: a voter that is removed", () => {
     expect(all).to.deep.equal({ kind: "transferFirst", transferees: ["n3", "n2"] });
   });
 });
+
+describe("ingress: members of a managed cluster", () => {
+  const unmanaged = leadership(1, { n1, n4 });
+  const policy = { expect: 1, dropAfterMs: 30_000 };
+  const managed = { ...unmanaged, configuration: { ...unmanaged.configuration, level: 6, policy } };
+  const leave = { kind: "update", nodeId: "n4", httpAddr: null, raftAddr: null, incarnation: "i4", intent: "leave" } as const;
+  const progress = new Map(["n1", "n4"].map((id) => [id, { id, matchIndex: 9, healthy: true }]));
+  const decideIn = (leading: LeadershipChanged, change: MemberChange) =>
+    decide(change, { leadership: leading, progress, accepted: false, unreachableMsMax: 1 });
+
+  it("are the only ones that can be marked as leaving", () => {
+    const step = { kind: "update", nodeId: "n4", member: { ...n4, standing: "leaving" } };
+    expect(decideIn(managed, leave)).to.deep.equal({ kind: "propose", step });
+    expect(decideIn(unmanaged, leave)).to.include({ code: "BAD_REQUEST" });
+    expect(decideIn(managed, { ...leave, incarnation: "other" })).to.include({ code: "MEMBER_NOT_FOUND" });
+  });
+
+  it("may have the addresses of another member", () => {
+    const join = { kind: "join", member: { ...joining, nodeId: "n5", incarnation: "i5" } } as const;
+    expect(decideIn(managed, join)).to.include({ kind: "propose" });
+    expect(decideIn(unmanaged, join)).to.include({ code: "MEMBER_EXISTS" });
+  });
+
+  it("are removed without revocation", () => {
+    const removal = { kind: "remove", nodeId: "n4" } as const;
+    expect(decideIn(managed, removal)).to.deep.equal({ kind: "propose", step: removal });
+  });
+
+  it("get NO_FREE_SLOT if the leader has no slot", () => {
+    const join = new Change({ kind: "join", member: { ...joining, nodeId: "n5" } }, managed);
+    join.grant();
+    join.show();
+    join.receive({ kind: "proposalAccepted", proposalId: 1, term: 1 });
+    const [outcome] = responsesOf(join.receive({ kind: "proposalRejected", proposalId: 1, reason: "noFreeSlot" }));
+    expect(outcome).to.include({ code: "NO_FREE_SLOT" });
+  });
+});
