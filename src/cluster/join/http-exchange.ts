@@ -18,6 +18,7 @@ export interface ExchangeOptions {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal;
   readonly token?: string | undefined;
+  readonly clusterId?: string | undefined;
   /** For `https:`: holds the trusted CAs and the client certificate. */
   readonly agent?: Agent;
 }
@@ -29,7 +30,7 @@ export function exchangeJson(
   method: Method,
   url: string,
   body: unknown,
-  { timeoutMs, signal: callerSignal, token, agent }: ExchangeOptions,
+  { timeoutMs, signal: callerSignal, token, clusterId, agent }: ExchangeOptions,
 ): Promise<JsonResponse> {
   const timeout = AbortSignal.timeout(timeoutMs);
   const signal = callerSignal === undefined ? timeout : AbortSignal.any([timeout, callerSignal]);
@@ -38,6 +39,7 @@ export function exchangeJson(
     const headers = {
       ...(text === undefined ? {} : { "content-type": "application/json" }),
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
+      ...(clusterId === undefined ? {} : { "balsa-cluster-id": clusterId }),
     };
     const start = url.startsWith("https:") ? startSecureRequest : startRequest;
     const request = start(url, { method, headers, agent: agent ?? false, signal }, (response) => {

@@ -196,7 +196,7 @@ export class ManagedMember {
     this.#preferred = null;
   }
 
-  /** Returns the response, or why there is none. */
+  /** Returns the response, or why there is none. A node of another cluster rejects the request. */
   async #send(
     method: Method,
     node: NodeEndpoint,
@@ -204,9 +204,9 @@ export class ManagedMember {
     body: unknown,
     signal: AbortSignal,
   ): Promise<JsonResponse | string> {
-    const { calls } = this.#dependencies;
+    const { calls, clusterId } = this.#dependencies;
     return await calls
-      .request(method, node, path, body, { timeoutMs: requestTimeoutMs, signal })
+      .request(method, node, path, body, { timeoutMs: requestTimeoutMs, signal, clusterId })
       .catch((cause: unknown) => messageOf(cause));
   }
 

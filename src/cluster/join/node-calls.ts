@@ -25,6 +25,8 @@ export interface NodeResponse extends JsonResponse {
 export interface CallLimits {
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
+  /** If given, a node of another cluster rejects the request. */
+  readonly clusterId?: string;
 }
 
 /** The server is reachable, but TLS failed. */
@@ -95,10 +97,11 @@ export class NodeCalls {
     url: string,
     path: string,
     body: unknown,
-    { timeoutMs, signal, isOwn }: CallLimits & { readonly isOwn: boolean },
+    { timeoutMs, signal, clusterId, isOwn }: CallLimits & { readonly isOwn: boolean },
   ): Promise<NodeResponse> {
     const response = await exchangeJson(method, `${url}${path}`, body, {
       timeoutMs,
+      clusterId,
       ...(signal === undefined ? {} : { signal }),
       token: isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token),
       ...(url.startsWith("https:") ? { agent: isOwn ? ownAgent : this.#agents.agent } : {}),
