@@ -35,7 +35,12 @@ const othersWallMsMax = 10 * 60_000;
 /** Folders of tests that need no processes: they are quick, and whom they find need not be held against all others. */
 const quickTests = "dist/test/{unit,model/paper,model/scenarios,model/conformance}/**/*.test.js";
 
-export const allPlanted: readonly PlantedBug[] = [...plantedBugs, ...plantedVariants, ...plantedTokens, ...plantedPolicy];
+export const allPlanted: readonly PlantedBug[] = [
+  ...plantedBugs,
+  ...plantedVariants,
+  ...plantedTokens,
+  ...plantedPolicy,
+];
 
 interface Found {
   readonly bug: PlantedBug;

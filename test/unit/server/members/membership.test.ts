@@ -243,7 +243,14 @@ describe("ingress: members of a managed cluster", () => {
   const unmanaged = leadership(1, { n1, n4 });
   const policy = { expect: 1, dropAfterMs: 30_000 };
   const managed = { ...unmanaged, configuration: { ...unmanaged.configuration, level: 6, policy } };
-  const leave = { kind: "update", nodeId: "n4", httpAddr: null, raftAddr: null, incarnation: "i4", intent: "leave" } as const;
+  const leave = {
+    kind: "update",
+    nodeId: "n4",
+    httpAddr: null,
+    raftAddr: null,
+    incarnation: "i4",
+    intent: "leave",
+  } as const;
   const progress = new Map(["n1", "n4"].map((id) => [id, { id, matchIndex: 9, healthy: true }]));
   const decideIn = (leading: LeadershipChanged, change: MemberChange) =>
     decide(change, { leadership: leading, progress, accepted: false, unreachableMsMax: 1 });
