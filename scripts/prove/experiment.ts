@@ -20,6 +20,8 @@ export interface RunOptions {
   readonly seconds?: number;
   /** How many keys there are. */
   readonly keys?: number;
+  /** How often every instance is replaced. */
+  readonly rounds?: number;
 }
 
 export interface Experiment {

@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run prove [-- NAME… --seconds N --keys N]`: runs the experiments one after the other and says which claims hold.
+ * `npm run prove [-- NAME… --seconds N --keys N --rounds N]`: runs the experiments one after the other and says which claims hold.
  */
 
 import { pathToFileURL } from "node:url";
@@ -10,6 +10,7 @@ import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
 import { formatMs, renderTable } from "../stage/table.ts";
 import { doors } from "./auth/auth.ts";
+import { auto } from "./auto/auto.ts";
 import type { Check, Experiment, RunOptions } from "./experiment.ts";
 import { backup } from "./faults/backup.ts";
 import { partitions } from "./faults/broken-network.ts";
@@ -54,6 +55,7 @@ export const experiments: readonly Experiment[] = [
   backup,
   cache,
   doors,
+  auto,
 ];
 
 /** Returns the exit code: 1 if a claim does not hold, 2 for an unknown name or option. */
@@ -82,15 +84,15 @@ async function prove(args: readonly string[]): Promise<number> {
 
 function usage(): string {
   const rows = experiments.map(({ name, claim }) => [name, claim]);
-  const options = "--seconds N: how long faults are injected; --keys N: how many keys there are";
-  return `npm run prove [-- NAME… --seconds N --keys N]\n${renderTable(rows)}  ${options}\n`;
+  const options = "--seconds N: how long faults are injected; --keys N: how many keys there are; --rounds N: how many deploys";
+  return `npm run prove [-- NAME… --seconds N --keys N --rounds N]\n${renderTable(rows)}  ${options}\n`;
 }
 
 /** An invalid option stays among the names, and is then reported as an unknown experiment. */
 function parse(args: readonly string[]): { readonly names: readonly string[]; readonly options: RunOptions } {
-  const options: { seconds?: number; keys?: number } = {};
+  const options: { seconds?: number; keys?: number; rounds?: number } = {};
   let names = args;
-  for (const name of ["seconds", "keys"] as const) {
+  for (const name of ["seconds", "keys", "rounds"] as const) {
     const at = names.indexOf(`--${name}`);
     const value = Number(names[at + 1]);
     if (at === -1 || !(value > 0)) continue;

@@ -1,0 +1,181 @@
+/**
+ * @module
+ * Experiment: an app that embeds Balsa with `auto` goes through deploys, crashes and scaling under write load.
+ */
+
+import { rmSync } from "node:fs";
+import { dirname } from "node:path";
+import { messageOf } from "../../../src/base/errors/caught.ts";
+import { eventually, type Stage } from "../../stage/stage.ts";
+import { formatMs, median } from "../../stage/table.ts";
+import { type Check, check, type Experiment, none, note, same, withinMs } from "../experiment.ts";
+import { Deployment, type Instance } from "./deployment.ts";
+import { OutsideClient } from "./outside-client.ts";
+
+const roundsDefault = 10;
+const instancesMax = 20;
+const votersMax = 5;
+const firstReadyMsMax = 5_000;
+const replacementMsMax = 3_000;
+const writerWaitMsMax = 3_000;
+const settleMsMax = 60_000;
+
+/** The ways to replace an instance. Each round uses the next one. */
+const strategies = ["surge", "kill -9", "evict", "stop first"] as const;
+type Strategy = (typeof strategies)[number];
+
+export const auto: Experiment = {
+  name: "auto",
+  claim:
+    "Identical instances form a secured cluster within 5 s, and keep it through deploys: nothing acknowledged is lost, and writers wait at most 3 s.",
+  does:
+    "Three instances of an app find each other by DNS, and write. Each is replaced ten times, with an empty disk and a " +
+    `new address, by ${strategies.join(", ")}. Then they scale to ${instancesMax} and back, and all are killed at once, twice.`,
+  async run(stage, { rounds = roundsDefault }) {
+    const deployment = await Deployment.create(stage);
+    const checks: Check[] = [];
+    try {
+      await runSteps(new Scenario(stage, deployment, checks), rounds);
+    } catch (cause) {
+      checks.push(same("the experiment runs to its end", "yes", messageOf(cause)));
+    }
+    checks.push(none("instances that failed", deployment.failures.length, deployment.failures[0]));
+    if (!checks.every(({ holds }) => holds)) return [...checks, note("the instances' log", deployment.logPath)];
+    // Before the directory is removed, so that nothing more is logged.
+    await Promise.all([...deployment.instances].map((instance) => deployment.kill(instance)));
+    rmSync(dirname(deployment.logPath), { recursive: true });
+    return checks;
+  },
+};
+
+async function runSteps(scenario: Scenario, rounds: number): Promise<void> {
+  const outside = await scenario.found();
+  await scenario.replaceAll(outside, rounds);
+  await scenario.scale(outside);
+  await scenario.restartAll(outside);
+  await scenario.finish(outside);
+}
+
+class Scenario {
+  readonly #stage: Stage;
+  readonly #deployment: Deployment;
+  readonly #checks: Check[];
+  /** The periods without any instance, by `Date.now()`. Writers have to wait then. */
+  readonly #outages: { readonly fromMs: number; readonly toMs: number }[] = [];
+
+  constructor(stage: Stage, deployment: Deployment, checks: Check[]) {
+    this.#stage = stage;
+    this.#deployment = deployment;
+    this.#checks = checks;
+  }
+
+  async found(): Promise<OutsideClient> {
+    this.#log("starting three instances");
+    const readyMs = await Promise.all([1, 2, 3].map(() => this.#deployment.start().ready));
+    this.#checks.push(withinMs("three instances are ready", firstReadyMsMax, Math.max(...readyMs)));
+    const outside = new OutsideClient(this.#deployment);
+    this.#stage.defer(() => outside.client.close());
+    await outside.start();
+    return outside;
+  }
+
+  async replaceAll(outside: OutsideClient, rounds: number): Promise<void> {
+    const readyMs = new Map<Strategy, number[]>();
+    const stops: Promise<number>[] = [];
+    for (let round = 0; round < rounds; round++) {
+      const strategy = strategies[round % strategies.length] ?? "surge";
+      this.#log(`round ${round + 1} of ${rounds}: ${strategy}`);
+      for (const old of [...this.#deployment.instances])
+        readyMs.set(strategy, [...(readyMs.get(strategy) ?? []), await this.#replace(old, strategy, stops)]);
+    }
+    for (const [strategy, times] of readyMs) {
+      const what = `a replacement is ready, longest of ${times.length}: ${strategy}`;
+      this.#checks.push(withinMs(what, replacementMsMax, Math.max(...times)));
+    }
+    const stopMs = await Promise.all(stops);
+    this.#checks.push(
+      note("from SIGTERM to exit, median and longest", `${formatMs(median(stopMs))}, ${formatMs(Math.max(...stopMs))}`),
+      await this.#settle(outside, "after the replacements"),
+    );
+  }
+
+  /** Resolves with the time that the new instance took to be ready. As in Kubernetes, the old one may still be closing. */
+  async #replace(old: Instance, strategy: Strategy, stops: Promise<number>[]): Promise<number> {
+    const deployment = this.#deployment;
+    if (strategy === "kill -9") await deployment.kill(old);
+    if (strategy === "evict" || strategy === "stop first") stops.push(deployment.stop(old));
+    if (strategy === "stop first") await Promise.all(stops);
+    const readyMs = await deployment.start().ready;
+    if (strategy === "surge") stops.push(deployment.stop(old));
+    return readyMs;
+  }
+
+  /** Scaling down stops all instances but three clients, at once. */
+  async scale(outside: OutsideClient): Promise<void> {
+    const deployment = this.#deployment;
+    this.#log(`scaling to ${instancesMax} instances`);
+    const added = Array.from({ length: instancesMax - deployment.instances.length }, () => deployment.start());
+    await Promise.all(added.map(({ ready }) => ready));
+    this.#checks.push(await this.#settle(outside, `with ${instancesMax} instances`));
+    this.#log("scaling to 3 instances");
+    const staying = deployment.instances.filter(({ role }) => role === "client").slice(-3);
+    const leaving = deployment.instances.filter((instance) => !staying.includes(instance));
+    await Promise.all(leaving.map((instance) => deployment.stop(instance)));
+    this.#checks.push(await this.#settle(outside, "after all voters were scaled away"));
+  }
+
+  async restartAll(outside: OutsideClient): Promise<void> {
+    const deployment = this.#deployment;
+    for (const addresses of ["the same", "new"] as const) {
+      this.#log(`kill -9 of all instances; they restart on their disks, at ${addresses} addresses`);
+      if (addresses === "new") outside.useService();
+      const [killed, fromMs] = [[...deployment.instances], Date.now()];
+      await Promise.all(killed.map((instance) => deployment.kill(instance)));
+      const started = killed.map(({ ip, data }) => deployment.start(addresses === "new" ? { data } : { ip, data }));
+      const readyMs = await Promise.all(started.map(({ ready }) => ready));
+      this.#outages.push({ fromMs, toMs: Date.now() });
+      this.#checks.push(
+        note(`all are ready again at ${addresses} addresses`, formatMs(Math.max(...readyMs))),
+        await this.#settle(outside, "after that"),
+      );
+    }
+  }
+
+  async finish(outside: OutsideClient): Promise<void> {
+    this.#log("reading every acknowledged write");
+    const checks = await outside.finish();
+    const waits = this.#deployment.acknowledged.map(({ atMs, waitedMs, ...rest }) => {
+      // If a wait overlaps an outage, only the part after it counts.
+      const outage = this.#outages.findLast(({ fromMs, toMs }) => fromMs <= atMs && atMs - waitedMs <= toMs);
+      return { ...rest, atMs, waitedMs: outage === undefined ? waitedMs : atMs - outage.toMs };
+    });
+    const [longest] = waits.sort((one, other) => other.waitedMs - one.waitedMs);
+    if (longest === undefined) throw new Error("no write was acknowledged");
+    this.#checks.push(withinMs("a writer waits, longest", writerWaitMsMax, longest.waitedMs), ...checks);
+    if (longest.waitedMs <= writerWaitMsMax) return;
+    const { key, atMs, error = "no error" } = longest;
+    this.#checks.push(note("that write", `${key}, acknowledged at ${new Date(atMs).toISOString()}: ${error}`));
+  }
+
+  /** Waits until the members are exactly the instances that call themselves voters, and no slot is free. */
+  async #settle({ client }: OutsideClient, when: string): Promise<Check> {
+    const { instances } = this.#deployment;
+    const voters = Math.min(instances.length, votersMax);
+    const wanted = `${voters} voters, ${instances.length - voters} clients`;
+    let measured = "";
+    const holds = await eventually(settleMsMax, async () => {
+      const members = await client.members.list().catch(() => []);
+      const voting = instances.filter(({ role }) => role === "voter").map(({ http }) => http);
+      const agreed = members.filter(({ role, httpAddr }) => role === "voter" && voting.includes(httpAddr)).length;
+      const others = members.length === agreed ? "" : `, ${members.length - agreed} other members`;
+      measured = `${agreed} voters, ${instances.filter(({ role }) => role === "client").length} clients${others}`;
+      return measured === wanted;
+    });
+    return check(`roles ${when}`, wanted, measured, holds);
+  }
+
+  #log(step: string): void {
+    this.#stage.log(step);
+    this.#deployment.log(`--- ${step}`);
+  }
+}
