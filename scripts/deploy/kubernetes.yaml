@@ -1,6 +1,6 @@
-# Three nodes with TLS and tokens, stable names and one volume each. README.md in this folder explains its use.
+# Three nodes with one volume each, secured by one secret. README.md in this folder explains its use.
 
-# The nodes' names: balsa-0.balsa, balsa-1.balsa and so on. They must find each other before they are ready.
+# Lists all pods in DNS. They must find each other before they are ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -12,9 +12,8 @@ spec:
   selector: { app: balsa }
   ports:
     - { name: http, port: 8091 }
-    - { name: raft, port: 9091 }
 ---
-# Routes clients and joining nodes to any ready node.
+# Routes clients to any ready node.
 apiVersion: v1
 kind: Service
 metadata:
@@ -41,8 +40,8 @@ spec:
     metadata:
       labels: { app: balsa }
     spec:
-      # 5 s of preStop, and up to 10 s for the node to shut down.
-      terminationGracePeriodSeconds: 25
+      # 5 s of preStop, up to 20 s for the node to give up its vote, and 10 s to shut down.
+      terminationGracePeriodSeconds: 40
       # Kubernetes would add BALSA_CLIENT_PORT and the like to the environment, where the node reads its settings.
       enableServiceLinks: false
       automountServiceAccountToken: false
@@ -53,78 +52,41 @@ spec:
         fsGroup: 1000
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile: { type: RuntimeDefault }
-      affinity:
-        podAntiAffinity:
-          preferredDuringSchedulingIgnoredDuringExecution:
-            - weight: 100
-              podAffinityTerm:
-                topologyKey: kubernetes.io/hostname
-                labelSelector:
-                  matchLabels: { app: balsa }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: balsa } }
       containers:
         - name: balsa
           image: balsa
           imagePullPolicy: IfNotPresent
-          # On a directory that was used before, `--join` does nothing, so it stays.
-          command: ["/bin/sh", "-c"]
-          args:
-            - |
-              if [ "$BALSA_ID" = "$FIRST_NODE" ]; then
-                # Listens only on loopback, at a random port, until a token exists. This token is discarded:
-                # README.md explains how to create yours.
-                balsa serve --bootstrap --http 127.0.0.1:0 --tokens accepted >&2 &
-                until balsa token list --data "$BALSA_DATA" >/dev/null 2>&1; do kill -0 $! || exit 1; sleep 1; done
-                balsa token create first --admin --data "$BALSA_DATA" >/dev/null
-                kill $!
-                wait $!
-                exec balsa serve
-              fi
-              exec balsa serve --join "$CLUSTER_URL"
+          args: [serve, --auto, balsa, --peer, "dns:balsa:8091", --http, "0.0.0.0:8091"]
           env:
-            - name: BALSA_ID
-              valueFrom: { fieldRef: { fieldPath: metadata.name } }
-            # The bootstrap node. Set only until the cluster exists: README.md explains why.
-            - name: FIRST_NODE
-              valueFrom: { configMapKeyRef: { name: balsa-bootstrap, key: node, optional: true } }
-            - { name: BALSA_TOKENS, value: "required" }
-            - { name: CLUSTER_URL, value: "https://balsa-client:8091" }
-            - { name: BALSA_HTTP, value: "0.0.0.0:8091" }
-            - { name: BALSA_RAFT, value: "0.0.0.0:9091" }
-            - { name: BALSA_ADVERTISE_HTTP, value: "$(BALSA_ID).balsa:8091" }
-            - { name: BALSA_ADVERTISE_RAFT, value: "$(BALSA_ID).balsa:9091" }
+            - name: BALSA_SECRET
+              valueFrom: { secretKeyRef: { name: balsa, key: secret } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
-            # The service names that clients and joining nodes use.
+            # The service names that clients use.
             - name: BALSA_ALLOWED_HOST
               value: "balsa-client,balsa-client.$(NAMESPACE),balsa-client.$(NAMESPACE).svc,balsa-client.$(NAMESPACE).svc.cluster.local"
-            # Commands that run in the pod use these too.
-            - { name: BALSA_TLS_CERT, value: "/tls/node-$(BALSA_ID).crt" }
-            - { name: BALSA_TLS_KEY, value: "/tls/node-$(BALSA_ID).key" }
-            - { name: BALSA_TLS_CA, value: "/tls/ca.crt" }
-            - { name: BALSA_PEER_TLS_CERT, value: "/tls/node-$(BALSA_ID).crt" }
-            - { name: BALSA_PEER_TLS_KEY, value: "/tls/node-$(BALSA_ID).key" }
-            - { name: BALSA_PEER_TLS_CA, value: "/tls/ca.crt" }
-          ports:
-            - { name: http, containerPort: 8091 }
-            - { name: raft, containerPort: 9091 }
-          # Keeps serving until the services have dropped the terminating pod. SIGTERM follows this hook, and makes
-          # a leader transfer leadership before it shuts down.
+          # Keeps serving until the service has dropped the terminating pod.
           lifecycle:
             preStop:
               exec: { command: ["sleep", "5"] }
-          # Also limits how long a joining node can wait for the cluster.
+          # Opening a large store takes time.
           startupProbe:
-            httpGet: { path: /livez, port: http, scheme: HTTPS }
+            httpGet: { path: /livez, port: 8091, scheme: HTTPS }
             periodSeconds: 2
             failureThreshold: 150
           # Tolerant: restarting a node does not fix a slow disk.
           livenessProbe:
-            httpGet: { path: /livez, port: http, scheme: HTTPS }
+            httpGet: { path: /livez, port: 8091, scheme: HTTPS }
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 6
           readinessProbe:
-            httpGet: { path: /readyz, port: http, scheme: HTTPS }
+            httpGet: { path: /readyz, port: 8091, scheme: HTTPS }
             periodSeconds: 2
             timeoutSeconds: 2
             failureThreshold: 2
@@ -137,11 +99,6 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: data, mountPath: /data }
-            # No subPath: the files must update when the secret changes.
-            - { name: tls, mountPath: /tls, readOnly: true }
-      volumes:
-        - name: tls
-          secret: { secretName: balsa-tls, defaultMode: 0440 }
   volumeClaimTemplates:
     - metadata:
         name: data
@@ -160,7 +117,7 @@ spec:
   selector:
     matchLabels: { app: balsa }
 ---
-# Besides TLS and tokens: only pods that carry the label `balsa-client` reach the HTTP interface, and only nodes
+# Besides TLS and authentication: only pods that carry the label `balsa-client` reach the HTTP port, and only nodes
 # reach each other. Needs a network plugin that enforces policies.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -176,7 +133,7 @@ spec:
             matchLabels: { app: balsa }
       ports:
         - { port: 8091 }
-        - { port: 9091 }
+        - { port: 8092 }
     - from:
         - podSelector:
             matchLabels: { balsa-client: "true" }

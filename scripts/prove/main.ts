@@ -84,7 +84,8 @@ async function prove(args: readonly string[]): Promise<number> {
 
 function usage(): string {
   const rows = experiments.map(({ name, claim }) => [name, claim]);
-  const options = "--seconds N: how long faults are injected; --keys N: how many keys there are; --rounds N: how many deploys";
+  const options =
+    "--seconds N: how long faults are injected; --keys N: how many keys there are; --rounds N: how many deploys";
   return `npm run prove [-- NAME… --seconds N --keys N --rounds N]\n${renderTable(rows)}  ${options}\n`;
 }
 

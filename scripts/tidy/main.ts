@@ -15,7 +15,7 @@ const linesMax = 400;
 const functionLinesMax = 70;
 const folderFilesMax = 20;
 const folders = ["src", "workers", "scripts", "test"];
-const documents = ["README.md", "CHANGELOG.md", "scripts/deploy/README.md"];
+const documents = ["README.md", "CHANGELOG.md", "scripts/deploy/README.md", "scripts/deploy/manual.md"];
 
 export interface Complaint {
   readonly file: string;

@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs the commands of compose.yaml verbatim, with processes instead of containers.
+ * Runs the commands of manual.compose.yaml verbatim, with processes instead of containers.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -15,7 +15,7 @@ import { onOutputLine } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
 import { runCli } from "../support/cluster/run-cli.ts";
 
-const recipe = readFileSync(new URL("../../../scripts/deploy/compose.yaml", import.meta.url), "utf8");
+const recipe = readFileSync(new URL("../../../scripts/deploy/manual.compose.yaml", import.meta.url), "utf8");
 
 /** The block below `command:` of a service. */
 function commandOf(service: string): string {
@@ -24,7 +24,7 @@ function commandOf(service: string): string {
   return command.replaceAll("$$", "$");
 }
 
-describe("the commands for Docker Compose", function () {
+describe("the commands for Docker Compose with fixed members", function () {
   this.timeout(120_000);
   let directory = "";
   let ports: readonly number[] = [];

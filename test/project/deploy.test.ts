@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { flagOf, variableOf } from "../../src/cli/command/args/setting.ts";
-import { serveSettings } from "../../src/cli/command/args/settings.ts";
+import { secretVariable, serveSettings } from "../../src/cli/command/args/settings.ts";
 import { findRoute } from "../../src/server/http/routes.ts";
 
 const root = new URL("../../../", import.meta.url);
@@ -18,6 +18,11 @@ const names = [
   "kubernetes.yaml",
   "balsa.service",
   "README.md",
+  "kubernetes-app.yaml",
+  "manual.compose.yaml",
+  "manual.kubernetes.yaml",
+  "manual.service",
+  "manual.md",
 ] as const;
 
 function read(path: string): string {
@@ -65,7 +70,7 @@ describe("the Dockerfile", () => {
       `chmod +x ${manifest.bin.balsa} && ln -s ${workdir}/${manifest.bin.balsa} /usr/local/bin/balsa`,
     );
     expect(instructions("ENTRYPOINT")).to.deep.equal(['["balsa"]']);
-    expect(files["kubernetes.yaml"]).to.include("exec balsa serve");
+    expect(files["manual.kubernetes.yaml"]).to.include("exec balsa serve");
   });
 
   it("has a release of Node that this version supports, the same in both stages", () => {
@@ -78,7 +83,8 @@ describe("the Dockerfile", () => {
 
   it("runs as the user that the other files name", () => {
     expect(instructions("USER")).to.deep.equal(["1000:1000"]);
-    expect(files["kubernetes.yaml"]).to.match(/runAsUser: 1000\n +runAsGroup: 1000\n +fsGroup: 1000\n/);
+    for (const name of ["kubernetes.yaml", "manual.kubernetes.yaml"])
+      expect(files[name]).to.match(/runAsUser: 1000\n +runAsGroup: 1000\n +fsGroup: 1000\n/);
   });
 });
 
@@ -108,6 +114,9 @@ describe("the deployment files", () => {
     "--unit",
     "--follow",
     "--no-deps",
+    "--build",
+    "--read",
+    "--write",
   ];
 
   for (const name of names) {
@@ -117,7 +126,7 @@ describe("the deployment files", () => {
       for (const [flag] of text.matchAll(/(?<![\w-])--[a-z][a-z-]+/g)) expect(flags, flag).to.include(flag);
       // Kubernetes sets this variable.
       for (const [variable] of text.matchAll(/\bBALSA_(?!CLIENT_PORT\b)[A-Z_]+/g)) {
-        expect([...settings.keys()], variable).to.include(variable);
+        expect([...settings.keys(), secretVariable], variable).to.include(variable);
       }
     });
 
@@ -127,9 +136,53 @@ describe("the deployment files", () => {
       for (const [port] of (files[name] ?? "").matchAll(/\b[89]09\d\b/g)) expect(known, port).to.include(port);
     });
   }
+});
 
+describe("the deployment files with --auto", () => {
+  const text = (name: (typeof names)[number]): string => files[name] ?? "";
+  const numberIn = (name: (typeof names)[number], pattern: RegExp): number => Number(pattern.exec(text(name))?.[1]);
+
+  it("use one secret, and name no first node", () => {
+    for (const name of ["compose.yaml", "kubernetes.yaml", "balsa.service"] as const) {
+      expect(text(name)).to.match(/--auto,? balsa/);
+      expect(text(name)).to.match(/BALSA_SECRET|--secret-file/);
+      expect(text(name)).not.to.match(/bootstrap|join|insecure|_TLS_/i);
+    }
+  });
+
+  it("allow 20 s to give up a vote, and 10 s to shut down", () => {
+    const grace = /terminationGracePeriodSeconds: (\d+)/;
+    expect(numberIn("kubernetes.yaml", grace) - numberIn("kubernetes.yaml", /"sleep", "(\d+)"/)).to.be.above(30);
+    expect(numberIn("kubernetes-app.yaml", grace)).to.be.above(30);
+    expect(numberIn("compose.yaml", /stop_grace_period: (\d+)s/)).to.be.above(30);
+    expect(numberIn("balsa.service", /TimeoutStopSec=(\d+)/)).to.be.above(30);
+  });
+
+  it("find their peers through a headless Service that lists pods before they are ready", () => {
+    for (const name of ["kubernetes.yaml", "kubernetes-app.yaml"] as const) {
+      const [, service = ""] = /"dns:([\w-]+):8091"/.exec(text(name)) ?? [];
+      const headless = text(name)
+        .split("\n---\n")
+        .find((part) => part.includes("clusterIP: None"));
+      expect(headless).to.include(`\n  name: ${service}\n`).and.to.include("publishNotReadyAddresses: true");
+    }
+  });
+
+  it("replace one instance of the app at a time", () => {
+    expect(text("kubernetes-app.yaml")).to.include("{ maxSurge: 1, maxUnavailable: 0 }");
+    expect(text("kubernetes-app.yaml")).to.match(/kind: PodDisruptionBudget\n[^]*maxUnavailable: 1\n/);
+  });
+
+  it("give the systemd service its secret, and access to the list of addresses", () => {
+    const [, credential] = /^LoadCredential=([^:]+):/m.exec(text("balsa.service")) ?? [];
+    expect(text("balsa.service")).to.include(`--secret-file /run/credentials/%n/${credential}\n`);
+    expect(text("balsa.service")).to.match(/^RestrictAddressFamilies=.*AF_NETLINK/m);
+  });
+});
+
+describe("the deployment files with fixed members", () => {
   it("listen outside loopback only with certificates and tokens, and advertise a name", () => {
-    for (const name of ["compose.yaml", "kubernetes.yaml"] as const) {
+    for (const name of ["manual.compose.yaml", "manual.kubernetes.yaml"] as const) {
       const text = files[name];
       expect(text).to.match(/BALSA_HTTP\b.*0\.0\.0\.0:8091/);
       for (const port of ["TLS", "PEER_TLS"]) {
@@ -141,30 +194,30 @@ describe("the deployment files", () => {
       expect(text).to.match(/BALSA_ADVERTISE_HTTP\b.*:8091/);
       expect(text).to.match(/BALSA_ADVERTISE_RAFT\b.*:9091/);
     }
-    expect(files["balsa.service"]).to.match(/^Environment=BALSA_TOKENS=required$/m);
+    expect(files["manual.service"]).to.match(/^Environment=BALSA_TOKENS=required$/m);
   });
 
   it("probe routes that exist, and allow a node enough time to shut down", () => {
-    const probes = [...(files["kubernetes.yaml"] ?? "").matchAll(/path: (\/\S+), port: http, scheme: HTTPS/g)].map(
-      ([, path]) => path,
-    );
+    const probes = [
+      ...(files["manual.kubernetes.yaml"] ?? "").matchAll(/path: (\/\S+), port: http, scheme: HTTPS/g),
+    ].map(([, path]) => path);
     expect(probes).to.deep.equal(["/livez", "/livez", "/readyz"]);
     for (const path of [...probes, "/readyz"]) expect(findRoute(path ?? "")?.route.endpoints.has("GET")).to.equal(true);
-    const graceS = Number(/terminationGracePeriodSeconds: (\d+)/.exec(files["kubernetes.yaml"] ?? "")?.[1]);
-    const preStopS = Number(/command: \["sleep", "(\d+)"\]/.exec(files["kubernetes.yaml"] ?? "")?.[1]);
+    const graceS = Number(/terminationGracePeriodSeconds: (\d+)/.exec(files["manual.kubernetes.yaml"] ?? "")?.[1]);
+    const preStopS = Number(/command: \["sleep", "(\d+)"\]/.exec(files["manual.kubernetes.yaml"] ?? "")?.[1]);
     expect(graceS).to.be.above(preStopS + 10);
-    expect(Number(/stop_grace_period: (\d+)s/.exec(files["compose.yaml"] ?? "")?.[1])).to.be.above(10);
+    expect(Number(/stop_grace_period: (\d+)s/.exec(files["manual.compose.yaml"] ?? "")?.[1])).to.be.above(10);
   });
 
   it("run under systemd as a dedicated user, with the directory and timeouts that a node needs", () => {
-    const unit = (files["balsa.service"] ?? "").split("\n");
+    const unit = (files["manual.service"] ?? "").split("\n");
     expect(unit).to.include.members(["ExecStart=balsa serve", "DynamicUser=yes", "StateDirectory=balsa"]);
     expect(unit.find((line) => line.startsWith("Environment="))).to.include("BALSA_DATA=/var/lib/balsa");
     expect(Number(/^TimeoutStopSec=(\d+)$/m.exec(unit.join("\n"))?.[1])).to.be.above(10);
   });
 
   it("use no specifier that systemd 247 lacks, and find each credential where systemd puts it", () => {
-    const unit = files["balsa.service"] ?? "";
+    const unit = files["manual.service"] ?? "";
     expect([...new Set(unit.match(/%./g))]).to.deep.equal(["%n"]);
     const loaded = [...unit.matchAll(/^LoadCredential=([^:]+):/gm)].map(([, name]) => `/run/credentials/%n/${name}`);
     const used = [...unit.matchAll(/TLS_\w+=(\S+)/g)].map(([, path]) => path);
@@ -172,29 +225,29 @@ describe("the deployment files", () => {
   });
 
   it("have certificates for every name under which Kubernetes clients are accepted", () => {
-    const [, allowed = ""] = /BALSA_ALLOWED_HOST\n +value: "(.+)"/.exec(files["kubernetes.yaml"] ?? "") ?? [];
-    const [, certified = ""] = /cert node \$pod --host (\S+)/.exec(files["README.md"] ?? "") ?? [];
+    const [, allowed = ""] = /BALSA_ALLOWED_HOST\n +value: "(.+)"/.exec(files["manual.kubernetes.yaml"] ?? "") ?? [];
+    const [, certified = ""] = /cert node \$pod --host (\S+)/.exec(files["manual.md"] ?? "") ?? [];
     expect(certified.split(",")).to.include.members(allowed.replaceAll("$(NAMESPACE)", "default").split(","));
   });
 
   it("build nothing in the Compose command whose output is the token", () => {
-    expect(files["README.md"]).to.include(
+    expect(files["manual.md"]).to.include(
       "docker compose up certificates\ndocker compose run --rm -T --no-deps begin > ops.token\n",
     );
-    expect(files["compose.yaml"]).to.match(/^x-node: &node\n(?: .*\n)* {2}pull_policy: never\n/m);
+    expect(files["manual.compose.yaml"]).to.match(/^x-node: &node\n(?: .*\n)* {2}pull_policy: never\n/m);
   });
 
   it("build one image for all nodes of a machine", () => {
-    expect(files["compose.yaml"]?.match(/^ +build:/gm)).to.have.length(1);
-    const images = [...(files["compose.yaml"] ?? "").matchAll(/^ +image: (.+)$/gm)].map(([, image]) => image);
+    expect(files["manual.compose.yaml"]?.match(/^ +build:/gm)).to.have.length(1);
+    const images = [...(files["manual.compose.yaml"] ?? "").matchAll(/^ +image: (.+)$/gm)].map(([, image]) => image);
     expect(new Set(images)).to.deep.equal(new Set(["balsa"]));
   });
 
   it("each have one node that may bootstrap, and only on request", () => {
-    for (const name of ["compose.yaml", "kubernetes.yaml"])
+    for (const name of ["manual.compose.yaml", "manual.kubernetes.yaml"])
       expect(files[name]?.match(/--bootstrap/g)).to.have.length(1);
-    expect(files["compose.yaml"]).to.match(/\n {2}begin:\n {4}<<: \*node\n {4}profiles: \[begin\]\n/);
-    expect(files["kubernetes.yaml"]).to.include(
+    expect(files["manual.compose.yaml"]).to.match(/\n {2}begin:\n {4}<<: \*node\n {4}profiles: \[begin\]\n/);
+    expect(files["manual.kubernetes.yaml"]).to.include(
       "configMapKeyRef: { name: balsa-bootstrap, key: node, optional: true }",
     );
   });

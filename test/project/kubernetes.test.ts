@@ -1,6 +1,6 @@
 /**
  * @module
- * Runs the start command of kubernetes.yaml verbatim, with processes instead of pods.
+ * Runs the start command of manual.kubernetes.yaml verbatim, with processes instead of pods.
  */
 
 import { type ChildProcess, spawn } from "node:child_process";
@@ -15,7 +15,7 @@ import { onOutputLine } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
 import { runCli } from "../support/cluster/run-cli.ts";
 
-const recipe = readFileSync(new URL("../../../scripts/deploy/kubernetes.yaml", import.meta.url), "utf8");
+const recipe = readFileSync(new URL("../../../scripts/deploy/manual.kubernetes.yaml", import.meta.url), "utf8");
 /** The block below `args:`, up to the next key. */
 const [, startCommand = ""] = /\n {10}args:\n {12}- \|\n((?: {14}.*\n)+)/.exec(recipe) ?? [];
 
@@ -26,7 +26,7 @@ interface Pod {
   readonly waits: Promise<void>;
 }
 
-describe("the start command for Kubernetes", function () {
+describe("the start command for Kubernetes with fixed members", function () {
   this.timeout(120_000);
   let directory = "";
   let ports: readonly number[] = [];

@@ -1,0 +1,65 @@
+# An app that embeds Balsa with auto(). README.md in this folder has the app, and explains this file's use.
+
+# Lists all pods in DNS. They must find each other before they are ready.
+apiVersion: v1
+kind: Service
+metadata:
+  name: shop-peers
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: { app: shop }
+  ports:
+    - { name: balsa, port: 8091 }
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: shop
+spec:
+  replicas: 3
+  # One pod at a time: an old pod stops only when a new one is ready.
+  strategy:
+    rollingUpdate: { maxSurge: 1, maxUnavailable: 0 }
+  selector:
+    matchLabels: { app: shop }
+  template:
+    metadata:
+      labels: { app: shop }
+    spec:
+      # close() takes up to 20 s to give up the vote, and 10 s to shut down. Add what the app needs before that.
+      terminationGracePeriodSeconds: 40
+      # The data survives only while a majority of the voters does.
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: kubernetes.io/hostname
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: shop } }
+      containers:
+        - name: shop
+          image: shop
+          env:
+            - name: BALSA_SECRET
+              valueFrom: { secretKeyRef: { name: shop-balsa, key: secret } }
+            # The pods use this port and the next one.
+            - { name: PEERS, value: "dns:shop-peers:8091" }
+            - { name: DATA, value: "/data/node" }
+            - { name: PORT, value: "3000" }
+          # The app listens only after auto() has resolved: the cluster could then lose any one voter.
+          readinessProbe:
+            tcpSocket: { port: 3000 }
+            periodSeconds: 1
+          volumeMounts:
+            - { name: data, mountPath: /data }
+      volumes:
+        - { name: data, emptyDir: {} }
+---
+# Draining machines evicts one pod at a time.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: shop
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels: { app: shop }
