@@ -18,7 +18,7 @@ function report(line: AppReport): void {
 
 dns.setServers([dnsServer]);
 process.once("disconnect", () => process.exit(1));
-const balsa = await auto({ ...options, log: "info" });
+const balsa = await auto({ ...options, log: ({ level, message }) => console.error(level, message) });
 
 const stopping = new AbortController();
 const signalled = once(process, "SIGTERM").then(() => stopping.abort());
