@@ -13,7 +13,7 @@ import {
   type Settled,
   type Situation,
 } from "./instance.ts";
-import { candidatesOf, describePolls, type Peer, peersOf } from "./survey.ts";
+import { addressOf, candidatesOf, describePolls, peersOf } from "./survey.ts";
 
 /** How long a client waits after the cluster had no slot for it. */
 const joinBackoffMs = 2_000;
@@ -21,7 +21,10 @@ const joinBackoffMs = 2_000;
 /** How long others leave a free slot to an instance that has not been admitted yet. */
 const slotReservedMs = 3_000;
 
-type SettledPeer = Peer & { readonly stage: Settled };
+/** How long a new cluster or a new process may be without a leader before the log suggests a recovery. */
+const electionMs = 3_000;
+
+type SettledPeer = InstanceStatus & { readonly stage: Settled };
 
 export function decide(situation: Situation): Action {
   const { options, record, node } = situation;
@@ -44,15 +47,16 @@ export function decide(situation: Situation): Action {
 /** What the instance shows to its peers. */
 export function statusOf(situation: Situation): InstanceStatus {
   const { record, node } = situation;
+  const { name, id, round, stage } = record;
   const { expect, httpAddr, raftAddr } = situation.options;
   const [candidates, wantsSlot] = [candidatesOf(situation), isSeekingSlot(situation)];
-  return { ...record, expect, httpAddr, raftAddr, candidates, wantsSlot, node };
+  return { name, id, round, stage, expect, httpAddr, raftAddr, candidates, wantsSlot, node };
 }
 
 /** The error to log if there are two clusters of this name. Each keeps running. */
 export function alarmOf(situation: Situation): string | null {
   const { name, stage } = situation.record;
-  const places = new Map(currentPeers(situation).map((peer) => [peer.stage.clusterId, peer.address]));
+  const places = new Map(currentPeers(situation).map((peer) => [peer.stage.clusterId, addressOf(situation, peer)]));
   if (stage.kind === "settled") places.set(stage.clusterId, "this instance");
   if (places.size < 2) return null;
   const clusters = [...places].map(([clusterId, place]) => `${clusterId} (${place})`).sort();
@@ -80,7 +84,7 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
   }
   if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });
   if (node.state === "dropped" || node.state === "noFreeSlot") return { kind: "retire" };
-  if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation) };
+  if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation, stage) };
   return {
     kind: "run",
     waitsFor: node.state === "voter" ? awaitedResilience(situation, [node]) : "this node is catching up",
@@ -100,7 +104,7 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
   }
 
   const voters = votersWithLeader(situation, stage);
-  if (voters.length === 0) return { kind: "wait", reason: describeNoLeader(situation) };
+  if (voters.length === 0) return { kind: "wait", reason: describeNoLeader(situation, stage) };
   const addresses = voters.map(({ address }) => address);
   const nodes = voters.map(({ node }) => node);
   // The leader decides. This only keeps all clients from starting a node for one slot.
@@ -128,10 +132,15 @@ function awaitedResilience(situation: Situation, nodes: readonly NodeView[]): st
   return `${describePolls(situation)}; the cluster could not yet lose a voter`;
 }
 
-function describeNoLeader(situation: Situation): string {
+function describeNoLeader(situation: Situation, stage: Settled): string {
+  const [voter] = votersWithLeader(situation, stage);
+  if (voter !== undefined)
+    return `${describePolls(situation)}; ${voter.address} has a leader, but this node has none yet`;
+  const state = `${describePolls(situation)}; the cluster has no leader`;
+  if (situation.recordAgeMs < electionMs) return state;
   return (
-    `${describePolls(situation)}; the cluster has no leader. ` +
-    "If a majority of its voters has lost its disks, run `balsa recover` on a remaining one"
+    `${state}. If a majority of its voters has lost its disks, run \`balsa recover\` on a remaining one. ` +
+    "If none remains, delete the data directories of all instances to start with no data"
   );
 }
 
@@ -148,7 +157,9 @@ function currentPeers(situation: Situation): SettledPeer[] {
 }
 
 function votersWithLeader(situation: Situation, { clusterId }: Settled): { address: string; node: NodeView }[] {
-  return peersOf(situation).flatMap(({ address, node }) =>
-    node?.clusterId === clusterId && node.state === "voter" && node.hasLeader ? [{ address, node }] : [],
-  );
+  return peersOf(situation).flatMap((peer) => {
+    const { node } = peer;
+    const counts = node?.clusterId === clusterId && node.state === "voter" && node.hasLeader;
+    return counts ? [{ address: addressOf(situation, peer), node }] : [];
+  });
 }

@@ -138,7 +138,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
   expect,
   httpAddr: address,
   raftAddr: address,
-  candidates: nullable(listOf(randomId)),
+  candidates: nullable(listOf(objectOf<Participant>(participant))),
   wantsSlot: flag,
   node: nullable(
     objectOf<NodeView>({

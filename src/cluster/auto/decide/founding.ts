@@ -8,48 +8,54 @@ import {
   type Action,
   type Founding,
   type InstanceRecord,
+  type InstanceStatus,
   identityOf,
   type Participant,
   type Promised,
   type Situation,
   type Vote,
 } from "./instance.ts";
-import { candidatesOf, describePolls, obstacleToFounding, type Peer, peersOf } from "./survey.ts";
+import { addressOf, byId, candidatesOf, describePolls, obstacleToFounding, peersOf } from "./survey.ts";
 
 const votersMax = 5;
 
-/** How long a voter waits for progress before it starts a ballot. Each later voter waits half of this longer. */
-const ballotTimeoutMs = 2_000;
+/** How long a voter waits for progress. It grows with each attempt, so that slow polls cannot prevent a founding. */
+function timeoutMs(attempt: number): number {
+  return 2_000 * Math.min(attempt, 5);
+}
 
 /** For an empty instance whose peers know no cluster. */
 export function decideEmpty(situation: Situation): Action {
   const { record } = situation;
   const peers = peersOf(situation);
   const candidates = candidatesOf(situation);
+  // A response to a failed founding would change this round, and so make the next proposal fail too.
   const offer = peers
     .flatMap(({ stage }) => (stage.kind === "promised" ? [stage.founding] : []))
-    .find((founding) => roundIn(founding, record) === record.round);
-  if (offer !== undefined) {
-    const ids = participantsOf(offer).map(({ id }) => id);
-    return sameIds(candidates, ids) ? promise(record, offer) : nextRound(record);
-  }
+    .find((founding) => roundIn(founding, record) === record.round && outcomeShownBy(peers, founding) === null);
+  if (offer !== undefined)
+    return sameIds(candidates, participantsOf(offer)) ? promise(record, offer) : nextRound(record);
   if (candidates === null) return { kind: "wait", reason: obstacleToFounding(situation) ?? describePolls(situation) };
   for (const peer of peers) {
     const delay = delayBy(peer, candidates);
-    if (delay !== null) return { kind: "wait", reason: `${describePolls(situation)}; ${peer.address} ${delay}` };
+    if (delay !== null)
+      return { kind: "wait", reason: `${describePolls(situation)}; ${addressOf(situation, peer)} ${delay}` };
   }
-  if (candidates[0] === record.id) return promise(record, proposal(situation, peers));
+  if (candidates[0]?.id === record.id) return promise(record, proposal(situation, peers));
   return { kind: "wait", reason: `${describePolls(situation)}; one of them is about to propose a new cluster` };
 }
 
-function delayBy(peer: Peer, candidates: readonly string[]): string | null {
+function delayBy(peer: InstanceStatus, candidates: readonly Participant[]): string | null {
   if (peer.stage.kind === "promised") return "takes part in an unfinished founding";
   if (peer.candidates === null) return "is not ready to found a cluster, and its log says why";
-  return sameIds(peer.candidates, candidates) ? null : "has a different list of peers";
+  if (!sameIds(peer.candidates, candidates)) return "has a different list of peers";
+  // A peer that has seen everyone's current round no longer responds to earlier proposals.
+  const isCurrent = peer.candidates.every(({ round }, index) => round === candidates[index]?.round);
+  return isCurrent ? null : "has not noticed yet that the last founding failed";
 }
 
-function proposal({ options, record, unusedClusterId }: Situation, peers: readonly Peer[]): Founding {
-  const all = [{ ...options, ...record }, ...peers.toSorted((a, b) => (a.id < b.id ? -1 : 1))];
+function proposal({ options, record, unusedClusterId }: Situation, peers: readonly InstanceStatus[]): Founding {
+  const all = [{ ...options, ...record }, ...peers.toSorted(byId)];
   return {
     clusterId: unusedClusterId,
     voters: all.slice(0, votersMax).map(({ id, round, httpAddr, raftAddr }) => ({
@@ -83,17 +89,17 @@ export function decidePromised(situation: Situation, own: Promised): Action {
     const haveAllPromised = states.length === participantsOf(founding).length;
     if (haveAllPromised) return write(record, { ...own, vote: { ballot: 0, outcome: "found" } });
     // Every vote for "found" descends from the proposer's, so the founding cannot have taken place.
-    if (situation.recordAgeMs >= ballotTimeoutMs) return nextRound(record);
+    if (situation.recordAgeMs >= timeoutMs(record.round)) return nextRound(record);
   }
-  const next = position < 0 ? null : nextPaxosState(own, { voters, position, ageMs: situation.recordAgeMs });
+  const next = position < 0 ? null : nextPaxosState(own, voters, situation);
   return next === null ? { kind: "wait", reason: describeWait(situation, founding, voters) } : write(record, next);
 }
 
 /** The outcome, if a peer has acted on it, or can never promise. */
-function outcomeShownBy(peers: readonly Peer[], founding: Founding): Vote["outcome"] | null {
+function outcomeShownBy(peers: readonly InstanceStatus[], founding: Founding): Vote["outcome"] | null {
   const { clusterId } = founding;
   if (peers.some(({ stage }) => stage.kind === "settled" && stage.clusterId === clusterId)) return "found";
-  const hasLeft = (peer: Peer): boolean => {
+  const hasLeft = (peer: InstanceStatus): boolean => {
     const round = roundIn(founding, peer);
     // A status from an earlier round is stale, and proves nothing.
     if (round === undefined || peer.round < round) return false;
@@ -112,10 +118,9 @@ function chosenOutcome(voters: readonly Promised[], founding: Founding): Vote["o
 }
 
 /** A voter's next step, if it has one. The voter at position `ballot % voters` leads a ballot. */
-function nextPaxosState(
-  own: Promised,
-  { voters, position, ageMs }: { voters: readonly Promised[]; position: number; ageMs: number },
-): Promised | null {
+function nextPaxosState(own: Promised, voters: readonly Promised[], situation: Situation): Promised | null {
+  const { record, recordAgeMs } = situation;
+  const position = positionOf(own.founding, record.id);
   const size = own.founding.voters.length;
   const ballot = Math.max(...voters.map((voter) => voter.ballot));
   if (ballot > own.ballot) return { ...own, ballot };
@@ -128,16 +133,18 @@ function nextPaxosState(
       return { ...own, vote: { ballot, outcome: latest?.outcome ?? "abandon" } };
     }
   }
-  if (ageMs < ballotTimeoutMs * (1 + position / 2) || !hasQuorum(voters)) return null;
-  return { ...own, ballot: ballot - (ballot % size) + size + position };
+  // Later voters wait longer, so that ballots rarely compete.
+  const attempts = Math.floor(ballot / size);
+  if (recordAgeMs < timeoutMs(record.round + attempts) * (1 + position / 2) || !hasQuorum(voters)) return null;
+  return { ...own, ballot: (attempts + 1) * size + position };
 }
 
 function describeWait(situation: Situation, founding: Founding, voters: readonly Promised[]): string {
   const state = `${describePolls(situation)}; a founding is in progress`;
-  if (voters.length >= majorityOf(founding) || situation.recordAgeMs < ballotTimeoutMs) return state;
+  if (voters.length >= majorityOf(founding) || situation.recordAgeMs < timeoutMs(1)) return state;
   return (
     `${state}, and needs ${majorityOf(founding)} of its voters (${founding.voters.map(({ httpAddr }) => httpAddr).join(", ")}). ` +
-    "If their disks are lost, delete this instance's data directory: it holds no data yet"
+    "If too few of their disks are left, delete this instance's data directory: it holds no data yet"
   );
 }
 
@@ -181,6 +188,6 @@ function votesOf(voters: readonly Promised[]): Vote[] {
   return voters.flatMap(({ vote }) => vote ?? []);
 }
 
-function sameIds(ids: readonly string[] | null, others: readonly string[]): boolean {
-  return ids?.length === others.length && ids.every((id) => others.includes(id));
+function sameIds(some: readonly Participant[] | null, others: readonly Participant[]): boolean {
+  return some?.length === others.length && some.every(({ id }) => others.some((other) => other.id === id));
 }

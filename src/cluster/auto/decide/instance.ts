@@ -85,8 +85,8 @@ export interface InstanceStatus extends InstanceRecord {
   readonly expect: Expect;
   readonly httpAddr: string;
   readonly raftAddr: string;
-  /** The sorted ids of the listed instances, if this one is ready to found a cluster with them. */
-  readonly candidates: readonly string[] | null;
+  /** The listed instances as last seen, sorted by id, if this one is ready to found a cluster with them. */
+  readonly candidates: readonly Participant[] | null;
   /** Whether it is about to take a free slot, if there is one. */
   readonly wantsSlot: boolean;
   readonly node: NodeView | null;

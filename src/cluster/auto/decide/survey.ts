@@ -3,7 +3,7 @@
  * What an instance knows from its polls: which peers respond, and whether they could found a cluster together.
  */
 
-import type { InstanceStatus, Poll, Situation } from "./instance.ts";
+import type { InstanceStatus, Participant, Poll, Situation } from "./instance.ts";
 
 /** How long a list that can change must be unchanged before a founding. */
 export const listStableMs = 2_000;
@@ -11,29 +11,33 @@ export const listStableMs = 2_000;
 /** A message names at most this many peers. */
 const namedMax = 3;
 
-export interface Peer extends InstanceStatus {
-  /** The listed address at which it responded. */
-  readonly address: string;
-}
-
 /** The other instances of this name that respond. One that is listed under several addresses counts once. */
-export function peersOf({ polls, record }: Situation): Peer[] {
+export function peersOf({ polls, record }: Situation): InstanceStatus[] {
   const peers = responsesOf(polls).filter(({ name, id }) => name === record.name && id !== record.id);
   return [...new Map(peers.map((peer) => [peer.id, peer])).values()];
 }
 
+/** The listed address at which a peer responded. */
+export function addressOf({ polls }: Situation, peer: InstanceStatus): string {
+  return polls.find((poll) => "status" in poll && poll.status === peer)?.address ?? peer.httpAddr;
+}
+
 /** For example "2 of 3 peers answer; app-2:8091 refuses the connection". */
 export function describePolls({ polls }: Situation): string {
-  const failures = polls.flatMap((poll) => ("failure" in poll ? [`${poll.address} ${poll.failure}`] : []));
+  const failures = polls.filter((poll) => "failure" in poll).map(({ address, failure }) => `${address} ${failure}`);
   const more = failures.length > namedMax ? [`and ${failures.length - namedMax} more`] : [];
   const count = `${polls.length - failures.length} of ${polls.length} peers answer`;
   return [count, ...failures.slice(0, namedMax), ...more].join("; ");
 }
 
-/** The sorted ids of the listed instances, or null if this instance must not found a cluster with them now. */
-export function candidatesOf(situation: Situation): string[] | null {
+/** The listed instances, sorted by id, or null if this instance must not found a cluster with them now. */
+export function candidatesOf(situation: Situation): Participant[] | null {
   if (situation.record.stage.kind === "settled" || obstacleToFounding(situation) !== null) return null;
-  return [situation.record.id, ...peersOf(situation).map(({ id }) => id)].sort();
+  return [situation.record, ...peersOf(situation)].map(({ id, round }) => ({ id, round })).sort(byId);
+}
+
+export function byId(a: Participant, b: Participant): number {
+  return a.id < b.id ? -1 : 1;
 }
 
 /** Why the list allows no founding, or null if it does. */
@@ -46,7 +50,7 @@ export function obstacleToFounding(situation: Situation): string | null {
   if (responses.length < polls.length) return describePolls(situation);
   for (const peer of responses) {
     const conflict = conflictWith(peer, situation, responses);
-    if (conflict !== null) return because(`${peer.address} ${conflict}`);
+    if (conflict !== null) return because(`${addressOf(situation, peer)} ${conflict}`);
   }
   const ids = new Set(responses.map(({ id }) => id));
   if (!ids.has(record.id)) return because(`this instance (${options.httpAddr}) is not among them`);
@@ -54,16 +58,17 @@ export function obstacleToFounding(situation: Situation): string | null {
   return listAgeMs < listStableMs ? because(`the list must be unchanged for ${listStableMs / 1000} s`) : null;
 }
 
-function conflictWith(peer: Peer, { options }: Situation, responses: readonly Peer[]): string | null {
+function conflictWith(peer: InstanceStatus, situation: Situation, responses: readonly InstanceStatus[]): string | null {
+  const { options } = situation;
   if (peer.name !== options.name) return `has the name "${peer.name}", not "${options.name}"`;
   if (peer.expect !== options.expect) return `has expect ${peer.expect}, not ${options.expect}`;
   if (peer.stage.kind === "settled") return "belongs to a cluster";
   const copy = responses.find(({ id, raftAddr }) => id === peer.id && raftAddr !== peer.raftAddr);
-  if (copy !== undefined) return `and ${copy.address} have copies of one data directory`;
+  if (copy !== undefined) return `and ${addressOf(situation, copy)} have copies of one data directory`;
   const twin = responses.find(({ id, raftAddr }) => id !== peer.id && raftAddr === peer.raftAddr);
-  return twin === undefined ? null : `and ${twin.address} both advertise ${peer.raftAddr}`;
+  return twin === undefined ? null : `and ${addressOf(situation, twin)} both advertise ${peer.raftAddr}`;
 }
 
-function responsesOf(polls: readonly Poll[]): Peer[] {
-  return polls.flatMap((poll) => ("status" in poll ? [{ ...poll.status, address: poll.address }] : []));
+function responsesOf(polls: readonly Poll[]): InstanceStatus[] {
+  return polls.filter((poll) => "status" in poll).map(({ status }) => status);
 }
