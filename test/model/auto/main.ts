@@ -1,0 +1,72 @@
+/**
+ * @module
+ * `npm run sim:auto`: runs seeds of the simulation of `auto`, or searches for the planted bugs.
+ */
+
+import { parseArgs } from "node:util";
+import { autoBugs, find } from "./planted.ts";
+import { simulate } from "./simulation.ts";
+
+const usage = `Usage: npm run sim:auto -- [--seed FIRST] [--seeds COUNT] [--founding-only] [--trace] [--planted [--only TEXT]]
+
+  --seed           the first seed (default 1)
+  --seeds          how many seeds to run (default 1000; with --planted, 50000 for each bug)
+  --founding-only  end each run when the founding is decided, which is much faster
+  --trace          print the events of one seed
+  --planted        plant each bug, and print the first seed that finds it
+  --only           only the bugs whose names contain this text`;
+
+const { values } = parseArgs({
+  options: {
+    seed: { type: "string", default: "1" },
+    seeds: { type: "string" },
+    "founding-only": { type: "boolean", default: false },
+    trace: { type: "boolean", default: false },
+    planted: { type: "boolean", default: false },
+    only: { type: "string", default: "" },
+    help: { type: "boolean", default: false },
+  },
+});
+
+function print(line: string): void {
+  process.stdout.write(`${line}\n`);
+}
+
+async function findAll(seedsMax: number): Promise<boolean> {
+  let hasFoundAll = true;
+  for (const bug of autoBugs.filter(({ name }) => name.includes(values.only))) {
+    const finding = await find(bug, seedsMax);
+    print(`${bug.name}: ${finding === null ? "NOT FOUND" : `seed ${finding.seed}, ${finding.invariant}`}`);
+    hasFoundAll &&= finding !== null;
+  }
+  return hasFoundAll;
+}
+
+function runAll(first: number, count: number): boolean {
+  const options = { foundingOnly: values["founding-only"], ...(values.trace ? { log: print } : null) };
+  const totals = { failed: 0, writes: 0, abandoned: 0, disksLost: 0, recoveryMsMax: 0 };
+  for (let seed = first; seed < first + count; seed++) {
+    try {
+      const { writes, abandoned, disksLost, recoveryMs } = simulate(seed, options);
+      totals.writes += writes;
+      totals.abandoned += abandoned;
+      totals.disksLost += disksLost;
+      totals.recoveryMsMax = Math.max(totals.recoveryMsMax, recoveryMs);
+    } catch (error) {
+      totals.failed += 1;
+      print(`seed ${seed}: ${String(error)}`);
+    }
+  }
+  print(
+    `${count} seeds, ${totals.failed} failed; ${totals.writes} writes, ${totals.abandoned} abandoned foundings, ` +
+      `${totals.disksLost} lost disks; the longest recovery took ${totals.recoveryMsMax} ms`,
+  );
+  return totals.failed === 0;
+}
+
+const first = Number(values.seed);
+const count = values.trace ? 1 : Number(values.seeds ?? (values.planted ? 50_000 : 1_000));
+if (values.help || !Number.isSafeInteger(first) || !Number.isSafeInteger(count) || count < 1) {
+  print(usage);
+  process.exitCode = values.help ? 0 : 2;
+} else process.exitCode = (values.planted ? await findAll(count) : runAll(first, count)) ? 0 : 1;
