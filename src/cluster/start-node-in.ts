@@ -68,8 +68,9 @@ export async function startNodeIn(environment: NodeEnvironment, startOptions: St
   loadLevel(); // Throws before anything is created if the files or the database are missing.
   const { options, temporary } = await completeOptions(startOptions);
   try {
-    const credentials = await NodeCredentials.read(options, { admitsAnyNode: environment.managed !== undefined });
-    const calls = new NodeCalls(credentials, options.nodeToken, environment.nodeTokenFile);
+    const isManaged = environment.managed !== undefined;
+    const credentials = await NodeCredentials.read(options, { admitsAnyNode: isManaged });
+    const calls = new NodeCalls(credentials, options.nodeToken, environment.nodeTokenFile, { keepAlive: isManaged });
     return await startLocked({ options, environment, credentials, calls, temporary });
   } catch (cause) {
     if (temporary) await removeDirectory(options.data);

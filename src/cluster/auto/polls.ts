@@ -5,6 +5,7 @@
  */
 
 import { Agent } from "node:http";
+import { startBackgroundTimer } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
 import { errorCode } from "../../storage/disk/files.ts";
@@ -14,12 +15,19 @@ import { parseStatus } from "./decide/format.ts";
 import type { Poll } from "./decide/instance.ts";
 
 export const statusPath = "/cluster/instance";
-const pollTimeoutMs = 2_000;
+/** A peer that takes longer counts as silent until it responds. */
+const silentMs = 2_000;
+const silence = `does not respond within ${silentMs / 1_000} s`;
+/**
+ * The request itself lasts longer. When many instances start on few processors, TLS handshakes are slow, and starting
+ * them again would keep them slow for good.
+ */
+const pollTimeoutMs = 10_000;
 
 const failureTexts: Readonly<Record<string, string>> = {
   ECONNREFUSED: "refuses the connection",
   ECONNRESET: "closed the connection",
-  ABORT_ERR: `does not respond within ${pollTimeoutMs / 1_000} s`,
+  ABORT_ERR: silence,
   EHOSTUNREACH: "is unreachable",
   ENETUNREACH: "is unreachable",
   ENOTFOUND: "cannot be resolved",
@@ -64,8 +72,15 @@ export class Polls {
   }
 
   async #poll(address: string): Promise<void> {
+    const timer = startBackgroundTimer(() => this.#record({ address, failure: silence }), silentMs);
     const poll = await this.#request(address).catch((cause: unknown) => ({ address, failure: describeFailure(cause) }));
+    clearTimeout(timer);
     this.#inFlight.delete(address);
+    this.#record(poll);
+  }
+
+  #record(poll: Poll): void {
+    const { address } = poll;
     if (!this.#addresses.includes(address)) return;
     const isChanged = JSON.stringify(poll) !== JSON.stringify(this.#latest.get(address));
     this.#latest.set(address, poll);

@@ -19,7 +19,9 @@ import { withoutRepeats } from "./join.ts";
 import { type MemberEndpoints, membersIn, type NodeEndpoint } from "./node-calls.ts";
 
 const requestTimeoutMs = 2_000;
-const probeTimeoutMs = 1_000;
+const probeWaitMs = 1_000;
+/** A probe outlives the wait for it: on a busy machine, TLS handshakes that start again each time would never finish. */
+const probeTimeoutMs = 10_000;
 const retryMs = 100;
 /** How often a confirmed member checks that it is still ready. */
 const checkMs = 500;
@@ -69,6 +71,7 @@ export class ManagedMember {
   #preferred: NodeEndpoint | null;
   /** Nodes at which a request failed. They are tried again once no other is left. */
   readonly #failed = new Set<NodeEndpoint>();
+  readonly #probes = new Map<NodeEndpoint, Promise<NodeEndpoint>>();
   #isDialling = false;
 
   constructor(localNode: NodeLocation, dependencies: ManagedDependencies) {
@@ -176,19 +179,32 @@ export class ManagedMember {
 
   /** Another node of this cluster that knows a leader: the same one as last time, or else the first to respond. */
   async #findMember(nodes: readonly NodeEndpoint[], signal: AbortSignal): Promise<NodeEndpoint | null> {
-    const { calls, clusterId } = this.#dependencies;
-    const probe = async (node: NodeEndpoint): Promise<NodeEndpoint> => {
-      const status = await calls.request("GET", node, "/status", undefined, { timeoutMs: probeTimeoutMs, signal });
-      const isOther = status.body["clusterId"] === clusterId && status.body["id"] !== this.#localNode.id;
-      return isOther && hasLeaderIn(status) ? node : Promise.reject(new Error(`${node} cannot change members`));
+    const firstOf = async (some: readonly NodeEndpoint[]): Promise<NodeEndpoint | null> => {
+      let found: NodeEndpoint | null = null;
+      const first = Promise.any(some.map((node) => this.#probe(node))).then((node) => {
+        found = node;
+      });
+      await sleep(probeWaitMs, signal, { until: first });
+      return found;
     };
-    const firstOf = (some: readonly NodeEndpoint[]): Promise<NodeEndpoint | null> =>
-      Promise.any([...new Set(some)].map(probe)).catch(() => null);
     this.#preferred =
       (await firstOf(this.#preferred === null ? [] : [this.#preferred])) ??
       (await firstOf(nodes.filter((node) => !this.#failed.has(node))));
     if (this.#preferred === null) this.#failed.clear();
     return this.#preferred;
+  }
+
+  /** Rejects unless the node is another one of this cluster, and knows a leader. Shares a request that is in flight. */
+  #probe(node: NodeEndpoint): Promise<NodeEndpoint> {
+    const { calls, clusterId, signal } = this.#dependencies;
+    const request = async (): Promise<NodeEndpoint> => {
+      const status = await calls.request("GET", node, "/status", undefined, { timeoutMs: probeTimeoutMs, signal });
+      const isOther = status.body["clusterId"] === clusterId && status.body["id"] !== this.#localNode.id;
+      return isOther && hasLeaderIn(status) ? node : Promise.reject(new Error(`${node} cannot change members`));
+    };
+    const probe = this.#probes.get(node) ?? request().finally(() => this.#probes.delete(node));
+    this.#probes.set(node, probe);
+    return probe;
   }
 
   #avoid(node: NodeEndpoint): void {

@@ -43,17 +43,35 @@ export function authAdvice(status: number): string {
   return ". A node authenticates with its certificate (--peer-tls-cert, at an https:// URL), or with an admin's token (--token-file)";
 }
 
+/** An unused connection is closed after this time. It does not keep the process alive. */
+const idleMsMax = 10_000;
+
 export class NodeCalls {
   readonly #credentials: Pick<NodeCredentials, "of">;
   readonly #token: string | undefined;
   readonly #tokenFile: TokenFile | undefined;
   readonly #agents: NodeAgents;
+  /**
+   * Skips verification: the port belongs to this process, the request stays on this machine, and the certificate may be
+   * for other names.
+   */
+  readonly #ownAgent: Agent;
   #own: { readonly endpoint: NodeEndpoint; readonly token: string | undefined } | null = null;
 
-  /** `token` is sent to other nodes. `tokenPath` is its file, which is read again for each call. */
-  constructor(credentials: Pick<NodeCredentials, "of">, token?: string, tokenPath?: string) {
+  /**
+   * `token` is sent to other nodes. `tokenPath` is its file, which is read again for each call. `keepAlive` reuses TLS
+   * connections, for a node that polls.
+   */
+  constructor(
+    credentials: Pick<NodeCredentials, "of">,
+    token?: string,
+    tokenPath?: string,
+    { keepAlive = false }: { readonly keepAlive?: boolean } = {},
+  ) {
     this.#credentials = credentials;
-    this.#agents = new NodeAgents((port) => credentials.of(port));
+    const pooling = keepAlive ? { keepAlive, timeout: idleMsMax } : {};
+    this.#agents = new NodeAgents((port) => credentials.of(port), pooling);
+    this.#ownAgent = new Agent({ ...pooling, rejectUnauthorized: false });
     this.#token = token;
     this.#tokenFile = TokenFile.of(tokenPath, token);
   }
@@ -104,7 +122,7 @@ export class NodeCalls {
       clusterId,
       ...(signal === undefined ? {} : { signal }),
       token: isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token),
-      ...(url.startsWith("https:") ? { agent: isOwn ? ownAgent : this.#agents.agent } : {}),
+      ...(url.startsWith("https:") ? { agent: isOwn ? this.#ownAgent : this.#agents.agent } : {}),
     });
     return { ...response, url };
   }
@@ -121,12 +139,6 @@ export class NodeCalls {
     return schemes.map((scheme) => `${scheme}//${node}`);
   }
 }
-
-/**
- * Skips verification: the port belongs to this process, the request stays on this machine, and the certificate may be
- * for other names.
- */
-const ownAgent = new Agent({ rejectUnauthorized: false });
 
 function explainTlsError(cause: unknown, url: string, usesSecret: boolean): unknown {
   if (!isError(cause) || !url.startsWith("https:")) return cause;
