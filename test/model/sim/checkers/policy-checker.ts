@@ -47,13 +47,18 @@ export class PolicyChecker {
     const holders = Object.keys(members).filter((id) => {
       return members[id]?.standing === "voter" && this.#silence(core, id).most < core.options.electionTimeoutTicks;
     });
-    this.#world.check(holders.length < votersMax, "A newcomer needs a free slot", () => `${nodeId} joins ${holders}`);
+    this.#world.check(
+      holders.length < votersMax,
+      "A newcomer needs a free slot",
+      () => `${nodeId} joins ${holders.join()}`,
+    );
   }
 
   #checkDrop(core: RaftState, nodeId: string): void {
     const { voters, learners, members } = core.configuration;
     const { electionTimeoutTicks } = core.options;
-    const describe = (): string => `${core.id} drops ${nodeId} from ${voters}, with the learners [${learners}]`;
+    const describe = (): string =>
+      `${core.id} drops ${nodeId} from ${voters.join()}, with the learners [${learners.join()}]`;
     const mayBeLive = (id: string): boolean => this.#silence(core, id).least < electionTimeoutTicks;
     const hasNewcomer = learners.some((id) => members[id]?.standing === "voter" && mayBeLive(id));
     const others = voters.filter((id) => id !== nodeId);
