@@ -15,7 +15,7 @@ import { noPace } from "./replication/commit-notice.ts";
 import { becomeFollower, expectNewLeader } from "./role.ts";
 import { firstRollbackCheck } from "./rollback/rollback-check-state.ts";
 import { createOutbox, noStall, type RaftState, wireIdsPerSeries } from "./state.ts";
-import type { ConfigurationChange, Founding, Member } from "./types.ts";
+import type { ConfigurationChange, Founding, HardState, Member } from "./types.ts";
 
 /**
  * Creates a follower without a leader. `options.seed` must differ from that of the node's earlier processes, because it
@@ -76,20 +76,24 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     // An empty directory has no peers to ask.
     rollbackCheck: boot.peerRecords === undefined || currentTerm === 0 ? null : firstRollbackCheck(options.id, boot),
     ...createRollbackState(boot.peerRecords),
-    writes: {
-      lastWriteId: 0,
-      persistedWriteId: 0,
-      termWriteId: 0,
-      emittedHardState: boot.hardState,
-      durableTerm: currentTerm,
-      pending: [],
-      held: [],
-    },
+    writes: createWrites(boot.hardState),
     applying: { chunks: [], bytes: 0, changes: [], awaitedFrom: 0, read: [] },
     reads: { local: [], confirming: [], round: 0, roundAtTick: 0, grantedIndex: 0, nextWireId },
     forwarded: [],
     receivedForwards: { term: 0, lastIds: new Map() },
     outbox: createOutbox(),
+  };
+}
+
+function createWrites(hardState: HardState): RaftState["writes"] {
+  return {
+    lastWriteId: 0,
+    persistedWriteId: 0,
+    termWriteId: 0,
+    emittedHardState: hardState,
+    durableTerm: hardState.currentTerm,
+    pending: [],
+    held: [],
   };
 }
 

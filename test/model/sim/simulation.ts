@@ -12,10 +12,10 @@ import type { RollbackCheck } from "../../../src/raft/rollback/rollback-check-st
 import { bootstrap } from "./bootstrap.ts";
 import { isMetadataCurrent } from "./checkers/replay.ts";
 import { Clients } from "./clients/clients.ts";
+import { Deployment } from "./clients/deployment.ts";
 import { Requests } from "./clients/requests.ts";
 import { Cluster } from "./cluster.ts";
 import { Coverage } from "./coverage.ts";
-import { Deployment } from "./deployment.ts";
 import { withoutProcessTime } from "./forbidden.ts";
 import { Nemesis } from "./nemesis.ts";
 import type { Machine, SimulatedProcess } from "./node/process.ts";

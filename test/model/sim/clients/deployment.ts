@@ -4,12 +4,12 @@
  * that a real node sends (`src/cluster/join/managed-member.ts`), and the leader does the rest.
  */
 
-import type { MemberChange, Outcome } from "../../../src/actors/ingress/request.ts";
-import type { Policy } from "../../../src/raft/types.ts";
-import type { Requests } from "./clients/requests.ts";
-import { type Cluster, memberOf } from "./cluster.ts";
-import type { Machine } from "./node/process.ts";
-import type { Random } from "./random.ts";
+import type { MemberChange, Outcome } from "../../../../src/actors/ingress/request.ts";
+import type { Policy } from "../../../../src/raft/types.ts";
+import { type Cluster, memberOf } from "../cluster.ts";
+import type { Machine } from "../node/process.ts";
+import type { Random } from "../random.ts";
+import type { Requests } from "./requests.ts";
 
 const machinesMax = 12;
 const pollUs = 200_000;
