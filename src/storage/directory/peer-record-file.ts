@@ -76,7 +76,7 @@ export function nextStart(previous: PeerRecords | null, token: number): BootPeer
 }
 
 /** The records under the keys of `witness.json`, which never change. */
-interface StoredRecords {
+export interface StoredRecords {
   readonly start: ProcessStart;
   readonly startsBefore?: readonly ProcessStart[];
   readonly floor: PeerRecords["voteFloor"];

@@ -7,7 +7,7 @@ import { freePorts } from "../../../scripts/stage/ports.ts";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { type BalsaNode, type NodeOptions, startNode } from "../../../src/cluster/index.ts";
 import { examine } from "../../../src/cluster/offline/examine.ts";
-import type { PeerRecords } from "../../../src/raft/rollback/record.ts";
+import type { StoredRecords } from "../../../src/storage/directory/peer-record-file.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
@@ -57,13 +57,13 @@ describe("a data directory that is replaced by an old copy", function () {
     await Promise.all(Array.from({ length: 50 }, (_, at) => client.put(`${prefix}/${at}`, prefix)));
   }
 
-  function recordOf(id: Id): PeerRecords {
-    return JSON.parse(readFileSync(join(directory, id, "witness.json"), "utf8")) as PeerRecords;
+  function recordOf(id: Id): StoredRecords {
+    return JSON.parse(readFileSync(join(directory, id, "witness.json"), "utf8")) as StoredRecords;
   }
 
   /** The last log index of `id` in the peer record on the disk of `by`. */
   function knownIndex(by: Id, id: Id): number {
-    return recordOf(by).peers.find(({ nodeId }) => nodeId === id)?.durablePosition.index ?? 0;
+    return recordOf(by).witnessed.find(({ nodeId }) => nodeId === id)?.reach.index ?? 0;
   }
 
   it("loses no acknowledged write, even with the leader gone and the third node behind", async () => {

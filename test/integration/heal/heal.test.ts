@@ -86,7 +86,7 @@ describe("a node that has lost its log", function () {
     );
     await until("it says for whom", async () => {
       const readiness = await (await fetch(`${restarted.httpUrl}/readyz`)).text();
-      return /votes and follows again once n2 has answered/.test(readiness) ? true : undefined;
+      return /votes and follows again once n2 has responded/.test(readiness) ? true : undefined;
     });
     expect(await repairsAt(restarted.httpUrl)).to.deep.equal(["resync", "rollback-check"]);
     const { client } = cluster.node("n1");
