@@ -8,9 +8,9 @@
  */
 
 import type { MemberIntent } from "../../actors/ingress/request.ts";
+import { votersMax } from "../../actors/protocol/status.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { votersMax } from "../../raft/members/policy.ts";
 import type { Policy } from "../../raft/types.ts";
 import type { DirectoryIdentity } from "../../storage/directory/data-directory.ts";
 import { type AnnounceDependencies, dialMovedPeers, discoverMembers, type NodeLocation } from "./announce.ts";
@@ -30,13 +30,15 @@ export interface ManagedOptions {
   /** Written to a directory that has no identity yet; otherwise ignored. */
   readonly identity?: Omit<DirectoryIdentity, "nodeId">;
   /** The current URLs of other instances. */
-  peerUrls(): readonly string[];
+  readonly peerUrls: () => readonly string[];
 }
 
 export interface ObservedMember extends MemberEndpoints {
   readonly role: "voter" | "learner";
   readonly healthy: boolean;
   readonly leaving: boolean;
+  /** It votes or is about to, and is not leaving. */
+  readonly holdsSlot: boolean;
 }
 
 export interface Observation {
@@ -56,7 +58,7 @@ export interface ManagedDependencies extends Omit<AnnounceDependencies, "peerUrl
   /** The URL to try first when joining; null for a founder. */
   readonly joinUrl: string | null;
   /** Whether the log is empty. A node with entries was admitted once, and never joins again. */
-  hasNeverJoined(): Promise<boolean>;
+  readonly hasNeverJoined: () => Promise<boolean>;
 }
 
 export class ManagedMember {
@@ -125,7 +127,7 @@ export class ManagedMember {
       toleratesLoss: state === "voter" && hasSpareVoter && (await this.#isReady()),
       freeSlots: hasReport ? Math.max(0, votersMax - holders.length) : 0,
       policy: (status?.body["policy"] ?? null) as Policy | null,
-      members: members.map(({ holdsSlot: _, ...member }) => member),
+      members,
     };
   }
 
@@ -244,7 +246,7 @@ function hasLeaderIn(status: JsonResponse | null): boolean {
   return (status?.body["leader"] ?? null) !== null;
 }
 
-function observedMemberOf(member: MemberEndpoints): ObservedMember & { readonly holdsSlot: boolean } {
+function observedMemberOf(member: MemberEndpoints): ObservedMember {
   const { id, httpAddr, raftAddr, role, healthy, leaving, joining } = member as MemberEndpoints &
     Readonly<Record<string, unknown>>;
   return {
