@@ -32,10 +32,10 @@ function print(line: string): void {
   process.stdout.write(`${line}\n`);
 }
 
-async function findAll(seedsMax: number): Promise<boolean> {
+async function findAll(first: number, count: number): Promise<boolean> {
   let hasFoundAll = true;
   for (const bug of autoBugs.filter(({ name }) => name.includes(values.only))) {
-    const finding = await find(bug, seedsMax);
+    const finding = await find(bug, first, count);
     print(`${bug.name}: ${finding === null ? "NOT FOUND" : `seed ${finding.seed}, ${finding.invariant}`}`);
     hasFoundAll &&= finding !== null;
   }
@@ -69,4 +69,4 @@ const count = values.trace ? 1 : Number(values.seeds ?? (values.planted ? 50_000
 if (values.help || !Number.isSafeInteger(first) || !Number.isSafeInteger(count) || count < 1) {
   print(usage);
   process.exitCode = values.help ? 0 : 2;
-} else process.exitCode = (values.planted ? await findAll(count) : runAll(first, count)) ? 0 : 1;
+} else process.exitCode = (values.planted ? await findAll(first, count) : runAll(first, count)) ? 0 : 1;

@@ -21,77 +21,99 @@ export interface AutoBug extends PlantedBug {
   readonly needsNodes?: true;
   /** The check that must find it. Default: any. */
   readonly only?: Invariant;
-  /** Whether it takes too many seeds for the test suite. */
-  readonly isRare?: true;
+  /** A seed that finds it, so that the test suite need not search. `--planted` prints one. */
+  readonly seed: number;
 }
 
 export const autoBugs: readonly AutoBug[] = [
-  { name: "silence counts as empty", file: "survey", text: "responses.length < polls.length", replacement: "false" },
+  {
+    name: "silence counts as empty",
+    file: "survey",
+    seed: 10,
+    text: "responses.length < polls.length",
+    replacement: "false",
+  },
   {
     name: "an instance under two addresses counts twice",
     file: "survey",
+    seed: 5,
     text: "ids.size < options.expect",
     replacement: "polls.length < options.expect",
   },
   {
     name: "the proposer waits only for a majority of promises",
     file: "founding",
+    seed: 886,
     text: "states.length === participantsOf(founding).length",
     replacement: "voters.length >= majorityOf(founding)",
   },
   {
     name: "a promise expires",
     file: "founding",
+    seed: 39,
     text: "position === 0 && own.ballot === 0 && own.vote === null",
     replacement: "own.vote === null",
   },
   {
     name: "one vote decides",
     file: "founding",
+    seed: 92,
     text: "vote.ballot === ballot).length >= majorityOf(founding)",
     replacement: "vote.ballot === ballot).length >= 1",
   },
   {
     name: "a new ballot ignores earlier votes",
     file: "founding",
+    seed: 682,
     text: 'latest?.outcome ?? "abandon"',
     replacement: '"abandon"',
-    isRare: true,
   },
   {
     name: "a new ballot founds without all promises",
     file: "founding",
+    seed: 30,
     text: 'latest?.outcome ?? "abandon"',
     replacement: '"found"',
   },
   {
     name: "a ballot's leader votes without a quorum",
     file: "founding",
+    seed: 265,
     text: "leads && hasQuorum(",
     replacement: "leads && Boolean(",
   },
   {
     name: "a voter votes in a ballot below its own",
     file: "founding",
+    seed: 4117,
     text: "latest?.ballot === ballot",
     replacement: "latest !== undefined && latest.ballot > (own.vote?.ballot ?? -1)",
   },
-  { name: "no voter starts a ballot", file: "founding", text: "|| !hasQuorum(voters)", replacement: "|| true" },
+  {
+    name: "no voter starts a ballot",
+    file: "founding",
+    seed: 34,
+    text: "|| !hasQuorum(voters)",
+    replacement: "|| true",
+  },
   {
     name: "a stale status counts as having left",
     file: "founding",
+    seed: 260,
     text: "peer.round < round)\n            return false",
     replacement: "peer.round < round)\n            return round !== undefined",
   },
   {
     name: "leaving a founding keeps the round",
     file: "founding",
+    seed: 1,
     text: "record.round + 1",
     replacement: "record.round",
   },
   {
     name: "a client forgets the cluster it helped to found",
     file: "founding",
+    seed: 2,
     text: 'if (outcome === "found")',
     replacement:
       'if (outcome === "found" && positionOf(founding, record.id) < 0) return nextRound(record);\nif (outcome === "found")',
@@ -99,6 +121,7 @@ export const autoBugs: readonly AutoBug[] = [
   {
     name: "a lost node comes back with its identity",
     file: "decide",
+    seed: 2,
     text: "record.round + 1",
     replacement: "record.round",
     needsNodes: true,
@@ -106,6 +129,7 @@ export const autoBugs: readonly AutoBug[] = [
   {
     name: "a founder stores the founding again after losing its node",
     file: "decide",
+    seed: 2,
     text: "...stage, founding: null, hadNode: true",
     replacement: "...stage, hadNode: true",
     needsNodes: true,
@@ -113,6 +137,7 @@ export const autoBugs: readonly AutoBug[] = [
   {
     name: "a node without a leader counts itself dropped",
     file: "decide",
+    seed: 2,
     text: 'node.state === "dropped"',
     replacement: 'node.state === "dropped" || (!node.hasLeader && situation.recordAgeMs > 4000)',
     needsNodes: true,
@@ -120,27 +145,25 @@ export const autoBugs: readonly AutoBug[] = [
   {
     name: "a dropped node keeps running",
     file: "decide",
+    seed: 2,
     text: 'node.state === "dropped"',
     replacement: "false",
     needsNodes: true,
   },
   {
-    name: "an instance responds to a founding that has failed",
-    file: "founding",
-    text: "outcomeShownBy(peers, founding) === null",
-    replacement: "true",
-  },
-  {
     name: "a newcomer founds beside a cluster that it cannot reach",
     file: "survey",
+    seed: 10,
     text: "const responses = responsesOf(polls);",
-    replacement: "const responses = responsesOf(polls); if (responses.length >= options.expect) return null;",
+    replacement:
+      "const responses = responsesOf(polls); if (new Set(responses.map(({ id }) => id)).size >= options.expect) return null;",
     needsNodes: true,
     only: "no write lost",
   },
   {
     name: "the proposer does not wait until its round is seen",
     file: "founding",
+    seed: 386,
     text: "return isCurrent ?",
     replacement: "return true ?",
   },
@@ -151,11 +174,11 @@ export interface Finding {
   readonly invariant: string;
 }
 
-/** The first seed from 1 to `seedsMax` that fails with the bug and passes without it. */
-export async function find(bug: AutoBug, seedsMax: number): Promise<Finding | null> {
+/** The first seed among `count` that fails with the bug and passes without it. */
+export async function find(bug: AutoBug, first: number, count: number): Promise<Finding | null> {
   const logic = await logicWith(bug);
   const foundingOnly = bug.needsNodes === undefined;
-  for (let seed = 1; seed <= seedsMax; seed++) {
+  for (let seed = first; seed < first + count; seed++) {
     try {
       simulate(seed, { logic, foundingOnly, only: bug.only });
     } catch (error) {
@@ -168,7 +191,7 @@ export async function find(bug: AutoBug, seedsMax: number): Promise<Finding | nu
 }
 
 /** Loads a modified copy of the compiled files, which import only each other. */
-export async function logicWith(bug: AutoBug): Promise<Logic> {
+async function logicWith(bug: AutoBug): Promise<Logic> {
   const directory = mkdtempSync(join(tmpdir(), "balsa-planted-"));
   try {
     writeFileSync(join(directory, "package.json"), '{ "type": "module" }');

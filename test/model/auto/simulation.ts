@@ -80,7 +80,7 @@ class Run {
     const majority = Math.floor(size / 2) + 1;
     this.#listedMin = random.pick([majority, majority, Math.min(size, majority + 1), size]);
     this.#rates = {
-      tick: random.pick([0, 0.01, 0.04]),
+      tick: random.pick([options.foundingOnly ? 0 : 0.005, 0.01, 0.04]),
       step: random.pick([0.02, 0.15, 0.4]),
       stale: random.pick([0, 0.03, 0.3]),
       slow: random.pick([0, 0.5, 0.8]),
@@ -94,10 +94,15 @@ class Run {
 
   run(): RunResult {
     const world = this.#world;
-    const faultyMs = this.#options.calmHosts === undefined ? this.#random.pick([3_000, 10_000, 25_000]) : 0;
+    const { calmHosts, foundingOnly } = this.#options;
+    // Faults delay a founding, so most runs with nodes let the cluster form first.
+    if (!foundingOnly && this.#chance(0.7)) this.#recover();
+    this.#isFaulty = true;
+    const faultyMs = calmHosts === undefined ? this.#random.pick([3_000, 10_000, 25_000]) : 0;
+    const endMs = world.nowMs + faultyMs;
     for (const host of this.#hosts) host.list(this.#addressesOf(this.#someHosts()));
     this.#share(this.#someHosts());
-    while (world.nowMs < faultyMs && !(this.#options.foundingOnly && this.#isDone())) {
+    while (world.nowMs < endMs && !(foundingOnly && this.#isDone())) {
       for (const host of this.#hosts) {
         if (this.#chance(0.2)) host.start();
         this.#mayStrike(host, this.#rates.tick);

@@ -29,10 +29,9 @@ export function decideEmpty(situation: Situation): Action {
   const { record } = situation;
   const peers = peersOf(situation);
   const candidates = candidatesOf(situation);
-  // A response to a failed founding would change this round, and so make the next proposal fail too.
   const offer = peers
     .flatMap(({ stage }) => (stage.kind === "promised" ? [stage.founding] : []))
-    .find((founding) => roundIn(founding, record) === record.round && outcomeShownBy(peers, founding) === null);
+    .find((founding) => roundIn(founding, record) === record.round);
   if (offer !== undefined)
     return sameIds(candidates, participantsOf(offer)) ? promise(record, offer) : nextRound(record);
   if (candidates === null) return { kind: "wait", reason: obstacleToFounding(situation) ?? describePolls(situation) };

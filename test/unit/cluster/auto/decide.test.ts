@@ -153,10 +153,6 @@ describe("an empty instance", () => {
     expect(reason(at(1, both, { record }))).to.include("has not noticed yet");
   });
 
-  it("keeps its round when a founding that names it has failed already", () => {
-    expect(reason(at(2, [peer(1, { stage: promised }), peer(3, { round: 2 })]))).to.include("unfinished founding");
-  });
-
   it("records a cluster that only a client knows, even with `found: false`", () => {
     expect(written(at(1, [down(2), peer(3, { stage: settled })], { options: forbidding })).stage).to.deep.equal(
       settled,
