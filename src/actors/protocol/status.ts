@@ -7,9 +7,6 @@
 import type { NodeId, Role } from "../../raft/types.ts";
 import type { MemberFault, MemberHealth } from "./ingress-raft.ts";
 
-/** Main counts a managed cluster's free slots from the list of members. */
-export { votersMax } from "../../raft/members/policy.ts";
-
 export interface VoterAlarm {
   readonly kind: `voter-${MemberFault}`;
   readonly nodes: readonly [NodeId];

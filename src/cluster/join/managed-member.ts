@@ -8,7 +8,6 @@
  */
 
 import type { MemberIntent } from "../../actors/ingress/request.ts";
-import { votersMax } from "../../actors/protocol/status.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { Policy } from "../../raft/types.ts";
@@ -18,6 +17,8 @@ import { detailOf, type JsonResponse, type Method } from "./http-exchange.ts";
 import { withoutRepeats } from "./join.ts";
 import { type MemberEndpoints, membersIn, type NodeEndpoint } from "./node-calls.ts";
 
+/** As in `src/raft/members/policy.ts`. It serves only an estimate here: the leader decides. */
+const votersMax = 5;
 const requestTimeoutMs = 2_000;
 const probeWaitMs = 1_000;
 /** A probe outlives the wait for it: on a busy machine, TLS handshakes that start again each time would never finish. */
