@@ -309,6 +309,7 @@ class IngressThread implements RunningActor, Backend {
       advertised: this.#advertised,
       tls: describeTls(this.#tls),
       uptimeMs,
+      instanceAlarm: this.#instance?.alarm,
     });
   }
 

@@ -93,6 +93,8 @@ export interface InstanceReport {
   readonly status: object;
   /** What `auto` waits for before it resolves; null once it has. */
   readonly waitsFor: string | null;
+  /** The text of the alarm about two clusters of one name; null without one. */
+  readonly alarm: string | null;
 }
 
 export type StartActor<Config> = (context: ActorContext<Config>) => Promise<RunningActor>;

@@ -30,6 +30,7 @@ import type { AutoInstance } from "./options.ts";
 import { WaitLog } from "./wait-log.ts";
 
 const retryMs = 200;
+const conflictsMax = 8;
 
 /** Skips verification: the request stays on this machine, and carries no credentials. */
 const probeAgent = new Agent({ rejectUnauthorized: false });
@@ -122,15 +123,19 @@ export class AutoProcess {
 
   async #run(): Promise<void> {
     const { signal } = this.#stop;
+    let conflicts = 0;
     while (!signal.aborted) {
       try {
         const release = await this.#directory.tryLock();
         if (release === null) await this.#followOwner();
         else await this.#runInstance().finally(release);
       } catch (cause) {
+        // Instances on one machine may choose the same free entry of the list at the same time.
+        const isConflict = this.#checked.node.http === undefined && messageOf(cause).includes("EADDRINUSE");
         // A process that takes over has resolved long ago, so it can only log.
-        if (!this.#isReady || signal.aborted) throw cause;
-        this.#waitLog.update(`this process cannot take over the instance: ${messageOf(cause)}`);
+        const mayRetry = this.#isReady || (isConflict && ++conflicts <= conflictsMax);
+        if (!mayRetry || signal.aborted) throw cause;
+        this.#waitLog.update(`this process cannot run the instance: ${messageOf(cause)}`);
       }
       await sleep(retryMs, signal, { background: isTestRunner() });
     }

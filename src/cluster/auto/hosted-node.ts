@@ -112,6 +112,9 @@ export class HostedNode {
     const node = this.#running;
     const observation = await node?.managed?.observe();
     if (observation === undefined || this.#running !== node) return;
+    // A voter lists members, so this is a status request that timed out.
+    if (this.observation.state === "voter" && observation.state === "joining" && observation.members.length === 0)
+      return;
     const isChanged = JSON.stringify(observation) !== JSON.stringify(this.observation);
     this.observation = observation;
     if (isChanged) this.#host.onChange();

@@ -17,6 +17,7 @@ import { localUrl } from "../options/addresses.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
 import type { NodeEnvironment } from "../start-node-in.ts";
 import { alarmOf, decide, statusOf } from "./decide/decide.ts";
+import { votersMax } from "./decide/founding.ts";
 import type { Action, InstanceOptions, InstanceRecord, Poll, Situation } from "./decide/instance.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
 import type { PeerList } from "./discovery.ts";
@@ -42,6 +43,7 @@ export interface InstanceConfig {
 
 /** After this long without a change, an instance that waits polls as slowly as a ready one. */
 const eagerMs = 5_000;
+const joinDelayMsMax = 1_500;
 const listReadMs = 250;
 const retryMsMax = 30_000;
 
@@ -82,12 +84,7 @@ export class Instance implements NodeHost {
 
   /** The URLs at which nodes of this cluster were last seen, this instance's own first. */
   get endpoints(): readonly string[] {
-    const { stage } = this.#record;
-    const seen = this.#currentPolls().flatMap((poll) =>
-      "status" in poll && stage.kind === "settled" && poll.status.node?.clusterId === stage.clusterId
-        ? [poll.status.httpAddr]
-        : [],
-    );
+    const seen = this.#nodePolls().map(({ status }) => status.httpAddr);
     const own = this.#node === null ? [] : [this.#config.cluster.httpAddr];
     return [...new Set([...own, ...seen, ...this.#memberAddresses])].map((address) => this.#polls.urlOf(address));
   }
@@ -124,13 +121,16 @@ export class Instance implements NodeHost {
     return this.#config.options;
   }
 
+  /** The other nodes of this cluster; all other instances while none has responded. */
   peerUrls(): readonly string[] {
-    return this.#config.list.addresses
-      .filter((address) => !this.#isOwn(address))
-      .map((each) => this.#polls.urlOf(each));
+    const isOther = ({ address }: Poll): boolean => !this.#isOwn(address);
+    const nodes = this.#nodePolls().filter(isOther);
+    return (nodes.length > 0 ? nodes : this.#currentPolls().filter(isOther)).map(({ address }) =>
+      this.#polls.urlOf(address),
+    );
   }
 
-  /** Every instance polls every other, so the pause grows with their number. */
+  /** The pause grows with the number of instances, since each polls the voters. */
   pauseMs(): number {
     const { options, list } = this.#config;
     const count = list.addresses.length;
@@ -150,7 +150,7 @@ export class Instance implements NodeHost {
     });
     this.#node?.throwIfFailed();
     const situation = this.#situation();
-    const action = decide(situation);
+    const action = this.#delayJoin(decide(situation));
     if (action.kind === "reject") throw new StartError(action.message);
     // The record follows a node only once that has started, and thus exists on disk.
     if (this.#node?.isRunning === false) return await this.#startNode(this.#node, signal);
@@ -176,6 +176,14 @@ export class Instance implements NodeHost {
     await sleep(this.pauseMs(), signal, { background: isTestRunner(), until: changed });
   }
 
+  /** Delays a join until the other candidates for the slot have responded, so that clients start no threads. */
+  #delayJoin(action: Action): Action {
+    const { addresses } = this.#config.list;
+    const isInformed = addresses.length <= votersMax || this.#polls.covers(addresses);
+    if (action.kind !== "join" || isInformed || performance.now() - this.#recordAtMs >= joinDelayMsMax) return action;
+    return { kind: "wait", reason: "not all peers have responded yet" };
+  }
+
   #situation(): Situation {
     const { cluster, list } = this.#config;
     const nowMs = performance.now();
@@ -196,11 +204,21 @@ export class Instance implements NodeHost {
     return this.#polls.of(this.#config.list.addresses);
   }
 
+  /** The peers that run a node of this cluster. */
+  #nodePolls(): readonly Extract<Poll, { status: unknown }>[] {
+    const { stage } = this.#record;
+    const clusterId = stage.kind === "settled" ? stage.clusterId : "";
+    return this.#currentPolls().flatMap((poll) =>
+      "status" in poll && poll.status.node?.clusterId === clusterId ? [poll] : [],
+    );
+  }
+
   #report(): InstanceReport {
-    const status = statusOf(this.#situation());
-    if (this.#isClosing) return { status: { ...status, wantsSlot: false }, waitsFor: "the instance is closing" };
+    const situation = this.#situation();
+    const [status, alarm] = [statusOf(situation), alarmOf(situation)];
+    if (this.#isClosing) return { status: { ...status, wantsSlot: false }, alarm, waitsFor: "the instance is closing" };
     // A ready node has checks of its own. A client is ready while it sees a leader.
-    return { status, waitsFor: this.#isReady && this.#node !== null ? null : this.#waitsFor };
+    return { status, alarm, waitsFor: this.#isReady && this.#node !== null ? null : this.#waitsFor };
   }
 
   /** Starts the reads and polls that are due. Their results wake the loop. */
@@ -214,7 +232,10 @@ export class Instance implements NodeHost {
     }
     if (nowMs - this.#polledAtMs >= 0.8 * pauseMs) {
       this.#polledAtMs = nowMs;
-      void this.#polls.refresh(list.addresses);
+      // Instances without a node matter only to find a cluster, and to agree on who takes a free slot.
+      const leading = this.#nodePolls().flatMap(({ status: { node } }) => (node?.hasLeader === true ? [node] : []));
+      const needsAll = leading.length === 0 || (this.#node === null && leading.some(({ freeSlots }) => freeSlots > 0));
+      void this.#polls.refresh(list.addresses, (poll) => needsAll || ("status" in poll && poll.status.node !== null));
     }
   }
 
@@ -254,6 +275,7 @@ export class Instance implements NodeHost {
     await node?.stop();
     const path = await this.#config.directory.retireNode();
     this.#node = null;
+    this.#isNewcomer = true;
     if (hadNoSlot) {
       this.#noSlotAtMs = performance.now();
       await removeDurably(path); // It was never a member, so it holds no data.

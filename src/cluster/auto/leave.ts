@@ -5,17 +5,16 @@
  */
 
 import { sleep } from "../../base/async/timer.ts";
-import type { Observation } from "../join/managed-member.ts";
 import { leaveMsMax } from "../options/defaults.ts";
 import type { Poll } from "./decide/instance.ts";
 import type { HostedNode } from "./hosted-node.ts";
 
 const checkMs = 100;
-/** A starting instance does not respond while its port passes from the main thread to its node. */
-const startingMs = 2_000;
+/** The time for a listed instance that is no voter and has not responded yet: it is silent while its node starts. */
+const unseenGraceMs = 2_000;
 
 export interface Departure {
-  readonly node: HostedNode;
+  readonly node: Pick<HostedNode, "id" | "clusterId" | "observation" | "isRunning" | "observe" | "leave">;
   readonly name: string;
   readonly expect: number;
   readonly electionTimeoutMs: number;
@@ -30,10 +29,13 @@ export async function leave(departure: Departure): Promise<string | null> {
   const timer = setTimeout(() => cancellation.abort(`it was not removed within ${leaveMsMax / 1_000} s`), leaveMsMax);
   let removal: Promise<boolean> | undefined;
   let possibleAtMs = performance.now();
+  let hadSuccessor = false;
   while (!cancellation.signal.aborted) {
     const [polls] = await Promise.all([departure.poll(), node.observe()]);
     if (!node.isRunning) cancellation.abort("its node has stopped");
-    const obstacle = obstacleToLeaving(departure, node.observation, polls);
+    // A successor falls silent while its node starts.
+    hadSuccessor ||= hasSuccessor(departure, polls);
+    const obstacle = obstacleOf(departure, polls, hadSuccessor);
     if (obstacle === null) {
       possibleAtMs = performance.now();
       removal ??= node.leave(cancellation.signal).finally(() => cancellation.abort("its node has stopped"));
@@ -47,29 +49,32 @@ export async function leave(departure: Departure): Promise<string | null> {
 }
 
 /** Why the leader cannot remove this node now, and how long that may last before the node gives up. */
-export function obstacleToLeaving(
-  {
-    node,
-    name,
-    expect,
-    electionTimeoutMs,
-  }: Omit<Departure, "poll" | "node"> & { node: Pick<HostedNode, "id" | "clusterId"> },
-  { state, hasLeader, members }: Observation,
+function obstacleOf(
+  departure: Departure,
   polls: readonly Poll[],
+  hadSuccessor: boolean,
 ): { readonly reason: string; readonly graceMs: number } | null {
+  const { node, expect, electionTimeoutMs } = departure;
+  const { state, hasLeader, members } = node.observation;
   if (state === "dropped" || state === "noFreeSlot") return null;
-  const others = members.filter(({ id }) => id !== node.id);
-  const hasSuccessor =
-    others.some(({ role, healthy, leaving }) => role === "learner" && healthy && !leaving) ||
-    polls.some((poll) => {
-      if (!("status" in poll) || poll.status.name !== name) return false;
-      const { stage, node: peerNode } = poll.status;
-      if (stage.kind === "settled" && stage.clusterId !== node.clusterId) return false;
-      return peerNode?.state !== "voter";
-    });
-  if (state === "voter" && others.filter(({ role }) => role === "voter").length < expect && !hasSuccessor) {
+  const voters = members.filter(({ id, role }) => id !== node.id && role === "voter").length;
+  if (state === "voter" && voters < expect && !hadSuccessor) {
     const reason = `expect is ${expect}, and no other instance can take its place`;
-    return { reason, graceMs: polls.length > others.length ? startingMs : 0 };
+    return { reason, graceMs: polls.length > voters ? unseenGraceMs : 0 };
   }
   return hasLeader ? null : { reason: "the cluster has no leader", graceMs: 4 * electionTimeoutMs };
+}
+
+/** Whether an instance that stays could become a voter. A closing one without a node no longer responds. */
+function hasSuccessor({ node, name }: Departure, polls: readonly Poll[]): boolean {
+  const { members } = node.observation;
+  if (members.some(({ role, healthy, leaving }) => role === "learner" && healthy && !leaving)) return true;
+  return polls.some((poll) => {
+    if (!("status" in poll) || poll.status.name !== name) return false;
+    const { stage, node: peerNode } = poll.status;
+    if (stage.kind === "settled" && stage.clusterId !== node.clusterId) return false;
+    // A voter that restarts is "joining" for a moment, and a newcomer at a voter's address only replaces that one.
+    if (members.some(({ role, httpAddr }) => role === "voter" && httpAddr === poll.status.httpAddr)) return false;
+    return peerNode === null || peerNode.state === "joining";
+  });
 }

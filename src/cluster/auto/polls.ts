@@ -1,11 +1,15 @@
 /**
  * @module
- * Requests the status of every listed instance. Each has at most one request in flight, so a peer that hangs delays no
+ * Requests the status of listed instances. Each has at most one request in flight, so a peer that hangs delays no
  * other.
+ *
+ * TLS handshakes are the main cost: 20 instances that start together need 380. So connections stay open, only a few
+ * are opened at a time, and a late response is awaited instead of being requested again.
  */
 
 import { Agent } from "node:http";
-import { startBackgroundTimer } from "../../base/async/timer.ts";
+import { Semaphore } from "../../base/async/semaphore.ts";
+import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
 import { errorCode } from "../../storage/disk/files.ts";
@@ -15,14 +19,13 @@ import { parseStatus } from "./decide/format.ts";
 import type { Poll } from "./decide/instance.ts";
 
 export const statusPath = "/cluster/instance";
-/** A peer that takes longer counts as silent until it responds. */
+/** A peer counts as silent after this time. Its request continues until `requestTimeoutMs`. */
 const silentMs = 2_000;
+const requestTimeoutMs = 10_000;
 const silence = `does not respond within ${silentMs / 1_000} s`;
-/**
- * The request itself lasts longer. When many instances start on few processors, TLS handshakes are slow, and starting
- * them again would keep them slow for good.
- */
-const pollTimeoutMs = 10_000;
+const connectingMax = 4;
+/** A connection that takes longer no longer holds up the next. */
+const connectingMs = 500;
 
 const failureTexts: Readonly<Record<string, string>> = {
   ECONNREFUSED: "refuses the connection",
@@ -40,7 +43,9 @@ export class Polls {
   readonly #onChange: () => void;
   readonly #latest = new Map<string, Poll>();
   readonly #inFlight = new Map<string, Promise<void>>();
+  readonly #connecting = new Semaphore(connectingMax);
   #addresses: readonly string[] = [];
+  #rotation = 0;
 
   /** `onChange` is called when a result differs from the previous one of its address. */
   constructor(credentials: Pick<NodeCredentials, "of">, onChange: () => void) {
@@ -57,11 +62,23 @@ export class Polls {
     return `${this.#agents.schemes[0]}//${address}`;
   }
 
-  /** Polls these addresses, and forgets all others. Resolves when each has a new result. Never rejects. */
-  async refresh(addresses: readonly string[]): Promise<void> {
+  /** Whether each of these addresses has a result. */
+  covers(addresses: readonly string[]): boolean {
+    return addresses.every((address) => this.#latest.has(address));
+  }
+
+  /**
+   * Polls the addresses that have no result or whose result `isUrgent`, and one of the others in rotation. Forgets
+   * addresses that are not listed. Resolves when the requests have ended. Never rejects.
+   */
+  async refresh(addresses: readonly string[], isUrgent: (poll: Poll) => boolean = () => true): Promise<void> {
     this.#addresses = addresses;
     for (const address of this.#latest.keys()) if (!addresses.includes(address)) this.#latest.delete(address);
-    for (const address of addresses) if (!this.#inFlight.has(address)) this.#inFlight.set(address, this.#poll(address));
+    const others = this.of(addresses).filter((poll) => this.#latest.has(poll.address) && !isUrgent(poll));
+    others.splice(this.#rotation++ % Math.max(1, others.length), 1);
+    const skipped = new Set(others.map(({ address }) => address));
+    for (const address of addresses)
+      if (!skipped.has(address) && !this.#inFlight.has(address)) this.#inFlight.set(address, this.#poll(address));
     await Promise.all(this.#inFlight.values());
   }
 
@@ -72,25 +89,32 @@ export class Polls {
   }
 
   async #poll(address: string): Promise<void> {
+    const isConnected = "status" in (this.#latest.get(address) ?? {});
+    if (!isConnected) await this.#connecting.acquire();
+    const pending = this.#request(address).catch((cause: unknown) => ({ address, failure: describeFailure(cause) }));
+    if (!isConnected)
+      void sleep(connectingMs, undefined, { background: true, until: pending }).then(() => this.#connecting.release());
     const timer = startBackgroundTimer(() => this.#record({ address, failure: silence }), silentMs);
-    const poll = await this.#request(address).catch((cause: unknown) => ({ address, failure: describeFailure(cause) }));
+    const poll = await pending;
     clearTimeout(timer);
     this.#inFlight.delete(address);
     this.#record(poll);
   }
 
   #record(poll: Poll): void {
-    const { address } = poll;
-    if (!this.#addresses.includes(address)) return;
-    const isChanged = JSON.stringify(poll) !== JSON.stringify(this.#latest.get(address));
-    this.#latest.set(address, poll);
+    if (!this.#addresses.includes(poll.address)) return;
+    const isChanged = JSON.stringify(poll) !== JSON.stringify(this.#latest.get(poll.address));
+    this.#latest.set(poll.address, poll);
     if (isChanged) this.#onChange();
   }
 
   async #request(address: string): Promise<Poll> {
+    if (!this.#addresses.includes(address)) return { address, failure: "is no longer listed" };
     const url = `${this.urlOf(address)}${statusPath}`;
     const agent = url.startsWith("https:") ? this.#agents.agent : this.#plainAgent;
-    const response = await exchangeJson("GET", url, undefined, { timeoutMs: pollTimeoutMs, agent });
+    const response = await exchangeJson("GET", url, undefined, { timeoutMs: requestTimeoutMs, agent });
+    if (response.body["code"] === "ROUTE_NOT_FOUND")
+      return { address, failure: "has a node that is starting, or that auto does not run" };
     if (response.status !== 200) return { address, failure: `responds with an error: ${detailOf(response)}` };
     try {
       return { address, status: parseStatus(JSON.stringify(response.body)) };

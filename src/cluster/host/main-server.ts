@@ -20,8 +20,9 @@ import { addressesOf } from "../options/addresses.ts";
 import type { NodeOptions } from "../options/options.ts";
 
 const connectionsMax = 256;
-/** A connection is closed this long after it was accepted, or after the last reply that kept it open. */
+/** A connection is closed this long after it was accepted, unless a reply keeps it open. */
 const connectionMsMax = 5_000;
+const idleMsMax = 60_000;
 
 export interface Reply {
   readonly status: number;
@@ -46,7 +47,7 @@ export class MainServer {
     const advertised = addressesOf(options).httpAdvertise.replace(/:\d+$/, "");
     const { allowedHosts, corsOrigins } = options;
     this.#guard = new Guard({ allowedHosts: [...allowedHosts, advertised], corsOrigins, tls });
-    this.#server = createServer({ requireHostHeader: false }, (request, response) =>
+    this.#server = createServer({ requireHostHeader: false, keepAliveTimeout: idleMsMax }, (request, response) =>
       this.#onRequest(request, response),
     );
     this.#server.maxConnections = connectionsMax;
@@ -107,7 +108,7 @@ export class MainServer {
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
     const { status, type, body, keepAlive = false } = this.#guardedReply(request);
-    if (keepAlive) this.#timers.get(request.socket)?.refresh();
+    if (keepAlive) clearTimeout(this.#timers.get(request.socket));
     const headers = { "Content-Type": type, "Cache-Control": "no-store", ...(!keepAlive && { Connection: "close" }) };
     response.writeHead(status, headers).end(body);
   }

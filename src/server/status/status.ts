@@ -24,9 +24,14 @@ export function describeStatus(
   config: IngressConfig,
   counters: SharedCounters,
   node: Readonly<NodeView>,
-  details: { readonly advertised: AdvertisedAddresses; readonly tls: object; readonly uptimeMs: number },
+  details: {
+    readonly advertised: AdvertisedAddresses;
+    readonly tls: object;
+    readonly uptimeMs: number;
+    readonly instanceAlarm?: string | null | undefined;
+  },
 ): object {
-  const { advertised, tls, uptimeMs } = details;
+  const { advertised, tls, uptimeMs, instanceAlarm } = details;
   const { role, term, leaderId, configuration } = node.leadership;
   const leader =
     leaderId === null
@@ -52,7 +57,12 @@ export function describeStatus(
     revision: counters.get("revisionApplied"),
     compactedRevision: counters.get("compactedRevision"),
     members: listMembers(node.leadership),
-    alarms: [...node.alarms.map(describeAlarm), ...spaceAlarms(node.space), ...voterAlarms(node.health)],
+    alarms: [
+      ...node.alarms.map(describeAlarm),
+      ...spaceAlarms(node.space),
+      ...voterAlarms(node.health),
+      ...(instanceAlarm ? [{ kind: "two-clusters", nodes: [], detail: instanceAlarm }] : []),
+    ],
     repairs: runningRepairs(counters),
     uptimeMs: Math.round(uptimeMs),
     /** Omitted if this node has no backup schedule. */

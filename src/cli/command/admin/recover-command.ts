@@ -3,6 +3,8 @@
  * `balsa recover`: starts a new cluster from one node's data, after its cluster has permanently lost its majority.
  */
 
+import { existsSync } from "node:fs";
+import { join } from "node:path";
 import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { recover, type Survivor } from "../../../cluster/offline/recover.ts";
@@ -35,9 +37,12 @@ export async function runRecover(flags: Flags): Promise<number> {
     if (recovered === null) return 1;
     const { nodeId, newClusterId, newRevision, keys, leases } = recovered;
     printFields(outputOf(flags), { clusterId: newClusterId, revision: newRevision, keys, leases });
+    const how = existsSync(join(data, "auto"))
+      ? ", and the other voters on empty directories"
+      : ` (balsa serve --id ${nodeId} --data ${data}), and the others on empty directories with --join`;
     printNotice(
-      `${data} is the first node of a new cluster. Start it as before (balsa serve --id ${nodeId} --data ${data}), and the ` +
-        "others on empty directories with --join. What it replaces is kept there as *.replaced; remove it when all is well",
+      `${data} is the first node of a new cluster. Start it as before${how}. ` +
+        "What it replaces is kept there as *.replaced; remove it when all is well",
     );
     return 0;
   } catch (cause) {

@@ -17,7 +17,7 @@ import {
 } from "./instance.ts";
 import { addressOf, byId, candidatesOf, describePolls, obstacleToFounding, peersOf } from "./survey.ts";
 
-const votersMax = 5;
+export const votersMax = 5;
 
 /** How long a voter waits for progress. It grows with each attempt, so that slow polls cannot prevent a founding. */
 function timeoutMs(attempt: number): number {

@@ -1,0 +1,69 @@
+import { once } from "node:events";
+import { createServer, type Server } from "node:http";
+import type { AddressInfo } from "node:net";
+import { expect } from "chai";
+import { emptyRecord } from "../../../../src/cluster/auto/decide/instance.ts";
+import { Polls } from "../../../../src/cluster/auto/polls.ts";
+import { WaitLog } from "../../../../src/cluster/auto/wait-log.ts";
+
+const status = {
+  ...emptyRecord("shop", "ab".repeat(16)),
+  expect: 3,
+  httpAddr: "a:1",
+  raftAddr: "a:2",
+  candidates: null,
+  wantsSlot: false,
+  node: null,
+};
+
+describe("the polls of an instance", () => {
+  let servers: Server[];
+  let requests: number[];
+  let polls: Polls;
+
+  beforeEach(() => {
+    [servers, requests] = [[], []];
+    polls = new Polls({ of: () => ({ mode: "off" }) }, () => undefined);
+  });
+
+  afterEach(() => {
+    polls.close();
+    for (const server of servers) server.close();
+  });
+
+  async function serve(body: object): Promise<string> {
+    const at = requests.push(0) - 1;
+    const server = createServer((_, response) => {
+      requests[at] = (requests[at] ?? 0) + 1;
+      response.end(JSON.stringify(body));
+    });
+    servers.push(server);
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    return `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  }
+
+  it("never take another server for an instance", async () => {
+    const addresses = [await serve(status), await serve({ hello: "world" })];
+    await polls.refresh(addresses);
+    const [instance, other] = polls.of(addresses);
+    expect(instance).to.eql({ address: addresses[0], status });
+    expect(other).to.have.property("failure").that.includes("is no instance of auto");
+  });
+
+  it("reach each peer once, and then those that are not urgent in rotation", async () => {
+    const addresses = [await serve(status), await serve(status), await serve(status)];
+    for (let round = 0; round < 5; round++) await polls.refresh(addresses, ({ address }) => address === addresses[0]);
+    expect(requests).to.eql([5, 3, 3]);
+  });
+});
+
+describe("the log of a waiting instance", () => {
+  it("skips short states, and repeats a lasting one every 10 s", () => {
+    const lines: string[] = [];
+    const log = new WaitLog((text) => void lines.push(text));
+    log.update("short", 0);
+    for (let nowMs = 100; nowMs <= 15_000; nowMs += 100) log.update("lasting", nowMs);
+    log.update(null, 30_000);
+    expect(lines).to.eql(["lasting", "lasting"]);
+  });
+});
