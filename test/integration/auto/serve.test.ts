@@ -1,0 +1,61 @@
+import { rm } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { Child } from "../../../scripts/stage/child.ts";
+import { Instances } from "../../support/cluster/instances.ts";
+import { runCli } from "../../support/cluster/run-cli.ts";
+import { untilTrue } from "../../support/until.ts";
+
+const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
+
+describe("balsa serve --auto", () => {
+  let instances: Instances;
+  let child: Child | undefined;
+
+  beforeEach(async () => {
+    instances = await Instances.create(3);
+  });
+
+  afterEach(async () => {
+    child?.process.kill("SIGKILL");
+    await child?.exited;
+    await instances.close();
+  });
+
+  /** Without --http, so the instance takes its address from the list. */
+  async function serve(...flags: readonly string[]): Promise<Child> {
+    const args = ["serve", "--auto", "shop", "--data", instances.data(0), "--tick-ms", "40", ...flags];
+    const started = new Child(process.execPath, [binary, ...args]);
+    child = started;
+    await untilTrue("it is ready", () => started.output("stdout").includes("\n"), 45_000);
+    return started;
+  }
+
+  it("runs the node of a directory, and a program on that directory takes over after kill -9", async () => {
+    const owner = await serve("--expect", "1", "--peer", instances.address(0));
+    expect(String(owner.output("stdout"))).to.match(/^ready id=\w+-1 http=http:\S+ raft=\S+ role=voter\n$/);
+    const program = await instances.start(0, { expect: 1, peers: instances.addresses(0) });
+    expect(program.role).to.equal("client");
+    await program.client.put("greeting", "hello");
+    owner.process.kill("SIGKILL");
+    await untilTrue("the program takes over", () => program.role === "voter");
+    expect(await program.client.getText("greeting")).to.equal("hello");
+  });
+
+  it("continues after balsa recover, takes newcomers, and exits 0 on SIGTERM", async () => {
+    const first = await instances.startAll([0, 1, 2]);
+    await first[0]?.client.put("greeting", "hello");
+    await Promise.all(first.map((instance) => instance.close()));
+    for (const slot of [1, 2]) await rm(instances.data(slot), { recursive: true });
+    const recovered = await runCli(["recover", "--data", instances.data(0), "--yes"]);
+    expect(recovered.stderr).to.include("Start it as before, and the other voters on empty directories");
+
+    const survivor = await serve("--peer", instances.addresses(0, 1, 2).join());
+    const [newcomer] = await instances.startAll([1, 2]);
+    expect(await newcomer?.client.getText("greeting")).to.equal("hello");
+    survivor.process.kill("SIGTERM");
+    const { code, stderr } = await survivor.exited;
+    expect(code).to.equal(0);
+    expect(stderr).to.include("stays a member");
+  });
+});
