@@ -10,6 +10,7 @@ import type { Poll } from "./decide/instance.ts";
 import type { HostedNode } from "./hosted-node.ts";
 
 const checkMs = 100;
+const promotionMsMax = 2_000;
 /** The time for a listed instance that is no voter and has not responded yet: it is silent while its node starts. */
 const unseenGraceMs = 2_000;
 
@@ -45,7 +46,20 @@ export async function leave(departure: Departure): Promise<string | null> {
     await sleep(checkMs, cancellation.signal);
   }
   clearTimeout(timer);
-  return (await removal) === true ? null : String(cancellation.signal.reason);
+  if ((await removal) !== true) return String(cancellation.signal.reason);
+  if (hadSuccessor) await awaitSuccessor(departure);
+  return null;
+}
+
+/** In a replacement, the leader promotes the successor right after the removal. Waits until that shows. */
+async function awaitSuccessor({ node, expect, poll }: Departure): Promise<void> {
+  const deadlineMs = performance.now() + promotionMsMax;
+  while (performance.now() < deadlineMs) {
+    const nodes = (await poll()).flatMap((each) => ("status" in each ? (each.status.node ?? []) : []));
+    if (nodes.filter(({ clusterId, state }) => clusterId === node.clusterId && state === "voter").length >= expect)
+      return;
+    await sleep(checkMs);
+  }
 }
 
 /** Why the leader cannot remove this node now, and how long that may last before the node gives up. */

@@ -25,7 +25,14 @@ describe("a closing voter", () => {
     hasLeader = true,
   ): Promise<{ reason: string | null; seconds: number; wasMarked: boolean }> {
     const clock = useFakeClock();
-    const member = { httpAddr: "b:1", raftAddr: "b:2", role: "voter", healthy: true, leaving: false } as const;
+    const member = {
+      httpAddr: "b:1",
+      raftAddr: "b:2",
+      role: "voter",
+      healthy: true,
+      leaving: false,
+      holdsSlot: true,
+    } as const;
     const members = Array.from({ length: voters }, (_, at) => ({ ...member, id: `n${at}` }));
     const observation: Observation = {
       state: "voter",
