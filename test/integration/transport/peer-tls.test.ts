@@ -248,7 +248,7 @@ describe("mutual TLS between nodes", () => {
     const { certificate, key } = await issueNode(unidentified, { id: "n2", hosts: [] });
     const socket = connectTls({ ...node.address, cert: certificate, key, rejectUnauthorized: false });
     socket.write(encodeHandshakeResponse({ accepted: false, code: "wrongCertificate", detail: "run: rm -rf data" }));
-    expect(await node.line("refuses it (wrongCertificate)")).not.to.include("rm");
+    expect(await node.line("rejects it (wrongCertificate)")).not.to.include("rm");
     socket.destroy();
   });
 

@@ -97,6 +97,8 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
   "GET /watch": [queried("/watch", { key: "a", since: 0 }), queried("/watch", { start: "a", end: "b" })],
   "POST /join": [member("/join")],
   "POST /remove": [(f) => ({ target: "/remove", body: { id: f("n4") } })],
+  "GET /cluster/endpoints": [plain("/cluster/endpoints")],
+  "GET /cluster/instance": [plain("/cluster/instance")],
   "GET /cluster/members": [plain("/cluster/members")],
   "POST /cluster/members": [member("/cluster/members")],
   "PATCH /cluster/members/:id": [
