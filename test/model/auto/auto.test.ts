@@ -43,7 +43,7 @@ describe("simulated instances of auto", function () {
     const [first, second]: [string[], string[]] = [[], []];
     simulate(3, { log: (line) => first.push(line) });
     simulate(3, { log: (line) => second.push(line) });
-    expect(first).to.not.be.empty;
+    expect(first.length).to.be.above(0);
     expect(second).to.deep.equal(first);
   });
 
