@@ -92,9 +92,13 @@ class MemberFollower {
     if (await this.#refreshFrom(untried, others)) return;
     // The cluster was replaced only if none of its nodes is left, and only a seed can name its successor.
     if (others.some((listing) => this.#isOwn(listing))) return;
-    const successor = others.find(
+    const candidates = others.filter(
       ({ source, addresses }) => addresses !== undefined && seeds.some(({ href }) => href === source.href),
     );
+    if (candidates.length === 0) return;
+    const { successorSource } = this.#transport;
+    const successorId = successorSource === undefined ? candidates[0]?.clusterId : await successorSource();
+    const successor = candidates.find(({ clusterId }) => clusterId === successorId);
     if (successor !== undefined) this.#adopt(successor);
   }
 

@@ -62,6 +62,8 @@ export interface Transport {
   tokenSource?: { read(): Promise<string> } | undefined;
   /** With `followMembers`: more endpoints to try when no known member responds. `auto` sets it to its peers. */
   seedSource?: (() => readonly string[] | Promise<readonly string[]>) | undefined;
+  /** With `followMembers`: the id of the only cluster that may replace the client's. Default: any cluster at a seed. */
+  successorSource?: (() => Promise<string | undefined>) | undefined;
   /**
    * Resolves with the response's head. Rejects with a TransportError, or with a BalsaError `BAD_REQUEST` if the request
    * cannot be sent.

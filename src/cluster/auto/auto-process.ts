@@ -100,7 +100,10 @@ export class AutoProcess {
       await Promise.race([ready, stopped]);
       this.#isReady = true;
       signal?.throwIfAborted();
-      client = await makeClusterClient(this.#options, () => this.#instance?.endpoints ?? this.#owner?.endpoints ?? []);
+      client = await makeClusterClient(this.#options, {
+        seedSource: () => this.#instance?.endpoints ?? this.#owner?.endpoints ?? [],
+        successorSource: () => this.#recordedClusterId(),
+      });
       signal?.throwIfAborted();
     } catch (cause) {
       client?.close();
@@ -119,6 +122,12 @@ export class AutoProcess {
       close,
       [Symbol.asyncDispose]: close,
     };
+  }
+
+  /** A member's former address may pass to a cluster of another name. The record changes only after `balsa recover`. */
+  async #recordedClusterId(): Promise<string | undefined> {
+    const stage = (await this.#directory.readRecord())?.stage;
+    return stage?.kind === "settled" ? stage.clusterId : undefined;
   }
 
   async #run(): Promise<void> {

@@ -10,16 +10,17 @@ import type { Transport } from "../../client/transport/transport.ts";
 import { NodeCredentials } from "../host/node-credentials.ts";
 import type { NodeOptions } from "../options/options.ts";
 
-/** `endpoints` returns where members were last seen. It is called again when no known member responds. */
-export async function makeClusterClient(
-  options: NodeOptions,
-  endpoints: () => readonly string[],
-): Promise<BalsaClient> {
+interface ClusterSources extends Pick<Transport, "successorSource"> {
+  /** Where members were last seen. It is called again when no known member responds. */
+  readonly seedSource: () => readonly string[];
+}
+
+export async function makeClusterClient(options: NodeOptions, sources: ClusterSources): Promise<BalsaClient> {
   const { secret, tls } = options;
   const usesFiles = tls !== undefined && tls.mode !== "off";
   const transport: Transport = usesFiles ? await certificateTransport(options) : new NodeTransport({}, { secret });
-  transport.seedSource = endpoints;
-  return new BalsaClient({ endpoints: endpoints(), followMembers: true }, transport);
+  Object.assign(transport, sources);
+  return new BalsaClient({ endpoints: sources.seedSource(), followMembers: true, secret }, transport);
 }
 
 /** Trusts and presents what a node does in its own requests, and follows renewed files. */

@@ -5,12 +5,11 @@
  */
 
 import type { IncomingMessage } from "node:http";
-import { TLSSocket } from "node:tls";
 import type { InstanceReport } from "../../actors/runtime/context.ts";
 import { parseAddress } from "../../base/address/address.ts";
 import { assert } from "../../base/errors/assert.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { certificateOf } from "../../base/tls/node-identity.ts";
+import { NodeCallers } from "../../base/tls/node-callers.ts";
 import { errorCode } from "../../storage/disk/files.ts";
 import { json, MainServer, problem, type Reply, readPathOf } from "../host/main-server.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
@@ -22,12 +21,14 @@ export class StatusServer {
   readonly #options: NodeOptions;
   readonly #credentials: Pick<NodeCredentials, "of">;
   readonly #report: () => InstanceReport;
+  readonly #callers: NodeCallers;
   #server: MainServer | null = null;
 
   constructor(options: NodeOptions, credentials: Pick<NodeCredentials, "of">, report: () => InstanceReport) {
     this.#options = options;
     this.#credentials = credentials;
     this.#report = report;
+    this.#callers = new NodeCallers(this.#peerCas);
   }
 
   /** Does nothing if it is open. Throws a StartError if the port cannot be bound. */
@@ -47,6 +48,7 @@ export class StatusServer {
 
   /** Call it when the credentials were renewed. */
   reloadCredentials(): void {
+    this.#callers.setCas(this.#peerCas);
     const tls = this.#credentials.of("http");
     if (tls.mode !== "off") this.#server?.setCredentials(tls.credentials, this.#peerCas);
   }
@@ -74,8 +76,11 @@ export class StatusServer {
     if (path !== statusPath) return problem("NO_LEADER", "this instance runs no node now: try another one");
     // Tokens are stored in the state, so only a certificate can be verified here.
     const { socket } = request;
-    const hasCertificate = socket instanceof TLSSocket && socket.authorized && certificateOf(socket) !== undefined;
-    if (this.#options.tokens === "required" && !hasCertificate)
+    if (
+      this.#options.tokens === "required" &&
+      this.#callers.idOf(socket) === undefined &&
+      !this.#callers.isAdmin(socket)
+    )
       return problem(
         "UNAUTHENTICATED",
         "this instance runs no node, and accepts only the secret or a node's certificate",

@@ -190,6 +190,23 @@ describe("a client that follows the members", () => {
     expect(await failureOf(watch.next())).to.include({ code: "COMPACTED" });
   });
 
+  it("moves only to the successor that its instance names, since a seed's address may be reused", async () => {
+    const [cluster, seed, second] = await startPair();
+    let successorId = "ours";
+    const transport = Object.assign(new NodeTransport(), { successorSource: async () => successorId });
+    const client = track(new BalsaClient(optionsFor(seed), transport));
+    await untilKnows(client, cluster);
+    seed.cluster = { id: "theirs", members: [seed] };
+    await second.close();
+    const reading = client.getText("a", { timeoutMs: 60_000 });
+    const before = refreshesAt(seed);
+    await untilTrue("two more refreshes", () => refreshesAt(seed) > before + 2 || seed.executed.length > 0);
+    expect(seed.executed).to.deep.equal([]);
+    seed.cluster = { id: "recovered", members: [seed] };
+    successorId = "recovered";
+    expect(await reading).to.equal("recovered");
+  });
+
   it("keeps a seed that works although the members have other addresses", async () => {
     const [cluster, first, second] = await startPair();
     cluster.members = [second];
