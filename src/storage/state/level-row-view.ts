@@ -7,13 +7,8 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { Row, Scan } from "../../kv/rows/row.ts";
 import { ReadViewClosedError } from "../../kv/state-view.ts";
 import { errorCode } from "../disk/files.ts";
-import type { StateDatabase } from "./level-state-storage.ts";
+import type { RowIterator, StateDatabase } from "./level-state-storage.ts";
 import { cursorBytes, type RowCursor, type RowView } from "./state-storage.ts";
-
-export interface RowIterator {
-  nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
-  close(): Promise<void>;
-}
 
 /** LevelDB's error codes after the database was closed, which also closes its snapshots and iterators. */
 const closedCodes: ReadonlySet<string> = new Set([

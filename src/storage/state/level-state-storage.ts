@@ -13,12 +13,16 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
 import { stateDatabaseOptions } from "./generation.ts";
-import type { RowIterator } from "./level-row-view.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
 import type { ReclaimableRows } from "./space-reclaimer.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "./state-storage.ts";
 
 export type StateDatabase = Level<Uint8Array, Uint8Array>;
+
+export interface RowIterator {
+  nextv(size: number): Promise<[Uint8Array, Uint8Array][]>;
+  close(): Promise<void>;
+}
 
 const rowsPerRead = 1000;
 /** How many rows of a large batch are processed before the thread yields. */
