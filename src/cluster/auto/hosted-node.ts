@@ -43,6 +43,8 @@ export class HostedNode {
   #identity: ManagedOptions["identity"];
   #running: RunningNode | null = null;
   #failure: { readonly cause: unknown } | null = null;
+  #report: InstanceReport | null = null;
+  #publishing: Promise<void> = Promise.resolve();
   #published = "";
 
   /** With `identity`, the first start creates the node. */
@@ -98,13 +100,16 @@ export class HostedNode {
     void this.#keepObserving(node);
   }
 
-  /** Has the node's HTTP port serve this report. */
+  /** Has the node's HTTP port serve this report. While one is on its way there, only the newest waits. */
   publish(report: InstanceReport): void {
-    const text = JSON.stringify(report);
-    if (text === this.#published) return;
-    this.#published = text;
-    // It rejects only if the thread has stopped, which stops the node too.
-    this.#running?.setInstance(report).catch(() => undefined);
+    this.#report = report;
+    this.#publishing = this.#publishing.then(async () => {
+      const text = JSON.stringify(this.#report);
+      if (text === this.#published || this.#report === null) return;
+      this.#published = text;
+      // It rejects only if the thread has stopped, which stops the node too.
+      await this.#running?.setInstance(this.#report).catch(() => undefined);
+    });
   }
 
   /** Updates `observation`. */

@@ -43,7 +43,6 @@ export interface InstanceConfig {
 
 /** After this long without a change, an instance that waits polls as slowly as a ready one. */
 const eagerMs = 5_000;
-const joinDelayMsMax = 1_500;
 const listReadMs = 250;
 const retryMsMax = 30_000;
 
@@ -66,6 +65,7 @@ export class Instance implements NodeHost {
   #recordAtMs = performance.now();
   #changedAtMs = performance.now();
   #noSlotAtMs = Number.NEGATIVE_INFINITY;
+  #slotSeenAtMs: number | null = null;
   #listReadAtMs = Number.NEGATIVE_INFINITY;
   #polledAtMs = Number.NEGATIVE_INFINITY;
   #wake: () => void = () => undefined;
@@ -176,12 +176,15 @@ export class Instance implements NodeHost {
     await sleep(this.pauseMs(), signal, { background: isTestRunner(), until: changed });
   }
 
-  /** Delays a join until the other candidates for the slot have responded, so that clients start no threads. */
+  /** Among more instances than slots, delays a join while peers are silent, so that clients start no threads. */
   #delayJoin(action: Action): Action {
     const { addresses } = this.#config.list;
-    const isInformed = addresses.length <= votersMax || this.#polls.covers(addresses);
-    if (action.kind !== "join" || isInformed || performance.now() - this.#recordAtMs >= joinDelayMsMax) return action;
-    return { kind: "wait", reason: "not all peers have responded yet" };
+    const nowMs = performance.now();
+    this.#slotSeenAtMs = action.kind === "join" ? (this.#slotSeenAtMs ?? nowMs) : null;
+    if (action.kind !== "join" || addresses.length <= votersMax) return action;
+    if (nowMs - (this.#slotSeenAtMs ?? nowMs) >= this.#polls.slotDelayMs(addresses)) return action;
+    const waitsFor = this.#isReady ? null : "a peer that does not respond may be taking the free slot";
+    return { kind: "client", addresses: action.addresses, waitsFor };
   }
 
   #situation(): Situation {

@@ -23,6 +23,9 @@ export const statusPath = "/cluster/instance";
 const silentMs = 2_000;
 const requestTimeoutMs = 10_000;
 const silence = `does not respond within ${silentMs / 1_000} s`;
+const silentDelayMs = 750;
+const seekerDelayMs = 4_000;
+const slotDelayMsMax = 10_000;
 const connectingMax = 4;
 /** A connection that takes longer no longer holds up the next. */
 const connectingMs = 500;
@@ -43,6 +46,8 @@ export class Polls {
   readonly #onChange: () => void;
   readonly #latest = new Map<string, Poll>();
   readonly #inFlight = new Map<string, Promise<void>>();
+  /** The addresses whose last status wanted a slot. */
+  readonly #seekers = new Set<string>();
   readonly #connecting = new Semaphore(connectingMax);
   #addresses: readonly string[] = [];
   #rotation = 0;
@@ -62,9 +67,11 @@ export class Polls {
     return `${this.#agents.schemes[0]}//${address}`;
   }
 
-  /** Whether each of these addresses has a result. */
-  covers(addresses: readonly string[]): boolean {
-    return addresses.every((address) => this.#latest.has(address));
+  /** How long to leave a free slot to the peers that do not respond: they may be starting a node for it. */
+  slotDelayMs(addresses: readonly string[]): number {
+    const silent = this.of(addresses).filter((poll) => "failure" in poll);
+    const seekerMs = silent.some(({ address }) => this.#seekers.has(address)) ? seekerDelayMs : 0;
+    return Math.min(silent.length * silentDelayMs + seekerMs, slotDelayMsMax);
   }
 
   /**
@@ -73,7 +80,8 @@ export class Polls {
    */
   async refresh(addresses: readonly string[], isUrgent: (poll: Poll) => boolean = () => true): Promise<void> {
     this.#addresses = addresses;
-    for (const address of this.#latest.keys()) if (!addresses.includes(address)) this.#latest.delete(address);
+    for (const known of [this.#latest, this.#seekers])
+      for (const address of known.keys()) if (!addresses.includes(address)) known.delete(address);
     const others = this.of(addresses).filter((poll) => this.#latest.has(poll.address) && !isUrgent(poll));
     others.splice(this.#rotation++ % Math.max(1, others.length), 1);
     const skipped = new Set(others.map(({ address }) => address));
@@ -105,6 +113,7 @@ export class Polls {
     if (!this.#addresses.includes(poll.address)) return;
     const isChanged = JSON.stringify(poll) !== JSON.stringify(this.#latest.get(poll.address));
     this.#latest.set(poll.address, poll);
+    if ("status" in poll) this.#seekers[poll.status.wantsSlot ? "add" : "delete"](poll.address);
     if (isChanged) this.#onChange();
   }
 

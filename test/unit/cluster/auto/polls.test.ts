@@ -50,6 +50,17 @@ describe("the polls of an instance", () => {
     expect(other).to.have.property("failure").that.includes("is no instance of auto");
   });
 
+  it("leave a free slot longer to a peer that wanted it and fell silent", async () => {
+    const addresses = [await serve({ ...status, wantsSlot: true })];
+    const unpolledMs = polls.slotDelayMs(addresses);
+    await polls.refresh(addresses);
+    expect(polls.slotDelayMs(addresses)).to.equal(0);
+    servers[0]?.close().closeAllConnections();
+    await polls.refresh(addresses);
+    expect(polls.slotDelayMs(addresses)).to.be.above(unpolledMs);
+    expect(unpolledMs).to.be.above(0);
+  });
+
   it("reach each peer once, and then those that are not urgent in rotation", async () => {
     const addresses = [await serve(status), await serve(status), await serve(status)];
     for (let round = 0; round < 5; round++) await polls.refresh(addresses, ({ address }) => address === addresses[0]);

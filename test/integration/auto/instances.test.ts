@@ -1,0 +1,162 @@
+import { readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { expect } from "chai";
+import type { AutoInstance } from "../../../src/cluster/index.ts";
+import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
+import { Instances } from "../../support/cluster/instances.ts";
+import { fetchJson } from "../../support/cluster/node-process.ts";
+import { failureOf, until, untilTrue } from "../../support/until.ts";
+
+const secret = `balsa-secret-${"ab".repeat(32)}`;
+
+describe("instances of auto", () => {
+  let instances: Instances;
+
+  beforeEach(async () => {
+    instances = await Instances.create(7);
+  });
+
+  afterEach(async () => {
+    await instances.close();
+  });
+
+  function logged(text: string): Promise<void> {
+    return untilTrue(`a line with "${text}"`, () => instances.lines.some((line) => line.includes(text)));
+  }
+
+  async function voterAddresses({ client }: AutoInstance): Promise<string[]> {
+    const members = await client.members.list();
+    return members.flatMap(({ role, httpAddr }) => (role === "voter" ? [httpAddr] : [])).sort();
+  }
+
+  async function nodeFilesOf(slot: number): Promise<string[]> {
+    const names = [...(await readdir(instances.data(slot))), ...(await readdir(join(instances.data(slot), "auto")))];
+    return names.flatMap((name) => /^(?:identity|dropped)/.exec(name) ?? []);
+  }
+
+  it("wait for all peers, found a secured cluster, and survive a restart of all at new addresses", async () => {
+    const early = instances.startAll([0, 1], { secret });
+    await logged(`waiting: 2 of 3 peers answer; ${instances.address(2)} refuses the connection`);
+    const first = [await instances.start(2, { secret }), ...(await early)];
+    expect(first.map(({ role }) => role)).to.eql(["voter", "voter", "voter"]);
+    await first[0]?.client.put("greeting", "hello");
+    expect((await fetch(`http://${instances.address(0)}/key/greeting`)).status).to.equal(400);
+
+    await Promise.all(first.map((instance) => instance.close()));
+    const peers = instances.addresses(3, 4, 5);
+    const moved = [0, 1, 2].map((slot) => instances.start(slot + 3, { secret, peers, data: instances.data(slot) }));
+    for (const instance of await Promise.all(moved))
+      expect(await instance.client.getText("greeting")).to.equal("hello");
+  });
+
+  it("replace a voter that comes back with an empty disk, with certificate files", async () => {
+    const ca = makeCa();
+    const { cert, key } = makeNodeCertificate(ca, "shop");
+    const files = { cert, key, ca: ca.cert };
+    const options = { tls: files, peerTls: files, tokens: "required" } as const;
+    const [old, staying] = await instances.startAll([0, 1, 2], options);
+    await old?.client.put("greeting", "hello");
+    const before = await staying?.client.members.list();
+    await old?.close();
+    await logged("stays a member: expect is 3");
+    await rm(instances.data(0), { recursive: true });
+
+    const newcomer = await instances.start(0, options);
+    expect(newcomer.role).to.equal("voter");
+    expect(await newcomer.client.getText("greeting")).to.equal("hello");
+    const after = await newcomer.client.members.list();
+    expect(after.map(({ httpAddr }) => httpAddr).sort()).to.eql(instances.addresses(0, 1, 2).sort());
+    expect(after.filter(({ id }) => before?.some((member) => member.id === id))).to.have.length(2);
+  });
+
+  it("make the sixth a client, promote it when a voter closes, and take that one back as a client", async () => {
+    const slots = [0, 1, 2, 3, 4, 5];
+    const options = { peers: instances.addresses(...slots), expect: 5 } as const;
+    const all = await instances.startAll(slots, options);
+    const [clientSlot, voterSlot] = [
+      all.findIndex(({ role }) => role === "client"),
+      all.findIndex(({ role }) => role === "voter"),
+    ];
+    const [client, voter] = [all[clientSlot] as AutoInstance, all[voterSlot] as AutoInstance];
+    expect(all.filter(({ role }) => role === "voter")).to.have.length(5);
+    expect(await nodeFilesOf(clientSlot)).to.eql([]);
+    await client.client.put("greeting", "hello");
+
+    await voter.close();
+    expect(await nodeFilesOf(voterSlot)).to.eql(["dropped"]);
+    await untilTrue("the client votes", () => client.role === "voter");
+    expect(await voterAddresses(client)).to.eql(
+      instances.addresses(...slots.filter((slot) => slot !== voterSlot)).sort(),
+    );
+
+    const returned = await instances.start(voterSlot, options);
+    expect(returned.role).to.equal("client");
+    expect(await returned.client.getText("greeting")).to.equal("hello");
+    expect(await nodeFilesOf(voterSlot)).to.eql(["dropped"]);
+  });
+
+  it("rejoin as a newcomer after they were removed, with the same client", async () => {
+    const options = { peers: instances.addresses(0, 1), expect: 1 } as const;
+    const [one, other] = (await instances.startAll([0, 1], options)) as [AutoInstance, AutoInstance];
+    await one.client.put("greeting", "hello");
+    const removed = (await one.client.members.list()).find(({ httpAddr }) => httpAddr === instances.address(1));
+    await one.client.members.remove(removed?.id ?? "");
+    await logged(`${removed?.id} was dropped`);
+    await untilTrue("it votes again", () => other.role === "voter");
+    expect(await other.client.getText("greeting")).to.equal("hello");
+    await until("its old files are removed", async () =>
+      (await nodeFilesOf(1)).join() === "identity" ? true : undefined,
+    );
+    expect((await other.client.members.list()).map(({ id }) => id))
+      .to.have.length(2)
+      .and.not.include(removed?.id);
+  });
+
+  it("share a directory: one runs the node, and another takes over", async () => {
+    const options = { peers: instances.addresses(0), expect: 1 } as const;
+    const both = await instances.startAll([0, 0], options);
+    const [follower, owner] = both.toSorted((one, other) => one.role.localeCompare(other.role)) as [
+      AutoInstance,
+      AutoInstance,
+    ];
+    expect([follower.role, owner.role]).to.eql(["client", "voter"]);
+    await follower.client.put("greeting", "hello");
+    expect(String(await failureOf(instances.start(0, { ...options, name: "blog" })))).to.match(/StartError.*"shop"/);
+
+    await owner.close();
+    await untilTrue("the other takes over", () => follower.role === "voter");
+    expect(await follower.client.getText("greeting")).to.equal("hello");
+
+    const peers = instances.addresses(0, 1, 2);
+    expect(String(await failureOf(instances.start(1, { peers })))).to.match(/StartError.*expect 1, not 3/);
+  });
+
+  it("raise an alarm when two clusters of one name meet, and keep their data apart", async () => {
+    const lists = [instances.addresses(0), instances.addresses(1)];
+    const both = await Promise.all(
+      [0, 1].map((slot) => instances.start(slot, { expect: 1, peers: async () => lists[slot] ?? [] })),
+    );
+    await Promise.all(both.map(({ client }, slot) => client.put("owner", String(slot))));
+    lists.fill(instances.addresses(0, 1));
+    for (const [slot, { client }] of both.entries()) {
+      await logged(`${slot} error alarm: 2 clusters have the name "shop"`);
+      const { alarms } = await fetchJson(`http://${instances.address(slot)}/status`);
+      expect(alarms).to.have.nested.property("[0].kind", "two-clusters");
+      expect(await client.getText("owner")).to.equal(String(slot));
+    }
+  });
+
+  it("serve probes and release the port while they wait, until the signal aborts", async () => {
+    const cancellation = new AbortController();
+    const options = { peers: instances.addresses(0), expect: 1, found: false, signal: cancellation.signal } as const;
+    const waiting = instances.start(0, options);
+    await logged("`found: false` forbids founding");
+    const statusOf = async (path: string): Promise<number> =>
+      (await fetch(`http://${instances.address(0)}${path}`)).status;
+    expect(await Promise.all(["/livez", "/readyz", "/key/a"].map(statusOf))).to.eql([200, 503, 503]);
+    const reason = new Error("enough");
+    cancellation.abort(reason);
+    expect(await failureOf(waiting)).to.equal(reason);
+    expect(await failureOf(statusOf("/livez"))).to.be.instanceOf(TypeError);
+  });
+});
