@@ -279,6 +279,7 @@ export class Instance implements NodeHost {
     const path = await this.#config.directory.retireNode();
     this.#node = null;
     this.#isNewcomer = true;
+    this.#announced = { role: "", owner: "" };
     if (hadNoSlot) {
       this.#noSlotAtMs = performance.now();
       await removeDurably(path); // It was never a member, so it holds no data.
