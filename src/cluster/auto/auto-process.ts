@@ -87,7 +87,7 @@ export class AutoProcess {
     });
     let client: BalsaClient | undefined;
     const unsubscribe = onAbort(signal, () => this.#stop.abort());
-    const stopped = this.#run().finally(async () => {
+    const stopped = withCleanup(this.#run(), async () => {
       unsubscribe();
       client?.close();
       if (isTemporary) await removeDirectory(data);
@@ -137,7 +137,7 @@ export class AutoProcess {
       try {
         const release = await this.#directory.tryLock();
         if (release === null) await this.#followOwner();
-        else await this.#runInstance().finally(release);
+        else await withCleanup(this.#runInstance(), release);
       } catch (cause) {
         // Instances on one machine may choose the same free entry of the list at the same time.
         const isConflict = this.#checked.node.http === undefined && messageOf(cause).includes("EADDRINUSE");
@@ -220,6 +220,14 @@ export class AutoProcess {
 
   #log(level: LogLine["level"], message: string): void {
     this.#options.log({ level, actor: "main", message, fields: {} });
+  }
+}
+
+async function withCleanup(work: Promise<void>, cleanUp: () => void | Promise<void>): Promise<void> {
+  try {
+    await work;
+  } finally {
+    await cleanUp();
   }
 }
 

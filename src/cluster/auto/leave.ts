@@ -20,7 +20,7 @@ export interface Departure {
   readonly expect: number;
   readonly electionTimeoutMs: number;
   /** Polls the other listed instances again. */
-  poll(): Promise<readonly Poll[]>;
+  readonly poll: () => Promise<readonly Poll[]>;
 }
 
 /** Resolves with null once the removal is committed, or with the reason why the node stays a member. */

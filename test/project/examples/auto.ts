@@ -2,6 +2,7 @@
  * @module
  * An example of docs/auto.md, word for word: a test compares them. It needs other instances, so it is only compiled.
  */
+/* oxlint-disable no-console */
 
 import { auto } from "balsa";
 

@@ -98,7 +98,7 @@ async function serveInstance(
 ): Promise<never> {
   const addressSettings = serveSettings.filter(({ name }) => name === "http" || name === "raft");
   const addresses = readSettings(
-    addressSettings.map(({ default: _, ...setting }) => setting),
+    addressSettings.map(({ name, type, help }) => ({ name, type, help })),
     flags,
   );
   const options = autoOptionsOf(settings, addresses, printer.print, secretOf(flags, settings));

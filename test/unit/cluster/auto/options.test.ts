@@ -8,7 +8,7 @@ import { type AutoOptions, StartError } from "../../../../src/cluster/index.ts";
 const peers = ["127.0.0.1:8091", "127.0.0.1:8093", "127.0.0.1:8095"];
 const outside = ["10.0.0.1:8091", "10.0.0.2:8091", "10.0.0.3:8091"];
 const secret = `balsa-secret-${"ab".repeat(32)}`;
-const check = (options: object) => checkAutoOptions({ name: "shop", peers, ...options } as AutoOptions);
+const check = (options: object) => checkAutoOptions({ name: "shop", peers, ...options });
 
 describe("the options of auto", () => {
   it("have defaults, and pass the others on to the node", () => {
