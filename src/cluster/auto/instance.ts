@@ -142,6 +142,8 @@ export class Instance implements NodeHost {
   onChange(): void {
     this.#changedAtMs = performance.now();
     this.#wake();
+    // The loop has ended, but clients must still see the slot that this instance frees.
+    if (this.#isClosing) this.#node?.publish(this.#report());
   }
 
   async #step(signal: AbortSignal): Promise<void> {

@@ -69,6 +69,19 @@ describe("instances of auto", () => {
     expect(after.filter(({ id }) => before?.some((member) => member.id === id))).to.have.length(2);
   });
 
+  it("hand the cluster to a client when all five voters close at once", async () => {
+    const slots = [0, 1, 2, 3, 4, 5];
+    const all = await instances.startAll(slots, { peers: instances.addresses(...slots), expect: 1 });
+    const votersOf = (): AutoInstance[] => all.filter(({ role }) => role === "voter");
+    await untilTrue("five vote", () => votersOf().length === 5);
+    const staying = all.find(({ role }) => role === "client") ?? expect.fail();
+    await staying.client.put("greeting", "hello");
+    // The last voter needs the client.
+    await Promise.all(votersOf().map((voter) => voter.close()));
+    expect(instances.lines.filter((line) => line.includes("stays a member"))).to.eql([]);
+    expect(await staying.client.getText("greeting")).to.equal("hello");
+  });
+
   it("make the sixth a client, promote it when a voter closes, and take that one back as a client", async () => {
     const slots = [0, 1, 2, 3, 4, 5];
     const options = { peers: instances.addresses(...slots), expect: 5 } as const;
