@@ -255,7 +255,12 @@ export class Instance implements NodeHost {
     const { nodeId, incarnation } = action.identity;
     if (action.kind === "found") {
       const { clusterId, expect, dropAfterMs } = action.founding;
-      const voters = action.founding.voters.map(({ id: _, round: __, ...voter }) => voter);
+      const voters = action.founding.voters.map((voter) => ({
+        nodeId: voter.nodeId,
+        incarnation: voter.incarnation,
+        httpAddr: voter.httpAddr,
+        raftAddr: voter.raftAddr,
+      }));
       const begin = { kind: "found", voters, policy: { expect, dropAfterMs } } as const;
       this.#node = new HostedNode(this, { nodeId, clusterId }, { clusterId, incarnation, begin });
       this.#log("info", `founding the cluster ${clusterId} as ${nodeId}, one of ${voters.length} voters`);
