@@ -4,6 +4,7 @@
  */
 
 import { rmSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { dirname } from "node:path";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
@@ -114,8 +115,11 @@ class Scenario {
   async scale(outside: OutsideClient): Promise<void> {
     const deployment = this.#deployment;
     this.#log(`scaling to ${instancesMax} instances`);
-    const added = Array.from({ length: instancesMax - deployment.instances.length }, () => deployment.start());
-    await Promise.all(added.map(({ ready }) => ready));
+    // One start per processor: with more, writers would wait for this machine, not for the cluster.
+    while (deployment.instances.length < instancesMax) {
+      const count = Math.min(availableParallelism(), instancesMax - deployment.instances.length);
+      await Promise.all(Array.from({ length: count }, () => deployment.start().ready));
+    }
     this.#checks.push(await this.#settle(outside, `with ${instancesMax} instances`));
     this.#log("scaling to 3 instances");
     const staying = deployment.instances.filter(({ role }) => role === "client").slice(-3);

@@ -14,7 +14,8 @@ import type { Deployment } from "./deployment.ts";
 import { runWriter, writtenPrefix } from "./writer.ts";
 
 const writers = 4;
-const pauseMs = 25;
+/** All instances share this machine, so the load must leave them processor time to start. */
+const pauseMs = 100;
 const giveUpMs = 30_000;
 
 export class OutsideClient {
