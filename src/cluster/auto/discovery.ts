@@ -53,6 +53,7 @@ export class PeerList {
   readonly #source: PeerSource;
   #addresses: readonly string[];
   #failure: unknown = null;
+  #hasRead = false;
   #changedAtMs = performance.now();
   #readAtMs = this.#changedAtMs;
   #reading: Promise<void> | null = null;
@@ -76,8 +77,9 @@ export class PeerList {
     return this.isFixed ? Number.POSITIVE_INFINITY : this.#readAtMs - this.#changedAtMs;
   }
 
-  /** Why the last read failed; null if it succeeded. */
+  /** Why the last read failed, or that the first has not ended; null if it succeeded. */
   get failure(): string | null {
+    if (!this.#hasRead && !this.isFixed) return "the first read of the list of peers has not ended";
     return this.#failure === null ? null : `the list of peers cannot be read: ${messageOf(this.#failure)}`;
   }
 
@@ -105,6 +107,7 @@ export class PeerList {
     } catch (cause) {
       this.#failure = cause ?? "no reason was given";
     }
+    this.#hasRead = true;
     this.#readAtMs = performance.now();
     if (hadFailed || this.#failure !== null || before.join() !== this.#addresses.join())
       this.#changedAtMs = this.#readAtMs;

@@ -6,12 +6,14 @@
 import type { InstanceReport } from "../../actors/runtime/context.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { readIdentity } from "../../storage/directory/data-directory.ts";
+import { findLostIdentity } from "../../storage/log/lost-identity.ts";
 import { isTestRunner } from "../host/process.ts";
 import type { ManagedOptions, Observation } from "../join/managed-member.ts";
 import type { NodeOptions } from "../options/options.ts";
 import type { RunningNode } from "../running-node.ts";
 import { type NodeEnvironment, startNodeIn } from "../start-node-in.ts";
 import { type InstanceRecord, identityOf, type NodeView } from "./decide/instance.ts";
+import type { InstanceDirectory } from "./directory.ts";
 
 export interface NodeHost {
   readonly environment: NodeEnvironment;
@@ -55,15 +57,17 @@ export class HostedNode {
     this.#identity = identity;
   }
 
-  /** The node whose files are in `root`. If its identity is damaged, the record names it, and its start repairs it. */
-  static async existing(host: NodeHost, root: string, record: InstanceRecord): Promise<HostedNode> {
+  /** The node whose files are in the directory. If its identity is damaged, other files name it, and its start repairs it. */
+  static async existing(host: NodeHost, directory: InstanceDirectory, record: InstanceRecord): Promise<HostedNode> {
     const { stage } = record;
-    const identity = await readIdentity(root).catch((cause: unknown) => {
+    const identity = await readIdentity(directory.root).catch((cause: unknown) => {
       if (stage.kind !== "settled") throw cause;
       return null;
     });
-    const clusterId = stage.kind === "settled" ? stage.clusterId : "";
-    return new HostedNode(host, identity ?? { nodeId: identityOf(record).nodeId, clusterId });
+    const known = identity ?? (await findLostIdentity(directory.root));
+    if (known !== null) return new HostedNode(host, known);
+    const nodeId = (await directory.readOwner())?.id ?? identityOf(record).nodeId;
+    return new HostedNode(host, { nodeId, clusterId: stage.kind === "settled" ? stage.clusterId : "" });
   }
 
   get isRunning(): boolean {

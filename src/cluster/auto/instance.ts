@@ -10,6 +10,7 @@ import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { removeDurably } from "../../storage/disk/files.ts";
+import { RemovedError } from "../heal/lost-member.ts";
 import { isLoss, operatorErrorIn } from "../host/end-cause.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
 import { isTestRunner } from "../host/process.ts";
@@ -97,7 +98,7 @@ export class Instance implements NodeHost {
     const { directory, credentials } = this.#config;
     credentials.watch(() => this.#server.reloadCredentials());
     try {
-      if (await directory.hasNode()) this.#node = await HostedNode.existing(this, directory.root, this.#record);
+      if (await directory.hasNode()) this.#node = await HostedNode.existing(this, directory, this.#record);
       this.#isNewcomer = this.#node === null;
       for (let failures = 0; !signal.aborted; ) {
         try {
@@ -201,7 +202,7 @@ export class Instance implements NodeHost {
       node: this.#node?.view ?? null,
       isNewcomer: this.#isNewcomer && !this.#isReady,
       noSlotAgeMs: nowMs - this.#noSlotAtMs,
-      unusedClusterId: randomBytes(16).toString("hex"),
+      unusedId: randomBytes(16).toString("hex"),
     };
   }
 
@@ -274,7 +275,12 @@ export class Instance implements NodeHost {
 
   async #startNode(node: HostedNode, signal: AbortSignal): Promise<void> {
     await this.#server.close();
-    await node.start(signal);
+    try {
+      await node.start(signal);
+    } catch (cause) {
+      if (!(cause instanceof RemovedError)) throw cause;
+      return await this.#retire();
+    }
     node.publish(this.#report());
     this.onChange();
   }

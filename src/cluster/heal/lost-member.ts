@@ -28,6 +28,9 @@ export interface Claimant {
   readonly incarnation: string | null;
 }
 
+/** A node with damaged files is no longer a member. */
+export class RemovedError extends StartError {}
+
 const pollMs = 500;
 const requestTimeoutMs = 5_000;
 const removeTimeoutMs = 40_000;
@@ -106,7 +109,9 @@ export class LostMember {
       // Without a leader, a node may have applied too little to list this member.
       if (listing !== null && own === undefined && hasLeader(listing)) {
         if (before !== null) return { url: listing.url, learner: before.learner };
-        throw new StartError(`${nodeId} was removed from its cluster, and its data is damaged: it cannot be resynced`);
+        throw new RemovedError(
+          `${nodeId} was removed from its cluster, and its data is damaged: it cannot be resynced`,
+        );
       }
       const obstacle =
         listing === null

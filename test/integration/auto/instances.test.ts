@@ -1,4 +1,4 @@
-import { readdir, rm } from "node:fs/promises";
+import { cp, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import type { AutoInstance } from "../../../src/cluster/index.ts";
@@ -123,6 +123,34 @@ describe("instances of auto", () => {
     expect((await other.client.members.list()).map(({ id }) => id))
       .to.have.length(2)
       .and.not.include(removed?.id);
+  });
+
+  it("join as a new member on a directory from before their node existed", async () => {
+    const options = { peers: instances.addresses(0, 1), expect: 1 } as const;
+    const { client } = await instances.start(0, { ...options, peers: instances.addresses(0) });
+    const ids = async (): Promise<string[]> => (await client.members.list()).map(({ id }) => id);
+    await (await instances.start(1, options)).close();
+    await cp(instances.data(1), instances.data(2), { recursive: true });
+    await instances.start(1, options);
+
+    // The copy has the same record as a directory that is rolled back, but the voter still runs.
+    await instances.start(2, options);
+    expect(await ids()).to.have.length(3);
+  });
+
+  it("repair a lost identity, and rejoin as a newcomer if they were dropped with damaged files", async () => {
+    const options = { peers: instances.addresses(0, 1), expect: 1 } as const;
+    const { client } = await instances.start(0, { ...options, peers: instances.addresses(0) });
+    await client.put("greeting", "hello");
+    await (await instances.start(1, options)).close();
+    const dropped = (await readdir(join(instances.data(1), "auto"))).find((name) => name.startsWith("dropped-"));
+    for (const part of ["watermark", "begun"])
+      await cp(join(instances.data(1), "auto", dropped ?? "", part), join(instances.data(1), part));
+
+    const returned = await instances.start(1, options);
+    await logged("it was restored from the watermark");
+    expect(returned.role).to.equal("voter");
+    expect(await returned.client.getText("greeting")).to.equal("hello");
   });
 
   it("share a directory: one runs the node, and another takes over", async () => {

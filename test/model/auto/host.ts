@@ -51,7 +51,7 @@ export class Host {
   shown: InstanceStatus[] = [];
   action: Action = { kind: "wait", reason: "not started" };
   readonly #world: World;
-  #unusedClusterId: string;
+  #unusedId: string;
   #recordAtMs = 0;
   #listAtMs = 0;
   #noSlotAtMs = -Infinity;
@@ -60,7 +60,7 @@ export class Host {
   constructor(index: number, world: World) {
     this.index = index;
     this.#world = world;
-    this.#unusedClusterId = this.#randomId();
+    this.#unusedId = this.#randomId();
     this.record = emptyRecord("app", this.#randomId());
   }
 
@@ -146,7 +146,7 @@ export class Host {
         checker.recordWritten(this.record, action.record);
         this.record = parseRecord(formatRecord(action.record));
         this.#recordAtMs = nowMs;
-        this.#unusedClusterId = this.#randomId();
+        this.#unusedId = this.#randomId();
         return true;
       case "found":
         this.#log(`founds as ${action.identity.nodeId}`);
@@ -180,7 +180,7 @@ export class Host {
       node: this.node === null ? null : nodes.viewOf(this.node),
       isNewcomer: this.#isNewcomer,
       noSlotAgeMs: nowMs - this.#noSlotAtMs,
-      unusedClusterId: this.#unusedClusterId,
+      unusedId: this.#unusedId,
     };
   }
 

@@ -122,8 +122,8 @@ export const autoBugs: readonly AutoBug[] = [
     name: "a lost node comes back with its identity",
     file: "decide",
     seed: 2,
-    text: "record.round + 1",
-    replacement: "record.round",
+    text: "{ id: situation.unusedId, round: record.round }",
+    replacement: "{ id: record.id, round: 1 }",
     needsNodes: true,
   },
   {

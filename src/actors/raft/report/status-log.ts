@@ -83,11 +83,13 @@ export class StatusLog {
     this.#log("warn", message, { term, index: commitIndex });
   }
 
-  #logRemoval({ term, removed }: LeadershipChanged, commitIndex: LogIndex): void {
+  #logRemoval({ term, removed, configuration }: LeadershipChanged, commitIndex: LogIndex): void {
     if (removed === this.#isRemovalLogged) return;
     this.#isRemovalLogged = removed;
     const fields = { term, index: commitIndex };
     if (!removed) return this.#log("info", "this node is a member again", fields);
+    // `auto` stops the node by itself.
+    if (configuration.policy !== undefined) return this.#log("info", "this node was removed from the cluster", fields);
     const message =
       "this node was removed from the cluster: it takes no part in elections any more, and its data gets out of date; stop it";
     this.#log("warn", message, fields);

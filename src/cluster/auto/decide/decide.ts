@@ -3,7 +3,7 @@
  * The next step of an instance of `auto`, as a pure function of its situation (docs/architecture/auto.md).
  */
 
-import { decideEmpty, decidePromised, write } from "./founding.ts";
+import { decideEmpty, decidePromised, votersMax, write } from "./founding.ts";
 import {
   type Action,
   type Expect,
@@ -93,7 +93,6 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
 
 function decideWithoutNode(situation: Situation, stage: Settled): Action {
   const { record } = situation;
-  // The former node's votes and entries are gone, so the next one needs another identity.
   if (stage.hadNode) return write({ ...record, round: record.round + 1 }, { ...stage, hadNode: false });
   const successor = currentPeers(situation).find((peer) => peer.stage.replaces === stage.clusterId);
   if (successor !== undefined) return follow(situation, successor);
@@ -110,7 +109,13 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
   // The leader decides. This only keeps all clients from starting a node for one slot.
   const ahead = peersOf(situation).filter((peer) => peer.wantsSlot && (peer.node !== null || peer.id < record.id));
   if (isSeekingSlot(situation) && nodes.some(({ freeSlots }) => freeSlots > ahead.length)) {
-    return { kind: "join", clusterId, addresses, identity: identityOf(record) };
+    // Not derived from the record, which may be a copy or an old backup: its identity could be that of a voter.
+    return {
+      kind: "join",
+      clusterId,
+      addresses,
+      identity: identityOf({ id: situation.unusedId, round: record.round }),
+    };
   }
   return { kind: "client", addresses, waitsFor: awaitedResilience(situation, nodes) };
 }
@@ -137,11 +142,20 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
   if (voter !== undefined)
     return `${describePolls(situation)}; ${voter.address} has a leader, but this node has none yet`;
   const state = `${describePolls(situation)}; the cluster has no leader`;
-  if (situation.recordAgeMs < electionMs) return state;
+  if (situation.recordAgeMs < electionMs || showsMajority(situation, stage)) return state;
   return (
     `${state}. If a majority of its voters has lost its disks, run \`balsa recover\` on a remaining one. ` +
     "If none remains, delete the data directories of all instances to start with no data"
   );
+}
+
+/** Whether a majority of the voters probably runs, so that an election is enough. */
+function showsMajority(situation: Situation, { clusterId }: Settled): boolean {
+  const { options, polls, node } = situation;
+  const others = peersOf(situation).filter((peer) => peer.node?.clusterId === clusterId && peer.node.state === "voter");
+  if (node === null) return others.length * 2 > votersMax;
+  // The list may have shrunk below the number of voters. A newcomer then gives the advice.
+  return (others.length + 1) * 2 > Math.min(Math.max(options.expect, polls.length), votersMax);
 }
 
 function rejectExpect(expect: Expect, { options }: Situation): Action {

@@ -53,10 +53,10 @@ function delayBy(peer: InstanceStatus, candidates: readonly Participant[]): stri
   return isCurrent ? null : "has not noticed yet that the last founding failed";
 }
 
-function proposal({ options, record, unusedClusterId }: Situation, peers: readonly InstanceStatus[]): Founding {
+function proposal({ options, record, unusedId }: Situation, peers: readonly InstanceStatus[]): Founding {
   const all = [{ ...options, ...record }, ...peers.toSorted(byId)];
   return {
-    clusterId: unusedClusterId,
+    clusterId: unusedId,
     voters: all.slice(0, votersMax).map(({ id, round, httpAddr, raftAddr }) => ({
       id,
       round,

@@ -124,8 +124,8 @@ export interface Situation {
   readonly isNewcomer: boolean;
   /** The time since the cluster last rejected a join for lack of a free slot. Infinity if it has not. */
   readonly noSlotAgeMs: number;
-  /** A random cluster id that no record contains. */
-  readonly unusedClusterId: string;
+  /** 32 random hex digits that were never used before, for a new cluster or a joining node. */
+  readonly unusedId: string;
 }
 
 export interface NodeIdentity {
@@ -160,7 +160,7 @@ export function emptyRecord(name: string, id: string): InstanceRecord {
   return { name, id, round: 1, stage: { kind: "empty" } };
 }
 
-/** The node that an instance creates in a round. No two nodes ever have the same id or incarnation. */
+/** The node that is created for a random id and a round. No two nodes ever have the same id or incarnation. */
 export function identityOf({ id, round }: Participant): NodeIdentity {
   return {
     nodeId: `${id.slice(0, 12)}-${round}`,

@@ -72,7 +72,7 @@ function at(n: number, others: readonly Poll[], changes: Partial<Situation> = {}
     node: null,
     isNewcomer: true,
     noSlotAgeMs: Infinity,
-    unusedClusterId: ours,
+    unusedId: ours,
     ...changes,
   };
 }
@@ -238,8 +238,20 @@ describe("an instance of a cluster", () => {
     expect(decide(at(2, [], running({ state: "dropped" })))).to.deep.equal({ kind: "retire" });
     const record = written(at(2, [], { record: recordOf(2, member) }));
     expect(decide(at(2, [leader({ freeSlots: 1 })], { record }))).to.deep.include({
-      identity: identityOf({ id: idOf(2), round: 2 }),
+      identity: identityOf({ id: ours, round: 2 }),
     });
+  });
+
+  it("suggests no recovery during an election among a majority", () => {
+    const leaderless = (n: number) => peer(n, { stage: member, node: { ...voter, hasLeader: false } });
+    const advises = (others: readonly Poll[], own: Partial<Situation>): boolean =>
+      JSON.stringify(decide(at(2, others, { ...own, recordAgeMs: 1e9 }))).includes("balsa recover");
+    const own = running({ hasLeader: false });
+    expect(advises([leaderless(1), down(3)], own)).to.equal(false);
+    expect(advises([1, 3, 4].map(leaderless), client)).to.equal(false);
+    expect(advises([peer(1), down(3)], own)).to.equal(true);
+    expect(advises([leaderless(1), down(3), down(4), down(5)], own)).to.equal(true);
+    expect(advises([1, 3].map(leaderless), client)).to.equal(true);
   });
 
   it("keeps running beside another cluster of its name, with an alarm", () => {

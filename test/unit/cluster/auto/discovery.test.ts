@@ -50,6 +50,7 @@ describe("a list of peers", () => {
     const clock = useFakeClock();
     const list = new PeerList(peerSourceOf(() => new Promise(() => undefined)));
     const reading = list.refresh();
+    expect(list.failure).to.equal("the first read of the list of peers has not ended");
     clock.tick(10_000);
     await reading;
     expect(list.failure).to.include("no result within 10 s");
