@@ -76,7 +76,12 @@ function obstacleOf(
     const reason = `expect is ${expect}, and no other instance can take its place`;
     return { reason, graceMs: polls.length > voters ? unseenGraceMs : 0 };
   }
-  return hasLeader ? null : { reason: "the cluster has no leader", graceMs: 4 * electionTimeoutMs };
+  // A removed node has no leader, and may still be waiting for a member to confirm its removal.
+  const seesLeader = (poll: Poll): boolean =>
+    "status" in poll && poll.status.node?.clusterId === node.clusterId && poll.status.node.hasLeader;
+  return hasLeader || polls.some(seesLeader)
+    ? null
+    : { reason: "the cluster has no leader", graceMs: 4 * electionTimeoutMs };
 }
 
 /** Whether an instance that stays could become a voter. A closing one without a node no longer responds. */

@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { emptyRecord, type Poll } from "../../../../src/cluster/auto/decide/instance.ts";
+import { emptyRecord, type NodeView, type Poll } from "../../../../src/cluster/auto/decide/instance.ts";
 import { leave } from "../../../../src/cluster/auto/leave.ts";
 import type { Observation } from "../../../../src/cluster/join/managed-member.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
@@ -7,11 +7,11 @@ import { fakeClocks } from "../../../support/fake-clock.ts";
 const addresses = { httpAddr: "a:1", raftAddr: "a:2" };
 const silent: Poll = { address: "a:1", failure: "refuses the connection" };
 
-function newcomer(name: string): Poll {
+function newcomer(name: string, node: NodeView | null = null): Poll {
   const record = emptyRecord(name, "ab".repeat(16));
   return {
     address: "a:1",
-    status: { ...record, ...addresses, expect: 3, candidates: null, wantsSlot: true, node: null },
+    status: { ...record, ...addresses, expect: 3, candidates: null, wantsSlot: true, node },
   };
 }
 
@@ -91,5 +91,10 @@ describe("a closing voter", () => {
 
   it("gives up after four election timeouts without a leader", async () => {
     expect(await stayOf(5, () => [], false)).to.include({ reason: "the cluster has no leader", seconds: 4 });
+  });
+
+  it("keeps waiting without a leader while a peer of its cluster has one", async () => {
+    const node = { clusterId: "c", state: "voter", hasLeader: true, toleratesLoss: true, freeSlots: 0 } as const;
+    expect(await stayOf(5, () => [newcomer("shop", node)], false)).to.include({ seconds: 20, wasMarked: true });
   });
 });
