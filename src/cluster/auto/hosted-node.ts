@@ -5,14 +5,16 @@
 
 import type { InstanceReport } from "../../actors/runtime/context.ts";
 import { sleep } from "../../base/async/timer.ts";
+import { StartError } from "../../base/errors/balsa-error.ts";
 import { readIdentity } from "../../storage/directory/data-directory.ts";
+import { requireReadable } from "../../storage/directory/readable.ts";
 import { findLostIdentity } from "../../storage/log/lost-identity.ts";
 import { isTestRunner } from "../host/process.ts";
 import type { ManagedOptions, Observation } from "../join/managed-member.ts";
 import type { NodeOptions } from "../options/options.ts";
 import type { RunningNode } from "../running-node.ts";
 import { type NodeEnvironment, startNodeIn } from "../start-node-in.ts";
-import { type InstanceRecord, identityOf, type NodeView } from "./decide/instance.ts";
+import type { InstanceRecord, NodeView } from "./decide/instance.ts";
 import type { InstanceDirectory } from "./directory.ts";
 
 export interface NodeHost {
@@ -57,8 +59,15 @@ export class HostedNode {
     this.#identity = identity;
   }
 
-  /** The node whose files are in the directory. If its identity is damaged, other files name it, and its start repairs it. */
-  static async existing(host: NodeHost, directory: InstanceDirectory, record: InstanceRecord): Promise<HostedNode> {
+  /**
+   * The node whose files are in the directory. If its identity is damaged, the watermark names it, and its start repairs
+   * it. If both are lost, the node cannot return: its files are set aside, and the result is null.
+   */
+  static async existing(
+    host: NodeHost,
+    directory: InstanceDirectory,
+    record: InstanceRecord,
+  ): Promise<HostedNode | null> {
     const { stage } = record;
     const identity = await readIdentity(directory.root).catch((cause: unknown) => {
       if (stage.kind !== "settled") throw cause;
@@ -66,8 +75,14 @@ export class HostedNode {
     });
     const known = identity ?? (await findLostIdentity(directory.root));
     if (known !== null) return new HostedNode(host, known);
-    const nodeId = (await directory.readOwner())?.id ?? identityOf(record).nodeId;
-    return new HostedNode(host, { nodeId, clusterId: stage.kind === "settled" ? stage.clusterId : "" });
+    requireReadable(directory.root); // Files that belong to another user are unreadable, not lost.
+    const problem = `identity.json and the watermark in ${directory.root} are missing or damaged`;
+    const { heal, log } = host.options();
+    if (stage.kind !== "settled" || !heal)
+      throw new StartError(`${problem}. Move the directory away: the instance then starts as a newcomer`);
+    const message = `${problem}. The node's files stay in ${await directory.retireNode()} until this instance votes again`;
+    log({ level: "error", actor: "main", message, fields: {} });
+    return null;
   }
 
   get isRunning(): boolean {

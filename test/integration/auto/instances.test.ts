@@ -153,6 +153,18 @@ describe("instances of auto", () => {
     expect(await returned.client.getText("greeting")).to.equal("hello");
   });
 
+  it("rejoin as a newcomer after they lost both the identity and the watermark", async () => {
+    const options = { peers: instances.addresses(0, 1), expect: 1 } as const;
+    await instances.start(0, { ...options, peers: instances.addresses(0) });
+    await (await instances.start(1, options)).close();
+    const auto = join(instances.data(1), "auto");
+    const dropped = (await readdir(auto)).find((name) => name.startsWith("dropped-")) ?? "";
+    await cp(join(auto, dropped, "log"), join(instances.data(1), "log"), { recursive: true });
+
+    expect((await instances.start(1, options)).role).to.equal("voter");
+    await logged("The node's files stay in");
+  });
+
   it("share a directory: one runs the node, and another takes over", async () => {
     const options = { peers: instances.addresses(0), expect: 1 } as const;
     const both = await instances.startAll([0, 0], options);
