@@ -18,8 +18,9 @@ import { localUrl } from "../options/addresses.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
 import type { NodeEnvironment } from "../start-node-in.ts";
 import { alarmOf, decide, statusOf } from "./decide/decide.ts";
-import { votersMax } from "./decide/founding.ts";
+import { awaitsOtherVoters, votersMax } from "./decide/founding.ts";
 import type { Action, InstanceOptions, InstanceRecord, Poll, Situation } from "./decide/instance.ts";
+import { listStableMs } from "./decide/survey.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
 import type { PeerList } from "./discovery.ts";
 import { HostedNode, type NodeHost } from "./hosted-node.ts";
@@ -153,7 +154,7 @@ export class Instance implements NodeHost {
     });
     this.#node?.throwIfFailed();
     const situation = this.#situation();
-    const action = this.#delayJoin(decide(situation));
+    const action = this.#delayJoin(delayFounding(decide(situation), situation));
     if (action.kind === "reject") throw new StartError(action.message);
     // The record follows a node only once that has started, and thus exists on disk.
     if (this.#node?.isRunning === false) return await this.#startNode(this.#node, signal);
@@ -231,10 +232,13 @@ export class Instance implements NodeHost {
   #refresh(): void {
     const { list } = this.#config;
     const [nowMs, pauseMs] = [performance.now(), this.pauseMs()];
-    if (nowMs - this.#listReadAtMs >= Math.max(listReadMs, 2 * pauseMs)) {
+    // The list counts as stable only up to its last read, so one is due as soon as it would allow a founding.
+    const unprovenMs = list.stableMs < listStableMs ? listStableMs - list.stableMs : Number.POSITIVE_INFINITY;
+    if (nowMs - this.#listReadAtMs >= Math.min(Math.max(listReadMs, 2 * pauseMs), unprovenMs)) {
       this.#listReadAtMs = nowMs;
-      const before = list.addresses.join();
-      void list.refresh().then(() => list.addresses.join() === before || this.onChange());
+      const describe = (): string => `${list.addresses.join()} ${list.stableMs >= listStableMs}`;
+      const before = describe();
+      void list.refresh().then(() => describe() === before || this.onChange());
     }
     if (nowMs - this.#polledAtMs >= 0.8 * pauseMs) {
       this.#polledAtMs = nowMs;
@@ -362,4 +366,9 @@ export class Instance implements NodeHost {
   #log(level: LogLine["level"], message: string): void {
     this.#config.options.log({ level, actor: "main", message, fields: {} });
   }
+}
+
+function delayFounding(action: Action, situation: Situation): Action {
+  const isDelayed = action.kind === "found" && awaitsOtherVoters(situation, action.founding);
+  return isDelayed ? { kind: "wait", reason: "the other voters have not seen the outcome of the founding" } : action;
 }

@@ -19,6 +19,9 @@ import { addressOf, byId, candidatesOf, describePolls, obstacleToFounding, peers
 
 export const votersMax = 5;
 
+/** How long a voter keeps showing the outcome to the others before it starts its node. */
+const outcomeShownMs = 500;
+
 /** How long a voter waits for progress. It grows with each attempt, so that slow polls cannot prevent a founding. */
 function timeoutMs(attempt: number): number {
   return 2_000 * Math.min(attempt, 5);
@@ -92,6 +95,16 @@ export function decidePromised(situation: Situation, own: Promised): Action {
   }
   const next = position < 0 ? null : nextPaxosState(own, voters, situation);
   return next === null ? { kind: "wait", reason: describeWait(situation, founding, voters) } : write(record, next);
+}
+
+/**
+ * Whether a settled voter should delay its node. An instance does not respond while its node starts, so a voter that
+ * has not seen the outcome yet would start its own only afterwards.
+ */
+export function awaitsOtherVoters(situation: Situation, founding: Founding): boolean {
+  const isUninformed = ({ id, stage }: InstanceStatus): boolean =>
+    stage.kind === "promised" && positionOf(founding, id) >= 0;
+  return situation.recordAgeMs < outcomeShownMs && peersOf(situation).some(isUninformed);
 }
 
 /** The outcome, if a peer has acted on it, or can never promise. */

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { alarmOf, decide, statusOf } from "../../../../src/cluster/auto/decide/decide.ts";
 import { formatRecord, parseRecord, parseStatus } from "../../../../src/cluster/auto/decide/format.ts";
+import { awaitsOtherVoters } from "../../../../src/cluster/auto/decide/founding.ts";
 import {
   emptyRecord,
   type Founding,
@@ -207,6 +208,14 @@ describe("an instance of a cluster", () => {
   it("never founds again when the voters are gone, and names balsa recover", () => {
     expect(reason(at(2, [peer(1), peer(3)], client))).to.equal("3 of 3 peers answer; the cluster has no leader");
     expect(reason(at(2, [peer(1), peer(3)], { ...client, recordAgeMs: 3_000 }))).to.include("`balsa recover`");
+  });
+
+  it("delays a founder's node briefly while another voter has not seen the outcome", () => {
+    const record = recordOf(2, { ...settled, founding });
+    const [informed, uninformed] = [peer(1, { stage: record.stage }), peer(3, { stage: promised })];
+    expect(awaitsOtherVoters(at(2, [informed, uninformed], { record }), founding)).to.equal(true);
+    expect(awaitsOtherVoters(at(2, [uninformed], { record, recordAgeMs: 500 }), founding)).to.equal(false);
+    expect(awaitsOtherVoters(at(2, [informed, down(3)], { record }), founding)).to.equal(false);
   });
 
   it("suggests no recovery while a peer has a leader", () => {
