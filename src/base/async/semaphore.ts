@@ -3,6 +3,7 @@
  * A counting semaphore. Waiters get their permits in order of arrival.
  */
 
+import type { Clock } from "./clock.ts";
 import { sleep } from "./timer.ts";
 
 /** Offers a permit to a waiter. Returns false if it has stopped waiting. */
@@ -40,7 +41,7 @@ export class Semaphore {
   }
 
   /** Resolves with whether the caller got a permit in time. Rejects with the signal's reason. Ignores `waitersMax`. */
-  async acquireWithin(timeoutMs: number, signal: AbortSignal | undefined): Promise<boolean> {
+  async acquireWithin(timeoutMs: number, signal: AbortSignal | undefined, clock?: Clock): Promise<boolean> {
     if (this.tryAcquire()) return true;
     let [isWaiting, hasPermit] = [true, false];
     const until = new Promise<void>((resolve) => {
@@ -50,7 +51,7 @@ export class Semaphore {
         return hasPermit;
       });
     });
-    await sleep(timeoutMs, signal, { until });
+    await sleep(timeoutMs, signal, { until, clock });
     isWaiting = false;
     if (hasPermit && signal?.aborted === true) this.release();
     signal?.throwIfAborted();

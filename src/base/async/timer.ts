@@ -4,11 +4,11 @@
  */
 
 import { onAbort } from "./abort.ts";
+import { type Clock, systemClock, timerMsMax } from "./clock.ts";
+
+export { timerMsMax };
 
 export type Timer = ReturnType<typeof setTimeout>;
-
-/** The longest that a timer can wait, in milliseconds. */
-export const timerMsMax: number = 2 ** 31 - 1;
 
 /** Starts a timer that does not keep the process alive. */
 export function startBackgroundTimer(callback: () => void, ms: number): Timer {
@@ -22,20 +22,23 @@ export interface SleepOptions {
   readonly background?: boolean | undefined;
   /** Ends the sleep when it settles. */
   readonly until?: Promise<unknown>;
+  /** Default: the system's. */
+  readonly clock?: Clock | undefined;
 }
 
 /** Resolves after `ms`, or as soon as `signal` aborts. Never rejects. */
-export function sleep(ms: number, signal?: AbortSignal, { background, until }: SleepOptions = {}): Promise<void> {
+export function sleep(ms: number, signal?: AbortSignal, options: SleepOptions = {}): Promise<void> {
+  const { background, until, clock = systemClock } = options;
   return new Promise((resolve) => {
-    const start = background === true ? startBackgroundTimer : setTimeout;
     const end = (): void => {
-      clearTimeout(timer);
+      timer.cancel();
       unsubscribe();
       resolve();
     };
-    const timer = start(end, ms);
+    const timer = clock.setTimer(ms, end);
+    if (background === true) timer.unref();
     const unsubscribe = onAbort(signal, () => {
-      clearTimeout(timer);
+      timer.cancel();
       resolve();
     });
     until?.then(end, end);

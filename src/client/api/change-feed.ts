@@ -4,7 +4,8 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
-import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
+import type { Clock } from "../../base/async/clock.ts";
+import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError } from "../../base/errors/caught.ts";
 import { isTransient } from "../call/call.ts";
@@ -130,22 +131,24 @@ export class ChangeFeed {
   }
 
   async #run(path: string): Promise<void> {
+    const { clock } = this.#link;
+    const silenceMs = Math.min(silenceMsMax, this.#options.maxAgeMs ?? silenceMsMax);
     let failures = 0;
-    let servedMs = performance.now();
+    let servedMs = clock.monotonic();
     while (this.#end === undefined) {
       let wasServed = false;
       try {
         const stream = await this.#open(path);
         try {
           this.#options.onConnection?.(true);
-          for await (const event of eventsOf(stream, Math.min(silenceMsMax, this.#options.maxAgeMs ?? silenceMsMax))) {
+          for await (const event of eventsOf(stream, silenceMs, clock)) {
             // More events may have arrived together with the last consumer's change.
             if (this.#end !== undefined) return;
             failures = 0;
             wasServed = true;
             this.#onEvent(event);
             if (this.#isFull) await this.#waitForCapacity(stream);
-            servedMs = performance.now();
+            servedMs = clock.monotonic();
           }
         } finally {
           stream.close();
@@ -156,11 +159,11 @@ export class ChangeFeed {
         if (this.#link.closed) throw new BalsaError("CONNECTION_LOST", "this client is closed");
         // A node cuts the stream of a revoked token without a reason. Only the next request gets the 401.
         const { patienceMs = Number.POSITIVE_INFINITY } = this.#options;
-        if (!wasServed && performance.now() - servedMs > patienceMs) throw connectionLostError(cause);
+        if (!wasServed && clock.monotonic() - servedMs > patienceMs) throw connectionLostError(cause);
       }
       const pauseMs = Math.min(pauseMsMin * 2 ** failures, pauseMsMax) * (1 - Math.random() / 2);
       failures += 1;
-      await sleep(pauseMs, this.#cancellation.signal, { background: true });
+      await sleep(pauseMs, this.#cancellation.signal, { clock, background: true });
       this.#cancellation.signal.throwIfAborted();
     }
   }
@@ -203,12 +206,12 @@ export class ChangeFeed {
 
   /** Waits until half of the buffer is free, or the feed has ended. */
   async #waitForCapacity(stream: StreamingResponse): Promise<void> {
-    const idle = startBackgroundTimer(() => stream.close(), idleMsMax);
+    const idle = this.#link.clock.setTimer(idleMsMax, () => stream.close()).unref();
     await new Promise<void>((resolve) => {
       this.#onCapacity = resolve;
     });
     this.#onCapacity = undefined;
-    clearTimeout(idle);
+    idle.cancel();
   }
 
   #clearBuffer(): void {
@@ -243,20 +246,28 @@ export class ChangeFeed {
 /**
  * Yields events until the node ends the stream. Throws on a connection error, or if the node is silent for too long.
  */
-async function* eventsOf(stream: StreamingResponse, silenceMs: number): AsyncGenerator<StreamEvent, void, void> {
+async function* eventsOf(
+  stream: StreamingResponse,
+  silenceMs: number,
+  clock: Clock,
+): AsyncGenerator<StreamEvent, void, void> {
   const reader = new EventStreamReader();
   // The timeout runs only while waiting for data, so a slow consumer does not count as a silent node.
-  for await (const line of linesOf(withIdleTimeout(stream, silenceMs))) {
+  for await (const line of linesOf(withIdleTimeout(stream, silenceMs, clock))) {
     const event = reader.readLine(line);
     if (event !== undefined) yield event;
   }
 }
 
-async function* withIdleTimeout(stream: StreamingResponse, silenceMs: number): AsyncGenerator<Uint8Array, void, void> {
+async function* withIdleTimeout(
+  stream: StreamingResponse,
+  silenceMs: number,
+  clock: Clock,
+): AsyncGenerator<Uint8Array, void, void> {
   const chunks = stream.chunks[Symbol.asyncIterator]();
   for (;;) {
-    const timer = startBackgroundTimer(() => stream.close(), silenceMs);
-    const next = await chunks.next().finally(() => clearTimeout(timer));
+    const timer = clock.setTimer(silenceMs, () => stream.close()).unref();
+    const next = await chunks.next().finally(() => timer.cancel());
     if (next.done === true) return;
     yield next.value;
   }

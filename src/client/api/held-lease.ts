@@ -4,7 +4,7 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
-import { startBackgroundTimer, type Timer, timerMsMax } from "../../base/async/timer.ts";
+import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
@@ -44,15 +44,17 @@ export class HeldLease implements AsyncDisposable {
   readonly id: string;
   readonly ttlMs: number;
   readonly #requests: LeaseCalls;
+  readonly #clock: Clock;
   readonly #lost = new AwaitedSignal(() => this.#loseIfExpired());
   readonly #calls = new AbortController();
   #validUntilMs: number;
   #ended = false;
-  #expiryTimer: Timer | undefined;
-  #keepAliveTimer: Timer | undefined;
+  #expiryTimer: ClockTimer | undefined;
+  #keepAliveTimer: ClockTimer | undefined;
 
-  /** `sentAtMs`: when the grant request was sent, by `performance.now()`. */
-  constructor(requests: LeaseCalls, { id, ttlMs }: GrantedLease, sentAtMs: number) {
+  /** `sentAtMs`: when the grant request was sent, by `clock.monotonic()`. */
+  constructor(requests: LeaseCalls, { id, ttlMs }: GrantedLease, sentAtMs: number, clock: Clock) {
+    this.#clock = clock;
     this.#requests = requests;
     this.id = id;
     this.ttlMs = ttlMs;
@@ -83,7 +85,7 @@ export class HeldLease implements AsyncDisposable {
    * if (lease.remainingMs < 1_000) console.warn("the lease may expire soon");
    */
   get remainingMs(): number {
-    return this.#ended ? 0 : Math.max(0, this.#validUntilMs - performance.now());
+    return this.#ended ? 0 : Math.max(0, this.#validUntilMs - this.#clock.monotonic());
   }
 
   /**
@@ -111,11 +113,11 @@ export class HeldLease implements AsyncDisposable {
 
   #scheduleKeepAlive(): void {
     const everyMs = Math.min(this.ttlMs / keepAlivesPerTtl, keepAliveMsMax);
-    this.#keepAliveTimer = startBackgroundTimer(() => void this.#keepAlive(), everyMs);
+    this.#keepAliveTimer = this.#clock.setTimer(everyMs, () => void this.#keepAlive()).unref();
   }
 
   async #keepAlive(): Promise<void> {
-    const sentAtMs = performance.now();
+    const sentAtMs = this.#clock.monotonic();
     const timeoutMs = Math.min(60_000, Math.max(1, Math.ceil(this.remainingMs)));
     try {
       await this.#requests.keepAlive({ signal: this.#calls.signal, timeoutMs });
@@ -132,11 +134,11 @@ export class HeldLease implements AsyncDisposable {
   }
 
   #scheduleExpiry(): void {
-    clearTimeout(this.#expiryTimer);
+    this.#expiryTimer?.cancel();
     if (this.#ended) return;
-    const waitMs = Math.max(0, this.#validUntilMs - performance.now());
-    // A timer cannot wait longer than `timerMsMax`; it is then set again.
-    this.#expiryTimer = startBackgroundTimer(() => this.#onExpiry(), Math.min(waitMs, timerMsMax));
+    const waitMs = Math.max(0, this.#validUntilMs - this.#clock.monotonic());
+    // A timer can fire a fraction of a millisecond early; it is then set again.
+    this.#expiryTimer = this.#clock.setTimer(Math.ceil(waitMs), () => this.#onExpiry()).unref();
   }
 
   #onExpiry(): void {
@@ -145,7 +147,7 @@ export class HeldLease implements AsyncDisposable {
   }
 
   #loseIfExpired(): void {
-    if (performance.now() >= this.#validUntilMs) this.#lose(`it could not be kept alive for ${this.ttlMs} ms`);
+    if (this.#clock.monotonic() >= this.#validUntilMs) this.#lose(`it could not be kept alive for ${this.ttlMs} ms`);
   }
 
   #lose(why: string, code: ErrorCode = "LEASE_NOT_FOUND"): void {
@@ -156,8 +158,8 @@ export class HeldLease implements AsyncDisposable {
 
   #end(): void {
     this.#ended = true;
-    clearTimeout(this.#expiryTimer);
-    clearTimeout(this.#keepAliveTimer);
+    this.#expiryTimer?.cancel();
+    this.#keepAliveTimer?.cancel();
     this.#calls.abort(new BalsaError("LEASE_NOT_FOUND", `lease ${this.id} is no longer held`));
   }
 }

@@ -130,7 +130,7 @@ export class Leases {
    * await lease.release();
    */
   async hold(ttl: number | string, options: HoldOptions = {}): Promise<HeldLease> {
-    const sentAtMs = performance.now();
+    const sentAtMs = this.#link.clock.monotonic();
     const response = await this.#grant(ttl, options);
     const { id } = grantedOf(expectJson(response, 201));
     // In another cluster, the same id may be another program's lease.
@@ -140,7 +140,7 @@ export class Leases {
       revoke: () => this.#revoke(id, {}, cluster),
       replaced: cluster.replaced,
     };
-    const lease = new HeldLease(calls, { id, ttlMs: ttlMsOf(ttl) }, sentAtMs);
+    const lease = new HeldLease(calls, { id, ttlMs: ttlMsOf(ttl) }, sentAtMs, this.#link.clock);
     lease.lost.throwIfAborted();
     return lease;
   }

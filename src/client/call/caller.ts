@@ -3,8 +3,9 @@
  * Sends calls to the cluster, with failover and safe retries within one deadline.
  */
 
+import { type Clock, systemClock } from "../../base/async/clock.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
-import { sleep, startBackgroundTimer } from "../../base/async/timer.ts";
+import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { formatValue, OptionError } from "../support/call-error.ts";
 import {
@@ -75,6 +76,7 @@ type Send<A> = (transport: Transport, request: Exchange) => Promise<A>;
 
 export class Caller {
   readonly clusters: ClusterTracker = new ClusterTracker();
+  readonly clock: Clock;
   readonly #endpoints: Endpoints;
   readonly #timeoutMs: number;
   readonly #roundsMax: number;
@@ -89,6 +91,7 @@ export class Caller {
   constructor({ transport, endpoints, timeoutMs, roundsMax, token, onEndpointFailure }: CallerOptions) {
     this.#onEndpointFailure = onEndpointFailure;
     this.#transport = transport;
+    this.clock = transport.clock ?? systemClock;
     this.#endpoints = endpoints;
     this.#timeoutMs = checkedTimeout(timeoutMs);
     this.#roundsMax = roundsMax;
@@ -104,7 +107,8 @@ export class Caller {
     if (call.urgent === true) return await this.#run(call, deadline, exchange);
     const waits = call.waits === true || (call.minRevision ?? 0) > 0;
     const semaphore = waits ? this.#waitingSemaphore : this.#semaphore;
-    if (!semaphore.tryAcquire() && !(await semaphore.acquireWithin(deadline - performance.now(), call.signal))) {
+    const { clock } = this;
+    if (!semaphore.tryAcquire() && !(await semaphore.acquireWithin(deadline - clock.monotonic(), call.signal, clock))) {
       const detail = `timed out before the request was sent: ${callsMax} other calls of this client were in flight`;
       throw new BalsaError("TIMEOUT", detail, "not-applied");
     }
@@ -113,11 +117,11 @@ export class Caller {
       if (hasPermit) semaphore.release();
       hasPermit = false;
     };
-    const timer = waits ? startBackgroundTimer(release, waitingCountsMs) : undefined;
+    const timer = waits ? clock.setTimer(waitingCountsMs, release).unref() : undefined;
     try {
       return await this.#run(call, deadline, exchange);
     } finally {
-      clearTimeout(timer);
+      timer?.cancel();
       release();
     }
   }
@@ -161,7 +165,7 @@ export class Caller {
   }
 
   #deadlineOf({ timeoutMs = this.#timeoutMs }: Call): number {
-    return performance.now() + checkedTimeout(timeoutMs);
+    return this.clock.monotonic() + checkedTimeout(timeoutMs);
   }
 
   async #run<A extends BufferedResponse | StreamingResponse>(
@@ -196,10 +200,10 @@ export class Caller {
     let { retryPolicy, cluster } = call;
     let pauseMs = 0;
     while (rotation.rounds < this.#roundsMax) {
-      const remainingMs = Math.ceil(deadline - performance.now() - pauseMs);
+      const remainingMs = Math.ceil(deadline - this.clock.monotonic() - pauseMs);
       if (remainingMs <= 0 || this.closed) break;
       if (pauseMs > 0) {
-        await sleep(pauseMs, call.signal, call);
+        await sleep(pauseMs, call.signal, { background: call.background, clock: this.clock });
         call.signal?.throwIfAborted();
       }
       const canFailOver = this.#endpoints.urls.length > 1 && retryPolicy.kind !== "once";
@@ -248,7 +252,7 @@ export class Caller {
   }
 
   async #awaitPrerequisite(follows: Promise<unknown>, { signal, timeoutMs = this.#timeoutMs }: Call): Promise<void> {
-    await sleep(timeoutMs / 2, signal, { until: follows });
+    await sleep(timeoutMs / 2, signal, { until: follows, clock: this.clock });
     signal?.throwIfAborted();
   }
 

@@ -4,6 +4,7 @@
  * seen.
  */
 
+import type { Clock } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { bytesOf } from "../support/bytes.ts";
@@ -25,6 +26,8 @@ export interface LinkOptions {
 const watchStartMsMax = 1_000;
 
 export class ClusterLink {
+  /** All time and timers of the client go through it. */
+  readonly clock: Clock;
   readonly #caller: Caller;
   readonly #options: LinkOptions;
   readonly #requestIds: RequestIds | undefined;
@@ -32,9 +35,10 @@ export class ClusterLink {
   #watchesStarted: Promise<unknown> | undefined;
 
   constructor(caller: Caller, options: LinkOptions) {
+    this.clock = caller.clock;
     this.#caller = caller;
     this.#options = options;
-    this.#requestIds = options.repeatWrites ? new RequestIds(() => this.#openSession()) : undefined;
+    this.#requestIds = options.repeatWrites ? new RequestIds(() => this.#openSession(), this.clock) : undefined;
   }
 
   /** Whether the client is closed. */
@@ -92,7 +96,11 @@ export class ClusterLink {
 
   /** Makes later writes wait, for a limited time, until a watch has started, so that it misses none of them. */
   delayWritesUntil(started: Promise<unknown>): void {
-    const startedOrTimedOut = sleep(watchStartMsMax, undefined, { background: true, until: started });
+    const startedOrTimedOut = sleep(watchStartMsMax, undefined, {
+      clock: this.clock,
+      background: true,
+      until: started,
+    });
     const all = Promise.all([this.#watchesStarted, startedOrTimedOut]).then(() => {
       if (this.#watchesStarted === all) this.#watchesStarted = undefined;
     });

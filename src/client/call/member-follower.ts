@@ -69,15 +69,15 @@ class MemberFollower {
 
   /** Refreshes until the client is closed, without keeping the process alive. Never rejects. */
   async run(): Promise<void> {
-    const { closing } = this.#caller;
+    const { closing, clock } = this.#caller;
     while (!closing.aborted) {
       const failed = new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
       // The endpoints stay as they are, and calls report their own errors.
       await this.#refresh().catch(() => undefined);
-      await sleep(refreshMsMin, closing, { background: true });
-      await sleep(refreshMs - refreshMsMin, closing, { background: true, until: failed });
+      await sleep(refreshMsMin, closing, { clock, background: true });
+      await sleep(refreshMs - refreshMsMin, closing, { clock, background: true, until: failed });
     }
   }
 

@@ -8,6 +8,8 @@
  * sessions.
  */
 
+import { type Clock, systemClock } from "../../base/async/clock.ts";
+
 /** The size of a session's window in the cluster. */
 export const sessionNumbersMax = 4096;
 /** The number of writes with a key after which a session is worth opening. */
@@ -99,12 +101,14 @@ export class WriteSession {
 
 export class RequestIds {
   readonly #openSession: () => Promise<string>;
+  readonly #clock: Clock;
   #session: WriteSession | undefined;
   #keyedWrites = 0;
   #openFromMs = 0;
 
   /** `openSession` opens a session in the cluster and returns its id. */
-  constructor(openSession: () => Promise<string>) {
+  constructor(openSession: () => Promise<string>, clock: Clock = systemClock) {
+    this.#clock = clock;
     this.#openSession = openSession;
   }
 
@@ -122,14 +126,14 @@ export class RequestIds {
   }
 
   async #open(): Promise<void> {
-    if (performance.now() < this.#openFromMs) return;
-    this.#openFromMs = performance.now() + openingMsMax;
+    if (this.#clock.monotonic() < this.#openFromMs) return;
+    this.#openFromMs = this.#clock.monotonic() + openingMsMax;
     try {
       this.#session = new WriteSession(await this.#openSession());
       this.#openFromMs = 0;
     } catch {
       // No node responds, or this cluster does not support sessions yet: writes continue with keys.
-      this.#openFromMs = performance.now() + openRetryMs;
+      this.#openFromMs = this.#clock.monotonic() + openRetryMs;
     }
   }
 }

@@ -4,7 +4,7 @@
  */
 
 import { joinSignals } from "../../base/async/abort.ts";
-import { timerMsMax } from "../../base/async/timer.ts";
+import type { Clock } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import type { Leases } from "../api/leases.ts";
@@ -44,7 +44,8 @@ export async function waitInQueue(
   value: KeyLike,
   options: QueueOptions,
 ): Promise<HeldKey> {
-  const deadlineMs = performance.now() + (options.waitMs ?? Number.POSITIVE_INFINITY);
+  const { clock } = link;
+  const deadlineMs = clock.monotonic() + (options.waitMs ?? Number.POSITIVE_INFINITY);
   const lease = await client.leases.hold(ttlMsOfOptions(options) ?? ttlMsDefault, { signal: options.signal });
   // Unless the lease is lost already, the current cluster granted it.
   const own = { key: `${prefix}${lease.id}`, lease, cluster: link.cluster };
@@ -56,7 +57,7 @@ export async function waitInQueue(
       const { revision, predecessor } = await findPredecessor(client, prefix, queueKey, signal);
       lease.lost.throwIfAborted();
       if (predecessor === undefined) return new HeldKey(link, queueKey, revision);
-      await waitForDeletion(client, predecessor, { since: revision, deadlineMs, signal });
+      await waitForDeletion(client, predecessor, { since: revision, deadlineMs, signal, clock });
     }
   } catch (cause) {
     await lease.release();
@@ -92,6 +93,7 @@ async function findPredecessor(
 interface WaitOptions {
   readonly since: number;
   readonly deadlineMs: number;
+  readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
@@ -99,14 +101,13 @@ interface WaitOptions {
 async function waitForDeletion(
   client: RecipeClient,
   { key }: KeyHead,
-  { since, deadlineMs, signal }: WaitOptions,
+  { since, deadlineMs, signal, clock }: WaitOptions,
 ): Promise<void> {
-  const remainingMs = deadlineMs - performance.now();
+  const remainingMs = deadlineMs - clock.monotonic();
   if (remainingMs <= 0) throw new BalsaError("TIMEOUT", `${textOf(key)} is still ahead in the queue`, "not-applied");
   const changes = client.watch({ key }, { since, signal });
-  // A timer cannot wait longer than `timerMsMax`.
   const timer = Number.isFinite(remainingMs)
-    ? setTimeout(() => void changes.return(), Math.min(Math.ceil(remainingMs), timerMsMax))
+    ? clock.setTimer(Math.ceil(remainingMs), () => void changes.return())
     : undefined;
   try {
     for await (const change of changes) if (change.kind === "delete") return;
@@ -115,6 +116,6 @@ async function waitForDeletion(
     // The changes after `since` are compacted, so the caller reads the queue again.
     if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
   } finally {
-    clearTimeout(timer);
+    timer?.cancel();
   }
 }

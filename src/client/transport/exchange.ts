@@ -4,7 +4,7 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
-import { startBackgroundTimer, type Timer } from "../../base/async/timer.ts";
+import { type ClockTimer, systemClock } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import {
@@ -88,7 +88,7 @@ class Attempt {
   readonly #request: Exchange;
   readonly #cancellation = new Cancellation();
   readonly #unsubscribers: readonly (() => void)[];
-  readonly #timers: Timer[] = [];
+  readonly #timers: ClockTimer[] = [];
   #timedOut = false;
 
   constructor(transport: Transport, request: Exchange) {
@@ -99,12 +99,12 @@ class Attempt {
     );
   }
 
-  cancelAfter(timeoutMs: number): Timer {
-    const start = this.#request.background === true ? startBackgroundTimer : setTimeout;
-    const timer = start(() => {
+  cancelAfter(timeoutMs: number): ClockTimer {
+    const timer = (this.#transport.clock ?? systemClock).setTimer(timeoutMs, () => {
       this.#timedOut = true;
       this.#cancel(`no response within ${timeoutMs} ms`);
-    }, timeoutMs);
+    });
+    if (this.#request.background === true) timer.unref();
     this.#timers.push(timer);
     return timer;
   }
@@ -118,7 +118,7 @@ class Attempt {
     } catch (cause) {
       throw this.#failure(cause);
     } finally {
-      clearTimeout(timer);
+      timer?.cancel();
     }
   }
 
@@ -142,7 +142,7 @@ class Attempt {
   /** Removes the signal listeners and the timers. */
   release(): void {
     for (const unsubscribe of this.#unsubscribers) unsubscribe();
-    for (const timer of this.#timers) clearTimeout(timer);
+    for (const timer of this.#timers) timer.cancel();
   }
 
   #cancel(reason: string): void {

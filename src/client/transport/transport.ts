@@ -3,6 +3,8 @@
  * The interface between the client and its platform's HTTP stack (node:http or fetch).
  */
 
+import type { Clock } from "../../base/async/clock.ts";
+
 /** Cancels one request, like an AbortSignal but much cheaper. */
 export class Cancellation {
   #reason: Error | undefined;
@@ -58,6 +60,8 @@ export interface TransportResponse {
 export interface Transport {
   /** The supported URL protocols: `http:`, `https:`. */
   readonly protocols: readonly string[];
+  /** The client's time and timers. Default: the system's. `memoryCluster` sets it. */
+  readonly clock?: Clock | undefined;
   /** Replaces the client's `token`. Commands set it for a token file. */
   tokenSource?: { read(): Promise<string> } | undefined;
   /** With `followMembers`: more endpoints to try when no known member responds. `auto` sets it to its peers. */

@@ -1,0 +1,65 @@
+/**
+ * @module
+ * The client's source of time and timers, so that `memoryCluster` can replace the system's with a manual one.
+ */
+
+/** The longest that a platform timer can wait, in milliseconds. */
+export const timerMsMax: number = 2 ** 31 - 1;
+
+export interface ClockTimer {
+  /** Does nothing if the timer has fired or is cancelled. */
+  cancel(): void;
+  /** Keeps the process alive until the timer fires. This is the default. */
+  ref(): ClockTimer;
+  /** Lets the process exit before the timer fires. Only Node's timers make that distinction. */
+  unref(): ClockTimer;
+}
+
+export interface Clock {
+  /** The wall time in milliseconds since 1970. It can jump. */
+  now(): number;
+  /** Milliseconds since an arbitrary start, not negative. It never goes back. */
+  monotonic(): number;
+  /** Calls `callback` once after `ms`, which may have any size, and never synchronously. */
+  setTimer(ms: number, callback: () => void): ClockTimer;
+}
+
+class SystemTimer implements ClockTimer {
+  #timeout: ReturnType<typeof setTimeout>;
+  #isBackground = false;
+
+  constructor(ms: number, callback: () => void) {
+    this.#timeout = this.#start(ms, callback);
+  }
+
+  cancel(): void {
+    clearTimeout(this.#timeout);
+  }
+
+  ref(): ClockTimer {
+    this.#isBackground = false;
+    if (typeof this.#timeout === "object" && "ref" in this.#timeout) this.#timeout.ref();
+    return this;
+  }
+
+  unref(): ClockTimer {
+    this.#isBackground = true;
+    if (typeof this.#timeout === "object" && "unref" in this.#timeout) this.#timeout.unref();
+    return this;
+  }
+
+  /** A platform timer beyond `timerMsMax` fires at once, so a longer wait is a chain of timers. */
+  #start(ms: number, callback: () => void): ReturnType<typeof setTimeout> {
+    if (!(ms > timerMsMax)) return setTimeout(callback, ms > 0 ? ms : 0);
+    return setTimeout(() => {
+      this.#timeout = this.#start(ms - timerMsMax, callback);
+      if (this.#isBackground) this.unref();
+    }, timerMsMax);
+  }
+}
+
+export const systemClock: Clock = {
+  now: () => Date.now(),
+  monotonic: () => performance.now(),
+  setTimer: (ms, callback) => new SystemTimer(ms, callback),
+};
