@@ -1,56 +1,25 @@
 /**
  * @module
- * The client's API, independent of the transport.
+ * The client's API, independent of the transport. This last layer adds the connection and the cluster's administration.
  */
 
 // Programs for browsers often do not name this library themselves, and the types would not compile.
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { CachedValues, Caches } from "./api/caches.ts";
-import type { Change } from "./api/change.ts";
-import { type Item, type KeyHead, numberIn } from "./api/item.ts";
-import { type DeleteResult, type KeyValue, KeyValues, type PutResult } from "./api/key-values.ts";
-import { Leases } from "./api/leases.ts";
-import { Listings, type Page } from "./api/listing.ts";
 import { Members, type SendRequest } from "./api/members.ts";
-import type { DeleteOptions, PutOptions } from "./api/put.ts";
 import { openSnapshot, type Snapshot, type SnapshotOptions } from "./api/snapshot.ts";
 import { Tokens } from "./api/tokens.ts";
-import {
-  isReadOnly,
-  type Transaction,
-  type TransactionResult,
-  transactionResultOf,
-  transactionToWire,
-} from "./api/transaction.ts";
-import { type Watch, type Watched, watch } from "./api/watch.ts";
-import { type CallOptions, once, read, type WriteOptions } from "./call/call.ts";
+import { type CallOptions, once, read } from "./call/call.ts";
 import type { Caller } from "./call/caller.ts";
 import { ClusterLink, expectJson, jsonBody } from "./call/cluster-link.ts";
 import { createCaller } from "./call/member-follower.ts";
-import { type KeyRange, levelPairs, queryOf, type ReadOptions } from "./call/range.ts";
 import type { JsonObject } from "./call/response.ts";
-import {
-  checkCallOptions,
-  checkSnapshotOptions,
-  checkTransactionOptions,
-  checkTransactionReadValues,
-  checkWriteOptions,
-  type ElectionOptions,
-  type ListOptions,
-  type PageOptions,
-  type QueueOptions,
-  type TransactionOptions,
-  type WatchOptions,
-} from "./check/call-options.ts";
+import { checkCallOptions, checkSnapshotOptions } from "./check/call-options.ts";
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
-import { checkTransaction } from "./check/transaction.ts";
-import { checkBytes, checkName, checkRevision } from "./check/value.ts";
-import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
-import { type Lock, lock } from "./recipes/lock.ts";
-import { bytesOf, type KeyLike, textOf } from "./support/bytes.ts";
-import { formatValue, runCall } from "./support/call-error.ts";
-import type { BufferedResponse } from "./transport/exchange.ts";
+import { checkName } from "./check/value.ts";
+import { RecipeClient } from "./recipe-client.ts";
+import { runCall } from "./support/call-error.ts";
 import type { Transport } from "./transport/transport.ts";
 
 /**
@@ -60,26 +29,23 @@ import type { Transport } from "./transport/transport.ts";
  * Writes are retried with their request id, or if they certainly were not applied. A BalsaError's `outcome` covers the
  * whole call: it is `not-applied` only if no attempt may have been applied.
  */
-export class StoreClient implements AsyncDisposable {
+export class StoreClient extends RecipeClient implements AsyncDisposable {
   readonly members: Members;
   /** Requires a token with the admin permission. */
   readonly tokens: Tokens;
-  readonly leases: Leases;
   readonly caches: Caches;
   readonly #caller: Caller;
   readonly #link: ClusterLink;
-  readonly #keyValues: KeyValues;
-  readonly #listings: Listings;
 
   /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
   constructor(options: ClientOptions, transport: Transport) {
     checkClientOptions(options);
-    this.#caller = createCaller(options, transport);
+    const caller = createCaller(options, transport);
     const { session = false, repeatWrites = true } = options;
-    this.#link = new ClusterLink(this.#caller, { session, repeatWrites });
-    this.#keyValues = new KeyValues(this.#link);
-    this.#listings = new Listings(this.#link);
-    this.leases = new Leases(this.#link);
+    const link = new ClusterLink(caller, { session, repeatWrites });
+    super(link);
+    this.#caller = caller;
+    this.#link = link;
     this.caches = new Caches(this.#link);
     const sendRequest: SendRequest = (method, path, body) => {
       const bytes = body === undefined ? {} : { body: jsonBody(body) };
@@ -112,210 +78,6 @@ export class StoreClient implements AsyncDisposable {
   }
 
   /**
-   * Returns the key's value and revisions, or undefined if the key does not exist.
-   *
-   * @example
-   * const bytes = (await client.get("greeting"))?.value;
-   */
-  get(key: KeyLike, options: ReadOptions = {}): Promise<KeyValue | undefined> {
-    return this.#keyValues.get(key, options);
-  }
-
-  /**
-   * Returns the value as text, or undefined. Throws a TypeError if it is not UTF-8.
-   *
-   * @example
-   * const greeting = await client.getText("greeting");
-   */
-  async getText(key: KeyLike, options: ReadOptions = {}): Promise<string | undefined> {
-    const found = await this.get(key, options);
-    try {
-      return found === undefined ? undefined : textOf(found.value);
-    } catch (cause) {
-      throw new TypeError(`getText(${formatValue(key)}): the value is not UTF-8`, { cause });
-    }
-  }
-
-  /**
-   * Returns the key with its value and all metadata, or undefined if it does not exist.
-   *
-   * @example
-   * const version = (await client.getItem("greeting"))?.version;
-   */
-  getItem(key: KeyLike, options: ReadOptions = {}): Promise<Item | undefined> {
-    return this.#keyValues.getItem(key, options);
-  }
-
-  /**
-   * Writes a key. Resolves once a quorum has it on disk and the responding node has applied it.
-   *
-   * @example
-   * await client.put("greeting", "hello", { ttl: "30s", condition: "absent" });
-   */
-  put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
-    return this.#keyValues.put(key, value, options);
-  }
-
-  /**
-   * Deletes a key, if it exists.
-   *
-   * @example
-   * const { deleted } = await client.delete("greeting");
-   */
-  delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
-    return this.#keyValues.delete(key, options);
-  }
-
-  /**
-   * Puts up to 10 000 keys in one atomic command.
-   *
-   * @example
-   * await client.putAll({ "users/1": "Ada", "users/2": "Grace" });
-   */
-  putAll(pairs: Readonly<Record<string, string>>, options: WriteOptions = {}): Promise<{ revision: number }> {
-    return this.#keyValues.putAll(pairs, options);
-  }
-
-  /**
-   * Deletes a range of at most 100 000 keys and 64 MiB, in one atomic command.
-   *
-   * @example
-   * const { deleted } = await client.deleteRange({ prefix: "users/" });
-   */
-  deleteRange(range: KeyRange, options: WriteOptions = {}): Promise<DeleteResult> {
-    return this.#keyValues.deleteRange(range, options);
-  }
-
-  /**
-   * Streams all items of a range at one revision. A broken stream resumes on another node.
-   *
-   * @example
-   * for await (const item of client.list({ prefix: "users/" })) console.log(textOf(item.value));
-   */
-  list(range: KeyRange, options: ListOptions = {}): AsyncGenerator<Item, void, void> {
-    return this.#listings.items(range, options);
-  }
-
-  /**
-   * Like `list`, without values.
-   *
-   * @example
-   * for await (const { key } of client.keys({ prefix: "users/" })) console.log(textOf(key));
-   */
-  keys(range: KeyRange, options: ListOptions = {}): AsyncGenerator<KeyHead, void, void> {
-    return this.#listings.keys(range, options);
-  }
-
-  /**
-   * Returns one page of a listing. All pages share one revision; `COMPACTED` is thrown once that is compacted.
-   *
-   * @example
-   * const { items, cursor } = await client.listPage({ prefix: "users/" }, { limit: 100 });
-   */
-  listPage(range: KeyRange, options: PageOptions = {}): Promise<Page<Item>> {
-    return this.#listings.page(range, options);
-  }
-
-  /**
-   * Like `listPage`, without values.
-   *
-   * @example
-   * const { items, cursor } = await client.keysPage({ prefix: "users/" }, { limit: 100 });
-   */
-  keysPage(range: KeyRange, options: PageOptions = {}): Promise<Page<KeyHead>> {
-    return this.#listings.keysPage(range, options);
-  }
-
-  /**
-   * Runs a transaction. A read-only one bypasses the log and uses the read options; one that writes ignores them.
-   *
-   * @example
-   * const isNew = { key: "a", target: "version", op: "=", operand: 0 } as const;
-   * const { succeeded } = await client.txn({ if: [isNew], then: [{ put: { key: "a", value: "1" } }] });
-   */
-  async txn(transaction: Transaction, options: TransactionOptions = {}): Promise<TransactionResult> {
-    return await runCall("txn", undefined, async () => {
-      checkTransaction(transaction);
-      checkTransactionOptions(options);
-      const body = jsonBody(transactionToWire(transaction));
-      const call = { method: "POST", path: "/txn", body } as const;
-      const response = isReadOnly(transaction) ? this.#readTxn(body, options) : this.#link.write(call, options);
-      return transactionResultOf(expectJson(await response));
-    });
-  }
-
-  /**
-   * Like `txn`, with the JSON request and response of `POST /txn`.
-   *
-   * @example
-   * const result = await client.txnJson('{"then":[{"put":{"key":"a","value":"1"}}]}');
-   */
-  async txnJson(transaction: string, options: WriteOptions = {}): Promise<JsonObject> {
-    return await runCall("txnJson", undefined, async () => {
-      checkBytes("the transaction", transaction);
-      checkTransactionOptions(options);
-      return expectJson(await this.#link.write({ method: "POST", path: "/txn", body: bytesOf(transaction) }, options));
-    });
-  }
-
-  /**
-   * Drops the history before this revision. Fails with `COMPACTED` if it is already compacted.
-   *
-   * @example
-   * await client.compact(client.revision);
-   */
-  async compact(revision: number, options: WriteOptions = {}): Promise<{ compactedRevision: number }> {
-    return await runCall("compact", revision, async () => {
-      checkRevision(revision);
-      checkWriteOptions("compact", options);
-      const call = { method: "POST", path: "/compact", body: jsonBody({ revision: Number(revision) }) } as const;
-      const fields = expectJson(await this.#link.write(call, options));
-      return { compactedRevision: numberIn(fields, "compactedRevision") };
-    });
-  }
-
-  /**
-   * Streams the changes of a key or range from now on, in order, without gaps or duplicates. It resumes automatically
-   * on any endpoint.
-   *
-   * @example
-   * for await (const change of client.watch({ prefix: "users/" })) console.log(change.kind);
-   */
-  watch<Result extends Watch = Watch>(watched: Watched, options?: WatchOptions): Result;
-  /**
-   * The signature for test doubles: an async generator is enough. Calls always get the first signature. That one is
-   * generic so that a double need not match its result: TypeScript ignores type parameters when it compares overloads.
-   * This one has the same type parameter, or the parameters of a double would not be inferred.
-   */
-  watch<_Result extends Watch = Watch>(
-    watched: Watched,
-    options?: WatchOptions,
-  ): AsyncGenerator<Change, void, void> & Partial<Pick<Watch, "started">>;
-  watch(watched: Watched, options: WatchOptions = {}): Watch {
-    return watch(this.#link, watched, options);
-  }
-
-  /**
-   * Acquires a lock. Waiters get it in order of arrival.
-   *
-   * @example
-   * await using lock = await client.lock("nightly-report", { waitMs: 5_000 });
-   */
-  async lock(name: string, options: QueueOptions = {}): Promise<Lock> {
-    return await lock(this, this.#link, name, options);
-  }
-
-  /**
-   * Campaigns in an election, and resolves when this candidate leads.
-   *
-   * @example
-   * await using leadership = await client.elect("scheduler", { value: "10.0.0.1:9000" });
-   */
-  async elect(name: string, options: ElectionOptions = {}): Promise<Leadership> {
-    return await elect(this, this.#link, name, options);
-  }
-
-  /**
    * Returns a handle for the values of a cache group.
    *
    * @example
@@ -324,16 +86,6 @@ export class StoreClient implements AsyncDisposable {
   cache(group: string): CachedValues {
     checkName("the group", group);
     return new CachedValues(this.#link, group);
-  }
-
-  /**
-   * Returns the leader of an election, or undefined if there is no candidate.
-   *
-   * @example
-   * const leader = await client.leaderOf("scheduler");
-   */
-  async leaderOf(name: string): Promise<Leader | undefined> {
-    return await runCall("leaderOf", name, () => leaderOf(this, name));
   }
 
   /**
@@ -374,20 +126,5 @@ export class StoreClient implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.close();
-  }
-
-  /** Runs a transaction that has no writes in any branch. */
-  async #readTxn(body: Uint8Array, options: TransactionOptions): Promise<BufferedResponse> {
-    checkTransactionReadValues(options);
-    const { signal, timeoutMs, level, maxAgeMs } = options;
-    const path = queryOf("/txn", levelPairs({ level, maxAgeMs }));
-    return await this.#link.sendRead({
-      method: "POST",
-      path,
-      body,
-      ...this.#link.freshness(options),
-      signal,
-      timeoutMs,
-    });
   }
 }

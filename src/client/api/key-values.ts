@@ -1,6 +1,6 @@
 /**
  * @module
- * Gets, puts and deletes of keys. `StoreClient` documents the calls.
+ * Gets, puts and deletes of keys. `KeyClient` documents the calls.
  */
 
 import type { WriteOptions } from "../call/call.ts";

@@ -9,9 +9,9 @@ import type { MetadataSpace } from "../../kv/rows/keys.ts";
 /**
  * The highest supported cluster version. Version 1 is what release 0.1 reads. Version 2 adds peer records. Version 3
  * adds write sessions and commands that expire many leases. Version 4 adds cluster metadata and commands that name
- * their token. docs/formats.md lists what versions 5 and 6 add.
+ * their token. docs/formats.md lists what later versions add.
  */
-export const clusterVersionMax = 6;
+export const clusterVersionMax = 7;
 
 /**
  * The first cluster version in which the log may hold each operation. A node stops on an operation that it does not

@@ -1,0 +1,250 @@
+/**
+ * @module
+ * The first layer of the client: reads, writes and watches of keys.
+ */
+
+import type { Change } from "./api/change.ts";
+import { type Item, type KeyHead, numberIn } from "./api/item.ts";
+import { type DeleteResult, type KeyValue, KeyValues, type PutResult } from "./api/key-values.ts";
+import { Leases } from "./api/leases.ts";
+import { Listings, type Page } from "./api/listing.ts";
+import type { DeleteOptions, PutOptions } from "./api/put.ts";
+import {
+  isReadOnly,
+  type Transaction,
+  type TransactionResult,
+  transactionResultOf,
+  transactionToWire,
+} from "./api/transaction.ts";
+import { type Watch, type Watched, watch } from "./api/watch.ts";
+import type { WriteOptions } from "./call/call.ts";
+import { ClusterLink, expectJson, jsonBody } from "./call/cluster-link.ts";
+import { type KeyRange, levelPairs, queryOf, type ReadOptions } from "./call/range.ts";
+import type { JsonObject } from "./call/response.ts";
+import {
+  checkTransactionOptions,
+  checkTransactionReadValues,
+  checkWriteOptions,
+  type ListOptions,
+  type PageOptions,
+  type TransactionOptions,
+  type WatchOptions,
+} from "./check/call-options.ts";
+import { checkTransaction } from "./check/transaction.ts";
+import { checkBytes, checkRevision } from "./check/value.ts";
+import { bytesOf, type KeyLike, textOf } from "./support/bytes.ts";
+import { formatValue, runCall } from "./support/call-error.ts";
+import type { BufferedResponse } from "./transport/exchange.ts";
+
+export class KeyClient {
+  readonly leases: Leases;
+  readonly #link: ClusterLink;
+  readonly #keyValues: KeyValues;
+  readonly #listings: Listings;
+
+  constructor(link: ClusterLink) {
+    this.#link = link;
+    this.#keyValues = new KeyValues(link);
+    this.#listings = new Listings(link);
+    this.leases = new Leases(link);
+  }
+
+  /**
+   * Returns the key's value and revisions, or undefined if the key does not exist.
+   *
+   * @example
+   * const bytes = (await client.get("greeting"))?.value;
+   */
+  get(key: KeyLike, options: ReadOptions = {}): Promise<KeyValue | undefined> {
+    return this.#keyValues.get(key, options);
+  }
+
+  /**
+   * Returns the value as text, or undefined. Throws a TypeError if it is not UTF-8.
+   *
+   * @example
+   * const greeting = await client.getText("greeting");
+   */
+  async getText(key: KeyLike, options: ReadOptions = {}): Promise<string | undefined> {
+    const found = await this.get(key, options);
+    try {
+      return found === undefined ? undefined : textOf(found.value);
+    } catch (cause) {
+      throw new TypeError(`getText(${formatValue(key)}): the value is not UTF-8`, { cause });
+    }
+  }
+
+  /**
+   * Returns the key with its value and all metadata, or undefined if it does not exist.
+   *
+   * @example
+   * const version = (await client.getItem("greeting"))?.version;
+   */
+  getItem(key: KeyLike, options: ReadOptions = {}): Promise<Item | undefined> {
+    return this.#keyValues.getItem(key, options);
+  }
+
+  /**
+   * Writes a key. Resolves once a quorum has it on disk and the responding node has applied it.
+   *
+   * @example
+   * await client.put("greeting", "hello", { ttl: "30s", condition: "absent" });
+   */
+  put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
+    return this.#keyValues.put(key, value, options);
+  }
+
+  /**
+   * Deletes a key, if it exists.
+   *
+   * @example
+   * const { deleted } = await client.delete("greeting");
+   */
+  delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
+    return this.#keyValues.delete(key, options);
+  }
+
+  /**
+   * Puts up to 10 000 keys in one atomic command.
+   *
+   * @example
+   * await client.putAll({ "users/1": "Ada", "users/2": "Grace" });
+   */
+  putAll(pairs: Readonly<Record<string, string>>, options: WriteOptions = {}): Promise<{ revision: number }> {
+    return this.#keyValues.putAll(pairs, options);
+  }
+
+  /**
+   * Deletes a range of at most 100 000 keys and 64 MiB, in one atomic command.
+   *
+   * @example
+   * const { deleted } = await client.deleteRange({ prefix: "users/" });
+   */
+  deleteRange(range: KeyRange, options: WriteOptions = {}): Promise<DeleteResult> {
+    return this.#keyValues.deleteRange(range, options);
+  }
+
+  /**
+   * Streams all items of a range at one revision. A broken stream resumes on another node.
+   *
+   * @example
+   * for await (const item of client.list({ prefix: "users/" })) console.log(textOf(item.value));
+   */
+  list(range: KeyRange, options: ListOptions = {}): AsyncGenerator<Item, void, void> {
+    return this.#listings.items(range, options);
+  }
+
+  /**
+   * Like `list`, without values.
+   *
+   * @example
+   * for await (const { key } of client.keys({ prefix: "users/" })) console.log(textOf(key));
+   */
+  keys(range: KeyRange, options: ListOptions = {}): AsyncGenerator<KeyHead, void, void> {
+    return this.#listings.keys(range, options);
+  }
+
+  /**
+   * Returns one page of a listing. All pages share one revision; `COMPACTED` is thrown once that is compacted.
+   *
+   * @example
+   * const { items, cursor } = await client.listPage({ prefix: "users/" }, { limit: 100 });
+   */
+  listPage(range: KeyRange, options: PageOptions = {}): Promise<Page<Item>> {
+    return this.#listings.page(range, options);
+  }
+
+  /**
+   * Like `listPage`, without values.
+   *
+   * @example
+   * const { items, cursor } = await client.keysPage({ prefix: "users/" }, { limit: 100 });
+   */
+  keysPage(range: KeyRange, options: PageOptions = {}): Promise<Page<KeyHead>> {
+    return this.#listings.keysPage(range, options);
+  }
+
+  /**
+   * Runs a transaction. A read-only one bypasses the log and uses the read options; one that writes ignores them.
+   *
+   * @example
+   * const isNew = { key: "a", target: "version", op: "=", operand: 0 } as const;
+   * const { succeeded } = await client.txn({ if: [isNew], then: [{ put: { key: "a", value: "1" } }] });
+   */
+  async txn(transaction: Transaction, options: TransactionOptions = {}): Promise<TransactionResult> {
+    return await runCall("txn", undefined, async () => {
+      checkTransaction(transaction);
+      checkTransactionOptions(options);
+      const body = jsonBody(transactionToWire(transaction));
+      const call = { method: "POST", path: "/txn", body } as const;
+      const response = isReadOnly(transaction) ? this.#readTxn(body, options) : this.#link.write(call, options);
+      return transactionResultOf(expectJson(await response));
+    });
+  }
+
+  /**
+   * Like `txn`, with the JSON request and response of `POST /txn`.
+   *
+   * @example
+   * const result = await client.txnJson('{"then":[{"put":{"key":"a","value":"1"}}]}');
+   */
+  async txnJson(transaction: string, options: WriteOptions = {}): Promise<JsonObject> {
+    return await runCall("txnJson", undefined, async () => {
+      checkBytes("the transaction", transaction);
+      checkTransactionOptions(options);
+      return expectJson(await this.#link.write({ method: "POST", path: "/txn", body: bytesOf(transaction) }, options));
+    });
+  }
+
+  /**
+   * Drops the history before this revision. Fails with `COMPACTED` if it is already compacted.
+   *
+   * @example
+   * await client.compact(client.revision);
+   */
+  async compact(revision: number, options: WriteOptions = {}): Promise<{ compactedRevision: number }> {
+    return await runCall("compact", revision, async () => {
+      checkRevision(revision);
+      checkWriteOptions("compact", options);
+      const call = { method: "POST", path: "/compact", body: jsonBody({ revision: Number(revision) }) } as const;
+      const fields = expectJson(await this.#link.write(call, options));
+      return { compactedRevision: numberIn(fields, "compactedRevision") };
+    });
+  }
+
+  /**
+   * Streams the changes of a key or range from now on, in order, without gaps or duplicates. It resumes automatically
+   * on any endpoint.
+   *
+   * @example
+   * for await (const change of client.watch({ prefix: "users/" })) console.log(change.kind);
+   */
+  watch<Result extends Watch = Watch>(watched: Watched, options?: WatchOptions): Result;
+  /**
+   * The signature for test doubles: an async generator is enough. Calls always get the first signature. That one is
+   * generic so that a double need not match its result: TypeScript ignores type parameters when it compares overloads.
+   * This one has the same type parameter, or the parameters of a double would not be inferred.
+   */
+  watch<_Result extends Watch = Watch>(
+    watched: Watched,
+    options?: WatchOptions,
+  ): AsyncGenerator<Change, void, void> & Partial<Pick<Watch, "started">>;
+  watch(watched: Watched, options: WatchOptions = {}): Watch {
+    return watch(this.#link, watched, options);
+  }
+
+  /** Runs a transaction that has no writes in any branch. */
+  async #readTxn(body: Uint8Array, options: TransactionOptions): Promise<BufferedResponse> {
+    checkTransactionReadValues(options);
+    const { signal, timeoutMs, level, maxAgeMs } = options;
+    const path = queryOf("/txn", levelPairs({ level, maxAgeMs }));
+    return await this.#link.sendRead({
+      method: "POST",
+      path,
+      body,
+      ...this.#link.freshness(options),
+      signal,
+      timeoutMs,
+    });
+  }
+}
