@@ -34,6 +34,7 @@ import { checkTransaction } from "./check/transaction.ts";
 import { checkBytes, checkRevision } from "./check/value.ts";
 import { bytesOf, type KeyLike, textOf } from "./support/bytes.ts";
 import { formatValue, runCall } from "./support/call-error.ts";
+import { setClockOf } from "./support/client-clock.ts";
 import type { BufferedResponse } from "./transport/exchange.ts";
 
 export class KeyClient {
@@ -44,6 +45,7 @@ export class KeyClient {
 
   constructor(link: ClusterLink) {
     this.#link = link;
+    setClockOf(this, link.clock);
     this.#keyValues = new KeyValues(link);
     this.#listings = new Listings(link);
     this.leases = new Leases(link);

@@ -3,6 +3,7 @@
  * Deduplicates loads: one in flight per key, however many callers wait. Each caller has its own timeout.
  */
 
+import { type Clock, systemClock } from "../async/clock.ts";
 import { BalsaError } from "../errors/balsa-error.ts";
 
 /** The error for a caller that timed out. The load continues for the others. */
@@ -60,18 +61,22 @@ export class Loads<Result> {
   }
 }
 
-/** Settles as the load does, or rejects with TIMEOUT after `waitMs`: infinite, or at most 2^31 - 1. */
-export function withTimeout<Result>(loading: Promise<Result>, waitMs: number): Promise<Result> {
+/** Settles as the load does, or rejects with TIMEOUT after `waitMs`, which may be infinite. */
+export function withTimeout<Result>(
+  loading: Promise<Result>,
+  waitMs: number,
+  clock: Clock = systemClock,
+): Promise<Result> {
   if (waitMs === Number.POSITIVE_INFINITY) return loading;
   return new Promise((resolve, reject) => {
-    const timer = setTimeout(() => reject(loadTimeoutError()), Math.max(0, waitMs));
+    const timer = clock.setTimer(waitMs, () => reject(loadTimeoutError()));
     loading.then(
       (result) => {
-        clearTimeout(timer);
+        timer.cancel();
         resolve(result);
       },
       (cause: unknown) => {
-        clearTimeout(timer);
+        timer.cancel();
         reject(cause);
       },
     );

@@ -3,6 +3,7 @@
  * A read-through cache, with one load per key at a time.
  */
 
+import { type Clock, systemClock } from "../async/clock.ts";
 import { LruValues } from "./cached-values.ts";
 import { Loads, withTimeout } from "./loads.ts";
 
@@ -52,8 +53,8 @@ export interface CacheCounters {
 
 export interface CacheDependencies {
   readonly counters: CacheCounters;
-  /** A monotonic clock; default: that of `performance`. */
-  readonly nowMs?: () => number;
+  /** Default: the system's. */
+  readonly clock?: Clock;
 }
 
 /** The result of another caller's load, or that of `loadAlone` if it may not be shared (RFC 9111, section 4). */
@@ -64,14 +65,14 @@ export async function join<Value>(inFlight: Promise<Loaded<Value>>, loadAlone: L
 
 export class ReadThrough<Value> {
   readonly #bounds: CacheBounds;
-  readonly #nowMs: () => number;
+  readonly #clock: Clock;
   readonly #counters: CacheCounters;
   readonly #entries: LruValues<CacheEntry<Value>>;
   readonly #loads = new Loads<Loaded<Value>>();
 
-  constructor(bounds: CacheBounds, { counters, nowMs = () => performance.now() }: CacheDependencies) {
+  constructor(bounds: CacheBounds, { counters, clock = systemClock }: CacheDependencies) {
     this.#bounds = bounds;
-    this.#nowMs = nowMs;
+    this.#clock = clock;
     this.#counters = counters;
     this.#entries = new LruValues(bounds.bytesMax, () => counters.evictions++);
   }
@@ -88,13 +89,13 @@ export class ReadThrough<Value> {
   /** The cached entry if it may be served; undefined if the key must be loaded. */
   peek(key: string): CacheEntry<Value> | undefined {
     const entry = this.#entries.get(key);
-    return entry !== undefined && this.#nowMs() < entry.usableUntilMs ? entry : undefined;
+    return entry !== undefined && this.#clock.monotonic() < entry.usableUntilMs ? entry : undefined;
   }
 
   /** Whether the entry is stale but still usable, and no reload is in flight. */
   needsRefresh(key: string, { freshUntilMs, usableUntilMs }: CacheEntry<Value>): boolean {
     // Most entries have no stale period, which saves reading the clock.
-    return freshUntilMs < usableUntilMs && this.#nowMs() >= freshUntilMs && !this.#loads.has(key);
+    return freshUntilMs < usableUntilMs && this.#clock.monotonic() >= freshUntilMs && !this.#loads.has(key);
   }
 
   /**
@@ -116,7 +117,8 @@ export class ReadThrough<Value> {
   ): Promise<Loaded<Value>> {
     const inFlight = this.#loads.get(key);
     if (inFlight !== undefined) this.#counters.deduplicatedLoads++;
-    return await withTimeout(inFlight === undefined ? this.#startLoad(key, load) : join(inFlight, loadAlone), waitMs);
+    const loading = inFlight === undefined ? this.#startLoad(key, load) : join(inFlight, loadAlone);
+    return await withTimeout(loading, waitMs, this.#clock);
   }
 
   /** Invalidates the key's entry and its load in flight. */
@@ -136,7 +138,7 @@ export class ReadThrough<Value> {
     const { ttlMs, staleMs, missingMs } = this.#bounds;
     const freshMs = Math.min(value === null ? missingMs : ttlMs, ttlMs, keepMs);
     if (freshMs <= 0) return this.#entries.delete(key);
-    const freshUntilMs = this.#nowMs() + freshMs;
+    const freshUntilMs = this.#clock.monotonic() + freshMs;
     // A value with `keepMs` has another owner, which decides when it is stale.
     const staleMsMax = loaded.staleMs ?? (keepMs === Number.POSITIVE_INFINITY ? staleMs : 0);
     const usableUntilMs = value === null ? freshUntilMs : freshUntilMs + Math.min(staleMs, staleMsMax);

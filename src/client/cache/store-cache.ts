@@ -16,6 +16,7 @@ import type { CallOptions } from "../call/call.ts";
 import { checkCallOptions } from "../check/call-options.ts";
 import { checkKey } from "../check/value.ts";
 import { bytesOf, type KeyLike } from "../support/bytes.ts";
+import { clockOf } from "../support/client-clock.ts";
 
 export interface StoreCacheOptions<Value> {
   /** The caller closes the client, after the cache. */
@@ -78,7 +79,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
     this.#prefix = bytesOf(options.prefix);
     const { bytesMax = bytesMaxDefault, ttlMs = ttlMsDefault } = options;
     const bounds = { bytesMax, ttlMs, staleMs: 0, missingMs: ttlMs };
-    this.#cache = new ReadThrough(bounds, { counters: this.#counters });
+    this.#cache = new ReadThrough(bounds, { counters: this.#counters, clock: clockOf(options.client) });
     void this.#watchChanges();
   }
 
@@ -197,7 +198,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
         maxAgeMs = cause instanceof BalsaError && cause.code === "BAD_REQUEST" ? undefined : watchAgeMsMax;
       }
       this.#setWatching(false);
-      await sleep(pauseMs, undefined, { background: true });
+      await sleep(pauseMs, undefined, { clock: clockOf(this.#options.client), background: true });
     }
   }
 

@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { systemClock } from "../../../../src/base/async/clock.ts";
 import { type CacheBounds, type Load, type Loaded, ReadThrough } from "../../../../src/base/cache/read-through.ts";
 import type { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
 
@@ -17,7 +18,8 @@ class Fixture {
   readonly cache: ReadThrough<string>;
 
   constructor(changes: Partial<CacheBounds> = {}) {
-    this.cache = new ReadThrough<string>({ ...bounds, ...changes }, { counters: this.tally, nowMs: () => this.nowMs });
+    const clock = { ...systemClock, monotonic: () => this.nowMs };
+    this.cache = new ReadThrough<string>({ ...bounds, ...changes }, { counters: this.tally, clock });
   }
 
   source(value: string | null, keepMs?: number): Load<string> {
