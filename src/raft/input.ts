@@ -47,6 +47,8 @@ export type Input =
   | { readonly kind: "peerUnreachable"; readonly peer: NodeId }
   /** That peer's connection was reset. If it is the leader, it is probably dead, so campaign early. */
   | { readonly kind: "peerDisconnected"; readonly peer: NodeId }
+  /** Clients of that peer wait for every commit. */
+  | { readonly kind: "peerAwaitsCommits"; readonly peer: NodeId }
   /** The free space on this node's disk has changed. */
   | { readonly kind: "freeSpace"; readonly freeSpace: FreeSpace }
   /** Campaign now, as if the election timeout had passed. */

@@ -38,6 +38,7 @@ import { acknowledgeWithheld } from "./replication/acknowledge.ts";
 import { onAppendEntriesRequest, onHeartbeatRequest } from "./replication/append-entries.ts";
 import { onAppendEntriesMatched, onAppendEntriesRejected, onHeartbeatResponse } from "./replication/append-response.ts";
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
+import { expectEveryCommit } from "./replication/commit-notice.ts";
 import { expediteHeartbeat } from "./replication/heartbeat-request.ts";
 import { advanceMatch, becomeProbe } from "./replication/progress.ts";
 import {
@@ -99,6 +100,8 @@ export function step(state: RaftState, input: Input): void {
       return onSnapshotInstalled(state, input.snapshot);
     case "snapshotSent":
       return onSnapshotSent(state, input.to, input.delivered);
+    case "peerAwaitsCommits":
+      return expectEveryCommit(state, input.peer);
     case "peerUnreachable":
       return onPeerUnreachable(state, input.peer);
     case "peerDisconnected":

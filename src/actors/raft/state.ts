@@ -94,6 +94,8 @@ export interface Health {
   isStalled: boolean;
   /** Time since this node last sent its report to the leader, or as leader `published` to ingress. */
   sinceSentMs: number;
+  /** When this node last told a leader that its clients wait for every commit. */
+  lastAwaitNotice: { readonly term: number; readonly atMs: number };
   /** Empty unless this node is the leader. */
   readonly records: Map<NodeId, MemberRecord>;
   /** The last list sent to ingress. Replaced, never mutated. */
@@ -101,7 +103,7 @@ export interface Health {
 }
 
 function createHealth(): Health {
-  return { isStalled: false, sinceSentMs: 0, records: new Map(), published: [] };
+  return { isStalled: false, sinceSentMs: 0, lastAwaitNotice: { term: 0, atMs: 0 }, records: new Map(), published: [] };
 }
 
 export interface RaftActorState {

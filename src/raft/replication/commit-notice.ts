@@ -18,6 +18,8 @@ const gapMsMax = 25;
 const heartbeatMsMax = 250;
 /** A member that has sent a request will probably send another, so this many appends to it are not deferred. */
 const immediateAppends = 4;
+/** How long `expectEveryCommit` lasts, in ticks. A member repeats its notice sooner. */
+export const awaitingTicks = 15;
 
 export function noPace(): AppendPace {
   return { appends: 0, appendsLastTick: 0 };
@@ -27,7 +29,8 @@ export function countAppend({ pace }: RaftState): void {
   pace.appends += 1;
 }
 
-export function tickPace({ pace }: RaftState): void {
+export function tickPace({ pace, progress: members }: RaftState): void {
+  for (const progress of members) progress.awaitingTicks = Math.max(0, progress.awaitingTicks - 1);
   pace.appendsLastTick = pace.appends;
   pace.appends = 0;
 }
@@ -38,6 +41,14 @@ export function expectCommit(state: RaftState, memberId: NodeId, index: LogIndex
   if (progress === undefined) return;
   progress.awaitedCommit = Math.max(progress.awaitedCommit, index);
   progress.immediateAppends = immediateAppends;
+  makeDue(progress, noticeDue(state, progress));
+}
+
+/** Records that clients of the member wait for whatever commits next, so that nothing is deferred for it. */
+export function expectEveryCommit(state: RaftState, memberId: NodeId): void {
+  const progress = state.progress.find(({ id }) => id === memberId);
+  if (progress === undefined) return;
+  progress.awaitingTicks = awaitingTicks;
   makeDue(progress, noticeDue(state, progress));
 }
 
@@ -60,5 +71,5 @@ export function mayPiggyback(
   const isBusy = pace.appendsLastTick * gapMsMax >= options.tickMs;
   const isHeartbeatNear = options.heartbeatTicks * options.tickMs <= heartbeatMsMax;
   const awaited = Math.max(progress.awaitedCommit, pendingConfigurationIndex, leavingIndex);
-  return isBusy && isHeartbeatNear && awaited <= progress.sentCommit;
+  return isBusy && isHeartbeatNear && awaited <= progress.sentCommit && progress.awaitingTicks === 0;
 }

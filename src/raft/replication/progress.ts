@@ -29,6 +29,8 @@ export interface Progress {
   sentCommit: LogIndex;
   /** A client of the member waits for this index to commit, for a forwarded proposal or a read. */
   awaitedCommit: LogIndex;
+  /** For this many more ticks, clients of the member wait for every commit, as watches do. */
+  awaitingTicks: number;
   /** The last commit did not need this member (`thrift.ts`). */
   isSpare: boolean;
   /** How many more appends with entries are sent immediately even to a spare, because it recently had clients. */
@@ -85,6 +87,7 @@ export function createProgress(
     nextIndex,
     sentCommit: 0,
     awaitedCommit: 0,
+    awaitingTicks: 0,
     isSpare: false,
     immediateAppends: 0,
     pendingSnapshot: 0,

@@ -4,6 +4,7 @@
  */
 
 import { unreachable } from "../../../base/errors/assert.ts";
+import { step } from "../../../raft/step.ts";
 import type { NodeId } from "../../../raft/types.ts";
 import type { ServiceMessage } from "../../transport/wire/service-message.ts";
 import type { RaftActorEffects } from "../input.ts";
@@ -37,6 +38,8 @@ export function onService(
       return onSpaceNotice(state, from, message, effects);
     case "applyReport":
       return onApplyReport(state, from, message);
+    case "awaitNotice":
+      return step(state.core, { kind: "peerAwaitsCommits", peer: from });
     case "membersRequest":
       return onMembersRequest(state.core, from, effects);
     case "membersResponse":

@@ -8,11 +8,16 @@
 
 import { bytesBetween } from "../../../raft/log/log-weight.ts";
 import { clusterVersionOf } from "../../../raft/members/configuration.ts";
+import { awaitingTicks } from "../../../raft/replication/commit-notice.ts";
 import type { RaftState } from "../../../raft/state.ts";
 import { type ProgressView, progressOf } from "../../../raft/status.ts";
 import type { LogIndex, NodeId } from "../../../raft/types.ts";
 import type { MemberHealth } from "../../protocol/ingress-raft.ts";
-import { type ApplyReport, applyReportClusterVersion } from "../../transport/wire/service-message.ts";
+import {
+  type ApplyReport,
+  applyReportClusterVersion,
+  awaitNoticeClusterVersion,
+} from "../../transport/wire/service-message.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { advanceLag, createLag, type Gap } from "../report/member-lag.ts";
 import type { MemberRecord, RaftActorState } from "../state.ts";
@@ -35,6 +40,20 @@ export function reportToLeader({ health }: RaftActorState, core: RaftState, effe
   health.sinceSentMs = 0;
   const message = { kind: "applyReport", appliedIndex: log.appliedIndex, stalled: health.isStalled } as const;
   effects.serviceToPeers.push({ to: leaderId, message });
+}
+
+/** Called while clients of this node wait for the state: asks the leader to defer nothing for this node. */
+export function sendAwaitNotice(
+  { health }: RaftActorState,
+  { role, leaderId, currentTerm, configuration, options }: RaftState,
+  effects: RaftActorEffects,
+  nowMs: number,
+): void {
+  if (role !== "follower" || leaderId === null || clusterVersionOf(configuration) < awaitNoticeClusterVersion) return;
+  const { term, atMs } = health.lastAwaitNotice;
+  if (term === currentTerm && nowMs - atMs < (awaitingTicks * options.tickMs) / 3) return;
+  health.lastAwaitNotice = { term: currentTerm, atMs: nowMs };
+  effects.serviceToPeers.push({ to: leaderId, message: { kind: "awaitNotice" } });
 }
 
 export function onApplyReport({ health }: RaftActorState, from: NodeId, report: ApplyReport): void {

@@ -19,7 +19,7 @@ import { onIngress } from "./from-ingress.ts";
 import { onLog, onLogAllowance } from "./from-log.ts";
 import { onService } from "./from-peer.ts";
 import { onAppliedIndex, onStore } from "./from-store.ts";
-import { reportToLeader } from "./health.ts";
+import { reportToLeader, sendAwaitNotice } from "./health.ts";
 import { recordLeaderIncarnation } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
 import { confirmConfiguration, publishStatus } from "./publish-status.ts";
@@ -56,6 +56,7 @@ export function stepRaftActor(
   else if (hasHeartbeat) confirmFreshness(state, nowMs, hasHeartbeat);
   if (state.core !== null) {
     if (hasHeartbeat) reportToLeader(state, state.core, effects);
+    if (stateAwaited) sendAwaitNotice(state, state.core, effects, nowMs);
     // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
     const options = { deferrable: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
     applyEffects(state, collect(state.core, options), effects);

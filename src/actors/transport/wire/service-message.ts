@@ -63,7 +63,16 @@ export interface MembersResponse {
   readonly ids: readonly NodeId[];
 }
 
+/** Tells the leader that the sender's clients wait for every commit. It holds for a limited time. */
+export interface AwaitNotice {
+  readonly kind: "awaitNotice";
+}
+
+/** The cluster version from which an `AwaitNotice` may be sent. */
+export const awaitNoticeClusterVersion = 7;
+
 export type ServiceMessage =
+  | AwaitNotice
   | InspectRequest
   | InspectResponse
   | StateHashNotice
@@ -80,6 +89,7 @@ export const serviceKinds = {
   applyReport: 35,
   membersRequest: 36,
   membersResponse: 37,
+  awaitNotice: 38,
 } as const;
 
 export function serviceToWire(message: ServiceMessage): unknown {
@@ -92,6 +102,8 @@ export function serviceToWire(message: ServiceMessage): unknown {
       return inspectResponseToWire(unsolicitedId, rowsOfNotice(message));
     case "membersRequest":
       return [serviceKinds.membersRequest];
+    case "awaitNotice":
+      return [serviceKinds.awaitNotice];
     case "membersResponse":
       return [serviceKinds.membersResponse, message.appliedIndex, message.ids];
     case "stateMark":
@@ -139,6 +151,9 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
     case serviceKinds.membersRequest:
       tupleOf(wire, 1, "membersRequest");
       return { kind: "membersRequest" };
+    case serviceKinds.awaitNotice:
+      tupleOf(wire, 1, "awaitNotice");
+      return { kind: "awaitNotice" };
     case serviceKinds.membersResponse: {
       const [, appliedIndex, ids] = tupleOf(wire, 3, "membersResponse");
       return { kind: "membersResponse", appliedIndex: uintOf(appliedIndex, "appliedIndex"), ids: idsOf(ids, "ids") };

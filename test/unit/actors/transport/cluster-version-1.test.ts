@@ -21,7 +21,7 @@ import { firstLink, sealRecord } from "../../../../src/storage/log/record.ts";
 import { encodeHead } from "../../../../src/storage/snapshot/format.ts";
 import { member, sampleEntries, sampleMessages, sampleServices } from "./sample.ts";
 
-const kindsOfVersion5 = ["membersRequest", "membersResponse", "applyReport"];
+const laterKinds = ["membersRequest", "membersResponse", "applyReport", "awaitNotice"];
 
 /** Three voters and a learner, after the core has applied one removal and one address change. */
 function configurationAfterChanges(): Configuration {
@@ -92,7 +92,7 @@ const formats: readonly (readonly [what: string, written: Uint8Array, sha256: st
         peerMessageToWire({ kind: "core", message, entries: undefined }),
       ),
       ...sampleServices
-        .filter(({ kind }) => !kindsOfVersion5.includes(kind))
+        .filter(({ kind }) => !laterKinds.includes(kind))
         .map((message) => peerMessageToWire({ kind: "service", message })),
     ]),
     "cca3ab4956f0b110a6258914ffd5fe1d0ef523cbf2aac5ae5820b5858a99c290",

@@ -145,4 +145,5 @@ export const sampleServices: readonly ServiceMessage[] = [
   { kind: "membersResponse", appliedIndex: largest, ids: ["n1", "n2"] },
   { kind: "stateMark", index: largest, revision: 2 ** 33, stateHash: 2 ** 48 - 1 },
   { kind: "applyReport", appliedIndex: largest, stalled: true },
+  { kind: "awaitNotice" },
 ];

@@ -2,6 +2,7 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { AppendEntriesRequest } from "../../../../src/raft/message.ts";
 import type { RaftOptions } from "../../../../src/raft/options.ts";
+import { awaitingTicks } from "../../../../src/raft/replication/commit-notice.ts";
 import { CoreCluster } from "../../../support/core-cluster.ts";
 
 /** A cluster of a, b and c, led by a. Records each append from a to b as its entry indexes and commit index. */
@@ -118,6 +119,21 @@ describe("a commit notice while entries arrive in quick succession", () => {
     expect(toB).to.have.length(1);
     put(cluster, 1);
     expect(commitAt(cluster, "b")).to.equal(commitAt(cluster, "a"));
+  });
+
+  it("comes at once for a limited time after a follower has said that it awaits every commit", () => {
+    const { cluster } = busyLeader();
+    put(cluster, 1);
+    cluster.node("a").step({ kind: "peerAwaitsCommits", peer: "b" });
+    cluster.settle();
+    expect(commitAt(cluster, "b")).to.equal(commitAt(cluster, "a"));
+    for (let tick = 0; tick < awaitingTicks; tick += 1) {
+      put(cluster, busySteps);
+      expect(commitAt(cluster, "b")).to.equal(commitAt(cluster, "a"));
+      cluster.tick(1);
+    }
+    put(cluster, 1);
+    expect(commitAt(cluster, "b")).to.be.below(commitAt(cluster, "a"));
   });
 
   it("comes at once if the entries are further apart", () => {
