@@ -6,11 +6,9 @@
 import { crc32 } from "node:zlib";
 import { LostDataError, StorageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { allocate } from "../../kv/rows/bytes.ts";
-import { compareBytes, dueOfKey, historyKey, leaseScan, metaKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
+import { metaKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
-import type { WantedRows } from "../../kv/rows/read-ahead.ts";
-import type { Row, RowChanges } from "../../kv/rows/row.ts";
+import type { RowChanges } from "../../kv/rows/row.ts";
 import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../../raft/types.ts";
 import type { NodeIdentity } from "../../storage/directory/data-directory.ts";
 import { isDiskFull, type StateSize } from "../../storage/disk/disk-space.ts";
@@ -28,7 +26,8 @@ import { defaultReclaimLimits, type ReclaimLimits, SpaceReclaimer } from "../../
 import type { OpenedGeneration, StateGenerations } from "../../storage/state-generations.ts";
 import type { ReadSnapshotChunk, StoreSnapshotChunk } from "../protocol/raft-store.ts";
 import type { Supervisor } from "../runtime/context.ts";
-import type { Generation, ReadPiece, StoreInput, StoreTask } from "./input.ts";
+import type { Generation, StoreInput, StoreTask } from "./input.ts";
+import { runRead } from "./reads.ts";
 import { Reclaim } from "./reclaim.ts";
 
 export interface StoreDiskDependencies {
@@ -47,11 +46,6 @@ export interface StoreDiskDependencies {
 
 /** While space is short, this many bytes of dropped rows are worth a LevelDB compaction. */
 const shortBytesMin = 1024 * 1024;
-/** The amount of history dropped at a time, which bounds what one batch deletes. */
-const trimRowsMax = 256;
-const trimBytesMax = 4 * 1024 * 1024;
-/** The most bytes read at once from each range that a command needs. */
-const scanBytesMax = 16 * 1024 * 1024;
 
 /** An open generation, with its row cache and redo file. */
 interface Live extends OpenedGeneration {
@@ -121,13 +115,10 @@ export class StoreDisk {
   async run(task: StoreTask): Promise<StoreInput | null> {
     switch (task.kind) {
       case "readHistory":
-        return this.#whileReading(this.#readHistory(task.fromRevision));
       case "rest":
-        return { kind: "rested" };
       case "readRows":
-        return this.#whileReading(this.#readRows(task.wanted));
       case "readDue":
-        return this.#whileReading(this.#readDue(task));
+        return this.#whileReading(runRead(this.#opened.storage, task));
       case "reclaim":
         this.#reclaim.onDropped(task.historyFrom, task.deletedBytes);
         return null;
@@ -165,43 +156,6 @@ export class StoreDisk {
 
   #live(opened: OpenedGeneration): Live {
     return { ...opened, rows: new RowCache(opened.storage, this.#dependencies.fail), redo: new RedoFile(opened.path) };
-  }
-
-  async #readHistory(fromRevision: number): Promise<StoreInput> {
-    const { to } = rangeOf(rowPrefixes.history);
-    // Starts at the oldest chunk that can exist, so that LevelDB need not skip the deleted rows before it one by one.
-    const from = historyKey({ revision: fromRevision, ordinal: 0 });
-    const chunks = await this.#opened.storage.read({ from, to, rowsMax: trimRowsMax, bytesMax: trimBytesMax });
-    return { kind: "historyRead", chunks };
-  }
-
-  async #readRows([first, ...readAhead]: readonly WantedRows[]): Promise<StoreInput> {
-    if (first === undefined) return { kind: "rowsRead", pieces: [] };
-    const { storage } = this.#opened;
-    const rows = await storage.read({ ...first.rest, rowsMax: first.rowsMin, bytesMax: scanBytesMax });
-    const bytes = rows.reduce((total, { key, value }) => total + key.length + value.length, 0);
-    const complete = rows.length < first.rowsMin && bytes < scanBytesMax;
-    const pieces: ReadPiece[] = [{ wanted: first, rows: rows.map(packed), complete }];
-    const disjoint = disjointAscending(readAhead);
-    const found = await storage.readScattered(
-      disjoint.map(({ scan, rowsMin }) => ({ scan, rowsMax: rowsMin })),
-      scanBytesMax,
-    );
-    for (const [at, scanned] of found.entries()) {
-      const wanted = disjoint[at];
-      if (wanted !== undefined) pieces.push({ wanted, ...scanned, rows: scanned.rows.map(packed) });
-    }
-    return { kind: "rowsRead", pieces };
-  }
-
-  async #readDue({ from, rowsMax, time }: Extract<StoreTask, { kind: "readDue" }>): Promise<StoreInput> {
-    const { storage } = this.#opened;
-    const due = rangeOf(rowPrefixes.due);
-    const rows = await storage.read({ from: from ?? due.from, to: due.to, rowsMax, bytesMax: scanBytesMax });
-    const ids = rows.map(({ key }) => dueOfKey(key)).flatMap((each) => (each.time <= time ? [each.leaseId] : []));
-    const scans = ids.sort((one, other) => one - other).map((id) => ({ scan: leaseScan(id), rowsMax: 1 }));
-    const leases = await storage.readScattered(scans, scanBytesMax);
-    return { kind: "dueRead", rows, leases: leases.flatMap((each) => each.rows) };
   }
 
   async #makeSnapshot(): Promise<StoreInput> {
@@ -319,30 +273,6 @@ export class StoreDisk {
       this.#reading.delete(reading);
     }
   }
-}
-
-/**
- * Copies a row into pooled memory. A large command holds 100 000 rows, and separate buffers would cost more in garbage
- * collection than all the work.
- */
-function packed({ key, value }: Row): Row {
-  const [keyCopy, valueCopy] = [allocate(key.length), allocate(value.length)];
-  keyCopy.set(key);
-  valueCopy.set(value);
-  return { key: keyCopy, value: valueCopy };
-}
-
-/** The scans that one ascending pass can read. The others are requested again when their commands run. */
-function disjointAscending(wanted: readonly WantedRows[]): readonly WantedRows[] {
-  const ascending = wanted
-    .filter(({ scan }) => scan.order === "asc")
-    .sort((one, other) => compareBytes(one.scan.from, other.scan.from));
-  let end: Uint8Array = new Uint8Array(0);
-  return ascending.filter(({ scan }) => {
-    const isDisjoint = compareBytes(scan.from, end) >= 0;
-    if (isDisjoint) end = scan.to;
-    return isDisjoint;
-  });
 }
 
 const noSnapshot: StoreInput = { kind: "snapshotMade", snapshot: null, bytes: 0 };

@@ -3,22 +3,28 @@
  * Splits long work into time slices, so that it does not block the thread.
  */
 
-import { setImmediate } from "node:timers/promises";
+import { type ServerClock, systemServerClock } from "./server-clock.ts";
 
 /** The longest that other work waits, in milliseconds. */
 const sliceMs = 2;
 
 export class TimeSlice {
-  #startedAtMs = performance.now();
+  readonly #clock: ServerClock;
+  #startedAtMs: number;
+
+  constructor(clock: ServerClock = systemServerClock) {
+    this.#clock = clock;
+    this.#startedAtMs = clock.monotonic();
+  }
 
   /** Whether the slice is used up, and the caller should yield. */
   get isExpired(): boolean {
-    return performance.now() - this.#startedAtMs >= sliceMs;
+    return this.#clock.monotonic() - this.#startedAtMs >= sliceMs;
   }
 
   /** Yields for one event-loop iteration, and starts a new slice. */
   async next(): Promise<void> {
-    await setImmediate();
-    this.#startedAtMs = performance.now();
+    await new Promise<void>((resolve) => this.#clock.defer(resolve));
+    this.#startedAtMs = this.#clock.monotonic();
   }
 }

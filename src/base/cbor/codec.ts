@@ -6,7 +6,8 @@
  * and a transfer would detach them. So `encode` always returns a copy in its own buffer, which may be transferred.
  */
 
-import { Decoder, Encoder } from "cbor-x";
+// This entry loads no native code, which `balsa/testing` promises. A node's threads are bundled with the faster main entry.
+import { Decoder, Encoder } from "cbor-x/index-no-eval";
 import { messageOf } from "../errors/caught.ts";
 import { CodecError } from "./codec-error.ts";
 import { assertWellFormed, type CodecLimits } from "./well-formed.ts";

@@ -53,7 +53,7 @@ export class Context {
       if (exchange.responded) return release();
       exchange.receiving = false;
       exchange.releaseBody = release;
-      exchange.receivedAtMs = performance.now();
+      exchange.receivedAtMs = this.service.clock.monotonic();
       try {
         onBody(body);
       } catch (error) {

@@ -127,7 +127,7 @@ export class Dispatcher {
 
   /** Like `write`, but the outcome is ignored. */
   propose(call: Call, operation: Operation): void {
-    const deadlineMs = performance.now() + this.options.defaultTimeoutMs;
+    const deadlineMs = this.options.clock.monotonic() + this.options.defaultTimeoutMs;
     this.backend.submit(new Ticket(), authorizedWrite(call, operation, false), deadlineMs);
   }
 

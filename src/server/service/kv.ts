@@ -136,7 +136,7 @@ export class KvService {
    * thread, and a client that gets its responses one by one goes back to sleep between them.
    */
   #queueStaleRead(pending: PendingGet): void {
-    if (this.#stale.push(pending) === 1) setImmediate(() => this.#readStale());
+    if (this.#stale.push(pending) === 1) this.#dispatcher.options.clock.defer(() => this.#readStale());
   }
 
   #readStale(): void {

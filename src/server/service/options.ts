@@ -4,6 +4,7 @@
  */
 
 import type { IngressConfig } from "../../actors/protocol/config.ts";
+import { type ServerClock, systemServerClock } from "../../base/async/server-clock.ts";
 
 type ConfiguredOptions = Pick<
   IngressConfig,
@@ -22,6 +23,7 @@ type ConfiguredOptions = Pick<
 >;
 
 interface FixedOptions {
+  readonly clock: ServerClock;
   /** The default timeout of a membership change. */
   readonly membershipTimeoutMs: number;
   /** Maximum unsent bytes of one watch. Above it, the watch is ended before the next revision. */
@@ -40,6 +42,7 @@ export interface ServiceOptions extends ConfiguredOptions, FixedOptions {
 }
 
 export const serviceDefaults: FixedOptions = {
+  clock: systemServerClock,
   membershipTimeoutMs: 30_000,
   watchBytesMax: 1024 * 1024,
   watchesBytesMax: 64 * 1024 * 1024,

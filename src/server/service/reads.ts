@@ -93,7 +93,7 @@ export class ViewReads {
   }
 
   async #read(call: Call, read: ViewRead, deadlineMs: number, onView: OnView): Promise<void> {
-    if (performance.now() > deadlineMs)
+    if (this.#dispatcher.options.clock.monotonic() > deadlineMs)
       throw new BalsaError("OVERLOADED", "the read waited behind others until its time ran out");
     for (let attempt = 1; call.request.isOpen; attempt++) {
       call.authorize(read.accessRequest);
@@ -152,15 +152,14 @@ export function readableRevision(readView: ReadView, revision: number | undefine
   }
 }
 
+type Yielding = Pick<Dispatcher, "waiting"> & { readonly options: Pick<Dispatcher["options"], "clock"> };
+
 /**
  * Yields to other work on this thread. While requests wait for the backend, it also sleeps briefly: they pass through a
  * dozen threads, which need the processors that a listing would keep busy.
  */
-export function yieldToOthers({ waiting }: Pick<Dispatcher, "waiting">): Promise<void> {
-  return new Promise((resolve) => {
-    if (waiting === 0) setImmediate(resolve);
-    else setTimeout(resolve, yieldMs);
-  });
+export function yieldToOthers({ waiting, options: { clock } }: Yielding): Promise<void> {
+  return waiting === 0 ? new Promise((resolve) => clock.defer(resolve)) : clock.pace(yieldMs);
 }
 
 export function openView(view: StateView | undefined): StateView {

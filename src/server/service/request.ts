@@ -8,7 +8,7 @@ import type { ErrorCode } from "../../base/errors/codes.ts";
 
 /** A protocol implements this once. The service passes the same object to the callback that encodes the result. */
 export interface ServiceRequest {
-  /** `performance.now()` when the request arrived. Its timeout counts from here. */
+  /** When the request arrived, by the service's monotonic clock. Its timeout counts from here. */
   readonly startedAtMs: number;
   /** Identifies the connection. If it is a TLS socket, its client certificate can authenticate a node. */
   readonly connection: object;

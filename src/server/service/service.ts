@@ -7,6 +7,7 @@
  * request gets `sendError` or `redirect`.
  */
 
+import type { ServerClock } from "../../base/async/server-clock.ts";
 import { Access } from "./auth/access.ts";
 import type { Backend } from "./backend.ts";
 import { CacheService } from "./caches.ts";
@@ -42,6 +43,7 @@ export class Service {
   readonly maintenance: MaintenanceService;
   /** The node's log. */
   readonly log: Pick<Backend, "warn" | "audit">;
+  readonly clock: ServerClock;
   readonly #dispatcher: Dispatcher;
   readonly #access: Access;
 
@@ -61,6 +63,7 @@ export class Service {
     this.caches = new CacheService(dispatcher);
     this.maintenance = new MaintenanceService(dispatcher, reads, this.#access);
     this.log = backend;
+    this.clock = options.clock;
   }
 
   /** Null while this node bootstraps a cluster that it may still abandon for an older one. */

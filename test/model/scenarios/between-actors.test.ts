@@ -8,7 +8,7 @@ import { describe, it } from "mocha";
 import type { Generation } from "../../../src/actors/store/input.ts";
 import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
+import { RowStateView } from "../../../src/storage/state/read/row-state-view.ts";
 import { SteppedRaft, snapshotAt } from "../../support/actors/stepped-raft.ts";
 import { CoreCluster } from "../../support/core-cluster.ts";
 import { MemoryStateStorage } from "../../support/memory-state-storage.ts";

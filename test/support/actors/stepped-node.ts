@@ -24,7 +24,7 @@ import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { encodeValue } from "../../../src/kv/rows/record.ts";
 import { type Configuration, emptyConfiguration, type FreeSpace } from "../../../src/raft/types.ts";
 import { SegmentLog } from "../../../src/storage/log/segments/segment-log.ts";
-import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
+import { RowStateView } from "../../../src/storage/state/read/row-state-view.ts";
 import type { MemoryLogFiles } from "../../unit/storage/log/memory-log-files.ts";
 import { MemoryStateStorage } from "../memory-state-storage.ts";
 import { NumberedTicket, numberOf } from "../numbered-tickets.ts";

@@ -14,7 +14,7 @@ import { emptyMeta, type StateMeta } from "../../../src/kv/rows/meta.ts";
 import { ReadAhead } from "../../../src/kv/rows/read-ahead.ts";
 import { type KeyRead, type ReadView, ReadViewClosedError, type StateView } from "../../../src/kv/state-view.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
-import { RowStateView } from "../../../src/storage/state/level-state-view.ts";
+import { RowStateView } from "../../../src/storage/state/read/row-state-view.ts";
 import type { RowView } from "../../../src/storage/state/state-storage.ts";
 import { MemoryStateStorage } from "../memory-state-storage.ts";
 

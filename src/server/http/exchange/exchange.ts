@@ -3,21 +3,22 @@
  * One HTTP request and its response.
  */
 
-import { ServerResponse } from "node:http";
 import type { Milestones, Ticket } from "../../../actors/ingress/request.ts";
 import type { LogFields } from "../../../actors/runtime/context.ts";
+import type { Clock } from "../../../base/async/clock.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { type ErrorCode, errorKinds } from "../../../base/errors/codes.ts";
 import type { ServiceRequest } from "../../service/request.ts";
 import type { Meter, RequestKind } from "../../status/meter.ts";
 import { parseMinRevision, parseTimeoutMs, revisionHeaders } from "./header.ts";
-import { type HttpRequest, type HttpResponse, isStreamed } from "./message.ts";
+import { type HttpRequest, type HttpResponse, isStreamable, isStreamed, type StreamableResponse } from "./message.ts";
 import { problemBody, problemType } from "./problem.ts";
 import type { SlowRequests } from "./slow-requests.ts";
 import { resetConnection } from "./tcp-socket.ts";
 
 /** What all exchanges of a server share. */
 export interface Recorders {
+  readonly clock: Clock;
   readonly meter: Meter;
   readonly slow: SlowRequests;
   readonly router: { redirect(exchange: Exchange, httpAddr: string): void };
@@ -75,10 +76,10 @@ export class Exchange implements ServiceRequest {
     this.#recorders = recorders;
   }
 
-  /** The node:http response, for streaming. The fast path handles no request that needs it. */
-  get response(): ServerResponse {
+  /** The response, for streaming. The fast path handles no request that needs it. */
+  get response(): StreamableResponse {
     const response = this.#response;
-    assert(response instanceof ServerResponse, "a fast-path response is never streamed");
+    assert(isStreamable(response), "a fast-path response is never streamed");
     return response;
   }
 
@@ -180,7 +181,7 @@ export class Exchange implements ServiceRequest {
    * Starts a 200 response with an open-ended body, which the caller writes and ends. The request stays open until then,
    * and the connection closes with it. Returns null if a response was sent already, or for HEAD.
    */
-  stream(headers: string[]): ServerResponse | null {
+  stream(headers: string[]): StreamableResponse | null {
     if (this.responded) return null;
     this.closing = true;
     const { response } = this;
@@ -211,8 +212,8 @@ export class Exchange implements ServiceRequest {
 
   #record(status: number): void {
     const method = this.request.method ?? "";
-    const { meter, slow } = this.#recorders;
-    const nowMs = performance.now();
+    const { meter, slow, clock } = this.#recorders;
+    const nowMs = clock.monotonic();
     const tookMs = nowMs - this.startedAtMs;
     meter.count(method, status);
     meter.record(this.kind, tookMs);

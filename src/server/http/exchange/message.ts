@@ -20,6 +20,24 @@ export interface HttpResponse extends Pick<ServerResponse, "socket"> {
   end(body: string, encoding: "latin1"): unknown;
 }
 
+/** A response that can also be written in pieces: that of node:http, or of the in-memory cluster. */
+export interface StreamableResponse
+  extends HttpResponse,
+    Pick<ServerResponse, "statusCode" | "destroyed" | "shouldKeepAlive" | "writableLength"> {
+  writeContinue(): void;
+  flushHeaders(): void;
+  /** Returns false if the caller should wait for `drain`. */
+  write(bytes: string | Uint8Array, onFlushed?: (error?: Error | null) => void): boolean;
+  destroy(): unknown;
+  on(event: "error", listener: () => void): unknown;
+  once(event: "close" | "drain", listener: () => void): unknown;
+  off(event: "close" | "drain", listener: () => void): unknown;
+}
+
+export function isStreamable(response: HttpResponse): response is StreamableResponse {
+  return "write" in response;
+}
+
 /** Whether the request's body is a stream, which may still be arriving. */
 export function isStreamed(request: HttpRequest): request is IncomingMessage {
   return request instanceof IncomingMessage;

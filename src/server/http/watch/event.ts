@@ -4,6 +4,7 @@
  * client that lags.
  */
 
+import { type Clock, type ClockTimer, systemClock } from "../../../base/async/clock.ts";
 import type { KeyChange } from "../../../kv/state-view.ts";
 import { itemObject, textOrBase64 } from "../../parse/item-json.ts";
 import { type ChangeEncoder, type ChangeEvent, type WatchSink } from "../../service/watch/sink.ts";
@@ -35,12 +36,14 @@ export class EventStream implements WatchSink {
   readonly #output: EventSink;
   readonly #encoders: Encoders;
   #chunks: Buffer[] = [];
-  #linger: NodeJS.Timeout | undefined;
+  readonly #clock: Clock;
+  #linger: ClockTimer | undefined;
   readonly #onFlushed = (error?: Error | null): void => {
     if (!error && this.backlog === 0) this.onDrained?.();
   };
 
-  constructor(output: EventSink, withPrevious: boolean) {
+  constructor(output: EventSink, withPrevious: boolean, clock: Clock = systemClock) {
+    this.#clock = clock;
     this.#output = output;
     this.#encoders = withPrevious ? encodersWithPrevious : plainEncoders;
   }
@@ -86,11 +89,11 @@ export class EventStream implements WatchSink {
   end(): void {
     this.#clear();
     this.#output.end();
-    this.#linger = setTimeout(() => this.#output.destroy(), lingerMs).unref();
+    this.#linger = this.#clock.setTimer(lingerMs, () => this.#output.destroy()).unref();
   }
 
   close(): void {
-    clearTimeout(this.#linger);
+    this.#linger?.cancel();
     this.#clear();
   }
 

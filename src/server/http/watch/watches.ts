@@ -22,9 +22,9 @@ export function watchKeys({ service, options }: Context, call: ExchangeCall, tar
     if (response === null) return;
     // Writing to a connection that has just closed emits an error; `close` follows.
     response.on("error", () => undefined);
-    const watch = start(new EventStream(response, query.previous));
+    const watch = start(new EventStream(response, query.previous, service.clock));
     response.once("close", watch.onClosed);
-    onHalfClose(response.req.socket, watch.onHalfClosed);
+    onHalfClose(exchange.request.socket, watch.onHalfClosed);
   });
 }
 

@@ -5,6 +5,7 @@
  */
 
 import { timingSafeEqual } from "node:crypto";
+import { type ServerClock } from "../../../base/async/server-clock.ts";
 import { BalsaError, StartError } from "../../../base/errors/balsa-error.ts";
 import { hasSecret } from "../../../base/tls/mode.ts";
 import { type AccessRequest, isAllowed } from "../../../kv/permission.ts";
@@ -122,8 +123,8 @@ export class Access {
   #revokedNodes: readonly string[] | undefined;
 
   constructor(backend: Backend, options: ServiceOptions, catchUp: CatchUp) {
-    const streams = new OpenStreams();
-    this.#state = { backend, options, tokens: new TokenTable(backend.metadata), streams };
+    const streams = new OpenStreams(options.clock);
+    this.#state = { backend, options, tokens: new TokenTable(backend.metadata, options.clock), streams };
     this.#catchUp = catchUp;
     backend.metadata.onChange("tokens", () => streams.abortInvalid());
   }
@@ -257,18 +258,23 @@ const checkIntervalMs = 250;
 class OpenStreams {
   /** One entry for each stream: a call may have several. */
   readonly #streams = new Set<{ readonly call: Call }>();
-  #timer: NodeJS.Timeout | undefined;
+  readonly #clock: ServerClock;
+  #stopChecks: (() => void) | undefined;
+
+  constructor(clock: ServerClock) {
+    this.#clock = clock;
+  }
 
   /** Returns the function to call when the stream has ended. */
   add(call: Call): () => void {
     const stream = { call };
     this.#streams.add(stream);
-    this.#timer ??= setInterval(() => this.abortInvalid(), checkIntervalMs).unref();
+    this.#stopChecks ??= this.#clock.poll(checkIntervalMs, () => this.abortInvalid());
     return () => {
       this.#streams.delete(stream);
       if (this.#streams.size > 0) return;
-      clearInterval(this.#timer);
-      this.#timer = undefined;
+      this.#stopChecks?.();
+      this.#stopChecks = undefined;
     };
   }
 

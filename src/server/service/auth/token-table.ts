@@ -5,6 +5,7 @@
 
 import { createHash, timingSafeEqual } from "node:crypto";
 import type { MetadataView } from "../../../actors/ingress/metadata.ts";
+import type { Clock } from "../../../base/async/clock.ts";
 import { decode } from "../../../base/cbor/codec.ts";
 import type { Idempotency, Principal } from "../../../kv/command.ts";
 import { requestHashBytes } from "../../../kv/limits.ts";
@@ -22,11 +23,13 @@ export interface Grant {
 
 export class TokenTable {
   readonly #metadata: MetadataView;
+  readonly #clock: Clock;
   /** Keyed by a prefix of the hash. The full hash is compared afterwards, in constant time. */
   #byHash: Map<string, Grant> | undefined = undefined;
   #version = 0;
 
-  constructor(metadata: MetadataView) {
+  constructor(metadata: MetadataView, clock: Clock) {
+    this.#clock = clock;
     this.#metadata = metadata;
     metadata.onChange("tokens", () => {
       this.#byHash = undefined;
@@ -39,12 +42,12 @@ export class TokenTable {
     if (credential.cachedLookup?.version !== this.#version)
       credential.cachedLookup = { version: this.#version, grant: this.#find(credential.hash) };
     const grant = credential.cachedLookup.grant as Grant | undefined;
-    return grant !== undefined && !isExpired(grant.token) ? grant : undefined;
+    return grant !== undefined && !this.#isExpired(grant.token) ? grant : undefined;
   }
 
   /** Whether the token still exists and has not expired. */
   isValid({ name, index, token }: Grant): boolean {
-    return this.#metadata.get("tokens", name)?.index === index && !isExpired(token);
+    return this.#metadata.get("tokens", name)?.index === index && !this.#isExpired(token);
   }
 
   /** Whether there is no token, not even an expired one. */
@@ -54,7 +57,11 @@ export class TokenTable {
 
   /** Whether there is a valid admin token. */
   get hasAdmin(): boolean {
-    return [...this.#table().values()].some(({ token }) => token.permissions.admin && !isExpired(token));
+    return [...this.#table().values()].some(({ token }) => token.permissions.admin && !this.#isExpired(token));
+  }
+
+  #isExpired({ endsAtMs }: Token): boolean {
+    return endsAtMs !== 0 && endsAtMs <= this.#clock.now();
   }
 
   #find(hash: Buffer): Grant | undefined {
@@ -75,10 +82,6 @@ function entryOf([name, { index, value }]: [string, MetadataItem]): [string, Gra
 
 function hashPrefixOf(hash: Uint8Array): string {
   return Buffer.from(hash.subarray(0, 12)).toString("latin1");
-}
-
-function isExpired({ endsAtMs }: Token): boolean {
-  return endsAtMs !== 0 && endsAtMs <= Date.now();
 }
 
 export function principalOf({ name, index }: Grant): Principal {

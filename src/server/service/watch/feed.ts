@@ -4,7 +4,7 @@
  * delivers in time slices, so that it does not delay requests.
  */
 
-import { setTimeout } from "node:timers/promises";
+import { type ServerClock, systemServerClock } from "../../../base/async/server-clock.ts";
 import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
@@ -23,6 +23,7 @@ const idleReadIntervalMs = 16;
 
 export class WatchFeed {
   readonly #backend: Backend;
+  readonly #clock: ServerClock;
   readonly #onOutpaced: (watcher: Watcher) => void;
   readonly #live = new WatchIndex();
   /** The watchers that have received part of the revision being delivered. */
@@ -38,7 +39,8 @@ export class WatchFeed {
   #nextReadMs = Number.NEGATIVE_INFINITY;
 
   /** `onOutpaced` receives a watcher that cannot keep up within a large revision; it continues at its own pace. */
-  constructor(backend: Backend, onOutpaced: (watcher: Watcher) => void) {
+  constructor(backend: Backend, onOutpaced: (watcher: Watcher) => void, clock: ServerClock = systemServerClock) {
+    this.#clock = clock;
     this.#backend = backend;
     this.#onOutpaced = onOutpaced;
   }
@@ -103,19 +105,19 @@ export class WatchFeed {
   }
 
   async #run(): Promise<void> {
-    const waitMs = this.#nextReadMs - performance.now();
-    if (waitMs > 0) await setTimeout(waitMs);
+    const waitMs = this.#nextReadMs - this.#clock.monotonic();
+    if (waitMs > 0) await this.#clock.pace(waitMs);
     const reading = this.#read();
     this.#reading = reading.catch(() => undefined);
     const read = await reading;
     if (read.kind === "compacted") return this.#onCompacted();
-    if (read.kind === "replaced") return await new TimeSlice().next();
+    if (read.kind === "replaced") return await new TimeSlice(this.#clock).next();
     await this.#deliver(read);
     this.#position = read.through;
   }
 
   async #read(): Promise<WatchRead> {
-    const startedAtMs = performance.now();
+    const startedAtMs = this.#clock.monotonic();
     const isWanted = (key: Uint8Array): boolean => this.#live.isWatched(key);
     try {
       const query = { after: this.#position, ranges: null, isWanted, bytesMax: readBytesMax };
@@ -131,7 +133,7 @@ export class WatchFeed {
   }
 
   async #deliver({ changes, through }: ChangesRead): Promise<void> {
-    const slice = new TimeSlice();
+    const slice = new TimeSlice(this.#clock);
     let revision = this.#position.revision;
     for (const change of changes) {
       if (change.revision !== revision && this.#touched.size > 0) await this.#finish(afterRevision(revision), slice);
@@ -173,7 +175,7 @@ export class WatchFeed {
 
   /** Ends the watches that need changes from before the history of an installed snapshot. */
   async #onCompacted(): Promise<void> {
-    const slice = new TimeSlice();
+    const slice = new TimeSlice(this.#clock);
     const delivered = this.#position;
     const now = afterRevision(this.#backend.view()?.revision() ?? delivered.revision);
     this.#position = now;

@@ -5,6 +5,7 @@
  */
 
 import { Semaphore } from "../../../base/async/semaphore.ts";
+import { type ServerClock, systemServerClock } from "../../../base/async/server-clock.ts";
 import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { afterRevision } from "../../../kv/rows/keys.ts";
 import type { ChangesRead } from "../../../kv/state-view.ts";
@@ -28,11 +29,13 @@ type ReadResult =
 
 export class WatchHistory {
   readonly #backend: Backend;
+  readonly #clock: ServerClock;
   readonly #feed: WatchFeed;
   readonly #budget: CatchUpBudget;
   readonly #readers = new Semaphore(readsMax);
 
-  constructor(backend: Backend, feed: WatchFeed, budget: CatchUpBudget) {
+  constructor(backend: Backend, feed: WatchFeed, budget: CatchUpBudget, clock: ServerClock = systemServerClock) {
+    this.#clock = clock;
     this.#backend = backend;
     this.#feed = feed;
     this.#budget = budget;
@@ -70,7 +73,7 @@ export class WatchHistory {
       // A watcher with a backlog of its own waits for that to drain, instead of queuing for the budget.
       if (result.kind === "full" && watcher.backlog === 0) await this.#budget.wait(watcher, result.bytes);
       // The read may have completed without I/O, so yield to other work before the next one.
-      await new TimeSlice().next();
+      await new TimeSlice(this.#clock).next();
     }
   }
 
@@ -83,7 +86,7 @@ export class WatchHistory {
   }
 
   async #deliver(watcher: Watcher, { changes, through, more }: ChangesRead): Promise<ReadResult> {
-    const slice = new TimeSlice();
+    const slice = new TimeSlice(this.#clock);
     let revision = watcher.position.revision;
     for (const change of changes) {
       if (change.revision !== revision) watcher.advanceTo(afterRevision(revision));

@@ -53,16 +53,16 @@ export class WatchHub {
   readonly #halfClosed: HalfClosed;
   readonly #watchers = new Set<Watcher>();
   readonly #counters: WatchCounters = { events: 0, lagged: 0 };
-  #ticker: NodeJS.Timeout | undefined;
+  #stopChecks: (() => void) | undefined;
 
   constructor(dispatcher: Dispatcher) {
     const { backend, options } = dispatcher;
     this.#dispatcher = dispatcher;
-    const { watchBytesMax, watchesBytesMax } = options;
+    const { watchBytesMax, watchesBytesMax, clock } = options;
     this.#backlogs = new Backlogs({ bytesMax: watchBytesMax, totalBytesMax: watchesBytesMax });
-    this.#feed = new WatchFeed(backend, (watcher) => this.#history.catchUp(watcher));
+    this.#feed = new WatchFeed(backend, (watcher) => this.#history.catchUp(watcher), clock);
     // The other half is for live watches.
-    this.#history = new WatchHistory(backend, this.#feed, new CatchUpBudget(watchesBytesMax / 2));
+    this.#history = new WatchHistory(backend, this.#feed, new CatchUpBudget(watchesBytesMax / 2), clock);
     this.#halfClosed = new HalfClosed(
       (watcher) => this.#keepAlive(watcher),
       (cause) => backend.fail(cause),
@@ -85,7 +85,7 @@ export class WatchHub {
 
   /** Ends all watches. Their clients reconnect to another node. */
   stop(): void {
-    clearInterval(this.#ticker);
+    this.#stopChecks?.();
     for (const watcher of this.#watchers) this.#end(watcher);
   }
 
@@ -111,7 +111,7 @@ export class WatchHub {
   }
 
   #accept(call: Call, request: WatchOptions, onWatch: OnWatch): void {
-    const { backend } = this.#dispatcher;
+    const { backend, options } = this.#dispatcher;
     this.#dispatcher.assertOpen();
     this.#check(call, request);
     ageOf(backend, request.maxAgeMs);
@@ -123,7 +123,9 @@ export class WatchHub {
       const detail = `changes are kept from revision ${compactedRevision} on; list the keys again, then watch from there`;
       throw new StateError("COMPACTED", detail, revision);
     }
-    onWatch(revision, (sink) => this.#start(call, new Watcher(request, after, sink, this.#backlogs, this.#counters)));
+    onWatch(revision, (sink) =>
+      this.#start(call, new Watcher(request, after, sink, this.#backlogs, this.#counters, options.clock)),
+    );
   }
 
   /** Checks the permission, then the capacity. */
@@ -152,7 +154,7 @@ export class WatchHub {
     this.#evictHalfClosed();
     this.#watchers.add(watcher);
     watcher.start();
-    this.#ticker ??= setInterval(() => void this.#checkWatches(), checkIntervalMs).unref();
+    this.#stopChecks ??= this.#dispatcher.options.clock.poll(checkIntervalMs, () => void this.#checkWatches());
     this.#history.catchUp(watcher);
     return {
       onHalfClosed: () => this.#halfClosed.add(watcher),
@@ -170,8 +172,9 @@ export class WatchHub {
    * their clients continue at another node.
    */
   async #checkWatches(): Promise<void> {
-    const slice = new TimeSlice();
-    const nowMs = performance.now();
+    const { clock } = this.#dispatcher.options;
+    const slice = new TimeSlice(clock);
+    const nowMs = clock.monotonic();
     for (const watcher of [...this.#watchers]) {
       const { maxAgeMs } = watcher.options;
       if (isOlder(this.#dispatcher.backend, maxAgeMs)) this.#end(watcher);

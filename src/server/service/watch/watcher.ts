@@ -3,6 +3,7 @@
  * One watch: its position, and the stream that its events are written to.
  */
 
+import { type Clock, systemClock } from "../../../base/async/clock.ts";
 import { afterRevision, type ChangePosition, type KeyRange } from "../../../kv/rows/keys.ts";
 import type { Backlogs } from "./backlogs.ts";
 import type { ChangeEvent, WatchSink } from "./sink.ts";
@@ -37,6 +38,7 @@ const chunkBytes = 64 * 1024;
 export class Watcher {
   readonly options: WatchOptions;
   readonly #sink: WatchSink;
+  readonly #clock: Clock;
   readonly #backlogs: Backlogs;
   readonly #counters: WatchCounters;
   /** Every watched change up to here is written or held back. */
@@ -46,8 +48,8 @@ export class Watcher {
   /** Set while `drained` waits. */
   #onDrained: (() => void) | null = null;
   #isContended = false;
-  /** `performance.now()` when bytes were last written. */
-  wroteAtMs: number = performance.now();
+  /** The monotonic time when bytes were last written. */
+  wroteAtMs: number;
 
   constructor(
     options: WatchOptions,
@@ -55,7 +57,10 @@ export class Watcher {
     sink: WatchSink,
     backlogs: Backlogs,
     counters: WatchCounters,
+    clock: Clock = systemClock,
   ) {
+    this.#clock = clock;
+    this.wroteAtMs = clock.monotonic();
     this.options = options;
     this.#position = after;
     this.#sink = sink;
@@ -204,7 +209,7 @@ export class Watcher {
   }
 
   #onSent(): void {
-    this.wroteAtMs = performance.now();
+    this.wroteAtMs = this.#clock.monotonic();
     this.#backlogs.measure(this, this.backlog);
   }
 

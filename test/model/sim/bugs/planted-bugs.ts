@@ -226,7 +226,7 @@ const reads: readonly PlantedBug[] = [
   },
   {
     name: "value and revision come from two read views",
-    file: "storage/state/level-state-view",
+    file: "storage/state/read/row-state-view",
     text: "return keyRead(this.#floor, record);",
     replacement: 'return keyRead(this.#cells.get("revisionApplied"), record);',
   },

@@ -12,8 +12,8 @@ import { SnapshotTraffic } from "../../../../src/actors/raft/snapshot-traffic.ts
 import { createRaftActor, type RaftActorState } from "../../../../src/actors/raft/state.ts";
 import { mayDefer } from "../../../../src/actors/raft/step/from-log.ts";
 import { stepRaftActor as turnRaft } from "../../../../src/actors/raft/step/step.ts";
-import { RowStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { PendingRows } from "../../../../src/storage/state/pending-rows.ts";
+import { RowStateView } from "../../../../src/storage/state/read/row-state-view.ts";
 import type { RedoBatch } from "../../../../src/storage/state/redo-file.ts";
 import { Wiring } from "../../../support/actors/wiring.ts";
 import { numberOf } from "../../../support/numbered-tickets.ts";

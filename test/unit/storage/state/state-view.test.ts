@@ -5,7 +5,8 @@ import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { currentKey } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
 import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
-import { LevelStateView, RowStateView } from "../../../../src/storage/state/level-state-view.ts";
+import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
+import { RowStateView } from "../../../../src/storage/state/read/row-state-view.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
 import { apply, bytes, cleansUp, cleanUp, del, put, temporaryDirectory } from "./support.ts";
 

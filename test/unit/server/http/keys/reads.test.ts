@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { systemServerClock } from "../../../../../src/base/async/server-clock.ts";
 import { yieldToOthers } from "../../../../../src/server/service/reads.ts";
 import { fakeClocks } from "../../../../support/fake-clock.ts";
 import { sendRequest } from "../../../../support/server/client.ts";
@@ -19,7 +20,7 @@ describe("http: long reads beside others", () => {
   it("pause briefly at each step while another request waits for the backend", async () => {
     const clock = useFakeClock();
     let goesOn = false;
-    const step = yieldToOthers({ waiting: 1 }).then(() => {
+    const step = yieldToOthers({ waiting: 1, options: { clock: systemServerClock } }).then(() => {
       goesOn = true;
     });
     await new Promise(setImmediate);
@@ -30,7 +31,7 @@ describe("http: long reads beside others", () => {
 
   it("continue at once when no request waits", async () => {
     const clock = useFakeClock();
-    const step = yieldToOthers({ waiting: 0 });
+    const step = yieldToOthers({ waiting: 0, options: { clock: systemServerClock } });
     expect(clock.countTimers()).to.equal(0);
     await step;
   });

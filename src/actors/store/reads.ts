@@ -1,0 +1,100 @@
+/**
+ * @module
+ * The store's tasks that only read rows. They are the same on LevelDB and in memory.
+ */
+
+import { allocate } from "../../kv/rows/bytes.ts";
+import { compareBytes, dueOfKey, historyKey, leaseScan, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
+import type { WantedRows } from "../../kv/rows/read-ahead.ts";
+import type { Row } from "../../kv/rows/row.ts";
+import type { ScannedRows, ScatteredScan } from "../../storage/state/scattered-rows.ts";
+import type { StateStorage } from "../../storage/state/state-storage.ts";
+import type { ReadPiece, StoreInput, StoreTask } from "./input.ts";
+
+export type ReadTask = Extract<StoreTask, { kind: "readHistory" | "rest" | "readRows" | "readDue" }>;
+
+export interface ReadableRows extends Pick<StateStorage, "read"> {
+  readScattered(scans: readonly ScatteredScan[], bytesMax: number): Promise<readonly ScannedRows[]>;
+}
+
+/** The amount of history dropped at a time, which bounds what one batch deletes. */
+const trimRowsMax = 256;
+const trimBytesMax = 4 * 1024 * 1024;
+/** The most bytes read at once from each range that a command needs. */
+const scanBytesMax = 16 * 1024 * 1024;
+
+/** Returns the input with the task's result. */
+export async function runRead(storage: ReadableRows, task: ReadTask): Promise<StoreInput> {
+  switch (task.kind) {
+    case "readHistory":
+      return await readHistory(storage, task.fromRevision);
+    case "rest":
+      return { kind: "rested" };
+    case "readRows":
+      return await readRows(storage, task.wanted);
+    case "readDue":
+      return await readDue(storage, task);
+  }
+}
+
+async function readHistory(storage: ReadableRows, fromRevision: number): Promise<StoreInput> {
+  const { to } = rangeOf(rowPrefixes.history);
+  // Starts at the oldest chunk that can exist, so that LevelDB need not skip the deleted rows before it one by one.
+  const from = historyKey({ revision: fromRevision, ordinal: 0 });
+  const chunks = await storage.read({ from, to, rowsMax: trimRowsMax, bytesMax: trimBytesMax });
+  return { kind: "historyRead", chunks };
+}
+
+async function readRows(storage: ReadableRows, [first, ...readAhead]: readonly WantedRows[]): Promise<StoreInput> {
+  if (first === undefined) return { kind: "rowsRead", pieces: [] };
+  const rows = await storage.read({ ...first.rest, rowsMax: first.rowsMin, bytesMax: scanBytesMax });
+  const bytes = rows.reduce((total, { key, value }) => total + key.length + value.length, 0);
+  const complete = rows.length < first.rowsMin && bytes < scanBytesMax;
+  const pieces: ReadPiece[] = [{ wanted: first, rows: rows.map(packed), complete }];
+  const disjoint = disjointAscending(readAhead);
+  const found = await storage.readScattered(
+    disjoint.map(({ scan, rowsMin }) => ({ scan, rowsMax: rowsMin })),
+    scanBytesMax,
+  );
+  for (const [at, scanned] of found.entries()) {
+    const wanted = disjoint[at];
+    if (wanted !== undefined) pieces.push({ wanted, ...scanned, rows: scanned.rows.map(packed) });
+  }
+  return { kind: "rowsRead", pieces };
+}
+
+async function readDue(
+  storage: ReadableRows,
+  { from, rowsMax, time }: Extract<StoreTask, { kind: "readDue" }>,
+): Promise<StoreInput> {
+  const due = rangeOf(rowPrefixes.due);
+  const rows = await storage.read({ from: from ?? due.from, to: due.to, rowsMax, bytesMax: scanBytesMax });
+  const ids = rows.map(({ key }) => dueOfKey(key)).flatMap((each) => (each.time <= time ? [each.leaseId] : []));
+  const scans = ids.sort((one, other) => one - other).map((id) => ({ scan: leaseScan(id), rowsMax: 1 }));
+  const leases = await storage.readScattered(scans, scanBytesMax);
+  return { kind: "dueRead", rows, leases: leases.flatMap((each) => each.rows) };
+}
+
+/**
+ * Copies a row into pooled memory. A large command holds 100 000 rows, and separate buffers would cost more in garbage
+ * collection than all the work.
+ */
+function packed({ key, value }: Row): Row {
+  const [keyCopy, valueCopy] = [allocate(key.length), allocate(value.length)];
+  keyCopy.set(key);
+  valueCopy.set(value);
+  return { key: keyCopy, value: valueCopy };
+}
+
+/** The scans that one ascending pass can read. The others are requested again when their commands run. */
+function disjointAscending(wanted: readonly WantedRows[]): readonly WantedRows[] {
+  const ascending = wanted
+    .filter(({ scan }) => scan.order === "asc")
+    .sort((one, other) => compareBytes(one.scan.from, other.scan.from));
+  let end: Uint8Array = new Uint8Array(0);
+  return ascending.filter(({ scan }) => {
+    const isDisjoint = compareBytes(scan.from, end) >= 0;
+    if (isDisjoint) end = scan.to;
+    return isDisjoint;
+  });
+}

@@ -1,0 +1,93 @@
+/**
+ * @module
+ * The state as ingress reads it, on any storage of rows.
+ *
+ * Why value and revision agree: `floor` is a revision that was readable here before the row is read. So the read sees the
+ * state as of some revision s ≥ floor.
+ *
+ * - A record with modRevision m is what the key was at every revision from m to s. So it is exact at max(floor, m), without
+ *   reading the shared counters again and without a snapshot.
+ * - A missing row means that the key has been absent since its deletion. That is exact at `floor`, unless the row of a key
+ *   deleted above `floor` was dropped. Such rows go only with history up to `compactedRevision`, which is raised in the
+ *   shared counters first.
+ *
+ * The revisions of one view never go back.
+ */
+
+import { crc32 } from "node:zlib";
+import { currentKey, metaKey } from "../../../kv/rows/keys.ts";
+import { decodeMeta } from "../../../kv/rows/meta.ts";
+import { type CurrentRecord, decodeRecord } from "../../../kv/rows/record.ts";
+import type { KeyRead, ReadView, StateView } from "../../../kv/state-view.ts";
+import type { RowView } from "../state-storage.ts";
+import { verifiedSync } from "../verify/verified.ts";
+import { RowReadView } from "./row-read-view.ts";
+
+/** The shared counters that every view reads. */
+export interface RevisionCells {
+  get(cell: "revisionApplied" | "compactedRevision"): number;
+}
+
+/** Reads the rows of a state; the same for LevelDB and memory. */
+export class RowStateView implements StateView {
+  readonly #get: (rowKey: Uint8Array) => Uint8Array | undefined;
+  readonly #cells: RevisionCells;
+  readonly #close: () => Promise<void>;
+  readonly #openRowView: () => RowView;
+  #floor = 0;
+
+  constructor(
+    get: (rowKey: Uint8Array) => Uint8Array | undefined,
+    cells: RevisionCells,
+    close: () => Promise<void>,
+    openRowView: () => RowView,
+  ) {
+    this.#get = get;
+    this.#cells = cells;
+    this.#close = close;
+    this.#openRowView = openRowView;
+    // A generation built from a snapshot is ahead of the shared counters until the store switches to it.
+    const meta = this.#get(metaKey);
+    if (meta !== undefined) this.#floor = verifiedSync(() => decodeMeta(meta, crc32)).revision;
+  }
+
+  read(key: Uint8Array): KeyRead {
+    const rowKey = currentKey(key);
+    for (;;) {
+      const floor = this.revision();
+      const row = this.#get(rowKey);
+      if (row === undefined) {
+        if (this.#cells.get("compactedRevision") <= floor) return { revision: floor, record: undefined };
+        // History was dropped up to a revision that is applied by now: the next floor covers it.
+        this.#raiseFloor(this.#cells.get("compactedRevision"));
+        continue;
+      }
+      const record: CurrentRecord = verifiedSync(() => decodeRecord(key, row, crc32));
+      this.#raiseFloor(record.modRevision);
+      return keyRead(this.#floor, record);
+    }
+  }
+
+  revision(): number {
+    this.#raiseFloor(this.#cells.get("revisionApplied"));
+    return this.#floor;
+  }
+
+  readView(): ReadView {
+    const view = new RowReadView(this.#openRowView());
+    this.#raiseFloor(view.revision);
+    return view;
+  }
+
+  close(): Promise<void> {
+    return this.#close();
+  }
+
+  #raiseFloor(revision: number): void {
+    if (revision > this.#floor) this.#floor = revision;
+  }
+}
+
+function keyRead(revision: number, record: CurrentRecord): KeyRead {
+  return { revision, record: record.kind === "value" ? record : undefined };
+}
