@@ -38,6 +38,20 @@ export type Operation =
       readonly value: Uint8Array;
       readonly leaseId: number;
       readonly ttlMs?: number;
+      /** The key keeps its lease and expiry. Excludes `leaseId` and `ttlMs`. Since cluster version 7. */
+      readonly keepsExpiry?: true;
+      readonly condition: Condition;
+    }
+  /**
+   * Adds `by`, a safe integer, to the key's decimal value. `leaseId` and `ttlMs` are as in `put`, but apply only if the
+   * key is created. Since cluster version 7.
+   */
+  | {
+      readonly kind: "increment";
+      readonly key: Uint8Array;
+      readonly by: number;
+      readonly leaseId: number;
+      readonly ttlMs?: number;
       readonly condition: Condition;
     }
   | { readonly kind: "delete"; readonly key: Uint8Array; readonly condition: Condition }

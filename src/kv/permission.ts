@@ -69,6 +69,7 @@ export interface LeaseUse {
 export function leasesUsed(operation: Operation): readonly LeaseUse[] {
   switch (operation.kind) {
     case "put":
+    case "increment":
       return operation.leaseId === 0 ? [] : [operation];
     case "txn":
       return leasesIn(operation.transaction);
@@ -113,6 +114,9 @@ function mayOperate(operation: Operation, permissions: Permissions): boolean {
     case "put":
     case "delete":
       return isCovered(write, operation.key);
+    case "increment":
+      // Its result reveals the value.
+      return isCovered(write, operation.key) && isCovered(permissions.read, operation.key);
     case "putAll":
       return operation.pairs.every(({ key }) => isCovered(write, key));
     case "deleteRange":

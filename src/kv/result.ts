@@ -24,6 +24,7 @@ export interface RenewedLease {
 export type Result =
   /** `leaseId` is the lease that the put granted. */
   | { readonly kind: "put"; readonly modRevision: number; readonly leaseId?: number }
+  | { readonly kind: "incremented"; readonly value: number }
   /** The result of `delete` and `deleteRange`. */
   | { readonly kind: "deleted"; readonly deleted: number }
   | { readonly kind: "putAll" }
@@ -44,6 +45,8 @@ export type Result =
 export type Rejection =
   /** The key's current `modRevision`; 0 if it does not exist. */
   | { readonly kind: "conditionFailed"; readonly modRevision: number }
+  /** The key's value, or the sum, is not a safe integer. */
+  | { readonly kind: "notAnInteger"; readonly what: "value" | "sum" }
   | { readonly kind: "leaseNotFound"; readonly leaseId: number }
   /** The lease has reached its limit of keys or bytes. */
   | { readonly kind: "leaseFull"; readonly leaseId: number }
@@ -184,6 +187,16 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
   },
   tokenRevoked: formatWithoutFields("tokenRevoked", 22),
   forbidden: formatWithoutFields("forbidden", 23),
+  incremented: {
+    code: 24,
+    toWire: (code, { value }) => [code, value < 0, Math.abs(value)],
+    fromWire: (wire) => ({ kind: "incremented", value: wire[1] === true ? -numberAt(wire, 2) : numberAt(wire, 2) }),
+  },
+  notAnInteger: {
+    code: 25,
+    toWire: (code, { what }) => [code, what],
+    fromWire: (wire) => ({ kind: "notAnInteger", what: wire[1] === "sum" ? "sum" : "value" }),
+  },
 };
 
 const byCode = new Map<unknown, ResultFormat>(Object.values(formats).map((format) => [format.code, format]));

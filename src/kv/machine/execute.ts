@@ -7,6 +7,7 @@
  */
 
 import type { Condition, KeyValue, Operation } from "../command.ts";
+import { decodeCount, encodeCount } from "../count.ts";
 import { operationsMax } from "../limits.ts";
 import type { Rejection, Result } from "../result.ts";
 import { attachmentScan, currentScan } from "../rows/keys.ts";
@@ -26,6 +27,8 @@ import {
 import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
 import { leaseBytesOf } from "./staged-batch.ts";
 import { type Draft, draftTransaction } from "./transaction-run.ts";
+
+const noCondition: Condition = { kind: "none" };
 
 /** The scans that the operation certainly needs. It may turn out to need more. */
 export function scansOf(operation: Operation): readonly Scan[] {
@@ -47,6 +50,7 @@ export function scansOf(operation: Operation): readonly Scan[] {
 /** Whether an operation is small: it needs no scan and changes few keys. */
 const small = {
   put: true,
+  increment: true,
   putAll: false,
   delete: true,
   deleteRange: false,
@@ -73,6 +77,8 @@ export function executeSmall(execution: Execution, operation: SmallOperation): E
   switch (operation.kind) {
     case "put":
       return executePut(execution, operation);
+    case "increment":
+      return executeIncrement(execution, operation);
     case "delete":
       return executeDelete(execution, operation);
     case "leaseGrant":
@@ -134,6 +140,7 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
     const current = batch.present(key);
     if (!holds(condition, current)) return conditionFailed(current);
   }
+  if (operation.keepsExpiry === true) return putKeepingExpiry(execution, key, value);
   const position = { revision, ordinal: 0 };
   if (ttlMs !== undefined) {
     const granted = firstLeaseId(execution);
@@ -147,6 +154,31 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
   }
   batch.put(key, value, leaseId, position, time);
   return { result: { kind: "put", modRevision: revision }, changed: true };
+}
+
+/** A key that does not exist gets no expiry. */
+function putKeepingExpiry(execution: Execution, key: Uint8Array, value: Uint8Array): ExecutionOutcome {
+  const current = execution.batch.present(key);
+  return executePut(execution, { kind: "put", key, value, leaseId: current?.leaseId ?? 0, condition: noCondition });
+}
+
+function executeIncrement(
+  execution: Execution,
+  operation: Extract<Operation, { kind: "increment" }>,
+): ExecutionOutcome {
+  const { key, by, condition } = operation;
+  const current = execution.batch.present(key);
+  if (!holds(condition, current)) return conditionFailed(current);
+  const count = current === undefined ? 0 : decodeCount(current.value);
+  if (count === undefined) return { result: { kind: "notAnInteger", what: "value" }, changed: false };
+  const sum = count + by;
+  if (!Number.isSafeInteger(sum)) return { result: { kind: "notAnInteger", what: "sum" }, changed: false };
+  const value = encodeCount(sum);
+  const outcome =
+    current === undefined
+      ? executePut(execution, { ...operation, kind: "put", value })
+      : putKeepingExpiry(execution, key, value);
+  return outcome.changed ? { result: { kind: "incremented", value: sum }, changed: true } : outcome;
 }
 
 function executeDelete(execution: Execution, operation: Extract<Operation, { kind: "delete" }>): ExecutionOutcome {

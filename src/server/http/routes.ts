@@ -28,7 +28,7 @@ import { listKeys } from "./keys/key-lists.ts";
 import { getKey } from "./keys/key-reads.ts";
 import { getLease, grantLease, keepLeaseAlive, listLeases, revokeLease } from "./leases/leases.ts";
 import { watchKeys } from "./watch/watches.ts";
-import { compactHistory, deleteKey, deleteRange, putKey, putKeys } from "./writes/key-writes.ts";
+import { compactHistory, deleteKey, deleteRange, incrementKey, putKey, putKeys } from "./writes/key-writes.ts";
 import { openWriteSession } from "./writes/sessions.ts";
 import { runTransaction } from "./writes/transactions.ts";
 
@@ -66,6 +66,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/key/*": { methods: { GET: data(getKey), PUT: data(putKey), DELETE: data(deleteKey) } },
   "/key": { methods: { POST: data(putKeys) } },
   "/keys": { methods: { GET: data(listKeys), DELETE: data(deleteRange) } },
+  "/increment/*": { methods: { POST: data(incrementKey) } },
   "/txn": { methods: { POST: data(runTransaction) } },
   "/compact": { methods: { POST: admin(compactHistory) } },
   "/lease": { methods: { GET: data(listLeases), POST: data(grantLease) } },

@@ -27,6 +27,8 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
   switch (result.kind) {
     case "conditionFailed":
       return ["PRECONDITION_FAILED", conditionDetail(result.modRevision)];
+    case "notAnInteger":
+      return ["BAD_REQUEST", notAnIntegerDetails[result.what]];
     case "leaseNotFound":
       return ["LEASE_NOT_FOUND", `there is no lease ${result.leaseId}`];
     case "leaseFull":
@@ -53,6 +55,7 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "forbidden":
       return ["FORBIDDEN", leaseForbiddenDetail];
     case "put":
+    case "incremented":
     case "putAll":
     case "deleted":
     case "txn":
@@ -76,6 +79,11 @@ export function compactedDetail(compactedRevision: number): string {
 
 const leaseForbiddenDetail =
   "the token lacks write permission for a key that the lease holds, or the lease was created by a token with other write prefixes";
+
+const notAnIntegerDetails = {
+  value: "the key's value is not a safe integer in decimal digits, such as 7 or -3",
+  sum: `the sum would not be a safe integer, from ${Number.MIN_SAFE_INTEGER} to ${Number.MAX_SAFE_INTEGER}`,
+} as const;
 
 const metadataFullDetail = "the cluster holds as many tokens or cache groups, or bytes of them, as it can";
 

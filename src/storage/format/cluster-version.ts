@@ -31,6 +31,7 @@ export const operationClusterVersions: Readonly<Record<Operation["kind"], number
   sessionOpen: 3,
   leasesExpire: 3,
   metadata: 4,
+  increment: 7,
 };
 
 /** Cache groups with `followCacheControl` or `passContentType`. An earlier release would silently ignore both. */
@@ -54,6 +55,7 @@ export function metadataClusterVersion({
 
 /** The cluster version that an operation needs, given its content. */
 export function operationClusterVersion(operation: Operation): number {
+  if (operation.kind === "put" && operation.keepsExpiry === true) return operationClusterVersions.increment;
   return operation.kind === "metadata" ? metadataClusterVersion(operation) : operationClusterVersions[operation.kind];
 }
 

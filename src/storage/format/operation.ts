@@ -124,6 +124,19 @@ const formats: { readonly [Kind in Operation["kind"]]: OperationFormat<Operation
     write: writeMetadataChange,
     read: (items) => ({ kind: "metadata", ...readMetadataChange(items) }),
   },
+  increment: {
+    opcode: 15,
+    length: 8,
+    write(writer, { key, by, leaseId, ttlMs = 0, condition }) {
+      writer.writeBytes(key);
+      writer.writeUint(by < 0 ? 1 : 0);
+      writer.writeUint(Math.abs(by));
+      writer.writeUint(ttlMs === 0 ? 0 : 1);
+      writer.writeUint(ttlMs === 0 ? leaseId : ttlMs);
+      writeCondition(writer, condition);
+    },
+    read: readIncrement,
+  },
 };
 
 /** A put that grants its own lease has the time to live instead of the lease id. */
@@ -141,13 +154,32 @@ const putWithTtl: OperationFormat<OperationOf<"put">> = {
   }),
 };
 
+const putKeepingExpiry: OperationFormat<OperationOf<"put">> = {
+  opcode: 16,
+  length: 5,
+  write(writer, { key, value, condition }) {
+    writer.writeBytes(key);
+    writer.writeBytes(value);
+    writeCondition(writer, condition);
+  },
+  read: (items) => ({
+    kind: "put",
+    key: items.key(),
+    value: items.content(),
+    leaseId: 0,
+    keepsExpiry: true,
+    condition: readCondition(items),
+  }),
+};
+
 const byOpcode = new Map<number, OperationFormat>();
-for (const format of [...Object.values(formats), putWithTtl]) {
+for (const format of [...Object.values(formats), putWithTtl, putKeepingExpiry]) {
   assert(format.opcode < 32 && !byOpcode.has(format.opcode), "an opcode has one meaning");
   byOpcode.set(format.opcode, format);
 }
 
 export function formatOf(operation: Operation): OperationFormat {
+  if (operation.kind === "put" && operation.keepsExpiry === true) return putKeepingExpiry;
   return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : formats[operation.kind];
 }
 
@@ -168,6 +200,19 @@ function writePut(writer: CborWriter, { key, value, ttlMs, leaseId, condition }:
 function writeDueLease(writer: CborWriter, { leaseId, renewal }: DueLease): void {
   writer.writeUint(leaseId);
   writer.writeUint(renewal);
+}
+
+function readIncrement(items: CommandReader): OperationOf<"increment"> {
+  const [key, sign, size, lifetime] = [items.key(), items.uint(), items.uint(), items.uint()];
+  if (sign > 1 || (sign === 1 && size === 0)) throw new CommandFormatError(`it adds ${size} with the sign ${sign}`);
+  if (lifetime > 1) throw new CommandFormatError(`its kind of lifetime is ${lifetime}`);
+  return {
+    kind: "increment",
+    key,
+    by: sign === 1 ? -size : size,
+    ...(lifetime === 0 ? { leaseId: items.uint() } : { leaseId: 0, ttlMs: readTtl(items) }),
+    condition: readCondition(items),
+  };
 }
 
 export function readSessionId(items: CommandReader): Uint8Array {

@@ -81,6 +81,10 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
     }),
   ],
   "DELETE /key/*": [(f) => ({ target: `/key/${escaped(f("a"))}`, headers: { "if-match": `"${header(f("1"))}"` } })],
+  "POST /increment/*": [
+    (f) => ({ target: `/increment/${escaped(f("n"))}?${query(f, { by: 1, ttl: "1000ms" })}` }),
+    queried("/increment/n", { lease: "128" }),
+  ],
   "POST /key": [(f) => ({ target: "/key", body: { [f("a")]: f("v"), [f("b")]: "v" } })],
   "GET /keys": [queried("/keys", { prefix: "a", limit: 1, order: "asc" }), queried("/keys", { start: "a", end: "b" })],
   "DELETE /keys": [queried("/keys", { prefix: "a" }), queried("/keys", { start: "a", end: "b" })],

@@ -96,7 +96,22 @@ export const readOnlyTransaction: fc.Arbitrary<Transaction> = transactionOf(
   plainOperation.filter(({ kind }) => kind === "get" || kind === "range"),
 );
 
+const increment = {
+  kind: fc.constant("increment" as const),
+  key,
+  by: fc.constantFrom(1, 0, -3, 10, Number.MAX_SAFE_INTEGER),
+  condition,
+};
+
 export const operation: fc.Arbitrary<Operation> = fc.oneof(
+  { weight: 2, arbitrary: fc.record({ ...increment, leaseId }) },
+  { weight: 1, arbitrary: fc.record({ ...increment, leaseId: fc.constant(0), ttlMs }) },
+  {
+    weight: 1,
+    arbitrary: fc
+      .record({ key, value, condition })
+      .map((fields): Operation => ({ kind: "put", ...fields, leaseId: 0, keepsExpiry: true })),
+  },
   { weight: 5, arbitrary: fc.record({ kind: fc.constant("put" as const), key, value, leaseId, condition }) },
   {
     weight: 1,

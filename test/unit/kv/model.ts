@@ -171,11 +171,14 @@ export class Model {
       case "put": {
         const key = latin1Of(operation.key);
         this.#expect(operation.condition, work.records.get(key));
+        const leaseId = operation.keepsExpiry ? (work.records.get(key)?.leaseId ?? 0) : operation.leaseId;
         const granted = operation.ttlMs === undefined ? 0 : this.#grant(work, operation.ttlMs, true);
-        this.#put(work, key, latin1Of(operation.value), granted === 0 ? operation.leaseId : granted);
+        this.#put(work, key, latin1Of(operation.value), granted === 0 ? leaseId : granted);
         const put = { kind: "put", modRevision: this.revision + 1 };
         return granted === 0 ? put : { ...put, leaseId: granted };
       }
+      case "increment":
+        return this.#increment(work, operation);
       case "delete": {
         const key = latin1Of(operation.key);
         this.#expect(operation.condition, work.records.get(key));
@@ -214,6 +217,20 @@ export class Model {
         this.writeSessions.open(latin1Of(operation.sessionId), this.time);
         return { kind: "sessionOpened", sessionId: latin1Of(operation.sessionId) };
     }
+  }
+
+  #increment(work: WorkingState, operation: Extract<Operation, { kind: "increment" }>): Plain {
+    const present = work.records.get(latin1Of(operation.key));
+    this.#expect(operation.condition, present);
+    const text = present?.value ?? "0";
+    if (!Number.isSafeInteger(Number(text)) || String(Number(text)) !== text)
+      throw new RejectionError({ kind: "notAnInteger", what: "value" });
+    const sum = Number(BigInt(text) + BigInt(operation.by));
+    if (!Number.isSafeInteger(sum)) throw new RejectionError({ kind: "notAnInteger", what: "sum" });
+    const { key, condition } = operation;
+    const lifetime = present === undefined ? operation : ({ leaseId: 0, keepsExpiry: true } as const);
+    this.#operate(work, { ...lifetime, kind: "put", key, value: Buffer.from(String(sum)), condition });
+    return { kind: "incremented", value: sum };
   }
 
   #changeSetting({ space, name, value, expected }: Extract<Operation, { kind: "metadata" }>): Plain {

@@ -8,6 +8,10 @@ describe("results on the wire", () => {
       { kind: "put", modRevision: 4 },
       { kind: "deleted", deleted: 0 },
       { kind: "putAll" },
+      { kind: "incremented", value: 0 },
+      { kind: "incremented", value: Number.MIN_SAFE_INTEGER },
+      { kind: "notAnInteger", what: "value" },
+      { kind: "notAnInteger", what: "sum" },
       { kind: "conditionFailed", modRevision: 0 },
     ] as const;
     for (const result of results) expect(resultFromWire(resultToWire(result))).to.deep.equal(result);

@@ -19,6 +19,7 @@ const features: Readonly<Record<number, string>> = {
   [operationClusterVersions.sessionOpen]: "write sessions",
   [operationClusterVersions.metadata]: "tokens and cache groups",
   [groupOptionsClusterVersion]: "cache groups with followCacheControl or passContentType",
+  [operationClusterVersions.increment]: "increments, and writes that set or keep an expiry,",
 };
 
 /** Returns null if the cluster version allows the command. `configuration` is the one applied here. */

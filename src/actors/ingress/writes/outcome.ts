@@ -32,6 +32,7 @@ const appliesToOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partia
   tokenRevoked: true,
   forbidden: true,
   conditionFailed: false,
+  notAnInteger: false,
   leaseNotFound: false,
   leaseFull: false,
   alreadyCompacted: false,

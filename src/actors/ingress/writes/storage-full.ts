@@ -12,6 +12,7 @@ import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
 export function addsData(operation: Operation | TransactionOperation): boolean {
   switch (operation.kind) {
     case "put":
+    case "increment":
     case "putAll":
     case "leaseGrant":
     case "sessionOpen":

@@ -10,14 +10,12 @@ import { rangeOfPrefix } from "../../../kv/transaction.ts";
 import { badRequest, checkedKey, type Fields } from "../../parse/fields.ts";
 import { percentDecode } from "../../parse/percent.ts";
 
-const prefix = "/key/";
-
 /**
- * The key in a path that starts with `/key/`. The characters of `path` are bytes (latin1), as node:http provides them.
+ * The key in a path that starts with `prefix`. The characters of `path` are bytes (latin1), as node:http provides them.
  *
  * Throws BAD_REQUEST for an empty or oversized key, and for a `%` that is not followed by two hexadecimal digits.
  */
-export function keyIn(path: string, keyBytesMax: number): Uint8Array {
+export function keyIn(path: string, keyBytesMax: number, prefix = "/key/"): Uint8Array {
   const key = percentDecode(path.slice(prefix.length));
   if (key === undefined)
     throw new BalsaError("BAD_REQUEST", "a % in the key is not followed by two hexadecimal digits");

@@ -1,16 +1,18 @@
 /**
  * @module
- * Requests that become commands: PUT and DELETE of a key, several keys at once, deletion of a range, compaction.
+ * Requests that become commands: PUT, DELETE and increment of a key, several keys at once, deletion of a range,
+ * compaction.
  */
 
-import type { Operation } from "../../../kv/command.ts";
+import type { Condition, Operation } from "../../../kv/command.ts";
+import { parseCount } from "../../../kv/count.ts";
 import type { Result } from "../../../kv/result.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import type { OnApplied } from "../../service/dispatcher.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
-import { parseQuery, type QueryParameters } from "../exchange/query.ts";
+import { parseFlag, parseQuery, type QueryParameters } from "../exchange/query.ts";
 import { hasRange, keyIn, rangeIn, rangeParameters } from "../keys/key.ts";
 import { parseLeaseId } from "../leases/lease-id.ts";
 import { parseWriteCondition, resultOfChange, type WriteCondition, whenAtOneOf } from "./condition.ts";
@@ -19,7 +21,9 @@ import { sendDeleteRangeResult, sendWriteResult } from "./response.ts";
 import { parseWriteOptions, writeOptionsOf, writeParameters } from "./write-options.ts";
 
 const unsupportedKeyHeaders: readonly string[] = ["balsa-min-revision"];
-const putParameters: readonly string[] = [...writeParameters, "ttl", "lease"];
+const lifetimeParameters: readonly string[] = ["ttl", "lease"];
+const putParameters: readonly string[] = [...writeParameters, ...lifetimeParameters, "keep-expiry"];
+const incrementParameters: readonly string[] = [...writeParameters, ...lifetimeParameters, "by"];
 const deleteRangeParameters: readonly string[] = [...writeParameters, ...rangeParameters];
 
 export function putKey(context: Context, call: ExchangeCall, { path, query }: Target): void {
@@ -32,13 +36,34 @@ export function putKey(context: Context, call: ExchangeCall, { path, query }: Ta
   if (headers["content-range"] !== undefined)
     throw badRequest("a value is put whole: Content-Range, as of an upload that is resumed, is not supported");
   const lifetime = lifetimeIn(parameters);
+  const keepsExpiry = parseFlag(parameters, "keep-expiry");
+  if (keepsExpiry && lifetimeParameters.some((name) => parameters.has(name)))
+    throw badRequest(`keep-expiry excludes ${lifetimeParameters.join(", ")}`);
   context.receive(call, context.options.valueBytesMax, (value) => {
     context.service.kv.write(
       call,
-      putOf(key, value, lifetime, condition),
+      keepsExpiry
+        ? { kind: "put", key, value, leaseId: 0, keepsExpiry, condition: singleCondition(condition, "keep-expiry") }
+        : putOf(key, value, lifetime, condition),
       writeOptionsOf(call, parsed, value),
       sendKeyResult,
     );
+  });
+}
+
+export function incrementKey(context: Context, call: ExchangeCall, { path, query }: Target): void {
+  call.request.kind = "write";
+  const key = keyIn(path, context.options.keyBytesMax, "/increment/");
+  const condition = singleCondition(parseWriteCondition(call.request.request.headers, "PUT"), "an increment");
+  const parameters = parseQuery(query, incrementParameters);
+  const parsed = parseWriteOptions(call, query, parameters, unsupportedKeyHeaders);
+  const by = parseCount(parameters.get("by") ?? "1");
+  if (by === undefined) throw badRequest("by takes a safe integer in decimal digits, such as 1 or -5");
+  const operation: Operation = { kind: "increment", key, by, ...lifetimeIn(parameters), condition };
+  context.receive(call, context.options.valueBytesMax, (body) => {
+    // A body would be meant as the amount.
+    if (body.length > 0) throw badRequest("an increment has no body: the amount is in the query, as in ?by=5");
+    context.service.kv.write(call, operation, writeOptionsOf(call, parsed), sendWriteResult);
   });
 }
 
@@ -112,6 +137,11 @@ function putOf(key: Uint8Array, value: Uint8Array, { leaseId, ttlMs }: Lifetime,
     return whenAtOneOf(condition.revisions, { kind: "put", key, value, leaseId, ttlMs: ttlMs ?? 0 });
   if (ttlMs === undefined) return { kind: "put", key, value, leaseId, condition };
   return { kind: "put", key, value, leaseId, ttlMs, condition };
+}
+
+function singleCondition(condition: WriteCondition, what: string): Condition {
+  if (condition.kind === "modRevisions") throw badRequest(`with ${what}, If-Match names one revision`);
+  return condition;
 }
 
 /** A key's lease or time to live. */

@@ -16,6 +16,9 @@ export function sendWriteResult(exchange: Exchange, revision: number, result: Re
       headers.push("ETag", `"${result.modRevision}"`);
       if (result.leaseId !== undefined) headers.push("Balsa-Lease", String(result.leaseId));
       return exchange.send(204, headers, "");
+    case "incremented":
+      headers.push("ETag", `"${revision}"`);
+      return exchange.json(200, { value: result.value, revision }, headers);
     case "deleted":
       headers.push("Balsa-Deleted", String(result.deleted));
       return exchange.send(204, headers, "");
@@ -27,6 +30,7 @@ export function sendWriteResult(exchange: Exchange, revision: number, result: Re
       // A retry with an Idempotency-Key: the result, with the key's revision, was too large to store.
       return exchange.reject("PRECONDITION_FAILED", "the key was at none of these revisions", headers);
     case "conditionFailed":
+    case "notAnInteger":
     case "leaseNotFound":
     case "leaseFull":
     case "alreadyCompacted":

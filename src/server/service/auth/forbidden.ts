@@ -38,6 +38,8 @@ function missingForOperation(operation: Operation, permissions: Permissions): st
     case "put":
     case "delete":
       return on("write", rangeOfKey(operation.key));
+    case "increment":
+      return on("read and write", rangeOfKey(operation.key));
     case "deleteRange":
       return on("write", operation.range);
     case "putAll": {

@@ -65,12 +65,18 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
     { target: "/key/a/1", body: "v", headers: { "if-match": '"99"' }, allowed: writers },
     { target: "/key/a/1", body: "v", headers: { "if-match": '"98", "99"' }, allowed: writers },
     { target: "/key/a/1?ttl=30s", body: "v", allowed: writers },
+    { target: "/key/a/1?keep-expiry", body: "v", allowed: writers },
     { target: "/key/c", body: "v", allowed: adminOnly },
   ],
   "DELETE /key/*": [
     { target: "/key/a/gone", allowed: writers },
     { target: "/key/a/1", headers: { "if-match": '"98", "99"' }, allowed: writers },
     { target: "/key/b", headers: { "if-match": '"98", "99"' }, allowed: adminOnly },
+  ],
+  "POST /increment/*": [
+    { target: "/increment/a/count", allowed: readWriters },
+    { target: "/increment/a/count?by=0&ttl=30s", allowed: readWriters },
+    { target: "/increment/c", allowed: adminOnly },
   ],
   "POST /key": [
     { target: "/key", body: '{"a/1":"v","a/2":"v"}', allowed: writers },

@@ -63,6 +63,10 @@ function touchedBy(operation: Operation): Touched | "nothing" | "cluster" {
     case "put":
       touch(touched, { ...operation, ttlMs: 0 });
       return touched;
+    case "increment":
+      touch(touched, { ...operation, kind: "put", value: new Uint8Array(), ttlMs: 0 });
+      touched.read.push(rangeOfKey(operation.key));
+      return touched;
     case "delete":
       touched.written.push(rangeOfKey(operation.key));
       return touched;

@@ -14,6 +14,7 @@ export function putsOf(operation: Operation): Uint8Array[] {
       return operation.pairs.map(({ value }) => value);
     case "txn":
       return putsIn([operation]);
+    case "increment":
     case "compact":
     case "delete":
     case "deleteRange":

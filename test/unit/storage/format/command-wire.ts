@@ -34,8 +34,14 @@ function wireOfOperation(operation: Operation): unknown[] {
   switch (operation.kind) {
     case "put": {
       const { key, value, leaseId, ttlMs, condition } = operation;
+      if (operation.keepsExpiry) return [16, key, value, ...wireOfCondition(condition)];
       const lease = ttlMs === undefined ? [1, key, value, leaseId] : [4, key, value, ttlMs];
       return [...lease, ...wireOfCondition(condition)];
+    }
+    case "increment": {
+      const { key, by, leaseId, ttlMs, condition } = operation;
+      const lifetime = ttlMs === undefined ? [0, leaseId] : [1, ttlMs];
+      return [15, key, by < 0 ? 1 : 0, Math.abs(by), ...lifetime, ...wireOfCondition(condition)];
     }
     case "delete":
       return [2, operation.key, ...wireOfCondition(operation.condition)];
@@ -156,7 +162,14 @@ function isWithinBounds(each: Transaction): boolean {
   return operations <= operationsMax && compares <= comparesMax;
 }
 
+const increment = { kind: fc.constant("increment" as const), key, by: fc.maxSafeInteger(), condition };
+
 const operation: fc.Arbitrary<Operation> = fc.oneof(
+  fc.record({ ...increment, leaseId: wholeNumber }),
+  fc.record({ ...increment, leaseId: fc.constant(0), ttlMs }),
+  fc
+    .record({ key, value: content, condition })
+    .map((fields): Operation => ({ kind: "put", ...fields, leaseId: 0, keepsExpiry: true })),
   fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: wholeNumber, condition }),
   fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: fc.constant(0), ttlMs, condition }),
   fc.record({ kind: fc.constant("delete" as const), key, condition }),
