@@ -3,7 +3,8 @@
  * The second layer of the client: the recipes, which are built from keys, leases and watches.
  */
 
-import { ClusterLink } from "./call/cluster-link.ts";
+import { setLinkOf } from "./call/client-link.ts";
+import type { ClusterLink } from "./call/cluster-link.ts";
 import type { ElectionOptions, QueueOptions } from "./check/call-options.ts";
 import { KeyClient } from "./key-client.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
@@ -16,6 +17,7 @@ export class RecipeClient extends KeyClient {
   constructor(link: ClusterLink) {
     super(link);
     this.#link = link;
+    setLinkOf(this, link);
   }
 
   /**

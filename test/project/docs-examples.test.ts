@@ -33,6 +33,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   election: { prints: "host-1:8080\n" },
   lock: { prints: "" },
   node: { prints: "" },
+  "node-cron": { prints: "" },
   secure: { prints: "" },
   readme: { prints: "8080\nonly one program at a time gets here\n" },
   "store-cache": { prints: "true\n" },

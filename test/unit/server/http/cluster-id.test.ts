@@ -61,7 +61,7 @@ describe("http: Balsa-Cluster-Id", () => {
     const origin = "https://app.example";
     node = await FakeNode.start({ corsOrigins: [origin] });
     const reply = await sendRequest(node.port, "GET", "/key/a", { headers: { origin } });
-    expect(reply.headers["access-control-expose-headers"]).to.include("Balsa-Cluster-Id");
+    expect(reply.headers["access-control-expose-headers"]).to.include("Balsa-Cluster-Id").and.include("Date");
     const headers = { origin, "access-control-request-method": "PUT" };
     const preflight = await sendRequest(node.port, "OPTIONS", "/key/a", { headers });
     expect(preflight.headers["access-control-allow-headers"]).to.include("Balsa-Cluster-Id");

@@ -1,0 +1,8 @@
+/**
+ * @module
+ * The client's only import of a package. `npm run bundle` replaces the compiled file with one that contains the
+ * package, because a browser that loads the client as plain modules cannot resolve its name.
+ */
+
+/*! Contains croner, by Hexagon, under the MIT License. Its text is the file LICENSE of the dependency croner. */
+export { Cron } from "croner";

@@ -1,0 +1,49 @@
+/**
+ * @module
+ * The stored state of a schedule: JSON with times in RFC 3339.
+ */
+
+import type { Item } from "../../api/item.ts";
+import { isObject, parseJson } from "../../call/response.ts";
+import { textOf } from "../../support/bytes.ts";
+import { badRequest } from "../../support/call-error.ts";
+import type { Ticks } from "./ticks.ts";
+
+/** Times are in milliseconds since 1970. */
+export interface ScheduleRecord {
+  readonly cron: string;
+  readonly timezone: string;
+  /** When the expression was first scheduled. Earlier ticks do not count as missed. */
+  readonly since: number;
+  /** The last tick that was claimed. */
+  readonly last: number | undefined;
+}
+
+/** The time up to which no tick can be claimed any more. */
+export function floorOf({ since, last = since }: Pick<ScheduleRecord, "since" | "last">): number {
+  return Math.max(since, last);
+}
+
+/** Adds `next`, which is only for operators and tools. */
+export function encodeRecord(ticks: Ticks, times: Pick<ScheduleRecord, "since" | "last">): string {
+  const { cron, timezone } = ticks;
+  const next = ticks.after(floorOf(times));
+  return JSON.stringify({ cron, timezone, since: dateOf(times.since), last: dateOf(times.last), next: dateOf(next) });
+}
+
+/** Throws `BAD_REQUEST` if the key holds something else. Replacing it could repeat a tick. */
+export function decodeRecord({ key, value }: Item): ScheduleRecord {
+  const fields = parseJson(value);
+  if (isObject(fields)) {
+    const { cron, timezone } = fields;
+    const since = Date.parse(String(fields["since"]));
+    const last = fields["last"] === null ? undefined : Date.parse(String(fields["last"]));
+    if (typeof cron === "string" && typeof timezone === "string" && !Number.isNaN(floorOf({ since, last })))
+      return { cron, timezone, since, last };
+  }
+  throw badRequest(`the key ${textOf(key)} does not hold the state of a schedule; delete it to start again`);
+}
+
+function dateOf(ms: number | undefined): Date | null {
+  return ms === undefined ? null : new Date(ms);
+}

@@ -1,0 +1,83 @@
+/**
+ * @module
+ * `runCoordinator` against a node, with the unmodified node-cron and a token for its prefix only.
+ */
+
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import cron from "node-cron";
+import { runCoordinator } from "../../../src/client/adapters/node-cron.ts";
+import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts";
+import { BalsaClient } from "../../../src/client/index.ts";
+import { startNode } from "../../../src/cluster/index.ts";
+import type { BalsaNode } from "../../../src/cluster/options/options.ts";
+import { failureOf, untilTrue } from "../../support/until.ts";
+import { warningsDuring } from "../../support/warnings.ts";
+
+describe("runCoordinator", () => {
+  let node: BalsaNode;
+  let first: BalsaClient;
+  let second: FetchClient;
+
+  before(async () => {
+    node = await startNode({ tokens: "required" });
+    await node.ready();
+    const { token } = await node.client.tokens.create("app", { read: ["cron/"], write: ["cron/"] });
+    first = new BalsaClient({ endpoints: [node.httpUrl], token });
+    second = new FetchClient({ endpoints: [node.httpUrl], token });
+  });
+
+  after(async () => {
+    first.close();
+    second.close();
+    await node.close();
+  });
+
+  it("lets one of two instances of node-cron run each tick", async () => {
+    const runs: number[] = [];
+    const skips: (string | undefined)[] = [];
+    const tasks = [first, second].map((client) => {
+      const options = { name: "jobs:report", distributed: true, runCoordinator: runCoordinator(client) };
+      const task = cron.schedule("* * * * * *", ({ date }) => void runs.push(date.getTime()), options);
+      task.on("execution:skipped", ({ reason }) => void skips.push(reason));
+      return task;
+    });
+    try {
+      await untilTrue("two ticks are decided", () => runs.length >= 2 && skips.length >= 2);
+    } finally {
+      for (const task of tasks) await task.destroy();
+    }
+    expect(runs).to.deep.equal([...new Set(runs)]);
+    expect([...new Set(skips)]).to.deep.equal(["not-elected"]);
+    expect(await first.getText("cron/jobs%3Areport")).to.match(/^\d{4}-.*\.000Z$/);
+  });
+
+  it("grants a tick once, and none that is not newer, for each name", async () => {
+    const [a, b] = [runCoordinator(first), runCoordinator(second)];
+    for (const day of ["02", "03"]) {
+      const key = `daily:2020-01-${day}T06:00:00.000Z`;
+      const granted = await Promise.all([a, b, a, b, a, b].map((each) => each.shouldRun(key, 1)));
+      expect(granted.filter(Boolean)).to.have.length(1);
+    }
+    expect(await b.shouldRun("daily:2020-01-03T06:00:00.000Z", 1)).to.equal(false);
+    expect(await b.shouldRun("daily:2020-01-01T06:00:00.000Z", 1)).to.equal(false);
+    expect(await b.shouldRun("other:2020-01-01T06:00:00.000Z", 1)).to.equal(true);
+    expect(await first.getItem("cron/daily"), "a claim does not expire").to.include({ lease: null });
+  });
+
+  it("rejects a tick far ahead of the cluster's clock, which so blocks no other", async () => {
+    const coordinator = runCoordinator(second, { prefix: "cron/ahead/" });
+    const inMs = (ms: number) => coordinator.shouldRun(`job:${new Date(Date.now() + ms).toISOString()}`, 1);
+    const warnings = await warningsDuring(async () => expect(await inMs(365 * 86_400_000)).to.equal(false));
+    expect(warnings.join()).to.include("over a minute ahead");
+    expect(await inMs(0)).to.equal(true);
+    expect(await inMs(50_000)).to.equal(true);
+  });
+
+  it("rejects a key without a tick, and fails without permission", async () => {
+    for (const key of ["job", "job:tomorrow", "job:2020-13-01T00:00:00.000Z"])
+      expect(await failureOf(runCoordinator(first).shouldRun(key, 1)), key).to.include({ code: "BAD_REQUEST" });
+    const foreign = runCoordinator(first, { prefix: "other/" });
+    expect(await failureOf(foreign.shouldRun("job:2020-01-01T00:00:00.000Z", 1))).to.include({ code: "FORBIDDEN" });
+  });
+});
