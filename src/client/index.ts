@@ -32,6 +32,7 @@ export type {
   Transaction,
   TransactionResult,
 } from "./api/transaction.ts";
+export type { UpdateOptions } from "./api/update.ts";
 export type { Watch, Watched } from "./api/watch.ts";
 export {
   BalsaClient,

@@ -16,6 +16,7 @@ import {
   transactionResultOf,
   transactionToWire,
 } from "./api/transaction.ts";
+import { type Changer, type UpdateOptions, Updates } from "./api/update.ts";
 import { type Watch, type Watched, watch } from "./api/watch.ts";
 import type { WriteOptions } from "./call/call.ts";
 import { ClusterLink, expectJson, jsonBody } from "./call/cluster-link.ts";
@@ -35,6 +36,7 @@ import { checkBytes, checkRevision } from "./check/value.ts";
 import { bytesOf, type KeyLike, textOf } from "./support/bytes.ts";
 import { formatValue, runCall } from "./support/call-error.ts";
 import { setClockOf } from "./support/client-clock.ts";
+import { decodeJson, encodeJson } from "./support/json-value.ts";
 import type { BufferedResponse } from "./transport/exchange.ts";
 
 export class KeyClient {
@@ -42,12 +44,14 @@ export class KeyClient {
   readonly #link: ClusterLink;
   readonly #keyValues: KeyValues;
   readonly #listings: Listings;
+  readonly #updates: Updates;
 
   constructor(link: ClusterLink) {
     this.#link = link;
     setClockOf(this, link.clock);
     this.#keyValues = new KeyValues(link);
     this.#listings = new Listings(link);
+    this.#updates = new Updates(link, this.#keyValues);
     this.leases = new Leases(link);
   }
 
@@ -77,6 +81,19 @@ export class KeyClient {
   }
 
   /**
+   * Returns the value parsed as JSON, or undefined. Fails with `BAD_REQUEST` if it is not JSON. `T` is not checked.
+   *
+   * @example
+   * const settings = await client.getJson<{ theme: string }>("settings");
+   */
+  async getJson<T = unknown>(key: KeyLike, options: ReadOptions = {}): Promise<T | undefined> {
+    return await runCall("getJson", key, async () => {
+      const found = await this.get(key, options);
+      return found && decodeJson<T>(found.value);
+    });
+  }
+
+  /**
    * Returns the key with its value and all metadata, or undefined if it does not exist.
    *
    * @example
@@ -94,6 +111,38 @@ export class KeyClient {
    */
   put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
     return this.#keyValues.put(key, value, options);
+  }
+
+  /**
+   * Like `put`, with the value as JSON. Fails with `BAD_REQUEST` for what JSON cannot hold, such as undefined.
+   *
+   * @example
+   * await client.putJson("settings", { theme: "dark" });
+   */
+  async putJson(key: KeyLike, value: unknown, options: PutOptions = {}): Promise<PutResult> {
+    return await runCall("putJson", key, () => this.put(key, encodeJson(value), options));
+  }
+
+  /**
+   * Replaces a JSON value with what `change` returns, and returns that. The key keeps its expiry. Compare-and-set is
+   * repeated until `timeoutMs`, so `change` may run several times. If it throws, nothing is written.
+   *
+   * @example
+   * await client.update<string[]>("admins", (admins = []) => [...admins, "ada"]);
+   */
+  update<T>(key: KeyLike, change: Changer<T>, options: UpdateOptions = {}): Promise<T> {
+    return this.#updates.update(key, change, options);
+  }
+
+  /**
+   * Adds to a counter in one command, and returns the sum. A missing key counts as 0. `ttl`, `lease` and `expires`
+   * apply only if this creates the key; otherwise it keeps its expiry.
+   *
+   * @example
+   * const attempts = await client.increment("logins/ada", 1, { ttl: "15m" });
+   */
+  increment(key: KeyLike, by = 1, options: PutOptions = {}): Promise<number> {
+    return this.#keyValues.increment(key, by, options);
   }
 
   /**

@@ -1,8 +1,9 @@
 /**
  * @module
- * Gets, puts and deletes of keys. `KeyClient` documents the calls.
+ * Gets, puts, increments and deletes of keys. `KeyClient` documents the calls.
  */
 
+import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { WriteOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, jsonBody, storeRevisionOf } from "../call/cluster-link.ts";
 import { type KeyRange, queryOf, type ReadOptions, rangePairs } from "../call/range.ts";
@@ -17,9 +18,9 @@ import {
 import { checkRange } from "../check/range.ts";
 import { checkBytes, checkKey, checkPairs } from "../check/value.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
-import { runCall } from "../support/call-error.ts";
+import { badRequest, formatValue, runCall } from "../support/call-error.ts";
 import { type Item, itemOf, numberIn } from "./item.ts";
-import { type DeleteOptions, deleteHeaders, type PutOptions, putCall } from "./put.ts";
+import { type DeleteOptions, deleteHeaders, incrementCall, type PutOptions, putCall } from "./put.ts";
 
 export interface KeyValue {
   readonly value: Uint8Array;
@@ -76,6 +77,17 @@ export class KeyValues {
       const lease = response.headers.get("balsa-lease");
       const result = { modRevision: revisionIn(response, "etag"), revision: storeRevisionOf(response) };
       return lease === undefined ? result : { ...result, lease };
+    });
+  }
+
+  async increment(key: KeyLike, by: number, options: PutOptions): Promise<number> {
+    return await runCall("increment", key, async () => {
+      checkKey(key);
+      if (!Number.isSafeInteger(by)) throw badRequest(`by is ${formatValue(by)}, and has to be a safe integer`);
+      checkPutOptions(options);
+      const { value } = expectJson(await this.#link.write(incrementCall(key, by, options), options));
+      if (typeof value === "number") return value;
+      throw new BalsaError("INTERNAL", "the response's value is not a number");
     });
   }
 

@@ -30,14 +30,30 @@ export interface DeleteOptions extends WriteOptions {
   readonly condition?: Exclude<Condition, "absent"> | undefined;
 }
 
-export function putCall(key: KeyLike, value: KeyLike, options: PutOptions): Omit<Call, "retryPolicy"> {
-  const { condition, lease } = options;
+/** `pairs` are further parameters of the query. */
+export function putCall(
+  key: KeyLike,
+  value: KeyLike,
+  options: PutOptions,
+  pairs: readonly string[] = [],
+): Omit<Call, "retryPolicy"> {
+  const path = queryOf(keyPath(key), [...lifetimePairs(options), ...pairs]);
+  return { method: "PUT", path, body: bytesOf(value), headers: conditionHeaders(options.condition) };
+}
+
+export function incrementCall(key: KeyLike, by: number, options: PutOptions): Omit<Call, "retryPolicy"> {
+  const path = queryOf(keyPath(key, "/increment/"), [`by=${by}`, ...lifetimePairs(options)]);
+  return { method: "POST", path, headers: conditionHeaders(options.condition) };
+}
+
+/** The query parameters that say when the key is deleted. */
+export function lifetimePairs(options: PutOptions): readonly string[] {
+  const { lease } = options;
   const ttlMs = ttlMsOfOptions(options);
   const pairs: string[] = [];
   if (ttlMs !== undefined) pairs.push(`ttl=${ttlMs}ms`);
   if (lease !== undefined) pairs.push(`lease=${encodeURIComponent(lease)}`);
-  const path = queryOf(keyPath(key), pairs);
-  return { method: "PUT", path, body: bytesOf(value), headers: conditionHeaders(condition) };
+  return pairs;
 }
 
 export function deleteHeaders({ condition }: DeleteOptions): Readonly<Record<string, string>> {

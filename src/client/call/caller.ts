@@ -164,8 +164,13 @@ export class Caller {
     this.#waitingSemaphore.admitAll();
   }
 
-  #deadlineOf({ timeoutMs = this.#timeoutMs }: Call): number {
-    return this.clock.monotonic() + checkedTimeout(timeoutMs);
+  /** Throws a RangeError for an invalid timeout. */
+  timeoutMsOf({ timeoutMs = this.#timeoutMs }: Pick<Call, "timeoutMs">): number {
+    return checkedTimeout(timeoutMs);
+  }
+
+  #deadlineOf(call: Call): number {
+    return this.clock.monotonic() + this.timeoutMsOf(call);
   }
 
   async #run<A extends BufferedResponse | StreamingResponse>(

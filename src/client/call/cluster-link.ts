@@ -51,6 +51,11 @@ export class ClusterLink {
     return this.#caller.clusters.current;
   }
 
+  /** The call's own timeout, or the client's. Throws a RangeError for an invalid one. */
+  timeoutMsOf(options: CallOptions): number {
+    return this.#caller.timeoutMsOf(options);
+  }
+
   clusterOf(response: BufferedResponse | StreamingResponse): KnownCluster {
     return this.#caller.clusters.of(response);
   }

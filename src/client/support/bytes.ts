@@ -31,8 +31,8 @@ export function textOf(bytes: Uint8Array): string {
 /**
  * The URL path of a key. Escapes all but unreserved bytes and `/` as %XX. Dots are escaped too: URLs drop dot segments.
  */
-export function keyPath(key: KeyLike): string {
-  return `/key/${escaped(bytesOf(key), /[A-Za-z0-9_~/-]/)}`;
+export function keyPath(key: KeyLike, route = "/key/"): string {
+  return `${route}${escaped(bytesOf(key), /[A-Za-z0-9_~/-]/)}`;
 }
 
 /** Like `keyPath`, for a key in a cache group. */
