@@ -140,7 +140,7 @@ describe("values", function () {
       const rejected = await fetch(`${httpUrl}/increment/plain?${query}`, { method: "POST", body: body ?? null });
       expect(await rejected.json(), query).to.include(badRequest);
     }
-    const { stdout, stderr } = await runCli(["increment", "plain", "-5", "--endpoint", httpUrl]);
+    const { stdout, stderr } = await runCli(["increment", "plain", "-5", "--endpoints", httpUrl]);
     expect(String(stdout), String(stderr)).to.equal("-4\n");
   });
 });

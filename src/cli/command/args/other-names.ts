@@ -7,6 +7,9 @@
 export const otherCommands: Readonly<Record<string, string>> = {
   set: "put <key> [value]",
   setnx: "put <key> [value] --if-absent",
+  incr: "increment <key>",
+  incrby: "increment <key> [by]",
+  decr: "increment <key> -1",
   delete: "del <key>",
   rm: "del <key>",
   unset: "del <key>",

@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa get|put|del|keys|txn|compact|status`: data goes to stdout, everything else to stderr.
+ * `balsa get|put|increment|del|keys|txn|compact|status`: data goes to stdout, everything else to stderr.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
@@ -9,6 +9,7 @@ import { decodeJsonText } from "../../../base/json/text.ts";
 import type { Condition } from "../../../client/api/put.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import type { KeyRange, ReadOptions } from "../../../client/call/range.ts";
+import { parseCount } from "../../../kv/count.ts";
 import { claimStdin, isStdin } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnPattern, adviceOnValue } from "../io/advice.ts";
@@ -27,12 +28,12 @@ import {
   textFlag,
   withClient,
 } from "../io/open-client.ts";
-import { printDeleted, printDone, printPut, printStatus, printValue } from "../io/print.ts";
+import { printCount, printDeleted, printDone, printPut, printStatus, printValue } from "../io/print.ts";
 import { ItemPrinter, printTransaction } from "../io/print-items.ts";
 
-export type DataCommandName = "get" | "put" | "del" | "keys" | "txn" | "compact" | "status";
+export type DataCommandName = "get" | "put" | "increment" | "del" | "keys" | "txn" | "compact" | "status";
 
-const writeCommands: ReadonlySet<DataCommandName> = new Set(["put", "del", "txn", "compact"]);
+const writeCommands: ReadonlySet<DataCommandName> = new Set(["put", "increment", "del", "txn", "compact"]);
 
 /** Returns the exit code: 0, or 1 on failure or a missing key. Throws a UsageError for invalid usage. */
 export async function runDataCommand(name: DataCommandName, args: readonly string[], flags: Flags): Promise<number> {
@@ -44,6 +45,8 @@ export async function runDataCommand(name: DataCommandName, args: readonly strin
           : await get(client, keyOf(args), flags);
       case "put":
         return await put(client, keyOf(args), args[1], flags, progress);
+      case "increment":
+        return await increment(client, keyOf(args), args[1] ?? "1", flags);
       case "del":
         return await del(client, args, flags);
       case "keys":
@@ -89,6 +92,13 @@ async function put(
   if (argument !== undefined) printNotice(adviceOnValue(argument));
   const [ttlMs, lease, condition] = [numberFlag(flags, "ttl"), textFlag(flags, "lease"), conditionOf(flags)];
   printPut(outputOf(flags), key, await client.put(key, value, { ttlMs, lease, condition }));
+  return 0;
+}
+
+async function increment(client: BalsaClient, key: string, argument: string, flags: Flags): Promise<number> {
+  const by = parseCount(argument);
+  if (by === undefined) throw new UsageError(`${JSON.stringify(argument)} is not a safe integer, such as 1 or -5`);
+  printCount(outputOf(flags), key, await client.increment(key, by, { ttlMs: numberFlag(flags, "ttl") }));
   return 0;
 }
 

@@ -45,6 +45,12 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
     ],
     example: "balsa put config/port 8080\nbalsa put blob < file.bin\nbalsa put alive yes --ttl 30s --if-absent",
   },
+  increment: {
+    usage: "increment <key> [by]",
+    description: "add 1, or another integer, to a counter, and print the sum",
+    options: [new Option("--ttl <time>", "if this creates the key: delete it after this time").argParser(durationOf)],
+    example: "balsa increment visits\nbalsa increment stock -5\nbalsa increment logins/ada --ttl 15m",
+  },
   del: {
     usage: "del <key>",
     description: "delete a key, and print how many were deleted",

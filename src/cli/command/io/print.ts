@@ -36,6 +36,12 @@ export function printPut(output: OutputFormat, key: string, result: PutResult): 
   else printTable(["key", "modRevision"], [[key, String(result.modRevision)]]);
 }
 
+export function printCount(output: OutputFormat, key: string, value: number): void {
+  if (output === "simple") print(String(value));
+  else if (output === "json") printJson({ key, value });
+  else printTable(["key", "value"], [[key, String(value)]]);
+}
+
 export function printDeleted(output: OutputFormat, key: string, result: DeleteResult): void {
   if (output === "simple") print(String(result.deleted));
   else if (output === "json") printJson({ key, ...result });
