@@ -16,10 +16,6 @@ import { ChangeEvent } from "./sink.ts";
 import { isAbove, isRevisionEnd, type Watcher } from "./watcher.ts";
 
 const readBytesMax = 256 * 1024;
-/** The minimum interval between reads under continuous writes. Changes in between are read together. */
-const readIntervalMs = 4;
-/** The minimum interval between reads while no watched key changes. */
-const idleReadIntervalMs = 16;
 
 export class WatchFeed {
   readonly #backend: Backend;
@@ -35,8 +31,6 @@ export class WatchFeed {
   #running = false;
   /** The read in flight, which returns changes of the keys that are watched as it scans them. Never rejects. */
   #reading: Promise<unknown> | null = null;
-  /** When the next read may begin. */
-  #nextReadMs = Number.NEGATIVE_INFINITY;
 
   /** `onOutpaced` receives a watcher that cannot keep up within a large revision; it continues at its own pace. */
   constructor(backend: Backend, onOutpaced: (watcher: Watcher) => void, clock: ServerClock = systemServerClock) {
@@ -105,8 +99,6 @@ export class WatchFeed {
   }
 
   async #run(): Promise<void> {
-    const waitMs = this.#nextReadMs - this.#clock.monotonic();
-    if (waitMs > 0) await this.#clock.pace(waitMs);
     const reading = this.#read();
     this.#reading = reading.catch(() => undefined);
     const read = await reading;
@@ -117,7 +109,6 @@ export class WatchFeed {
   }
 
   async #read(): Promise<WatchRead> {
-    const startedAtMs = this.#clock.monotonic();
     const isWanted = (key: Uint8Array): boolean => this.#live.isWatched(key);
     try {
       const query = { after: this.#position, ranges: null, isWanted, bytesMax: readBytesMax };
@@ -125,7 +116,6 @@ export class WatchFeed {
       if (read.kind !== "changes") return read;
       // Set before any watcher can join: these changes were filtered without a new watcher's keys.
       this.#frontier = read.through;
-      if (!read.more) this.#nextReadMs = startedAtMs + (read.changes.length > 0 ? readIntervalMs : idleReadIntervalMs);
       return read;
     } finally {
       this.#reading = null;
