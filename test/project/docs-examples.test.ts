@@ -37,6 +37,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   secure: { prints: "" },
   readme: { prints: "8080\nonly one program at a time gets here\n" },
   "store-cache": { prints: "true\n" },
+  values: { prints: "ada,grace 1\n" },
   watch: { prints: "put config/port ", watches: "config/port" },
 };
 

@@ -86,6 +86,18 @@ describe("values", function () {
       .and.not.equal(lease);
   });
 
+  it("keeps a key on a lease that the token may not use", async () => {
+    await using guarded = await startCluster({ nodes: 1, tokens: "required" });
+    const { id: lease } = await guarded.client.leases.grant("1h");
+    for (const key of ["mine/count", "theirs"]) await guarded.client.put(key, "1", { lease });
+    const { token } = await guarded.client.tokens.create("narrow", { read: ["mine/"], write: ["mine/"] });
+    await using narrow = new BalsaClient({ endpoints: guarded.nodes.map((node) => node.httpUrl), token });
+    expect(await failureOf(narrow.increment("mine/new", 1, { lease }))).to.include({ code: "FORBIDDEN" });
+    await narrow.increment("mine/count");
+    expect(await narrow.update("mine/count", addOne)).to.equal(3);
+    expect(await narrow.getItem("mine/count")).to.include({ lease });
+  });
+
   it("stores JSON, and rejects what is none", async () => {
     await other.putJson("json", { a: [null] });
     expect(await client.getJson("json")).to.deep.equal({ a: [null] });

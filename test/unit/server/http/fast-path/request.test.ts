@@ -62,6 +62,7 @@ describe("http: a request for the fast path", () => {
     ["a read with a body", get("Content-Length: 1").concat("a")],
     ["another path", "GET /livez HTTP/1.1\r\nHost: localhost\r\n\r\n"],
     ["no key", "GET /key/ HTTP/1.1\r\nHost: localhost\r\n\r\n"],
+    ["an increment with a body", "POST /increment/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1\r\n\r\n5"],
     ["another method", "POST /key/a HTTP/1.1\r\nHost: localhost\r\n\r\n"],
     ["a method in small letters", "get /key/a HTTP/1.1\r\nHost: localhost\r\n\r\n"],
     ["HTTP/1.0", "GET /key/a HTTP/1.0\r\nHost: localhost\r\n\r\n"],
