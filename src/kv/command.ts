@@ -30,6 +30,12 @@ export interface DueLease {
   readonly renewal: number;
 }
 
+/** A key to delete, unless it has been put again since. */
+export interface DueKey {
+  readonly key: Uint8Array;
+  readonly modRevision: number;
+}
+
 export type Operation =
   /** `leaseId` 0: no lease. `ttlMs` grants a lease for this key alone, and `leaseId` is 0. */
   | {
@@ -38,13 +44,15 @@ export type Operation =
       readonly value: Uint8Array;
       readonly leaseId: number;
       readonly ttlMs?: number;
-      /** The key keeps its lease and expiry. Excludes `leaseId` and `ttlMs`. Since cluster version 7. */
+      /** In milliseconds since 1970. Excludes `leaseId` and `ttlMs`. Since cluster version 7. */
+      readonly expiresAt?: number | undefined;
+      /** The key keeps its lease and expiry. Excludes the three above. Since cluster version 7. */
       readonly keepsExpiry?: true;
       readonly condition: Condition;
     }
   /**
-   * Adds `by`, a safe integer, to the key's decimal value. `leaseId` and `ttlMs` are as in `put`, but apply only if the
-   * key is created. Since cluster version 7.
+   * Adds `by`, a safe integer, to the key's decimal value. `leaseId`, `ttlMs` and `expiresAt` are as in `put`, but apply
+   * only if the key is created. Since cluster version 7.
    */
   | {
       readonly kind: "increment";
@@ -52,6 +60,7 @@ export type Operation =
       readonly by: number;
       readonly leaseId: number;
       readonly ttlMs?: number;
+      readonly expiresAt?: number | undefined;
       readonly condition: Condition;
     }
   | { readonly kind: "delete"; readonly key: Uint8Array; readonly condition: Condition }
@@ -71,6 +80,11 @@ export type Operation =
    * remain. Since cluster version 3.
    */
   | { readonly kind: "leasesExpire"; readonly leases: readonly DueLease[] }
+  /**
+   * Deletes those of the keys that expire by `wallTime`, the leader's clock when it proposed this, in one revision.
+   * Since cluster version 7.
+   */
+  | { readonly kind: "keysExpire"; readonly wallTime: number; readonly keys: readonly DueKey[] }
   /** Opens a write session. The id is random, so that no cluster issues it twice. */
   | { readonly kind: "sessionOpen"; readonly sessionId: Uint8Array }
   /** Changes cluster metadata: a token or a cache group. Since cluster version 4. */

@@ -21,6 +21,10 @@ export const leaseTtlMsMax: number = 365 * 24 * 60 * 60 * 1000;
 export const keepAliveLeasesMax = 1000;
 /** Leases that one command expires. */
 export const expiredLeasesMax = 4096;
+/** Keys that one `keysExpire` names. */
+export const dueKeysMax = 4096;
+/** The latest time at which a key can expire: the end of the year 9999, where RFC 3339 ends. */
+export const expiresAtMax = 253_402_300_799_999;
 /** The name of a token or cache group, and its stored document. */
 export const metadataNameBytesMax = 256;
 export const metadataValueBytesMax: number = 16 * 1024;

@@ -83,6 +83,7 @@ export function leasesUsed(operation: Operation): readonly LeaseUse[] {
     case "leaseGrant":
     case "leaseExpire":
     case "leasesExpire":
+    case "keysExpire":
     case "sessionOpen":
     case "metadata":
     case "compact":
@@ -130,6 +131,7 @@ function mayOperate(operation: Operation, permissions: Permissions): boolean {
       return write.length > 0;
     case "leaseExpire":
     case "leasesExpire":
+    case "keysExpire":
     case "metadata":
     case "compact":
       return false;

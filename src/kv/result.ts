@@ -252,8 +252,9 @@ function transactionResultFromWire(wire: unknown): TransactionResult {
   }
 }
 
-function itemToWire({ key, value, createRevision, modRevision, version, leaseId }: KeyItem): unknown[] {
-  return [key, value, createRevision, modRevision, version, leaseId];
+function itemToWire({ key, value, createRevision, modRevision, version, leaseId, expiresAt }: KeyItem): unknown[] {
+  const wire = [key, value, createRevision, modRevision, version, leaseId];
+  return expiresAt === undefined ? wire : [...wire, expiresAt];
 }
 
 function itemFromWire(wire: unknown): KeyItem {
@@ -267,6 +268,7 @@ function itemFromWire(wire: unknown): KeyItem {
     modRevision: numberAt(items, 3),
     version: numberAt(items, 4),
     leaseId: numberAt(items, 5),
+    ...(items.length > 6 ? { expiresAt: numberAt(items, 6) } : null),
   };
 }
 

@@ -71,6 +71,8 @@ export interface ReadView {
   leases(query: { readonly after: number; readonly limit: number }): Promise<readonly Lease[]>;
   /** At most `limit` keys of the lease above `after` (null: from the first), in order. */
   leaseKeys(query: LeaseKeysQuery): Promise<readonly Uint8Array[]>;
+  /** Whether any key has an `expiresAt`. */
+  hasExpiringKeys(): Promise<boolean>;
   /** All tokens and cache groups of the cluster. Synchronous. */
   metadata(): readonly MetadataItem[];
   close(): Promise<void>;

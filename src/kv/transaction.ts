@@ -38,6 +38,8 @@ export type TransactionOperation =
       readonly value: Uint8Array;
       readonly leaseId: number;
       readonly ttlMs: number;
+      /** Excludes a lease and `ttlMs`. Since cluster version 7. */
+      readonly expiresAt?: number | undefined;
     }
   | { readonly kind: "get"; readonly key: Uint8Array }
   /** At most `limit` items (1 to `rangeLimitMax`). Their values are included only if `values` is true. */

@@ -3,7 +3,13 @@
  * What the components of the ingress actor share: its limits, the node's status, and the outbox.
  */
 
-import type { LeadershipChanged, MemberHealth, SpaceChanged, StateMismatch } from "../protocol/ingress-raft.ts";
+import type {
+  ClockAlarm,
+  LeadershipChanged,
+  MemberHealth,
+  SpaceChanged,
+  StateMismatch,
+} from "../protocol/ingress-raft.ts";
 import type { Outbox } from "./outbox.ts";
 import type { Waits } from "./waits.ts";
 import type { GroupCommitLimits } from "./writes/group-commit.ts";
@@ -48,6 +54,7 @@ export interface NodeView {
   leadership: LeadershipChanged;
   /** State mismatches of members that this node has detected as leader. */
   alarms: readonly StateMismatch[];
+  clockAlarm: ClockAlarm | null;
   space: SpaceChanged;
   /** Empty unless this node is the leader. */
   health: readonly MemberHealth[];

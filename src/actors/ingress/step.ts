@@ -96,6 +96,7 @@ export class Ingress {
         removed: false,
       },
       alarms: [],
+      clockAlarm: null,
       health: [],
       space: { kind: "spaceChanged", refusing: false, short: [] },
     };
@@ -268,6 +269,9 @@ export class Ingress {
         return this.#onClusterChanged();
       case "alarmsChanged":
         this.#node.alarms = message.alarms;
+        return;
+      case "clockAlarmChanged":
+        this.#node.clockAlarm = message.alarm;
         return;
       case "healthChanged":
         this.#node.health = message.members;

@@ -183,6 +183,19 @@ export interface SpaceChanged {
   readonly short: readonly ShortOfSpace[];
 }
 
+/** The leader expires no keys, because its wall clock differs from those of other voters. */
+export interface ClockAlarm {
+  readonly kind: "clock-skew";
+  /** The leader, then the voters that differ. */
+  readonly nodes: readonly NodeId[];
+  readonly detail: string;
+}
+
+export interface ClockAlarmChanged {
+  readonly kind: "clockAlarmChanged";
+  readonly alarm: ClockAlarm | null;
+}
+
 export type RaftToIngress =
   | ProposalAccepted
   | ProposalRejected
@@ -192,5 +205,6 @@ export type RaftToIngress =
   | ConfigurationPublished
   | Inspected
   | AlarmsChanged
+  | ClockAlarmChanged
   | HealthChanged
   | SpaceChanged;

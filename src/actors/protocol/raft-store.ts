@@ -45,12 +45,21 @@ export interface Time {
   readonly time: ClusterTime;
 }
 
+/** The leader's wall clock, on each tick from `NextKeyExpiry.time` on. Sent only while a majority's clocks agree. */
+export interface WallTime {
+  readonly kind: "wallTime";
+  readonly term: Term;
+  readonly wallMs: number;
+}
+
 /** The response to an awaited `storeProposal`. Not sent if this node has lost leadership. */
 export interface StoreProposalResponse {
   readonly kind: "storeProposalResponse";
   readonly term: Term;
   /** The index of its last entry; null if it was rejected and can be retried. */
   readonly lastIndex: LogIndex | null;
+  /** As in the proposal. */
+  readonly topic?: "keys";
 }
 
 /** Takes a snapshot of the applied state in the background. The response is `snapshotTaken`. */
@@ -99,6 +108,7 @@ export type RaftToStore =
   | Apply
   | Leading
   | Time
+  | WallTime
   | StoreProposalResponse
   | TakeSnapshot
   | ReadSnapshotChunk
@@ -167,6 +177,14 @@ export interface StoreProposal {
   readonly commands: readonly Uint8Array[];
   /** Whether raft must respond with `storeProposalResponse`. */
   readonly awaited: boolean;
+  /** Distinguishes the expiry of keys from that of leases. */
+  readonly topic?: "keys";
+}
+
+/** The leader's store needs no `wallTime` before this time. Infinity until the first message. */
+export interface NextKeyExpiry {
+  readonly kind: "nextKeyExpiry";
+  readonly time: number;
 }
 
 /** Sent once the checkpoint's entry is applied and readable. */
@@ -190,5 +208,6 @@ export type StoreToRaft =
   | SnapshotChunkStored
   | SnapshotInstalled
   | StoreProposal
+  | NextKeyExpiry
   | StateHashed
   | FreeSpaceChanged;

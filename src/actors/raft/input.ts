@@ -26,6 +26,8 @@ export interface FromPeer {
 export interface StepSample {
   /** Monotonic time. */
   readonly nowMs: number;
+  /** The wall clock, in whole milliseconds since 1970. Only the expiry of keys depends on it. */
+  readonly wallMs: number;
   /**
    * At least this much is applied. It may lag behind the store, and a snapshot's index appears here before its message.
    */

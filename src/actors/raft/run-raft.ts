@@ -22,7 +22,7 @@ import type { Sender } from "../transport/link-context.ts";
 import { Links } from "../transport/links.ts";
 import type { PeerMessage } from "../transport/wire/message-parser.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput, type StepSample } from "./input.ts";
-import { AlarmLog, SpaceLog, VoterAlarmLog } from "./report/alarm-log.ts";
+import { AlarmLog, ClockLog, SpaceLog, VoterAlarmLog } from "./report/alarm-log.ts";
 import { ApplyLag } from "./report/apply-lag.ts";
 import { HeartbeatGauge, publishCounters } from "./report/publish.ts";
 import { ReceiveGauge } from "./report/receive-gauge.ts";
@@ -59,6 +59,7 @@ export class RaftRunner {
   readonly #statusLog: StatusLog;
   readonly #alarmLog: AlarmLog;
   readonly #spaceLog: SpaceLog;
+  readonly #clockLog: ClockLog;
   readonly #rollbackLog: RollbackLog;
   readonly #voterAlarms: VoterAlarmLog;
   readonly #receiving: ReceiveGauge;
@@ -81,6 +82,7 @@ export class RaftRunner {
     this.#statusLog = new StatusLog(config, (level, message, fields) => supervisor.log(level, message, fields));
     this.#alarmLog = new AlarmLog((level, message, fields) => supervisor.log(level, message, fields));
     this.#spaceLog = new SpaceLog((level, message, fields) => supervisor.log(level, message, fields));
+    this.#clockLog = new ClockLog((level, message, fields) => supervisor.log(level, message, fields));
     this.#rollbackLog = new RollbackLog((level, message, fields) => supervisor.log(level, message, fields));
     this.#voterAlarms = new VoterAlarmLog((level, message, fields) => supervisor.log(level, message, fields));
     this.#receiving = new ReceiveGauge(counters, now);
@@ -205,6 +207,7 @@ export class RaftRunner {
     try {
       const sample: StepSample = {
         nowMs: this.#now(),
+        wallMs: Date.now(),
         appliedIndex,
         applySteps: counters.get("applySteps"),
         stateAwaited: counters.get("stateAwaited") === 1,
@@ -249,6 +252,7 @@ export class RaftRunner {
       this.#statusLog.onStatus(this.#state.published, startedCore(this.#state).log.commitIndex);
     this.#alarmLog.onAlarms(this.#state.comparison.alarms, this.#state.published?.role === "leader");
     this.#spaceLog.onSpace(this.#state.space.published, this.#state.published?.role === "leader");
+    this.#clockLog.onAlarm(this.#state.wallClocks.alarm, this.#state.published?.role === "leader");
     this.#voterAlarms.onHealth(this.#state.health.published);
     this.#receiving.publish();
   }

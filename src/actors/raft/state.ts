@@ -17,6 +17,7 @@ import {
 } from "../../raft/types.ts";
 import type { RaftConfig } from "../protocol/config.ts";
 import type {
+  ClockAlarm,
   LeadershipChanged,
   MemberHealth,
   ProposalAccepted,
@@ -106,6 +107,30 @@ function createHealth(): Health {
   return { isStalled: false, sinceSentMs: 0, lastAwaitNotice: { term: 0, atMs: 0 }, records: new Map(), published: [] };
 }
 
+/** What a node knows about wall clocks. Times of receipt and sending are monotonic. */
+export interface WallClocks {
+  /** On the leader: each member's wall clock minus this node's monotonic clock, as of its last report. */
+  readonly offsets: Map<NodeId, number>;
+  /** On the leader: the ticks since a majority last agreed with its clock. */
+  unconfirmedTicks: number;
+  /** On the leader. Replaced, never mutated. */
+  alarm: ClockAlarm | null;
+  /** The store needs no wall time before this one. */
+  nextKeyExpiry: number;
+  /** On a follower: its last report. */
+  reported: { readonly term: Term; readonly atMs: number } | null;
+}
+
+function createWallClocks(): WallClocks {
+  return {
+    offsets: new Map(),
+    unconfirmedTicks: 0,
+    alarm: null,
+    nextKeyExpiry: Number.POSITIVE_INFINITY,
+    reported: null,
+  };
+}
+
 export interface RaftActorState {
   readonly config: RaftConfig;
   /** Null until the ports that the system chooses are known. */
@@ -119,6 +144,7 @@ export interface RaftActorState {
   readonly comparison: Comparison;
   readonly space: Space;
   readonly health: Health;
+  readonly wallClocks: WallClocks;
   ownReadId: number;
   ticksSinceOwnRead: number;
   appliedIndex: number;
@@ -172,6 +198,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     comparison: createComparison(),
     space: createSpace(),
     health: createHealth(),
+    wallClocks: createWallClocks(),
     ownReadId: ownReadIdsFrom,
     // Due at the first tick: the node is not ready until its freshness is confirmed.
     ticksSinceOwnRead: ownReadTicks,

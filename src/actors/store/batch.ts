@@ -21,6 +21,7 @@ import { fitsRedo } from "../../storage/state/redo-file.ts";
 import type { WireResult } from "../protocol/store-ingress.ts";
 import { onLeasesChanged } from "./expiry.ts";
 import type { ReadPiece } from "./input.ts";
+import { onExpiringKeysPut } from "./key-expiry.ts";
 import { type BatchRun, changedMetadataMessage, isInstalling, type StoreState } from "./state.ts";
 
 /** A batch takes no more commands after this many key changes. An entry limit alone would not bound a step. */
@@ -118,6 +119,7 @@ export function onWritten(state: StoreState): void {
   state.isPending = false;
   state.meta = writing.meta;
   onLeasesChanged(state, writing.earliestDue);
+  onExpiringKeysPut(state, writing.earliestExpiry);
 }
 
 /** Publishes the batch that follows `state.meta`. One step may publish two: a written one, then a pending one. */

@@ -118,6 +118,7 @@ export class StoreDisk {
       case "rest":
       case "readRows":
       case "readDue":
+      case "readExpiring":
         return this.#whileReading(runRead(this.#opened.storage, task));
       case "reclaim":
         this.#reclaim.onDropped(task.historyFrom, task.deletedBytes);

@@ -10,6 +10,7 @@ import type { Row, RowChanges, RowReader } from "../../kv/rows/row.ts";
 import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
 import type { ClusterTime, Configuration, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
+import type { RowRange } from "../../storage/state/state-storage.ts";
 import type {
   RaftToStore,
   ReadSnapshotChunk,
@@ -50,6 +51,8 @@ export type StoreInput =
   | { readonly kind: "rested" }
   /** The result of `readDue`. */
   | { readonly kind: "dueRead"; readonly rows: readonly Row[]; readonly leases: readonly Row[] }
+  /** The result of `readExpiring`. */
+  | { readonly kind: "expiringRead"; readonly rows: readonly Row[] }
   | { readonly kind: "snapshotMade"; readonly snapshot: SnapshotMetadata | null; readonly bytes: number }
   | { readonly kind: "chunkRead"; readonly chunk: SnapshotChunk }
   | { readonly kind: "chunkStored"; readonly verdict: SnapshotChunkStored }
@@ -73,6 +76,8 @@ export type StoreTask =
       readonly rowsMax: number;
       readonly time: ClusterTime;
     }
+  /** Reads the next rows of the index of expiring keys. */
+  | { readonly kind: "readExpiring"; readonly range: RowRange }
   /**
    * Reclaims, when the disk is idle, the space of the history below `historyFrom` and of deleted keys. Has no result.
    */

@@ -11,7 +11,7 @@ import type { ScannedRows, ScatteredScan } from "../../storage/state/scattered-r
 import type { StateStorage } from "../../storage/state/state-storage.ts";
 import type { ReadPiece, StoreInput, StoreTask } from "./input.ts";
 
-export type ReadTask = Extract<StoreTask, { kind: "readHistory" | "rest" | "readRows" | "readDue" }>;
+export type ReadTask = Extract<StoreTask, { kind: "readHistory" | "rest" | "readRows" | "readDue" | "readExpiring" }>;
 
 export interface ReadableRows extends Pick<StateStorage, "read"> {
   readScattered(scans: readonly ScatteredScan[], bytesMax: number): Promise<readonly ScannedRows[]>;
@@ -34,6 +34,8 @@ export async function runRead(storage: ReadableRows, task: ReadTask): Promise<St
       return await readRows(storage, task.wanted);
     case "readDue":
       return await readDue(storage, task);
+    case "readExpiring":
+      return { kind: "expiringRead", rows: await storage.read(task.range) };
   }
 }
 

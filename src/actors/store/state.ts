@@ -89,6 +89,29 @@ function createExpiry(): Expiry {
   };
 }
 
+/** The progress of the leader's search for expired keys. Times are of the wall clock. */
+export interface KeyExpiry {
+  /** Every key that is not proposed yet comes at or after `nextScanTime` and `nextKey` in the index, or `earliestPut`. */
+  nextScanTime: number;
+  nextKey: Uint8Array;
+  /** The earliest time that was put since the last read started. */
+  earliestPut: number;
+  /** The `nextScanTime` that raft knows; null if it must be sent. */
+  published: number | null;
+  /** The time up to which keys are being expired; null between two scans. */
+  now: number | null;
+  /** `stale`: a read is in flight, but the term has changed. */
+  waitsFor: "read" | "stale" | "proposal" | null;
+  /** The entry of the last accepted proposal. */
+  proposedTo: LogIndex;
+}
+
+/** A search from the start of the index. */
+export function createKeyExpiry(): KeyExpiry {
+  const start = { nextScanTime: 0, nextKey: new Uint8Array(0), earliestPut: Number.POSITIVE_INFINITY };
+  return { ...start, published: null, now: null, waitsFor: null, proposedTo: 0 };
+}
+
 export interface StoreState {
   readonly options: StoreOptions;
   generation: Generation;
@@ -121,6 +144,7 @@ export interface StoreState {
   /** The last compaction that this store proposed as leader, with its cluster time; null if none in this term. */
   compaction: { readonly revision: number; readonly time: number } | null;
   readonly expiry: Expiry;
+  keyExpiry: KeyExpiry;
   /** Raft requests one snapshot at a time. */
   isSnapshotRequested: boolean;
   isTakingSnapshot: boolean;
@@ -175,6 +199,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     oldest: null,
     compaction: null,
     expiry: createExpiry(),
+    keyExpiry: createKeyExpiry(),
     isSnapshotRequested: false,
     isTakingSnapshot: false,
     snapshotIndex,

@@ -14,6 +14,7 @@ import { onDueRead, onLeading, onProposalResult, onTime, startExpiry } from "./e
 import { onHistoryRead, startTrim } from "./history.ts";
 import type { StoreEffects, StoreInput } from "./input.ts";
 import { onBuilt, onGenerationEntered, startBuild } from "./installation.ts";
+import { onExpiringRead, onKeysProposed, onWallTime, restartKeyExpiry, startKeyExpiry } from "./key-expiry.ts";
 import { machineEntries } from "./machine-entries.ts";
 import { collectEffects, type StoreState } from "./state.ts";
 
@@ -24,6 +25,7 @@ export function stepStore(state: StoreState, inputs: readonly StoreInput[]): Sto
   startBuild(state);
   startTrim(state);
   startExpiry(state);
+  startKeyExpiry(state);
   startBatch(state);
   return collectEffects(state);
 }
@@ -44,6 +46,8 @@ function onInput(state: StoreState, input: StoreInput): void {
       return onHistoryRead(state, input.chunks);
     case "dueRead":
       return onDueRead(state, input.rows, input.leases);
+    case "expiringRead":
+      return onExpiringRead(state, input.rows);
     case "snapshotMade":
       state.isTakingSnapshot = false;
       if (input.snapshot !== null)
@@ -75,11 +79,14 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       return;
     }
     case "leading":
+      restartKeyExpiry(state);
       return onLeading(state, message);
     case "time":
       return onTime(state, message);
+    case "wallTime":
+      return onWallTime(state, message);
     case "storeProposalResponse":
-      return onProposalResult(state, message);
+      return message.topic === "keys" ? onKeysProposed(state, message) : onProposalResult(state, message);
     case "takeSnapshot":
       state.isSnapshotRequested = true;
       if (message.replace === true) state.snapshotIndex = 0;

@@ -18,6 +18,8 @@ export interface KeyHead {
   readonly version: number;
   /** The id of the key's lease; null if it has none. */
   readonly lease: string | null;
+  /** When the key is due for deletion. Absent unless it was put with `expires`. */
+  readonly expires?: Date;
 }
 
 export interface Item extends KeyHead {
@@ -34,7 +36,16 @@ export function headOf(value: unknown): KeyHead {
     modRevision: numberIn(fields, "modRevision"),
     version: numberIn(fields, "version"),
     lease: typeof lease === "string" ? lease : null,
+    ...expiresOf(fields["expires"]),
   };
+}
+
+/** Parses the `expires` of a response, to be spread into a result. Throws a BalsaError `INTERNAL`. */
+export function expiresOf(text: unknown): { readonly expires?: Date } {
+  if (text === undefined) return {};
+  const expires = new Date(typeof text === "string" ? text : Number.NaN);
+  if (Number.isNaN(expires.getTime())) throw new BalsaError("INTERNAL", "the response's expires is not a time");
+  return { expires };
 }
 
 /** Throws a BalsaError `INTERNAL` for a malformed item, or one without a value. */

@@ -19,7 +19,7 @@ import { checkRange } from "../check/range.ts";
 import { checkBytes, checkKey, checkPairs } from "../check/value.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
 import { badRequest, formatValue, runCall } from "../support/call-error.ts";
-import { type Item, itemOf, numberIn } from "./item.ts";
+import { expiresOf, type Item, itemOf, numberIn } from "./item.ts";
 import { type DeleteOptions, deleteHeaders, incrementCall, type PutOptions, putCall } from "./put.ts";
 
 export interface KeyValue {
@@ -27,6 +27,8 @@ export interface KeyValue {
   readonly modRevision: number;
   /** The store revision of the read. */
   readonly revision: number;
+  /** When the key is due for deletion. Absent unless it was put with `expires`. */
+  readonly expires?: Date;
 }
 
 export interface PutResult {
@@ -55,7 +57,12 @@ export class KeyValues {
       checkReadOptions("get", options);
       const response = await this.#link.read(keyPath(key), [], options);
       if (response.status !== 200) return undefinedIfMissing(errorOf(response));
-      return { value: response.body, modRevision: revisionIn(response, "etag"), revision: storeRevisionOf(response) };
+      return {
+        value: response.body,
+        modRevision: revisionIn(response, "etag"),
+        revision: storeRevisionOf(response),
+        ...expiresOf(response.headers.get("balsa-expires")),
+      };
     });
   }
 

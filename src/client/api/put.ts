@@ -5,7 +5,7 @@
 
 import type { Call, WriteOptions } from "../call/call.ts";
 import { queryOf } from "../call/range.ts";
-import { ttlMsOfOptions } from "../check/value.ts";
+import { expiresTextOf, ttlMsOfOptions } from "../check/value.ts";
 import { bytesOf, type KeyLike, keyPath } from "../support/bytes.ts";
 
 /**
@@ -24,6 +24,8 @@ export interface PutOptions extends WriteOptions {
   readonly ttlMs?: number | undefined;
   /** Attaches the key to this lease. Fails with `LEASE_NOT_FOUND` if the lease does not exist. */
   readonly lease?: string | undefined;
+  /** Deletes the key at this time, by the leader's clock, unless it is put again. Excludes `ttl` and `lease`. */
+  readonly expires?: Date | undefined;
 }
 
 export interface DeleteOptions extends WriteOptions {
@@ -53,6 +55,7 @@ export function lifetimePairs(options: PutOptions): readonly string[] {
   const pairs: string[] = [];
   if (ttlMs !== undefined) pairs.push(`ttl=${ttlMs}ms`);
   if (lease !== undefined) pairs.push(`lease=${encodeURIComponent(lease)}`);
+  if (options.expires !== undefined) pairs.push(`expires=${expiresTextOf(options.expires)}`);
   return pairs;
 }
 

@@ -5,7 +5,7 @@
 
 import { type KeyRange, type Order, rangeFields } from "../call/range.ts";
 import type { JsonObject } from "../call/response.ts";
-import { ttlMsOfOptions } from "../check/value.ts";
+import { expiresTextOf, ttlMsOfOptions } from "../check/value.ts";
 import { jsonField, type KeyLike } from "../support/bytes.ts";
 import { anyItemOf, arrayIn, type Item, itemOf, type KeyHead, numberIn, objectOf } from "./item.ts";
 
@@ -37,6 +37,8 @@ export interface PutOperation {
   /** Like `ttl`, in milliseconds. */
   readonly ttlMs?: number | undefined;
   readonly lease?: string | undefined;
+  /** Deletes the key at this time, by the leader's clock. Excludes `ttl` and `lease`. */
+  readonly expires?: Date | undefined;
 }
 
 export type RangeOperation = KeyRange & {
@@ -123,10 +125,10 @@ function operationToWire(operation: Operation): JsonObject {
   return { delete: "key" in target ? jsonField("key", target.key) : rangeFields(target) };
 }
 
-function putToWire({ key, value, lease, ...ttlOptions }: PutOperation): JsonObject {
+function putToWire({ key, value, lease, expires, ...ttlOptions }: PutOperation): JsonObject {
   const ttlMs = ttlMsOfOptions(ttlOptions);
   const ttl = ttlMs === undefined ? undefined : `${ttlMs}ms`;
-  return { ...jsonField("key", key), ...jsonField("value", value), ttl, lease };
+  return { ...jsonField("key", key), ...jsonField("value", value), ttl, lease, expires: expiresTextOf(expires) };
 }
 
 /** Throws a BalsaError `INTERNAL` for a malformed result. */

@@ -159,7 +159,7 @@ function timeoutError<T>({ key, conflicts }: Update<T>): unknown {
 }
 
 function hasExpiry(item: Item): boolean {
-  return item.lease !== null;
+  return item.lease !== null || item.expires !== undefined;
 }
 
 function holds(condition: Condition | undefined, item: Item | undefined): boolean {

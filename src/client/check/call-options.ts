@@ -10,7 +10,15 @@ import type { Order, ReadOptions } from "../call/range.ts";
 import type { KeyLike } from "../support/bytes.ts";
 import { badRequest, formatValue } from "../support/call-error.ts";
 import { checkOptions, namesOf, type OptionNames } from "./options.ts";
-import { checkBytes, checkChoice, checkName, checkWholeNumber, isWholeNumber, ttlMsOfOptions } from "./value.ts";
+import {
+  checkBytes,
+  checkChoice,
+  checkName,
+  checkWholeNumber,
+  expiresTextOf,
+  isWholeNumber,
+  ttlMsOfOptions,
+} from "./value.ts";
 
 export interface ListOptions extends ReadOptions {
   /** The byte order of keys. Default `asc`. */
@@ -114,13 +122,15 @@ const conditionAliases: Readonly<Record<string, string>> = {
   ...{ absent: absentHint, ifabsent: absentHint, ifnonematch: absentHint, ifnotexists: absentHint, nx: absentHint },
   ...{ present: presentHint, ifpresent: presentHint, ifexists: presentHint, xx: presentHint },
 };
+const expiresHint = "use expires, with a Date";
 const ttlAliases: Readonly<Record<string, string>> = {
-  ...{ expires: ttlHint, expiresin: ttlHint, expiry: ttlHint, expire: ttlHint, expiration: ttlHint, maxage: ttlHint },
+  ...{ expiresin: ttlHint, expiry: ttlHint, expire: ttlHint, expiration: ttlHint, maxage: ttlHint },
+  ...{ expires: expiresHint, expiresat: expiresHint, expireat: expiresHint, exat: expiresHint, pxat: expiresHint },
   ...{ ex: ttlHint, px: ttlHint, ttlseconds: ttlHint, leaseid: "use lease" },
 };
 
 const resultFieldsWithCondition = {
-  fields: ["key", "value", "revision", "createRevision", "modRevision", "version", "lease", "deleted"],
+  fields: ["key", "value", "revision", "createRevision", "modRevision", "version", "lease", "expires", "deleted"],
   beside: "condition",
 };
 
@@ -130,16 +140,22 @@ const writeNames: OptionNames = { known: write, critical: ["idempotencyKey"] };
 const putNames: OptionNames = {
   known: [
     ...write,
-    ...namesOf<Omit<PutOptions, keyof WriteOptions>>({ condition: true, ttl: true, ttlMs: true, lease: true }),
+    ...namesOf<Omit<PutOptions, keyof WriteOptions>>({
+      condition: true,
+      ttl: true,
+      ttlMs: true,
+      lease: true,
+      expires: true,
+    }),
   ],
-  critical: ["condition", "ttl", "ttlMs", "lease", "idempotencyKey"],
+  critical: ["condition", "ttl", "ttlMs", "lease", "expires", "idempotencyKey"],
   rejected: { ...conditionAliases, ...ttlAliases },
   spread: resultFieldsWithCondition,
 };
 /** The fields of a put in a transaction. Those of a listed item are allowed too, so that it can be passed unchanged. */
 export const putOperationNames: OptionNames = {
-  known: ["key", "value", "ttl", "ttlMs", "lease", "createRevision", "modRevision", "version"],
-  critical: ["key", "value", "ttl", "ttlMs", "lease"],
+  known: ["key", "value", "ttl", "ttlMs", "lease", "expires", "createRevision", "modRevision", "version"],
+  critical: ["key", "value", "ttl", "ttlMs", "lease", "expires"],
   rejected: { ...ttlAliases, condition: "conditions are in the transaction's if" },
 };
 const deleteNames: OptionNames = {
@@ -236,12 +252,14 @@ export function checkDeleteOptions(options: DeleteOptions): void {
   checkCondition(options.condition, false);
 }
 
-/** Allows a time to live or a lease, but not both. */
-export function checkTtlOrLease(options: Pick<PutOptions, "ttl" | "ttlMs" | "lease">): void {
+/** Allows at most one of a time to live, a lease and an expiry time. */
+export function checkTtlOrLease(options: Pick<PutOptions, "ttl" | "ttlMs" | "lease" | "expires">): void {
   const { lease } = options;
   if (ttlMsOfOptions(options) !== undefined && lease !== undefined)
     throw badRequest("a time to live and a lease exclude each other");
   if (lease !== undefined) checkName("lease", lease);
+  if (expiresTextOf(options.expires) !== undefined && (lease ?? ttlMsOfOptions(options)) !== undefined)
+    throw badRequest(`expires and ${lease === undefined ? "a time to live" : "a lease"} exclude each other`);
 }
 
 function checkCondition(condition: unknown, isPut: boolean): void {

@@ -10,7 +10,7 @@ import { checkOptions, type OptionNames } from "./options.ts";
 import { checkRange } from "./range.ts";
 import { checkBytes, checkKey } from "./value.ts";
 
-const itemFields = ["value", "createRevision", "modRevision", "version", "lease"];
+const itemFields = ["value", "createRevision", "modRevision", "version", "lease", "expires"];
 
 type Fields = Readonly<Record<string, unknown>>;
 

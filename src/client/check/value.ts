@@ -3,6 +3,7 @@
  * Validates single arguments before anything is sent: text, bytes, numbers and durations.
  */
 
+import { timeMsMax } from "../../base/json/time.ts";
 import type { KeyLike } from "../support/bytes.ts";
 import { badRequest, formatValue, isBytes } from "../support/call-error.ts";
 
@@ -65,6 +66,17 @@ const ttlMsMax = 365 * 86_400_000;
 export function ttlMsOfOptions({ ttl, ttlMs }: TtlOptions): number | undefined {
   if (ttl !== undefined && ttlMs !== undefined) throw badRequest("ttl and ttlMs exclude each other");
   return ttl === undefined ? millisecondsOf(ttlMs) : durationMsOf("ttl", ttl);
+}
+
+/** Returns the option `expires` in RFC 3339. A time before 1970 counts as 1970. */
+export function expiresTextOf(expires: unknown): string | undefined {
+  if (expires === undefined) return undefined;
+  // Not `instanceof`: test runners give their tests another realm's Date.
+  if (Object.prototype.toString.call(expires) !== "[object Date]")
+    throw badRequest(`expires is ${formatValue(expires)}, and takes a Date; for a duration, use ttl: "30s"`);
+  const ms = (expires as Date).getTime();
+  if (ms <= timeMsMax) return new Date(Math.max(0, ms)).toISOString();
+  throw badRequest(`expires is ${Number.isNaN(ms) ? "an invalid Date" : "after the year 9999"}`);
 }
 
 /** Parses a time to live that is given in milliseconds or as a string such as `"30s"`. */

@@ -24,6 +24,7 @@ import {
   shouldYield,
   unchanged,
 } from "./execution.ts";
+import { expireKeys } from "./key-expiry.ts";
 import { prepareLeaseEnd, prepareLeaseEnds } from "./lease-end.ts";
 import { leaseBytesOf } from "./staged-batch.ts";
 import { type Draft, draftTransaction } from "./transaction-run.ts";
@@ -41,6 +42,7 @@ export function scansOf(operation: Operation): readonly Scan[] {
       return [attachmentScan(operation.leaseId)];
     case "leasesExpire":
       return operation.leases.map(({ leaseId }) => attachmentScan(leaseId));
+    case "keysExpire":
     case "putAll":
     case "txn":
       return [];
@@ -60,6 +62,7 @@ const small = {
   leaseRevoke: false,
   leaseExpire: false,
   leasesExpire: false,
+  keysExpire: false,
   sessionOpen: true,
   metadata: true,
   compact: true,
@@ -119,6 +122,8 @@ export function* prepare(execution: Execution, operation: Operation): Steps<Stag
       return yield* prepareLeaseEnd(execution, operation);
     case "leasesExpire":
       return yield* prepareLeaseEnds(execution, operation.leases);
+    case "keysExpire":
+      return () => expireKeys(execution, operation);
   }
 }
 
@@ -128,7 +133,7 @@ function* putAll(
 ): Steps<ExecutionOutcome> {
   for (const [ordinal, { key, value }] of pairs.entries()) {
     if (shouldYield(ordinal, itemsPerStep)) yield null;
-    batch.put(key, value, 0, { revision, ordinal }, time);
+    batch.put(key, value, { leaseId: 0 }, { revision, ordinal }, time);
   }
   return { result: { kind: "putAll" }, changed: true };
 }
@@ -145,21 +150,21 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
   if (ttlMs !== undefined) {
     const granted = firstLeaseId(execution);
     batch.leases.grant(granted, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
-    batch.put(key, value, granted, position, time);
+    batch.put(key, value, { leaseId: granted }, position, time);
     return { result: { kind: "put", modRevision: revision, leaseId: granted }, changed: true };
   }
   if (leaseId !== 0) {
     const rejection = validateLeasedPuts(execution, [{ key, value, leaseId }]);
     if (rejection !== null) return { result: rejection, changed: false };
   }
-  batch.put(key, value, leaseId, position, time);
+  batch.put(key, value, operation, position, time);
   return { result: { kind: "put", modRevision: revision }, changed: true };
 }
 
 /** A key that does not exist gets no expiry. */
 function putKeepingExpiry(execution: Execution, key: Uint8Array, value: Uint8Array): ExecutionOutcome {
-  const current = execution.batch.present(key);
-  return executePut(execution, { kind: "put", key, value, leaseId: current?.leaseId ?? 0, condition: noCondition });
+  const { leaseId = 0, expiresAt } = execution.batch.present(key) ?? {};
+  return executePut(execution, { kind: "put", key, value, leaseId, expiresAt, condition: noCondition });
 }
 
 function executeIncrement(
@@ -248,7 +253,7 @@ function* stageDraft(execution: Execution, draft: Draft): Steps<ExecutionOutcome
     const { key, record, ttlMs } = change;
     if (ttlMs > 0)
       batch.leases.grant(record.leaseId, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
-    batch.put(key, record.value, record.leaseId, { revision, ordinal: ordinal++ }, time);
+    batch.put(key, record.value, record, { revision, ordinal: ordinal++ }, time);
   }
   const { succeeded, results } = draft;
   return { result: { kind: "txn", succeeded, results }, changed: draft.changes.length > 0 };

@@ -74,6 +74,8 @@ export interface AppliedBatch {
   readonly results: readonly OwnResult[];
   /** The earliest cluster time at which a lease granted or renewed in the batch can expire; Infinity if none. */
   readonly earliestDue: number;
+  /** The earliest `expiresAt` of the keys put in the batch; Infinity if none. */
+  readonly earliestExpiry: number;
   /** The state hash checkpoints within the batch, in order. */
   readonly checkpoints: readonly StateHashCheckpoint[];
   /** Null if the batch did not touch them. */
@@ -167,6 +169,7 @@ export function* applyBatch(
     meta,
     results,
     earliestDue,
+    earliestExpiry: batch.earliestExpiry,
     checkpoints,
     writeSessions: writeSessionCounters,
     metadata: execution.metadata.changes,

@@ -3,6 +3,7 @@
  * A batch under construction: lets its commands see each other's changes, and produces the rows to write.
  */
 
+import { encodeExpiryRow, expiryKey } from "../rows/expiry-row.ts";
 import { type Change, changeBytes, chunkBytesTarget, encodeChunk } from "../rows/history.ts";
 import {
   type ChangePosition,
@@ -22,6 +23,7 @@ import {
   decodeRecord,
   encodeDeleted,
   encodeValue,
+  expiresAtOfRow,
   hashOfRow,
   leaseIdOfRow,
   type ValueRecord,
@@ -40,6 +42,9 @@ interface Staged {
   changed: boolean;
 }
 
+/** What deletes a key: a lease, a time, or neither. */
+export type Lifetime = Pick<ValueRecord, "leaseId" | "expiresAt">;
+
 /** Where the rows of a batch are read. */
 export interface BatchSource {
   readonly reader: RowReader;
@@ -51,6 +56,8 @@ export class StagedBatch {
   readonly leases: LeaseTable;
   /** The batch's changes to rows other than user keys. */
   readonly rows: StagedRows;
+  /** The earliest `expiresAt` that the batch has put. */
+  earliestExpiry: number = Number.POSITIVE_INFINITY;
   readonly #reader: RowReader;
   readonly #readAhead: ReadAhead;
   readonly #crc32: Crc32;
@@ -98,19 +105,42 @@ export class StagedBatch {
     return record?.kind === "value" ? record : undefined;
   }
 
-  put(key: Uint8Array, value: Uint8Array, leaseId: number, position: ChangePosition, time: number): void {
+  /** `expiresAt` excludes a lease. */
+  put(
+    key: Uint8Array,
+    value: Uint8Array,
+    { leaseId, expiresAt }: Lifetime,
+    position: ChangePosition,
+    time: number,
+  ): void {
     const staged = this.#lookUp(key);
     const old = staged.record?.kind === "value" ? staged.record : undefined;
     const oldBytes = staged.row?.length ?? 0;
     const createRevision = old?.createRevision ?? position.revision;
     const modRevision = position.revision;
     const version = (old?.version ?? 0) + 1;
-    const encoded = encodeValue(key, { value, createRevision, modRevision, version, leaseId }, this.#crc32);
+    const encoded = encodeValue(key, { value, createRevision, modRevision, version, leaseId, expiresAt }, this.#crc32);
     const { hash, row } = encoded;
-    const record: ValueRecord = { kind: "value", hash, createRevision, modRevision, version, leaseId, value, row };
+    const record: ValueRecord = {
+      kind: "value",
+      hash,
+      createRevision,
+      modRevision,
+      version,
+      leaseId,
+      expiresAt,
+      value,
+      row,
+    };
     const change: Change = { key: staged.key, after: row, before: staged.row };
     this.#set(staged, row, record);
     this.#recordChange(change, { removed: old?.hash ?? 0, added: hash }, position, time);
+    if (old?.expiresAt !== undefined) this.rows.set(expiryKey(old.expiresAt, key), null);
+    if (expiresAt !== undefined) {
+      const indexed = encodeExpiryRow(key, expiresAt, row);
+      this.rows.set(indexed.key, indexed.value);
+      this.earliestExpiry = Math.min(this.earliestExpiry, expiresAt);
+    }
     const oldLeaseId = old?.leaseId ?? 0;
     if (oldLeaseId === 0 && leaseId === 0) return;
     const bytes = encoded.row.length;
@@ -138,6 +168,8 @@ export class StagedBatch {
   }
 
   #delete(key: Uint8Array, row: Uint8Array, position: ChangePosition, time: number): void {
+    const expiresAt = expiresAtOfRow(row);
+    if (expiresAt !== undefined) this.rows.set(expiryKey(expiresAt, key), null);
     const encoded = encodeDeleted(key, position.revision, this.#crc32);
     this.#setDeleted(key, encoded.row, position.revision);
     this.#recordChange({ key, after: encoded.row, before: row }, { removed: hashOfRow(row), added: 0 }, position, time);

@@ -70,8 +70,9 @@ export function* draftTransaction(
 
 /** Converts a record to the item that listings and transactions return. */
 export function itemOf(key: Uint8Array, record: KeyRecord, values: boolean): KeyItem {
-  const { value, createRevision, modRevision, version, leaseId } = record;
-  return { key, value: values ? value : null, createRevision, modRevision, version, leaseId };
+  const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
+  const item = { key, value: values ? value : null, createRevision, modRevision, version, leaseId };
+  return expiresAt === undefined ? item : { ...item, expiresAt };
 }
 
 class DraftBuilder {
@@ -125,7 +126,7 @@ class DraftBuilder {
     }
   }
 
-  #put({ key, value, leaseId, ttlMs }: Extract<TransactionOperation, { kind: "put" }>): TransactionResult {
+  #put({ key, value, leaseId, ttlMs, expiresAt }: Extract<TransactionOperation, { kind: "put" }>): TransactionResult {
     const { revision } = this.#options;
     const old = this.#present(key);
     const granted = ttlMs > 0 ? this.#nextLeaseId++ : 0;
@@ -135,6 +136,7 @@ class DraftBuilder {
       modRevision: revision,
       version: (old?.version ?? 0) + 1,
       leaseId: granted === 0 ? leaseId : granted,
+      expiresAt,
     };
     this.#drafted.set(keyName(key), { key, value: record });
     this.changes.push({ kind: "put", key, record, ttlMs });

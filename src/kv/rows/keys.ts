@@ -7,6 +7,7 @@
  * | `a` | lease id (8 bytes), user key | attaches the key to the lease (empty) |
  * | `c` | – | the configuration as of `appliedIndex` |
  * | `d` | cluster time (8), lease id (8) | the lease's expiry time, unless a later term extends it (empty) |
+ * | `e` | wall-clock time (8), user key | the key expires then (`expiry-row.ts`) |
  * | `h` | first revision (8), position in its command (4) | a history chunk (`history.ts`) |
  * | `k` | user key | its current record or tombstone (`record.ts`) |
  * | `l` | lease id (8) | the lease (`lease.ts`) |
@@ -31,6 +32,7 @@ export const rowPrefixes = {
   attachment: 0x61,
   configuration: 0x63,
   due: 0x64,
+  expiry: 0x65,
   history: 0x68,
   current: 0x6b,
   lease: 0x6c,

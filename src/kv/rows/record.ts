@@ -5,12 +5,12 @@
  * | bytes | |
  * |---|---|
  * | 0–3 | crc-32 of the key, then of all that follows |
- * | 4 | format version |
+ * | 4 | format version: 1, or since cluster version 7 for a key that expires 2 |
  * | 5 | 1: a value; 2: a tombstone (kept while the history still has the deletion) |
  * | 6–13 | createRevision; 0 when deleted |
  * | 14–21 | modRevision of the put or the deletion |
  * | 22–29 | version: puts since the key was created; 0 when deleted |
- * | 30–37 | leaseId; 0: none |
+ * | 30–37 | format 1: leaseId, or 0 for none; format 2: expiresAt |
  * | 38– | the value |
  */
 
@@ -28,6 +28,8 @@ export interface KeyRecord {
   readonly version: number;
   /** 0: none. */
   readonly leaseId: number;
+  /** When the key is due for deletion, in milliseconds since 1970. A key with a lease has none. */
+  readonly expiresAt?: number | undefined;
 }
 
 /** A key and its record in a listing. */
@@ -39,6 +41,7 @@ export interface KeyItem {
   readonly modRevision: number;
   readonly version: number;
   readonly leaseId: number;
+  readonly expiresAt?: number | undefined;
 }
 
 /** The record of an existing key. `hash` is its checksum, which the state hash sums. */
@@ -70,26 +73,26 @@ export class RecordFormatError extends Error {
   }
 }
 
-const formatVersion = 1;
+const formatVersions = { plain: 1, expiring: 2 } as const;
 const kinds = { value: 1, deleted: 2 } as const;
 const headerBytes = 38;
 const nothing = new Uint8Array(0);
 
 export function encodeValue(key: Uint8Array, record: KeyRecord, crc32: Crc32): EncodedRecord {
   const row = allocate(headerBytes + record.value.length);
-  row[4] = formatVersion;
+  row[4] = record.expiresAt === undefined ? formatVersions.plain : formatVersions.expiring;
   row[5] = kinds.value;
   putUint64(row, 6, record.createRevision);
   putUint64(row, 14, record.modRevision);
   putUint64(row, 22, record.version);
-  putUint64(row, 30, record.leaseId);
+  putUint64(row, 30, record.expiresAt ?? record.leaseId);
   row.set(record.value, headerBytes);
   return withChecksum(key, row, crc32);
 }
 
 export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32): EncodedRecord {
   const row = allocate(headerBytes);
-  row[4] = formatVersion;
+  row[4] = formatVersions.plain;
   row[5] = kinds.deleted;
   putUint64(row, 14, modRevision);
   return withChecksum(key, row, crc32);
@@ -100,20 +103,23 @@ export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): Cu
   if (row.length < headerBytes) throw new RecordFormatError(`a record of ${row.length} bytes`);
   if (hashOfRow(row) !== crc32(row.subarray(4), crc32(key)))
     throw new RecordFormatError("the checksum of a record is wrong");
-  if (row[4] !== formatVersion) throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
+  if (row[4] !== formatVersions.plain && row[4] !== formatVersions.expiring)
+    throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
   if (row[5] !== kinds.value && !isDeletedRow(row)) throw new RecordFormatError(`a record of kind ${row[5] ?? 0}`);
   const modRevision = modRevisionOfRow(row);
   if (isDeletedRow(row)) return { kind: "deleted", modRevision };
-  return {
+  const record: ValueRecord = {
     kind: "value",
     hash: hashOfRow(row),
     createRevision: uint64At(row, 6),
     modRevision,
     version: uint64At(row, 22),
-    leaseId: uint64At(row, 30),
+    leaseId: leaseIdOfRow(row),
     value: row.length === headerBytes ? nothing : row.subarray(headerBytes),
     row,
   };
+  const expiresAt = expiresAtOfRow(row);
+  return expiresAt === undefined ? record : { ...record, expiresAt };
 }
 
 /** The row must be verified or encoded by this process. */
@@ -133,7 +139,12 @@ export function hashOfRow(row: Uint8Array): number {
 
 /** The row must be verified or encoded by this process. */
 export function leaseIdOfRow(row: Uint8Array): number {
-  return uint64At(row, 30);
+  return row[4] === formatVersions.plain ? uint64At(row, 30) : 0;
+}
+
+/** The row must be verified or encoded by this process. */
+export function expiresAtOfRow(row: Uint8Array): number | undefined {
+  return row[4] === formatVersions.expiring ? uint64At(row, 30) : undefined;
 }
 
 function withChecksum(key: Uint8Array, row: Uint8Array, crc32: Crc32): EncodedRecord {

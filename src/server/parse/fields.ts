@@ -5,6 +5,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { parseTimeMs, timeHint } from "../../base/json/time.ts";
 import { leaseTtlMsMax, leaseTtlMsMin } from "../../kv/limits.ts";
 import { parseDurationMs } from "./duration.ts";
 
@@ -115,6 +116,18 @@ export class Fields {
     const ttlMs = parseDurationMs(text);
     if (ttlMs !== undefined && ttlMs >= leaseTtlMsMin && ttlMs <= leaseTtlMsMax) return ttlMs;
     throw badRequest(`${name} of ${this.what} takes a duration from 1s to 365d, such as 30s or 5m`);
+  }
+
+  /** A key's expiry, in milliseconds since 1970. An earlier time counts as 1970. Excludes `ttl` and `lease`. */
+  expiresAt(): number | undefined {
+    const text = this.text("expires");
+    if (text === undefined) return undefined;
+    const other = ["ttl", "lease"].find((name) => this.has(name));
+    if (other !== undefined) throw badRequest(`expires and ${other} of ${this.what} exclude each other`);
+    const ms = parseTimeMs(text);
+    if (ms !== undefined) return Math.max(0, ms);
+    const advice = / \d\d:\d\d$/.test(text) ? "; in a query, + is written %2B" : "";
+    throw badRequest(`expires of ${this.what} takes ${timeHint}${advice}`);
   }
 }
 

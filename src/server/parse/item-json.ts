@@ -13,7 +13,7 @@ type ItemRecord = Omit<KeyRecord, "value"> & { readonly value: Uint8Array | null
 
 /** Omits the value if it is null. */
 export function itemObject(key: Uint8Array, record: ItemRecord): object {
-  const { value, createRevision, modRevision, version, leaseId } = record;
+  const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
   return {
     ...textOrBase64("key", key),
     ...(value === null ? null : textOrBase64("value", value)),
@@ -21,15 +21,17 @@ export function itemObject(key: Uint8Array, record: ItemRecord): object {
     modRevision,
     version,
     lease: leaseId === 0 ? null : String(leaseId),
+    ...(expiresAt === undefined ? null : { expires: new Date(expiresAt).toISOString() }),
   };
 }
 
 /** `JSON.stringify` of `itemObject`, but faster where bytes are plain text: listings encode many items. */
 export function itemText(key: Uint8Array, record: ItemRecord): string {
-  const { value, createRevision, modRevision, version, leaseId } = record;
+  const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
+  const expires = expiresAt === undefined ? "" : `,"expires":"${new Date(expiresAt).toISOString()}"`;
   const valueText = value === null ? "" : `,${memberText("value", value)}`;
   const lease = leaseId === 0 ? "null" : `"${leaseId}"`;
-  return `{${memberText("key", key)}${valueText},"createRevision":${createRevision},"modRevision":${modRevision},"version":${version},"lease":${lease}}`;
+  return `{${memberText("key", key)}${valueText},"createRevision":${createRevision},"modRevision":${modRevision},"version":${version},"lease":${lease}${expires}}`;
 }
 
 function memberText(name: string, bytes: Uint8Array): string {

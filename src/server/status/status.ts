@@ -59,6 +59,7 @@ export function describeStatus(
     members: listMembers(node.leadership),
     alarms: [
       ...node.alarms.map(describeAlarm),
+      ...(node.clockAlarm === null ? [] : [node.clockAlarm]),
       ...spaceAlarms(node.space),
       ...voterAlarms(node.health),
       ...(instanceAlarm ? [{ kind: "two-clusters", nodes: [], detail: instanceAlarm }] : []),

@@ -6,7 +6,7 @@
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
-import { metadataNameBytesMax } from "../../kv/limits.ts";
+import { expiresAtMax, metadataNameBytesMax } from "../../kv/limits.ts";
 import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
 import { metadataSpaceCodes, metadataSpaces } from "../../kv/rows/keys.ts";
@@ -164,7 +164,7 @@ async function readHeader(source: Source): Promise<BackupHeader> {
   if (!/^[1-9]\d{0,8}$/.test(version)) throw source.formatError("is damaged: its first line names no version");
   if (!versions.includes(Number(version))) {
     throw source.formatError(
-      `is a backup of format ${version}, and this version of Balsa reads formats up to ${formatVersions.withMetadata}: use the version that made it, or a later one`,
+      `is a backup of format ${version}, and this version of Balsa reads formats up to ${formatVersions.withExpiry}: use the version that made it, or a later one`,
     );
   }
   const header = headerOf(await takeLine(source));
@@ -225,11 +225,15 @@ function listIn(payload: Uint8Array, blockError: (what: string) => BackupFormatE
 }
 
 function keyOf(item: unknown): BackupKey | undefined {
-  if (!Array.isArray(item) || item.length !== 6) return undefined;
+  if (!Array.isArray(item) || (item.length !== 6 && item.length !== 7)) return undefined;
   const [key, value, ...numbers]: unknown[] = item;
-  const [createRevision = 0, modRevision = 0, version = 0, leaseId = 0] = numbers.filter(isNonNegativeInteger);
+  const [createRevision = 0, modRevision = 0, version = 0, leaseId = 0, expiresAt] =
+    numbers.filter(isNonNegativeInteger);
   const isKey = isBytes(key) && key.byteLength > 0 && isBytes(value) && numbers.every(isNonNegativeInteger);
-  return isKey ? { key, value, createRevision, modRevision, version, leaseId } : undefined;
+  if (!isKey) return undefined;
+  const found = { key, value, createRevision, modRevision, version, leaseId };
+  if (expiresAt === undefined) return found;
+  return leaseId === 0 && expiresAt <= expiresAtMax ? { ...found, expiresAt } : undefined;
 }
 
 function leaseOf(item: unknown): BackupLease | undefined {

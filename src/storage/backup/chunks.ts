@@ -7,6 +7,7 @@ import type { KeyItem } from "../../kv/rows/record.ts";
 import type { ReadView } from "../../kv/state-view.ts";
 import { BackupEncoder } from "./encoder.ts";
 import type { BackupKey } from "./format.ts";
+import { formatVersions } from "./format.ts";
 
 /** How much is read, encoded and hashed in one step. The thread's other work waits for each step. */
 const step = { rowsMax: 256, bytesMax: 64 * 1024 };
@@ -29,7 +30,9 @@ export async function* backupChunks(
   const metadataItems = view.metadata().filter(({ space }) => withTokens || space !== "tokens");
   const encoder = new BackupEncoder();
   const { revision, appliedIndex } = view;
-  yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, metadataItems.length > 0);
+  const withoutExpiry = metadataItems.length > 0 ? formatVersions.withMetadata : formatVersions.plain;
+  const version = (await view.hasExpiringKeys()) ? formatVersions.withExpiry : withoutExpiry;
+  yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, version);
   const cursor = view.range({ range: everything, order: "asc", revision, values: true });
   try {
     for (let isDone = false; !isDone; ) {

@@ -24,11 +24,9 @@ export class BackupEncoder {
   #keys = 0;
   #leases = 0;
 
-  head({ clusterId, revision, time, appliedIndex }: BackupHeader, hasMetadata = false): Buffer {
+  head({ clusterId, revision, time, appliedIndex }: BackupHeader, version: number = formatVersions.plain): Buffer {
     const header = JSON.stringify({ clusterId, revision, time, appliedIndex });
-    const head = Buffer.from(
-      `${magicPrefix}${hasMetadata ? formatVersions.withMetadata : formatVersions.plain}\n${header}\n`,
-    );
+    const head = Buffer.from(`${magicPrefix}${version}\n${header}\n`);
     this.#fileHash.update(head);
     return head;
   }
@@ -37,8 +35,9 @@ export class BackupEncoder {
     this.#keys += keys.length;
     return this.#block(
       blockKinds.keys,
-      keys.map(({ key, value, createRevision, modRevision, version, leaseId }) => {
-        return [key, value, createRevision, modRevision, version, leaseId];
+      keys.map(({ key, value, createRevision, modRevision, version, leaseId, expiresAt }) => {
+        const item = [key, value, createRevision, modRevision, version, leaseId];
+        return expiresAt === undefined ? item : [...item, expiresAt];
       }),
     );
   }

@@ -4,13 +4,14 @@
  *
  * | part | |
  * |---|---|
- * | first line | `balsa backup 1`; the number is the format version: 2 with cluster metadata, otherwise 1 |
+ * | first line | `balsa backup 1`; the number is the format version (`formatVersions`) |
  * | second line | a JSON object, the fields of `BackupHeader` |
  * | blocks | kind (1 byte), length of the payload (4), crc-32 of kind and payload (4), payload in CBOR |
  *
  * | kind of block | payload |
  * |---|---|
  * | `k` | a list of keys, ascending: `[key, value, createRevision, modRevision, version, lease]`; lease 0: none |
+ * | | a key that expires has a seventh item: the time, in milliseconds since 1970 |
  * | `l` | a list of leases, ascending, after all keys: `[lease, time to live in ms, whether it was granted with a put]`
  * |
  * | `s` | cluster metadata, after all leases: `[kind, name, document]`; kind 1: tokens, 2: cache groups |
@@ -48,8 +49,8 @@ export interface BackupTotals {
   readonly leases: number;
 }
 
-/** Only a backup with cluster metadata has version 2, so earlier builds can read all others. */
-export const formatVersions = { plain: 1, withMetadata: 2 } as const;
+/** A backup has the lowest version that can hold its content, so that earlier builds can read as many as possible. */
+export const formatVersions = { plain: 1, withMetadata: 2, withExpiry: 3 } as const;
 export const magicPrefix = "balsa backup ";
 export const blockKinds = { keys: 0x6b, leases: 0x6c, metadata: 0x73, end: 0x65 } as const;
 export const blockHeadBytes = 9;

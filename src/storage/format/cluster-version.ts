@@ -5,6 +5,7 @@
 
 import type { Command, Operation } from "../../kv/command.ts";
 import type { MetadataSpace } from "../../kv/rows/keys.ts";
+import type { TransactionOperation } from "../../kv/transaction.ts";
 
 /**
  * The highest supported cluster version. Version 1 is what release 0.1 reads. Version 2 adds peer records. Version 3
@@ -32,6 +33,7 @@ export const operationClusterVersions: Readonly<Record<Operation["kind"], number
   leasesExpire: 3,
   metadata: 4,
   increment: 7,
+  keysExpire: 7,
 };
 
 /** Cache groups with `followCacheControl` or `passContentType`. An earlier release would silently ignore both. */
@@ -56,7 +58,14 @@ export function metadataClusterVersion({
 /** The cluster version that an operation needs, given its content. */
 export function operationClusterVersion(operation: Operation): number {
   if (operation.kind === "put" && operation.keepsExpiry === true) return operationClusterVersions.increment;
+  if (setsExpiry(operation)) return operationClusterVersions.keysExpire;
   return operation.kind === "metadata" ? metadataClusterVersion(operation) : operationClusterVersions[operation.kind];
+}
+
+function setsExpiry(operation: Operation | TransactionOperation): boolean {
+  if (operation.kind === "put") return operation.expiresAt !== undefined;
+  if (operation.kind !== "txn") return false;
+  return operation.transaction.success.some(setsExpiry) || operation.transaction.failure.some(setsExpiry);
 }
 
 /** The cluster version that a command needs. Write numbers came with sessions, and tokens with metadata. */

@@ -4,6 +4,7 @@
  */
 
 import { CborReader, majorTypes, simpleValues } from "../../base/cbor/cbor-reader.ts";
+import { expiresAtMax } from "../../kv/limits.ts";
 
 /** Thrown for bytes that are not a command of a version that this node knows. The log must never contain one. */
 export class CommandFormatError extends Error {
@@ -84,6 +85,12 @@ export class CommandReader extends CborReader {
     const key = this.content();
     if (key.length === 0) throw new CommandFormatError("its key is empty");
     return key;
+  }
+
+  expiresAt(): number {
+    const expiresAt = this.uint();
+    this.checkLimit("the time of an expiry in ms", expiresAt, expiresAtMax);
+    return expiresAt;
   }
 
   boolean(): boolean {

@@ -5,8 +5,15 @@
 
 import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
 import { assert } from "../../base/errors/assert.ts";
-import type { Condition, DueLease, KeyValue, Operation } from "../../kv/command.ts";
-import { expiredLeasesMax, keepAliveLeasesMax, leaseTtlMsMax, leaseTtlMsMin, sessionIdBytes } from "../../kv/limits.ts";
+import type { Condition, DueKey, DueLease, KeyValue, Operation } from "../../kv/command.ts";
+import {
+  dueKeysMax,
+  expiredLeasesMax,
+  keepAliveLeasesMax,
+  leaseTtlMsMax,
+  leaseTtlMsMin,
+  sessionIdBytes,
+} from "../../kv/limits.ts";
 import { keyName } from "../../kv/rows/keys.ts";
 import { CommandFormatError, type CommandReader } from "./command-reader.ts";
 import { readMetadataChange, writeMetadataChange } from "./metadata.ts";
@@ -23,6 +30,9 @@ export interface OperationFormat<Value = Operation> {
   write(writer: CborWriter, operation: Value): void;
   read(items: CommandReader): Value;
 }
+
+/** What the number after this code is, in an increment. */
+const lifetimeCodes = { lease: 0, ttl: 1, expiresAt: 2 } as const;
 
 const formats: { readonly [Kind in Operation["kind"]]: OperationFormat<OperationOf<Kind>> } = {
   put: {
@@ -127,15 +137,29 @@ const formats: { readonly [Kind in Operation["kind"]]: OperationFormat<Operation
   increment: {
     opcode: 15,
     length: 8,
-    write(writer, { key, by, leaseId, ttlMs = 0, condition }) {
+    write(writer, { key, by, leaseId, ttlMs, expiresAt, condition }) {
       writer.writeBytes(key);
       writer.writeUint(by < 0 ? 1 : 0);
       writer.writeUint(Math.abs(by));
-      writer.writeUint(ttlMs === 0 ? 0 : 1);
-      writer.writeUint(ttlMs === 0 ? leaseId : ttlMs);
+      if (expiresAt !== undefined) writer.writeUint(lifetimeCodes.expiresAt);
+      else writer.writeUint(ttlMs === undefined ? lifetimeCodes.lease : lifetimeCodes.ttl);
+      writer.writeUint(expiresAt ?? ttlMs ?? leaseId);
       writeCondition(writer, condition);
     },
     read: readIncrement,
+  },
+  keysExpire: {
+    opcode: 18,
+    length: 3,
+    write(writer, { wallTime, keys }) {
+      writer.writeUint(wallTime);
+      writer.writeArrayLength(2 * keys.length);
+      for (const { key, modRevision } of keys) {
+        writer.writeBytes(key);
+        writer.writeUint(modRevision);
+      }
+    },
+    read: (items) => ({ kind: "keysExpire", wallTime: items.uint(), keys: readDueKeys(items) }),
   },
 };
 
@@ -172,14 +196,30 @@ const putKeepingExpiry: OperationFormat<OperationOf<"put">> = {
   }),
 };
 
+/** A put that expires has that time instead of the lease id. */
+const expiringPut: OperationFormat<OperationOf<"put">> = {
+  opcode: 17,
+  length: 6,
+  write: writePut,
+  read: (items) => ({
+    kind: "put",
+    key: items.key(),
+    value: items.content(),
+    leaseId: 0,
+    expiresAt: items.expiresAt(),
+    condition: readCondition(items),
+  }),
+};
+
 const byOpcode = new Map<number, OperationFormat>();
-for (const format of [...Object.values(formats), putWithTtl, putKeepingExpiry]) {
+for (const format of [...Object.values(formats), putWithTtl, putKeepingExpiry, expiringPut]) {
   assert(format.opcode < 32 && !byOpcode.has(format.opcode), "an opcode has one meaning");
   byOpcode.set(format.opcode, format);
 }
 
 export function formatOf(operation: Operation): OperationFormat {
   if (operation.kind === "put" && operation.keepsExpiry === true) return putKeepingExpiry;
+  if (operation.kind === "put" && operation.expiresAt !== undefined) return expiringPut;
   return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : formats[operation.kind];
 }
 
@@ -190,10 +230,10 @@ export function formatOfOpcode(opcode: number): OperationFormat {
   return format;
 }
 
-function writePut(writer: CborWriter, { key, value, ttlMs, leaseId, condition }: OperationOf<"put">): void {
+function writePut(writer: CborWriter, { key, value, expiresAt, ttlMs, leaseId, condition }: OperationOf<"put">): void {
   writer.writeBytes(key);
   writer.writeBytes(value);
-  writer.writeUint(ttlMs ?? leaseId);
+  writer.writeUint(expiresAt ?? ttlMs ?? leaseId);
   writeCondition(writer, condition);
 }
 
@@ -205,14 +245,20 @@ function writeDueLease(writer: CborWriter, { leaseId, renewal }: DueLease): void
 function readIncrement(items: CommandReader): OperationOf<"increment"> {
   const [key, sign, size, lifetime] = [items.key(), items.uint(), items.uint(), items.uint()];
   if (sign > 1 || (sign === 1 && size === 0)) throw new CommandFormatError(`it adds ${size} with the sign ${sign}`);
-  if (lifetime > 1) throw new CommandFormatError(`its kind of lifetime is ${lifetime}`);
   return {
     kind: "increment",
     key,
     by: sign === 1 ? -size : size,
-    ...(lifetime === 0 ? { leaseId: items.uint() } : { leaseId: 0, ttlMs: readTtl(items) }),
+    ...readLifetime(items, lifetime),
     condition: readCondition(items),
   };
+}
+
+function readLifetime(items: CommandReader, code: number): Pick<OperationOf<"put">, "leaseId" | "ttlMs" | "expiresAt"> {
+  if (code === lifetimeCodes.lease) return { leaseId: items.uint() };
+  if (code === lifetimeCodes.ttl) return { leaseId: 0, ttlMs: readTtl(items) };
+  if (code === lifetimeCodes.expiresAt) return { leaseId: 0, expiresAt: items.expiresAt() };
+  throw new CommandFormatError(`its kind of lifetime is ${code}`);
 }
 
 export function readSessionId(items: CommandReader): Uint8Array {
@@ -248,6 +294,16 @@ function readDueLeases(items: CommandReader): readonly DueLease[] {
     leases.push({ leaseId, renewal: items.uint() });
   }
   return leases;
+}
+
+function readDueKeys(items: CommandReader): readonly DueKey[] {
+  const length = items.list("its list of due keys is not an array");
+  if (length === 0 || length % 2 !== 0) throw new CommandFormatError(`it expires ${length / 2} keys`);
+  items.checkLimit("keys to expire", length / 2, dueKeysMax);
+  const keys: DueKey[] = [];
+  for (let remaining = length; remaining > 0; remaining -= 2)
+    keys.push({ key: items.key(), modRevision: items.uint() });
+  return keys;
 }
 
 function readPairs(items: CommandReader): readonly KeyValue[] {

@@ -17,9 +17,9 @@ import {
 } from "../../kv/transaction.ts";
 import { CommandFormatError, type CommandReader, expectLength } from "./command-reader.ts";
 
-const opcodes = { put: 1, get: 2, range: 3, delete: 4, deleteRange: 5, txn: 6 } as const;
+const opcodes = { put: 1, get: 2, range: 3, delete: 4, deleteRange: 5, txn: 6, expiringPut: 7 } as const;
 /** The length of each operation's list, including the opcode. Indexed by opcode. */
-const lengths = [undefined, 5, 2, 6, 2, 3, 2] as const;
+const lengths = [undefined, 5, 2, 6, 2, 3, 2, 4] as const;
 const targets = ["value", ...numberTargets] as const;
 
 export function writeTransaction(writer: CborWriter, { compares, success, failure }: Transaction): void {
@@ -81,13 +81,15 @@ function readCompare(items: CommandReader): Compare {
 }
 
 function writeOperation(writer: CborWriter, operation: TransactionOperation): void {
-  const opcode = opcodes[operation.kind];
+  const isExpiring = operation.kind === "put" && operation.expiresAt !== undefined;
+  const opcode = isExpiring ? opcodes.expiringPut : opcodes[operation.kind];
   writer.writeArrayLength(lengths[opcode]);
   writer.writeUint(opcode);
   switch (operation.kind) {
     case "put":
       writer.writeBytes(operation.key);
       writer.writeBytes(operation.value);
+      if (operation.expiresAt !== undefined) return writer.writeUint(operation.expiresAt);
       writer.writeUint(operation.leaseId);
       writer.writeUint(operation.ttlMs);
       return;
@@ -112,7 +114,7 @@ function writeOperation(writer: CborWriter, operation: TransactionOperation): vo
 
 function readOperation(items: CommandReader, depth: number): TransactionOperation {
   const length = items.list("an operation is not an array");
-  const opcode = items.uint() as (typeof opcodes)[TransactionOperation["kind"]];
+  const opcode = items.uint() as (typeof opcodes)[keyof typeof opcodes];
   const expected: number | undefined = lengths[opcode];
   if (expected !== undefined) expectLength(length, expected);
   switch (opcode) {
@@ -123,6 +125,15 @@ function readOperation(items: CommandReader, depth: number): TransactionOperatio
         value: items.content(),
         leaseId: items.uint(),
         ttlMs: items.uint(),
+      };
+    case opcodes.expiringPut:
+      return {
+        kind: "put",
+        key: items.key(),
+        value: items.content(),
+        leaseId: 0,
+        ttlMs: 0,
+        expiresAt: items.expiresAt(),
       };
     case opcodes.get:
       return { kind: "get", key: items.key() };

@@ -15,6 +15,7 @@ import { encodeLease } from "../../kv/machine/lease.ts";
 import { configurationRow } from "../../kv/machine/machine.ts";
 import { leaseBytesOf } from "../../kv/machine/staged-batch.ts";
 import { type PlainMetadataItem, rowsOfMetadata } from "../../kv/metadata.ts";
+import { encodeExpiryRow } from "../../kv/rows/expiry-row.ts";
 import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/rows/keys.ts";
 import { emptyMeta, exchangeHash, type StateMeta } from "../../kv/rows/meta.ts";
 import { type EncodedRecord, encodeValue } from "../../kv/rows/record.ts";
@@ -114,6 +115,7 @@ export async function scanBackup(
   const renumbering = new Renumbering(await readBackupHeader(input), nowMs);
   const found: PlainMetadataItem[] = [];
   let stateHash = 0;
+  let keysVersion = operationClusterVersions.put;
   const verified = await readBackup(input, (block, file) => {
     onRead(file);
     if (block.kind === "leases") for (const { leaseId } of block.leases) renumbering.lease(leaseId);
@@ -122,6 +124,7 @@ export async function scanBackup(
       for (const key of block.keys) {
         const { row, hash } = recordOf(key, renumbering);
         stateHash = exchangeHash(stateHash, 0, hash);
+        if (key.expiresAt !== undefined) keysVersion = operationClusterVersions.keysExpire;
         if (key.leaseId === 0) continue;
         const lease = renumbering.lease(key.leaseId);
         lease.keys += 1;
@@ -135,7 +138,7 @@ export async function scanBackup(
   requireClockAbove(verified, nowMs);
   const metadataItems = found.filter(({ space }) => withTokens || space !== "tokens");
   const tokens = found.filter(({ space }) => space === "tokens").length;
-  const clusterVersion = Math.max(operationClusterVersions.put, ...metadataItems.map(metadataClusterVersion));
+  const clusterVersion = Math.max(keysVersion, ...metadataItems.map(metadataClusterVersion));
   return {
     input,
     verified,
@@ -227,13 +230,14 @@ class RestoredRows implements SnapshotRows {
 
 function rowsOfKey(key: BackupKey, renumbering: Renumbering): readonly Row[] {
   const current = { key: currentKey(key.key), value: recordOf(key, renumbering).row };
+  if (key.expiresAt !== undefined) return [current, encodeExpiryRow(key.key, key.expiresAt, current.value)];
   return key.leaseId === 0
     ? [current]
     : [current, { key: attachmentKey(renumbering.lease(key.leaseId).id, key.key), value: emptyValue }];
 }
 
 function recordOf(
-  { key, value, createRevision, modRevision, version, leaseId }: BackupKey,
+  { key, value, createRevision, modRevision, version, leaseId, expiresAt }: BackupKey,
   renumbering: Renumbering,
 ): EncodedRecord {
   const record = {
@@ -242,6 +246,7 @@ function recordOf(
     modRevision: renumbering.revision(modRevision),
     version,
     leaseId: leaseId === 0 ? 0 : renumbering.lease(leaseId).id,
+    expiresAt,
   };
   return encodeValue(key, record, crc32);
 }

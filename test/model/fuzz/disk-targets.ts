@@ -10,6 +10,7 @@ import { leaseKey } from "../../../src/kv/rows/keys.ts";
 import { decodeBatchRow, decodeMeta, emptyMeta, encodeBatchRow, encodeMeta } from "../../../src/kv/rows/meta.ts";
 import { decodeRecord, encodeDeleted, encodeValue } from "../../../src/kv/rows/record.ts";
 import { BackupEncoder } from "../../../src/storage/backup/encoder.ts";
+import { formatVersions } from "../../../src/storage/backup/format.ts";
 import { findFault, firstLink, openRecord, sealRecord } from "../../../src/storage/log/record.ts";
 import {
   decodeSegmentHead,
@@ -162,6 +163,11 @@ export function sampleBackup(): Uint8Array {
   ];
   const leases = [{ leaseId: 128, ttlMs: 5_000, implicit: false }];
   const settings = [{ space: "caches", name: Buffer.from("group"), value: Buffer.from("settings") }] as const;
-  const blocks = [encoder.head(header, true), encoder.keys(keys), encoder.leases(leases), encoder.metadata(settings)];
+  const blocks = [
+    encoder.head(header, formatVersions.withMetadata),
+    encoder.keys(keys),
+    encoder.leases(leases),
+    encoder.metadata(settings),
+  ];
   return Buffer.concat([...blocks, encoder.end()]);
 }

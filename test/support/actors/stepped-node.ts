@@ -10,7 +10,12 @@ import type { IngressRequest, Outcome } from "../../../src/actors/ingress/reques
 import { createIngress, type Ingress, type IngressInput } from "../../../src/actors/ingress/step.ts";
 import { createLogActor, type LogActor, type LogInput, logActorOptions } from "../../../src/actors/log/log-actor.ts";
 import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
-import type { MemberHealth, SpaceChanged, StateMismatch } from "../../../src/actors/protocol/ingress-raft.ts";
+import type {
+  ClockAlarm,
+  MemberHealth,
+  SpaceChanged,
+  StateMismatch,
+} from "../../../src/actors/protocol/ingress-raft.ts";
 import type { RaftActorEffects, RaftActorInput } from "../../../src/actors/raft/input.ts";
 import { type Comparison, createRaftActor, type RaftActorState } from "../../../src/actors/raft/state.ts";
 import { stepRaftActor as turnRaft } from "../../../src/actors/raft/step/step.ts";
@@ -57,6 +62,8 @@ export class SteppedNode {
   readonly responses: Map<number, Outcome> = new Map();
   /** While true, the store handles none of its inputs. */
   isStoreHung = false;
+  /** The wall clock minus the monotonic one. */
+  wallOffsetMs = 0;
   readonly #raft: RaftActorState;
   readonly #log: LogActor;
   readonly #logStore: SegmentLog;
@@ -149,6 +156,10 @@ export class SteppedNode {
   /** As `/status` shows them. */
   get alarms(): readonly StateMismatch[] {
     return this.#ingress.node.alarms;
+  }
+
+  get clockAlarm(): ClockAlarm | null {
+    return this.#ingress.node.clockAlarm;
   }
 
   /** The members that are low on disk space, as in `/status`. */
@@ -246,6 +257,7 @@ export class SteppedNode {
   #stepRaft(): void {
     const effects: RaftActorEffects = turnRaft(this.#raft, this.#mailboxes.raft.splice(0), {
       nowMs: this.#nowMs,
+      wallMs: Math.floor(this.#nowMs) + this.wallOffsetMs,
       appliedIndex: this.#store.meta.appliedIndex,
       applySteps: 0,
       logAllowanceBytes: 0,
@@ -268,6 +280,11 @@ export class SteppedNode {
     if (effects.write !== null) {
       await this.#storage.write(effects.write.rows);
       this.#mailboxes.store.push({ kind: "written" });
+    }
+    for (const task of effects.tasks) {
+      if (task.kind === "rest") this.#mailboxes.store.push({ kind: "rested" });
+      if (task.kind === "readExpiring")
+        this.#mailboxes.store.push({ kind: "expiringRead", rows: await this.#storage.read(task.range) });
     }
     this.#wiring.storeToRaft(effects.toRaft);
     const progress = effects.progress !== null && this.#ingress.awaitsState ? [effects.progress] : [];

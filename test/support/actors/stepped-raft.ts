@@ -42,6 +42,8 @@ export class SteppedRaft {
   appliedIndex = 0;
   stateAwaited = false;
   applySteps = 0;
+  /** The wall clock minus the monotonic one. */
+  wallOffsetMs = 0;
   logAllowanceBytes = 0;
   readonly #log: LogActor;
   readonly #storage: SegmentLog;
@@ -102,6 +104,7 @@ export class SteppedRaft {
       this.#nowMs += 1;
       const effects: RaftActorEffects = turnRaft(this.state, waiting, {
         nowMs: this.#nowMs,
+        wallMs: this.#nowMs + this.wallOffsetMs,
         appliedIndex: this.appliedIndex,
         applySteps: this.applySteps,
         logAllowanceBytes: this.logAllowanceBytes,

@@ -29,6 +29,7 @@ import { bytes, origin } from "./support.ts";
 const key: fc.Arbitrary<Uint8Array> = fc.constantFrom("a", "ab", "b", "ba", "c", "ÿ").map(bytes);
 const value: fc.Arbitrary<Uint8Array> = fc.constantFrom("", "1", "2", "a longer value").map(bytes);
 const ttlMs = fc.constantFrom(1000, 3000, 100_000);
+const expiresAt = fc.constantFrom(0, 5, 2 ** 40);
 /** Ids that the first entries would grant, and some that no entry grants. */
 const leaseId = fc.oneof(
   { weight: 3, arbitrary: fc.constant(0) },
@@ -61,6 +62,14 @@ const compare: fc.Arbitrary<Compare> = fc.oneof(
 const plainOperation: fc.Arbitrary<TransactionOperation> = fc.oneof(
   fc.record({ kind: fc.constant("put" as const), key, value, leaseId, ttlMs: fc.constant(0) }),
   fc.record({ kind: fc.constant("put" as const), key, value, leaseId: fc.constant(0), ttlMs }),
+  fc.record({
+    kind: fc.constant("put" as const),
+    key,
+    value,
+    leaseId: fc.constant(0),
+    ttlMs: fc.constant(0),
+    expiresAt,
+  }),
   fc.record({ kind: fc.constant("get" as const), key }),
   fc.record({
     kind: fc.constant("range" as const),
@@ -104,6 +113,30 @@ const increment = {
 };
 
 export const operation: fc.Arbitrary<Operation> = fc.oneof(
+  { weight: 1, arbitrary: fc.record({ ...increment, leaseId: fc.constant(0), expiresAt }) },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      kind: fc.constant("put" as const),
+      key,
+      value,
+      leaseId: fc.constant(0),
+      expiresAt,
+      condition,
+    }),
+  },
+  {
+    weight: 2,
+    arbitrary: fc.record({
+      kind: fc.constant("keysExpire" as const),
+      wallTime: expiresAt,
+      keys: fc.array(fc.record({ key, modRevision: fc.integer({ min: 1, max: 8 }) }), {
+        minLength: 1,
+        maxLength: 30,
+        size: "max",
+      }),
+    }),
+  },
   { weight: 2, arbitrary: fc.record({ ...increment, leaseId }) },
   { weight: 1, arbitrary: fc.record({ ...increment, leaseId: fc.constant(0), ttlMs }) },
   {
@@ -247,7 +280,9 @@ export const batchSizes: fc.Arbitrary<number[]> = fc.array(fc.integer({ min: 1, 
 export function authorizeNaively(operation: Operation, token: string): "tokenRevoked" | "forbidden" | null {
   if (token === latin1Of(adminToken)) return null;
   if (token === latin1Of(keysToken))
-    return ["metadata", "compact", "leaseExpire", "leasesExpire"].includes(operation.kind) ? "forbidden" : null;
+    return ["metadata", "compact", "leaseExpire", "leasesExpire", "keysExpire"].includes(operation.kind)
+      ? "forbidden"
+      : null;
   if (token !== latin1Of(uselessToken)) return "tokenRevoked";
   return operation.kind === "txn" && isNothing(operation.transaction) ? null : "forbidden";
 }

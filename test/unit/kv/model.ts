@@ -17,6 +17,7 @@ export interface ModelRecord {
   readonly modRevision: number;
   readonly version: number;
   readonly leaseId: number;
+  readonly expiresAt?: number;
 }
 
 export interface ModelLease {
@@ -171,9 +172,9 @@ export class Model {
       case "put": {
         const key = latin1Of(operation.key);
         this.#expect(operation.condition, work.records.get(key));
-        const leaseId = operation.keepsExpiry ? (work.records.get(key)?.leaseId ?? 0) : operation.leaseId;
+        const { leaseId = 0, expiresAt } = (operation.keepsExpiry ? work.records.get(key) : operation) ?? {};
         const granted = operation.ttlMs === undefined ? 0 : this.#grant(work, operation.ttlMs, true);
-        this.#put(work, key, latin1Of(operation.value), granted === 0 ? leaseId : granted);
+        this.#put(work, key, latin1Of(operation.value), granted === 0 ? leaseId : granted, expiresAt);
         const put = { kind: "put", modRevision: this.revision + 1 };
         return granted === 0 ? put : { ...put, leaseId: granted };
       }
@@ -209,6 +210,8 @@ export class Model {
         });
         return { kind: "leaseEnded", deleted: ended.reduce((sum, deleted) => sum + deleted, 0) };
       }
+      case "keysExpire":
+        return { kind: "deleted", deleted: this.#expireKeys(work, operation) };
       case "compact":
         return this.#compact(operation.revision);
       case "metadata":
@@ -231,6 +234,15 @@ export class Model {
     const lifetime = present === undefined ? operation : ({ leaseId: 0, keepsExpiry: true } as const);
     this.#operate(work, { ...lifetime, kind: "put", key, value: Buffer.from(String(sum)), condition });
     return { kind: "incremented", value: sum };
+  }
+
+  #expireKeys(work: WorkingState, { keys, wallTime }: Extract<Operation, { kind: "keysExpire" }>): number {
+    for (const { key, modRevision } of keys) {
+      const record = work.records.get(latin1Of(key));
+      if (record?.modRevision === modRevision && (record.expiresAt ?? Number.NaN) <= wallTime)
+        this.#delete(work, latin1Of(key));
+    }
+    return work.changes.length;
   }
 
   #changeSetting({ space, name, value, expected }: Extract<Operation, { kind: "metadata" }>): Plain {
@@ -308,7 +320,7 @@ export class Model {
         // A lease counts as it was before the transaction, whatever happens to its keys in it.
         if (granted === 0 && leaseId !== 0 && !this.leases.has(leaseId))
           throw new RejectionError({ kind: "leaseNotFound", leaseId });
-        this.#put(work, latin1Of(operation.key), latin1Of(operation.value), leaseId);
+        this.#put(work, latin1Of(operation.key), latin1Of(operation.value), leaseId, operation.expiresAt);
         return { kind: "put", modRevision: this.revision + 1, leaseId: granted };
       }
       case "get": {
@@ -339,12 +351,19 @@ export class Model {
     return keys.length;
   }
 
-  #put(work: WorkingState, key: string, value: string, leaseId: number): void {
+  #put(work: WorkingState, key: string, value: string, leaseId: number, expiresAt?: number): void {
     if (leaseId !== 0 && !work.leases.has(leaseId)) throw new RejectionError({ kind: "leaseNotFound", leaseId });
     const previous = work.records.get(key) ?? null;
     const modRevision = this.revision + 1;
     const createRevision = previous?.createRevision ?? modRevision;
-    const record = { value, createRevision, modRevision, version: (previous?.version ?? 0) + 1, leaseId };
+    const record = {
+      value,
+      createRevision,
+      modRevision,
+      version: (previous?.version ?? 0) + 1,
+      leaseId,
+      ...(expiresAt === undefined ? {} : { expiresAt }),
+    };
     work.records.set(key, record);
     work.changes.push({ revision: modRevision, ordinal: work.changes.length, key, record, previous });
   }

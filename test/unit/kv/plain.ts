@@ -17,6 +17,13 @@ export function plain(value: unknown): unknown {
 /** The record in the model's form; null for a missing key. */
 export function modelRecord(record: CurrentRecord | null | undefined): ModelRecord | null {
   if (record?.kind !== "value") return null;
-  const { value, createRevision, modRevision, version, leaseId } = record;
-  return { value: latin1Of(value), createRevision, modRevision, version, leaseId };
+  const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
+  return {
+    value: latin1Of(value),
+    createRevision,
+    modRevision,
+    version,
+    leaseId,
+    ...(expiresAt === undefined ? {} : { expiresAt }),
+  };
 }

@@ -1,12 +1,11 @@
 /**
  * @module
- * Holds changes of tokens and cache groups, and writes with a token, that arrive before the cluster version allows
- * them. The leader of a new cluster raises the version right after it starts, so they wait briefly before they are
- * rejected.
+ * Holds writes that arrive before the cluster version allows them, such as those with a token or an expiry. The leader
+ * of a new cluster raises the version right after it starts, so they wait briefly before they are rejected.
  */
 
 import { assert } from "../../../base/errors/assert.ts";
-import { operationClusterVersions } from "../../../storage/format/cluster-version.ts";
+import { operationClusterVersion, operationClusterVersions } from "../../../storage/format/cluster-version.ts";
 import type { IngressContext } from "../context.ts";
 import type { IngressRequest, Rejection, Ticket } from "../request.ts";
 import { clusterVersionRejection } from "../writes/cluster-version.ts";
@@ -37,8 +36,7 @@ export class ClusterVersionWaits {
   /** False when the request need not wait. */
   tryHold(ticket: Ticket, request: IngressRequest, deadlineMs: number): boolean {
     if (request.kind !== "write") return false;
-    if (operationClusterVersions[request.operation.kind] < firstHeldVersion && request.principal === undefined)
-      return false;
+    if (operationClusterVersion(request.operation) < firstHeldVersion && request.principal === undefined) return false;
     if (this.#rejectionOf(request) === null) return false;
     this.#held.add(ticket, request, deadlineMs, holdMsMax);
     return true;

@@ -31,6 +31,7 @@ export function addsData(operation: Operation | TransactionOperation): boolean {
     case "leaseRevoke":
     case "leaseExpire":
     case "leasesExpire":
+    case "keysExpire":
     case "compact":
       return false;
     default:

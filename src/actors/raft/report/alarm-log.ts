@@ -3,7 +3,7 @@
  * Logs one line when a state mismatch alarm is raised, and one when it is cleared.
  */
 
-import type { MemberHealth, SpaceChanged, StateMismatch } from "../../protocol/ingress-raft.ts";
+import type { ClockAlarm, MemberHealth, SpaceChanged, StateMismatch } from "../../protocol/ingress-raft.ts";
 import { voterAlarms } from "../../protocol/status.ts";
 import type { Supervisor } from "../../runtime/context.ts";
 
@@ -91,5 +91,23 @@ export class SpaceLog {
       `new data is rejected with 507, because disks are nearly full: ${members}. ` +
       "Free space there, or delete keys and compact";
     this.#log("warn", message, { members });
+  }
+}
+
+/** Logs one line when the leader stops expiring keys because of its clock, and one when it resumes. */
+export class ClockLog {
+  readonly #log: Supervisor["log"];
+  #alarm: ClockAlarm | null = null;
+
+  constructor(log: Supervisor["log"]) {
+    this.#log = log;
+  }
+
+  /** Called once per step, with the same object while nothing has changed. */
+  onAlarm(alarm: ClockAlarm | null, isLeader: boolean): void {
+    if (alarm === this.#alarm) return;
+    this.#alarm = alarm;
+    if (alarm !== null) this.#log("warn", alarm.detail, { alarm: alarm.kind });
+    else if (isLeader) this.#log("info", "the alarm clock-skew is cleared", { alarm: "clock-skew" });
   }
 }

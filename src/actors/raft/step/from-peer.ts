@@ -14,6 +14,7 @@ import { onPeerStateHash } from "./comparison.ts";
 import { onApplyReport } from "./health.ts";
 import { memberProgressOf, onInspected } from "./inspection.ts";
 import { onSpaceNotice } from "./space.ts";
+import { onClockReport } from "./wall-clock.ts";
 
 export function onService(
   state: RaftActorState,
@@ -40,6 +41,8 @@ export function onService(
       return onApplyReport(state, from, message);
     case "awaitNotice":
       return step(state.core, { kind: "peerAwaitsCommits", peer: from });
+    case "clockReport":
+      return onClockReport(state, from, message, nowMs);
     case "membersRequest":
       return onMembersRequest(state.core, from, effects);
     case "membersResponse":

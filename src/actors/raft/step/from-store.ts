@@ -40,9 +40,13 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       step(core, { kind: "propose", proposalId: ownProposalId, proposal });
       if (!message.awaited) return;
       const acceptedIndex = core.log.lastIndex > lastIndex ? core.log.lastIndex : null;
-      effects.toStore.push({ kind: "storeProposalResponse", term: core.currentTerm, lastIndex: acceptedIndex });
+      const response = { kind: "storeProposalResponse", term: core.currentTerm, lastIndex: acceptedIndex } as const;
+      effects.toStore.push(message.topic === undefined ? response : { ...response, topic: message.topic });
       return;
     }
+    case "nextKeyExpiry":
+      state.wallClocks.nextKeyExpiry = message.time;
+      return;
     case "stateHashed":
       return onOwnStateHash(state, startedCore(state), message.checkpoint, effects);
     case "freeSpaceChanged":

@@ -24,6 +24,7 @@ import { recordLeaderIncarnation } from "./known-incarnation.ts";
 import { confirmFreshness, onTick } from "./on-tick.ts";
 import { confirmConfiguration, publishStatus } from "./publish-status.ts";
 import { bootWhenOpened } from "./start-core.ts";
+import { reportClock, tickWallClock } from "./wall-clock.ts";
 
 /**
  * Processes the inputs and returns the effects.
@@ -35,7 +36,7 @@ import { bootWhenOpened } from "./start-core.ts";
 export function stepRaftActor(
   state: RaftActorState,
   inputs: readonly RaftActorInput[],
-  { nowMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes }: StepSample,
+  { nowMs, wallMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes }: StepSample,
 ): RaftActorEffects {
   const effects = noEffects();
   onAppliedIndex(state, appliedIndex);
@@ -56,6 +57,8 @@ export function stepRaftActor(
   else if (hasHeartbeat) confirmFreshness(state, nowMs, hasHeartbeat);
   if (state.core !== null) {
     if (hasHeartbeat) reportToLeader(state, state.core, effects);
+    if (hasHeartbeat) reportClock(state, state.core, effects, { nowMs, wallMs });
+    if (ticked) tickWallClock(state, state.core, effects, { nowMs, wallMs });
     if (stateAwaited) sendAwaitNotice(state, state.core, effects, nowMs);
     // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
     const options = { deferrable: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };

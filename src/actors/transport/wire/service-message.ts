@@ -1,7 +1,7 @@
 /**
  * @module
- * Peer messages outside Raft: followers' progress, state hashes, disk space and membership. Raft's safety does not
- * depend on them.
+ * Peer messages outside Raft: followers' progress, state hashes, disk space, clocks and membership. Raft's safety does
+ * not depend on them.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
@@ -71,6 +71,15 @@ export interface AwaitNotice {
 /** The cluster version from which an `AwaitNotice` may be sent. */
 export const awaitNoticeClusterVersion = 7;
 
+/** A follower's wall clock, in milliseconds since 1970. Sent to its leader once a second. */
+export interface ClockReport {
+  readonly kind: "clockReport";
+  readonly wallMs: number;
+}
+
+/** The cluster version from which a `ClockReport` may be sent. */
+export const clockReportClusterVersion = 7;
+
 export type ServiceMessage =
   | AwaitNotice
   | InspectRequest
@@ -78,6 +87,7 @@ export type ServiceMessage =
   | StateHashNotice
   | SpaceNotice
   | ApplyReport
+  | ClockReport
   | MembersRequest
   | MembersResponse;
 
@@ -90,6 +100,7 @@ export const serviceKinds = {
   membersRequest: 36,
   membersResponse: 37,
   awaitNotice: 38,
+  clockReport: 40,
 } as const;
 
 export function serviceToWire(message: ServiceMessage): unknown {
@@ -100,6 +111,8 @@ export function serviceToWire(message: ServiceMessage): unknown {
       return inspectResponseToWire(message.inspectId, message.progress);
     case "spaceNotice":
       return inspectResponseToWire(unsolicitedId, rowsOfNotice(message));
+    case "clockReport":
+      return [serviceKinds.clockReport, message.wallMs];
     case "membersRequest":
       return [serviceKinds.membersRequest];
     case "awaitNotice":
@@ -148,6 +161,8 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
         stalled: booleanOf(stalled, "stalled"),
       };
     }
+    case serviceKinds.clockReport:
+      return { kind: "clockReport", wallMs: integerOf(tupleOf(wire, 2, "clockReport")[1], "wallMs") };
     case serviceKinds.membersRequest:
       tupleOf(wire, 1, "membersRequest");
       return { kind: "membersRequest" };

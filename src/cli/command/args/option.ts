@@ -4,6 +4,7 @@
  */
 
 import { type Command, InvalidArgumentError, Option } from "commander";
+import { parseTimeMs, timeHint } from "../../../base/json/time.ts";
 import { defaultTextOf, flagOf, type Setting, variableOf } from "./setting.ts";
 
 export function outputOption(): Option {
@@ -52,6 +53,13 @@ export function durationOf(text: string): number {
   const ms = Number(digits) * (durationUnitsMs[unit] ?? Number.NaN);
   if (Number.isSafeInteger(ms)) return ms;
   throw new InvalidArgumentError("A time needs a unit, such as 500ms, 30s, 5m, 2h or 7d.");
+}
+
+/** Returns milliseconds since 1970. */
+export function timeOf(text: string): number {
+  const ms = parseTimeMs(text);
+  if (ms !== undefined) return ms;
+  throw new InvalidArgumentError(`It takes ${timeHint}. For a duration, use --ttl.`);
 }
 
 /** Like `durationOf`, but also accepts 0 without a unit. */

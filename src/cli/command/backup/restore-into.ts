@@ -61,10 +61,11 @@ async function load(
 ): Promise<void> {
   await readBackup(input, async (block) => {
     if (block.kind !== "keys") return;
-    for (const { key, value, leaseId } of block.keys) {
+    for (const { key, value, leaseId, expiresAt } of block.keys) {
+      const expires = expiresAt === undefined ? undefined : new Date(expiresAt);
       const ttlMs = leaseId === 0 ? undefined : ttls.get(leaseId);
       if (leaseId !== 0 && ttlMs === undefined) throw new BackupFormatError(input, "is damaged: it lacks a lease");
-      await loader.add({ key: Buffer.concat([start, key]), value, ttlMs });
+      await loader.add({ key: Buffer.concat([start, key]), value, ttlMs, expires });
     }
     onBlock();
   });

@@ -15,6 +15,7 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnPattern, adviceOnValue } from "../io/advice.ts";
 import { confirmAtPrompt, confirmDelete, deletesEverything } from "../io/confirm.ts";
 import {
+  dateFlag,
   keyOf,
   levelOf,
   numberFlag,
@@ -91,14 +92,19 @@ async function put(
   }
   if (argument !== undefined) printNotice(adviceOnValue(argument));
   const [ttlMs, lease, condition] = [numberFlag(flags, "ttl"), textFlag(flags, "lease"), conditionOf(flags)];
-  printPut(outputOf(flags), key, await client.put(key, value, { ttlMs, lease, condition }));
+  printPut(
+    outputOf(flags),
+    key,
+    await client.put(key, value, { ttlMs, lease, expires: dateFlag(flags, "expires"), condition }),
+  );
   return 0;
 }
 
 async function increment(client: BalsaClient, key: string, argument: string, flags: Flags): Promise<number> {
   const by = parseCount(argument);
   if (by === undefined) throw new UsageError(`${JSON.stringify(argument)} is not a safe integer, such as 1 or -5`);
-  printCount(outputOf(flags), key, await client.increment(key, by, { ttlMs: numberFlag(flags, "ttl") }));
+  const options = { ttlMs: numberFlag(flags, "ttl"), expires: dateFlag(flags, "expires") };
+  printCount(outputOf(flags), key, await client.increment(key, by, options));
   return 0;
 }
 

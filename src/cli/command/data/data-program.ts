@@ -4,7 +4,16 @@
  */
 
 import { type Command, Option } from "commander";
-import { addSettings, durationOf, levelOption, limitOf, outputOption, revisionOf, yesOption } from "../args/option.ts";
+import {
+  addSettings,
+  durationOf,
+  levelOption,
+  limitOf,
+  outputOption,
+  revisionOf,
+  timeOf,
+  yesOption,
+} from "../args/option.ts";
 import { clientSettings } from "../args/settings.ts";
 import type { DataCommandName } from "./data-command.ts";
 import type { LeaseCommandName } from "./lease-command.ts";
@@ -39,6 +48,9 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
     options: [
       new Option("--ttl <time>", "delete the key after this time, such as 30s, 5m or 7d").argParser(durationOf),
       new Option("--lease <id>", "delete the key when this lease ends").conflicts("ttl"),
+      new Option("--expires <time>", "delete the key at this time, such as 2030-01-31T12:00:00Z")
+        .argParser(timeOf)
+        .conflicts(["ttl", "lease"]),
       new Option("--if-absent", "only if the key does not exist").conflicts(["ifPresent", "ifRevision"]),
       ifPresent,
       ifRevision.conflicts("ifPresent"),
@@ -48,7 +60,12 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
   increment: {
     usage: "increment <key> [by]",
     description: "add 1, or another integer, to a counter, and print the sum",
-    options: [new Option("--ttl <time>", "if this creates the key: delete it after this time").argParser(durationOf)],
+    options: [
+      new Option("--ttl <time>", "if this creates the key: delete it after this time").argParser(durationOf),
+      new Option("--expires <time>", "if this creates the key: delete it at this time")
+        .argParser(timeOf)
+        .conflicts("ttl"),
+    ],
     example: "balsa increment visits\nbalsa increment stock -5\nbalsa increment logins/ada --ttl 15m",
   },
   del: {

@@ -7,6 +7,7 @@ import { isUtf8 } from "node:buffer";
 import { parseJsonText } from "../../../base/json/parse.ts";
 import { quoteNumbers } from "../../../base/json/scan.ts";
 import { wideEncodingOf } from "../../../base/json/text.ts";
+import { parseTimeMs, timeHint } from "../../../base/json/time.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
 import type { LoadedKey } from "./key-loader.ts";
 
@@ -78,7 +79,7 @@ export async function* linesIn(chunks: AsyncIterable<Uint8Array>): AsyncGenerato
 
 /** Metadata fields in the output of `balsa export` and `GET /keys`. */
 const ignored = ["createRevision", "modRevision", "version", "lease"];
-export const itemFields: readonly string[] = ["key", "keyBase64", "value", "valueBase64", ...ignored];
+export const itemFields: readonly string[] = ["key", "keyBase64", "value", "valueBase64", "expires", ...ignored];
 
 export type Fields = Readonly<Record<string, unknown>>;
 
@@ -101,9 +102,13 @@ export function itemOfLine(line: Buffer): ImportedItem | undefined {
 /** Reads an object as `balsa export` prints it. Throws an ImportError. */
 export function itemOf(value: unknown): ImportedItem {
   const fields = knownFields(value, itemFields);
-  const { lease } = fields;
+  const { lease, expires } = fields;
   const key = requireKey(bytesIn(fields, "key"));
-  return { key, value: bytesIn(fields, "value"), hadLease: lease !== undefined && lease !== null };
+  const item = { key, value: bytesIn(fields, "value"), hadLease: lease !== undefined && lease !== null };
+  if (expires === undefined || expires === null) return item;
+  const ms = typeof expires === "string" ? parseTimeMs(expires) : undefined;
+  if (ms === undefined) throw new ImportError(`expires takes ${timeHint}`);
+  return { ...item, expires: new Date(ms) };
 }
 
 export function knownFields(value: unknown, known: readonly string[]): Fields {

@@ -16,6 +16,7 @@ export interface LoadedKey {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
   readonly ttlMs?: number | undefined;
+  readonly expires?: Date | undefined;
 }
 
 export class KeyLoader {
@@ -33,16 +34,16 @@ export class KeyLoader {
   }
 
   /** If a key is added twice, the later value wins. */
-  async add({ key, value, ttlMs }: LoadedKey): Promise<void> {
+  async add({ key, value, ttlMs, expires }: LoadedKey): Promise<void> {
     const bytes = key.byteLength + value.byteLength;
     const name = Buffer.from(key).toString("latin1");
     if (this.#batch.size === keysMax || this.#bytes + bytes > bytesMax || this.#batch.has(name)) await this.flush();
     if (bytes > bytesMax) {
-      await this.#client.put(key, value, { ttlMs, condition: this.#onlyAbsent ? "absent" : undefined });
+      await this.#client.put(key, value, { ttlMs, expires, condition: this.#onlyAbsent ? "absent" : undefined });
       this.loaded += 1;
       return;
     }
-    this.#batch.set(name, { key, value, ttlMs });
+    this.#batch.set(name, { key, value, ttlMs, expires });
     this.#bytes += bytes;
   }
 

@@ -151,6 +151,12 @@ export function textFlag(flags: Flags, name: string): string | undefined {
   return typeof value === "string" ? value : undefined;
 }
 
+/** For an option that `timeOf` has parsed. */
+export function dateFlag(flags: Flags, name: string): Date | undefined {
+  const ms = numberFlag(flags, name);
+  return ms === undefined ? undefined : new Date(ms);
+}
+
 export function numberFlag(flags: Flags, name: string): number | undefined {
   const value = flags[name];
   return typeof value === "number" ? value : undefined;

@@ -19,9 +19,17 @@ function lines(...parts: readonly Uint8Array[]): Uint8Array {
 const newLine = Buffer.from("\n");
 
 function itemJson(item: KeyHead | Item): JsonObject {
-  const { key, createRevision, modRevision, version, lease } = item;
+  const { key, createRevision, modRevision, version, lease, expires } = item;
   const value = "value" in item ? jsonField("value", item.value) : {};
-  return { ...jsonField("key", key), ...value, createRevision, modRevision, version, lease };
+  return {
+    ...jsonField("key", key),
+    ...value,
+    createRevision,
+    modRevision,
+    version,
+    lease,
+    ...(expires && { expires: expires.toISOString() }),
+  };
 }
 
 /**

@@ -81,7 +81,7 @@ function valueHeaders(record: KeyRecord, revision: number, ageMs: number): strin
   const at = String(revision);
   const type = "application/octet-stream";
   // biome-ignore format: one header per line
-  return ageMs < 0
+  const headers = ageMs < 0
     ? [
         "Content-Type", type,
         "Content-Length", length,
@@ -101,6 +101,8 @@ function valueHeaders(record: KeyRecord, revision: number, ageMs: number): strin
         "Balsa-Revision", at,
         "Balsa-Age-Ms", String(ageMs),
       ];
+  if (record.expiresAt !== undefined) headers.push("Balsa-Expires", new Date(record.expiresAt).toISOString());
+  return headers;
 }
 
 /** The conditional and range headers, unparsed, and the requested representation. */

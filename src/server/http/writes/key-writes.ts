@@ -21,7 +21,7 @@ import { sendDeleteRangeResult, sendWriteResult } from "./response.ts";
 import { parseWriteOptions, writeOptionsOf, writeParameters } from "./write-options.ts";
 
 const unsupportedKeyHeaders: readonly string[] = ["balsa-min-revision"];
-const lifetimeParameters: readonly string[] = ["ttl", "lease"];
+const lifetimeParameters: readonly string[] = ["ttl", "lease", "expires"];
 const putParameters: readonly string[] = [...writeParameters, ...lifetimeParameters, "keep-expiry"];
 const incrementParameters: readonly string[] = [...writeParameters, ...lifetimeParameters, "by"];
 const deleteRangeParameters: readonly string[] = [...writeParameters, ...rangeParameters];
@@ -132,11 +132,11 @@ function sendKeyResult(exchange: Exchange, revision: number, result: Result): vo
   sendWriteResult(exchange, revision, resultOfChange(result));
 }
 
-function putOf(key: Uint8Array, value: Uint8Array, { leaseId, ttlMs }: Lifetime, condition: WriteCondition): Operation {
+function putOf(key: Uint8Array, value: Uint8Array, lifetime: Lifetime, condition: WriteCondition): Operation {
   if (condition.kind === "modRevisions")
-    return whenAtOneOf(condition.revisions, { kind: "put", key, value, leaseId, ttlMs: ttlMs ?? 0 });
-  if (ttlMs === undefined) return { kind: "put", key, value, leaseId, condition };
-  return { kind: "put", key, value, leaseId, ttlMs, condition };
+    return whenAtOneOf(condition.revisions, { kind: "put", key, value, ttlMs: 0, ...lifetime });
+  if (lifetime === unlimited) return { kind: "put", key, value, leaseId: 0, condition };
+  return { kind: "put", key, value, ...lifetime, condition };
 }
 
 function singleCondition(condition: WriteCondition, what: string): Condition {
@@ -144,15 +144,20 @@ function singleCondition(condition: WriteCondition, what: string): Condition {
   return condition;
 }
 
-/** A key's lease or time to live. */
+/** A key's lease, time to live or expiry time. */
 interface Lifetime {
   readonly leaseId: number;
   readonly ttlMs?: number;
+  readonly expiresAt?: number;
 }
 
-/** Parses `?ttl=` or `?lease=`. With neither, the key never expires. */
+const unlimited: Lifetime = { leaseId: 0 };
+
+/** Parses `?ttl=`, `?lease=` or `?expires=`. With none, the key never expires. */
 function lifetimeIn(parameters: QueryParameters): Lifetime {
-  if (parameters.size === 0) return { leaseId: 0 };
+  if (parameters.size === 0) return unlimited;
+  const expiresAt = Fields.ofQuery(parameters).expiresAt();
+  if (expiresAt !== undefined) return { leaseId: 0, expiresAt };
   const [ttlMs, lease] = [Fields.ofQuery(parameters).ttl("ttl"), parameters.get("lease")];
   if (ttlMs !== undefined && lease !== undefined) throw badRequest("ttl and lease exclude each other");
   if (ttlMs !== undefined) return { leaseId: 0, ttlMs };

@@ -104,15 +104,17 @@ class TransactionParser {
   }
 
   #put(value: unknown, what: string): TransactionOperation {
-    const fields = Fields.of(value, what, [...keyFields, "value", "valueBase64", "ttl", "lease"]);
+    const fields = Fields.of(value, what, [...keyFields, "value", "valueBase64", "ttl", "lease", "expires"]);
     const [ttlMs, lease] = [fields.ttl("ttl"), fields.text("lease")];
     if (ttlMs !== undefined && lease !== undefined) throw badRequest(`${what} has both ttl and lease`);
+    const expiresAt = fields.expiresAt();
     return {
       kind: "put",
       key: fields.key("key", this.#limits.keyBytesMax),
       value: fields.value("value", this.#limits.valueBytesMax),
       leaseId: lease === undefined ? 0 : parseLeaseId(lease),
       ttlMs: ttlMs ?? 0,
+      ...(expiresAt === undefined ? null : { expiresAt }),
     };
   }
 

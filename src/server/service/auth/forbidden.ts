@@ -55,6 +55,7 @@ function missingForOperation(operation: Operation, permissions: Permissions): st
       return "write permission for any prefix, which leases and sessions need";
     case "leaseExpire":
     case "leasesExpire":
+    case "keysExpire":
     case "metadata":
     case "compact":
       return "the admin permission";

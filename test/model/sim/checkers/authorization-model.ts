@@ -90,6 +90,7 @@ function touchedBy(operation: Operation): Touched | "nothing" | "cluster" {
       return "nothing";
     case "leaseExpire":
     case "leasesExpire":
+    case "keysExpire":
     case "metadata":
     case "compact":
       return "cluster";

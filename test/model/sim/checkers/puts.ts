@@ -23,6 +23,7 @@ export function putsOf(operation: Operation): Uint8Array[] {
     case "leaseKeepAlive":
     case "leaseRevoke":
     case "leasesExpire":
+    case "keysExpire":
     case "sessionOpen":
     case "metadata":
       return [];

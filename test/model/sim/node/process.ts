@@ -192,6 +192,7 @@ export class SimulatedProcess implements Lifecycle {
     const { counters } = this.store;
     const effects = turnRaft(this.raft, inputs, {
       nowMs: this.machine.nowMs(),
+      wallMs: Math.floor(this.machine.nowMs()),
       appliedIndex: counters.get("appliedIndex"),
       applySteps: counters.get("applySteps"),
       logAllowanceBytes: 0,

@@ -146,6 +146,10 @@ export class SimulatedStoreActor {
         });
         return this.#later("reads", () => ({ kind: "dueRead", rows, leases }));
       }
+      case "readExpiring": {
+        const rows = this.current().rows(task.range.from, task.range.to, task.range.rowsMax);
+        return this.#later("reads", () => ({ kind: "expiringRead", rows }));
+      }
       case "makeSnapshot": {
         const { metadata, bytes } = states.imageOf(this.current());
         return this.#later("writes", () => {

@@ -29,7 +29,15 @@ function state(appliedIndex: number, appliedTerm: number): StoreOpened {
   return { kind: "opened", appliedIndex, appliedTerm, configuration: emptyConfiguration };
 }
 
-const seen = { nowMs: 0, appliedIndex: 0, applySteps: 0, stateAwaited: false, leases: 0, logAllowanceBytes: 0 };
+const seen = {
+  nowMs: 0,
+  wallMs: 0,
+  appliedIndex: 0,
+  applySteps: 0,
+  stateAwaited: false,
+  leases: 0,
+  logAllowanceBytes: 0,
+};
 
 describe("booting from the log and state on disk", () => {
   it("boots when the state stands at an entry of the log, or at its start", () => {

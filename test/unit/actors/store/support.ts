@@ -161,7 +161,12 @@ export class SteppedStore {
       const last = entries.at(-1);
       if (last === undefined) continue;
       this.proposedAtOnce.push(entries.length);
-      this.raft({ kind: "storeProposalResponse", term, lastIndex: last.index }, applyMessage(entries));
+      const responses = toRaft.flatMap((message): RaftToStore[] => {
+        const response = { kind: "storeProposalResponse", term, lastIndex: last.index } as const;
+        if (message.kind !== "storeProposal") return [];
+        return [message.topic === undefined ? response : { ...response, topic: message.topic }];
+      });
+      this.raft(...responses, applyMessage(entries));
     }
     return reported;
   }
@@ -193,6 +198,8 @@ export class SteppedStore {
       }
       case "readDue":
         return this.readDue(task.from ?? undefined);
+      case "readExpiring":
+        return this.step({ kind: "expiringRead", rows: await this.storage.read(task.range) });
       case "reclaim":
         return this.effects;
       case "build":

@@ -146,4 +146,5 @@ export const sampleServices: readonly ServiceMessage[] = [
   { kind: "stateMark", index: largest, revision: 2 ** 33, stateHash: 2 ** 48 - 1 },
   { kind: "applyReport", appliedIndex: largest, stalled: true },
   { kind: "awaitNotice" },
+  { kind: "clockReport", wallMs: 1_893_456_000_000 },
 ];

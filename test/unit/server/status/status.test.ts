@@ -33,6 +33,7 @@ function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters =
       removed: false,
     },
     alarms: [],
+    clockAlarm: null,
     health: [],
     space: { kind: "spaceChanged", refusing: false, short: [] },
   };

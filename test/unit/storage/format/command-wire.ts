@@ -35,12 +35,15 @@ function wireOfOperation(operation: Operation): unknown[] {
     case "put": {
       const { key, value, leaseId, ttlMs, condition } = operation;
       if (operation.keepsExpiry) return [16, key, value, ...wireOfCondition(condition)];
+      if (operation.expiresAt !== undefined)
+        return [17, key, value, operation.expiresAt, ...wireOfCondition(condition)];
       const lease = ttlMs === undefined ? [1, key, value, leaseId] : [4, key, value, ttlMs];
       return [...lease, ...wireOfCondition(condition)];
     }
     case "increment": {
       const { key, by, leaseId, ttlMs, condition } = operation;
-      const lifetime = ttlMs === undefined ? [0, leaseId] : [1, ttlMs];
+      const lease = ttlMs === undefined ? [0, leaseId] : [1, ttlMs];
+      const lifetime = operation.expiresAt === undefined ? lease : [2, operation.expiresAt];
       return [15, key, by < 0 ? 1 : 0, Math.abs(by), ...lifetime, ...wireOfCondition(condition)];
     }
     case "delete":
@@ -73,6 +76,8 @@ function wireOfOperation(operation: Operation): unknown[] {
         typeof expected === "number" ? 3 + expected : { any: 0, absent: 1, present: 2 }[expected],
       ];
     }
+    case "keysExpire":
+      return [18, operation.wallTime, operation.keys.flatMap(({ key, modRevision }) => [key, modRevision])];
     case "leasesExpire":
       return [13, operation.leases.flatMap(({ leaseId, renewal }) => [leaseId, renewal])];
   }
@@ -96,6 +101,7 @@ function wireOfTransaction({ compares, success, failure }: Transaction): unknown
 function wireOfStep(operation: TransactionOperation): unknown[] {
   switch (operation.kind) {
     case "put":
+      if (operation.expiresAt !== undefined) return [7, operation.key, operation.value, operation.expiresAt];
       return [1, operation.key, operation.value, operation.leaseId, operation.ttlMs];
     case "get":
       return [2, operation.key];
@@ -121,6 +127,7 @@ const content: fc.Arbitrary<Uint8Array> = fc.oneof(
 const key = fc.uint8Array({ minLength: 1, maxLength: 40 });
 const sessionId = fc.uint8Array({ minLength: 16, maxLength: 16 });
 const ttlMs = fc.constantFrom(1000, 65_536, 365 * 86_400_000);
+const expiresAt = fc.constantFrom(0, 65_536, 253_402_300_799_999);
 const range: fc.Arbitrary<KeyRange> = fc.record({ from: content, to: fc.option(content) });
 const condition: fc.Arbitrary<Condition> = fc.oneof(
   fc.constantFrom<Condition>({ kind: "none" }, { kind: "absent" }, { kind: "present" }),
@@ -142,6 +149,14 @@ const { transaction } = fc.letrec<{ readonly transaction: Transaction; readonly 
     step: fc.oneof(
       { maxDepth: 3 },
       fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: wholeNumber, ttlMs: wholeNumber }),
+      fc.record({
+        kind: fc.constant("put" as const),
+        key,
+        value: content,
+        leaseId: fc.constant(0),
+        ttlMs: fc.constant(0),
+        expiresAt,
+      }),
       fc.record({ kind: fc.constant("get" as const), key }),
       fc.record({
         kind: fc.constant("range" as const),
@@ -166,6 +181,13 @@ const increment = { kind: fc.constant("increment" as const), key, by: fc.maxSafe
 
 const operation: fc.Arbitrary<Operation> = fc.oneof(
   fc.record({ ...increment, leaseId: wholeNumber }),
+  fc.record({ ...increment, leaseId: fc.constant(0), expiresAt }),
+  fc.record({ kind: fc.constant("put" as const), key, value: content, leaseId: fc.constant(0), expiresAt, condition }),
+  fc.record({
+    kind: fc.constant("keysExpire" as const),
+    wallTime: wholeNumber,
+    keys: fc.array(fc.record({ key, modRevision: wholeNumber }), { minLength: 1 }),
+  }),
   fc.record({ ...increment, leaseId: fc.constant(0), ttlMs }),
   fc
     .record({ key, value: content, condition })

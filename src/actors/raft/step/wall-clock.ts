@@ -1,0 +1,79 @@
+/**
+ * @module
+ * Gives the leader's store the wall time by which it expires keys, but only while a majority's clocks agree with it.
+ *
+ * Followers report their clocks. The leader advances each report by its monotonic clock, so it notices a jump of its
+ * own wall clock before it uses the new time. A new leader expires nothing until it has a majority's reports.
+ */
+
+import { clusterVersionOf } from "../../../raft/members/configuration.ts";
+import { quorumVote } from "../../../raft/members/quorum.ts";
+import type { RaftState } from "../../../raft/state.ts";
+import type { NodeId } from "../../../raft/types.ts";
+import type { ClockAlarm } from "../../protocol/ingress-raft.ts";
+import { type ClockReport, clockReportClusterVersion } from "../../transport/wire/service-message.ts";
+import type { RaftActorEffects, StepSample } from "../input.ts";
+import type { RaftActorState } from "../state.ts";
+
+type Times = Pick<StepSample, "nowMs" | "wallMs">;
+
+const skewMsMax = 60_000;
+const reportIntervalMs = 1_000;
+/** How long missing reports may delay the alarm. They could still give the leader a majority. */
+const undecidedMsMax = 3_000;
+
+/** Called when a heartbeat has arrived: the report leaves in one frame with the response. */
+export function reportClock(
+  { wallClocks }: RaftActorState,
+  { role, leaderId, configuration, currentTerm: term }: RaftState,
+  effects: RaftActorEffects,
+  { nowMs, wallMs }: Times,
+): void {
+  if (role !== "follower" || leaderId === null || clusterVersionOf(configuration) < clockReportClusterVersion) return;
+  const { reported } = wallClocks;
+  if (reported?.term === term && nowMs - reported.atMs < reportIntervalMs) return;
+  wallClocks.reported = { term, atMs: nowMs };
+  effects.serviceToPeers.push({ to: leaderId, message: { kind: "clockReport", wallMs } });
+}
+
+export function onClockReport(state: RaftActorState, from: NodeId, { wallMs }: ClockReport, nowMs: number): void {
+  if (state.core?.role === "leader") state.wallClocks.offsets.set(from, wallMs - nowMs);
+}
+
+export function tickWallClock(state: RaftActorState, core: RaftState, effects: RaftActorEffects, times: Times): void {
+  const { wallClocks } = state;
+  const { nowMs, wallMs } = times;
+  if (core.role !== "leader") {
+    wallClocks.offsets.clear();
+    wallClocks.unconfirmedTicks = 0;
+    return setAlarm(state, null, effects);
+  }
+  const agrees = new Map([[core.id, true]]);
+  for (const [id, offset] of wallClocks.offsets) {
+    if (Object.hasOwn(core.configuration.members, id)) agrees.set(id, Math.abs(nowMs + offset - wallMs) <= skewMsMax);
+    else wallClocks.offsets.delete(id);
+  }
+  const result = quorumVote(core.configuration, agrees);
+  if (result === "won") {
+    wallClocks.unconfirmedTicks = 0;
+    if (wallMs >= wallClocks.nextKeyExpiry) effects.toStore.push({ kind: "wallTime", term: core.currentTerm, wallMs });
+    return setAlarm(state, null, effects);
+  }
+  wallClocks.unconfirmedTicks += 1;
+  const differing = core.configuration.voters.filter((id) => agrees.get(id) === false);
+  const isDecided = result === "lost" || wallClocks.unconfirmedTicks * core.options.tickMs >= undecidedMsMax;
+  setAlarm(state, isDecided && differing.length > 0 ? alarmOf(core.id, differing) : null, effects);
+}
+
+function alarmOf(leader: NodeId, differing: readonly NodeId[]): ClockAlarm {
+  const detail =
+    `the clock of ${leader}, which leads, is over a minute from that of ${differing.join(", ")}, ` +
+    "and no majority agrees with it: keys with expires are not deleted. Correct the clocks, or transfer leadership";
+  return { kind: "clock-skew", nodes: [leader, ...differing], detail };
+}
+
+function setAlarm({ wallClocks }: RaftActorState, alarm: ClockAlarm | null, effects: RaftActorEffects): void {
+  if (alarm?.detail === wallClocks.alarm?.detail) return;
+  wallClocks.alarm = alarm;
+  effects.toIngress.push({ kind: "clockAlarmChanged", alarm });
+}

@@ -1,0 +1,83 @@
+import { expect } from "chai";
+import { beforeEach, describe, it } from "mocha";
+import type { IngressRequest } from "../../../../src/actors/ingress/request.ts";
+import type { SteppedCluster } from "../../../support/actors/stepped-cluster.ts";
+import type { SteppedNode } from "../../../support/actors/stepped-node.ts";
+import { outcomeOf, threeVoters } from "../../../support/actors/three-voters.ts";
+
+const hourMs = 3_600_000;
+
+function putExpiring(expiresAt: number): IngressRequest {
+  const [key, value] = [Buffer.from("a"), Buffer.from("1")];
+  const operation = { kind: "put", key, value, leaseId: 0, expiresAt, condition: { kind: "none" } } as const;
+  return { kind: "write", redirect: false, operation };
+}
+
+describe("the expiry of keys in a cluster", () => {
+  let cluster: SteppedCluster;
+  let nodes: SteppedNode[];
+  let n1: SteppedNode;
+  let n2: SteppedNode;
+  let n3: SteppedNode;
+
+  beforeEach(async () => {
+    ({ cluster, nodes } = await threeVoters());
+    [n1, n2, n3] = nodes as [SteppedNode, SteppedNode, SteppedNode];
+    await cluster.pass(20);
+    expect(await outcomeOf(cluster, n1, putExpiring(hourMs))).to.include({ kind: "applied" });
+    await cluster.pass(2);
+  });
+
+  const values = (): unknown[] => nodes.map((node) => node.read("a"));
+
+  /** Moves the wall clocks, and lets two seconds pass. */
+  async function setClocks(...offsetsMs: number[]): Promise<void> {
+    for (const [at, node] of nodes.entries()) node.wallOffsetMs = offsetsMs[at] ?? 0;
+    await cluster.pass(20);
+  }
+
+  it("deletes a key on every node once its time has come, and not before", async () => {
+    await setClocks(hourMs - 30_000, hourMs - 30_000, hourMs - 30_000);
+    expect(values()).to.deep.equal(["1", "1", "1"]);
+    await setClocks(hourMs, hourMs, hourMs);
+    expect(values()).to.deep.equal([undefined, undefined, undefined]);
+    expect(nodes.map(({ meta }) => meta.stateHash)).to.deep.equal([0, 0, 0]);
+  });
+
+  it("expires nothing when the leader's clock jumps, and raises an alarm until a majority agrees", async () => {
+    await setClocks(2 * hourMs, 0, 0);
+    expect(values()).to.deep.equal(["1", "1", "1"]);
+    expect(n1.clockAlarm).to.deep.include({ kind: "clock-skew", nodes: ["n1", "n2", "n3"] });
+    await setClocks(2 * hourMs, 2 * hourMs - 59_000, 0);
+    expect(n1.clockAlarm).to.equal(null);
+    expect(values()).to.deep.equal([undefined, undefined, undefined]);
+  });
+
+  it("raises the alarm for a leader that is over a minute behind", async () => {
+    await setClocks(hourMs, hourMs + 62_000, hourMs + 62_000);
+    expect(n1.clockAlarm).to.include({ kind: "clock-skew" });
+    expect(values()).to.deep.equal(["1", "1", "1"]);
+  });
+
+  it("expires nothing under a new leader whose clock only it can vouch for", async () => {
+    await setClocks(0, 2 * hourMs, -2 * hourMs);
+    cluster.setDown("n1", true);
+    await cluster.until("an alarm", () => n2.clockAlarm !== null || n3.clockAlarm !== null);
+    expect(values()).to.deep.equal(["1", "1", "1"]);
+  });
+
+  it("is not prolonged by a new leader", async () => {
+    await setClocks(hourMs - 30_000, hourMs - 30_000, hourMs - 30_000);
+    cluster.setDown("n1", true);
+    await cluster.until("a new leader", () => n2.role === "leader" || n3.role === "leader");
+    await setClocks(0, hourMs, hourMs);
+    expect(values().slice(1)).to.deep.equal([undefined, undefined]);
+  });
+
+  it("continues while new data is rejected for lack of space", async () => {
+    for (const node of nodes) node.setFreeSpace("scarce");
+    await setClocks(hourMs, hourMs, hourMs);
+    expect(n1.space.refusing).to.equal(true);
+    expect(values()).to.deep.equal([undefined, undefined, undefined]);
+  });
+});
