@@ -46,6 +46,7 @@ const layers: Readonly<Record<string, Layer>> = {
     except: /\/service\/backend\.ts$/,
   },
   cluster: { code: ["base", "client", "storage", "actors", "server"], types: ["raft", "kv"] },
+  "cluster/testing": { code: ["base", "raft", "kv", "client", "storage", "actors", "server", "cluster"], types: [] },
   cli: { code: ["base", "client", "storage", "cluster"], types: [] },
   workers: { code: ["storage", "actors", "server"], types: [] },
   scripts: { code: ["base", "kv", "client", "storage", "actors/transport", "cluster"], types: ["raft"] },

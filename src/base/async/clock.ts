@@ -16,6 +16,8 @@ export interface ClockTimer {
 }
 
 export interface Clock {
+  /** Set by `memoryCluster`. Its streams never break unnoticed, so they need no timeout for silence. */
+  readonly isManual?: boolean;
   /** The wall time in milliseconds since 1970. It can jump. */
   now(): number;
   /** Milliseconds since an arbitrary start, not negative. It never goes back. */

@@ -266,7 +266,9 @@ async function* withIdleTimeout(
 ): AsyncGenerator<Uint8Array, void, void> {
   const chunks = stream.chunks[Symbol.asyncIterator]();
   for (;;) {
-    const timer = clock.setTimer(silenceMs, () => stream.close()).unref();
+    const timer = clock
+      .setTimer(clock.isManual === true ? Number.POSITIVE_INFINITY : silenceMs, () => stream.close())
+      .unref();
     const next = await chunks.next().finally(() => timer.cancel());
     if (next.done === true) return;
     yield next.value;

@@ -29,7 +29,7 @@ export class Router {
     this.#service = service;
     this.#context = new Context(service, options);
     this.#guard = new Guard(options);
-    this.#audit = new AuditLog(service.log);
+    this.#audit = new AuditLog(service.log, service.clock);
     this.#clusterId = () => service.clusterId;
   }
 

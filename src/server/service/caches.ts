@@ -102,7 +102,8 @@ export class CacheService {
     const value = group.read({ key, isPeer, authorization: call.forwardedAuthorization, waitMs });
     if (!("value" in value)) return this.#awaitLoad(call, get, responder, value);
     // Responses are batched like those of stale reads: waking the client is the largest cost.
-    if (this.#hits.push({ request, responder, isPeer, value }) === 1) setImmediate(() => this.#sendHits());
+    if (this.#hits.push({ request, responder, isPeer, value }) === 1)
+      this.#dispatcher.options.clock.defer(() => this.#sendHits());
   }
 
   /** Invalidates a key on all nodes. Only a peer can invalidate a whole group, and only on this node. */

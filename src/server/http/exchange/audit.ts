@@ -3,6 +3,7 @@
  * The audit log: one line for each administrative request, and for denied requests up to a rate limit.
  */
 
+import { type Clock, type ClockTimer, systemClock } from "../../../base/async/clock.ts";
 import { withoutSecrets } from "../../../base/errors/secret.ts";
 import type { Service } from "../../service/service.ts";
 import type { Exchange } from "./exchange.ts";
@@ -19,9 +20,11 @@ export class AuditLog {
   readonly #output: Service["log"];
   /** Denials in the current window, by status. */
   readonly #denials = new Map<number, number>();
-  #window: NodeJS.Timeout | undefined;
+  readonly #clock: Clock;
+  #window: ClockTimer | undefined;
 
-  constructor(output: Service["log"]) {
+  constructor(output: Service["log"], clock: Clock = systemClock) {
+    this.#clock = clock;
     this.#output = output;
   }
 
@@ -30,7 +33,7 @@ export class AuditLog {
     if (!isDenial(status)) return;
     const count = (this.#denials.get(status) ?? 0) + 1;
     this.#denials.set(status, count);
-    this.#window ??= setTimeout(() => this.flush(), windowMs).unref();
+    this.#window ??= this.#clock.setTimer(windowMs, () => this.flush()).unref();
     if (count <= denialsMax) this.#log(exchange, `was denied with ${status}`, addressOf(exchange));
   };
 
@@ -47,7 +50,7 @@ export class AuditLog {
 
   /** Ends the window, and logs how many of its denials had no line. */
   flush(): void {
-    clearTimeout(this.#window);
+    this.#window?.cancel();
     this.#window = undefined;
     for (const [status, count] of this.#denials) {
       const suppressed = count - denialsMax;

@@ -1,0 +1,179 @@
+/**
+ * @module
+ * `balsa/testing`: a cluster in memory with a manual clock, for the tests of programs that use Balsa.
+ */
+
+/// <reference lib="esnext.disposable" preserve="true" />
+
+import { types } from "node:util";
+import { BalsaClient, type ClientOptions } from "../../client/balsa-client.ts";
+import { checkOptions, namesOf } from "../../client/check/options.ts";
+import { badRequest, formatValue } from "../../client/support/call-error.ts";
+import { parseDurationMs } from "../../server/parse/duration.ts";
+import { memoryAddress } from "./config.ts";
+import { ManualClock } from "./manual-clock.ts";
+import { MemoryNode } from "./memory-node.ts";
+import { MemoryTransport } from "./memory-transport.ts";
+
+export interface MemoryClusterOptions {
+  /** The time at which the cluster's clock starts. Default: the system's time. */
+  readonly now?: Date | undefined;
+}
+
+/** The options of a client that do not concern the network. */
+export type ConnectOptions = Omit<ClientOptions, "endpoints" | "followMembers" | "tls" | "secret">;
+
+export interface MemoryCluster extends AsyncDisposable {
+  /** A client with all permissions. */
+  readonly client: BalsaClient;
+  /** The time of the cluster and its clients. Only `advance` moves it. */
+  readonly now: Date;
+  /**
+   * Returns another client, which stands for another process.
+   *
+   * @example
+   * const other = cluster.connect();
+   */
+  connect(options?: ConnectOptions): BalsaClient;
+  /**
+   * Starts a network outage for one client. Its watches break, and its calls are retried until `advance` times them out.
+   *
+   * @example
+   * cluster.disconnect(other);
+   */
+  disconnect(client: BalsaClient): void;
+  /**
+   * Ends the outage. The client notices at its next retry, which takes an `advance`.
+   *
+   * @example
+   * cluster.reconnect(other);
+   */
+  reconnect(client: BalsaClient): void;
+  /**
+   * Moves the clock by a duration or by milliseconds. Fires the timers of leases, clients and tasks in order, and lets
+   * promises and requests settle between them. Awaits no outside I/O.
+   *
+   * @example
+   * await cluster.advance("30s");
+   */
+  advance(duration: string | number): Promise<void>;
+  /**
+   * Closes the cluster and all its clients.
+   *
+   * @example
+   * await cluster.close();
+   */
+  close(): Promise<void>;
+}
+
+/** RFC 3339 has no later time. */
+const nowMsMax = Date.UTC(9999, 11, 31);
+const clusterOptions = namesOf<MemoryClusterOptions>({ now: true });
+const connectOptions = namesOf<ConnectOptions>({
+  token: true,
+  timeoutMs: true,
+  session: true,
+  repeatWrites: true,
+  roundsMax: true,
+});
+
+/**
+ * Starts a cluster of one node on the caller's thread, without sockets or files. It runs the code of a real node.
+ *
+ * @example
+ * const cluster = await memoryCluster({ now: new Date("2030-01-01") });
+ * await cluster.client.put("code", "1234", { ttl: "10m" });
+ * await cluster.advance("10m");
+ * await cluster.close();
+ */
+export async function memoryCluster(options: MemoryClusterOptions = {}): Promise<MemoryCluster> {
+  if (types.isDate(options)) throw badRequest("memoryCluster takes its time as { now }");
+  checkOptions("memoryCluster", options, { known: clusterOptions, critical: clusterOptions });
+  const { now = new Date() } = options;
+  if (!types.isDate(now) || !(now.getTime() >= 0 && now.getTime() <= nowMsMax))
+    throw badRequest(`now is ${formatValue(now)}, and has to be a Date in the years 1970 to 9999`);
+  const clock = new ManualClock(now.getTime());
+  const node = new MemoryNode(clock);
+  await node.start();
+  return new RunningCluster(node, clock);
+}
+
+class RunningCluster implements MemoryCluster {
+  readonly client: BalsaClient;
+  readonly #node: MemoryNode;
+  readonly #clock: ManualClock;
+  readonly #transports = new Map<BalsaClient, MemoryTransport>();
+  /** Calls of `advance` run one after the other. Never rejects. */
+  #advancing: Promise<void> = Promise.resolve();
+  #closing: Promise<void> | undefined;
+
+  constructor(node: MemoryNode, clock: ManualClock) {
+    this.#node = node;
+    this.#clock = clock;
+    this.client = this.connect();
+  }
+
+  get now(): Date {
+    return new Date(this.#clock.now());
+  }
+
+  connect(options: ConnectOptions = {}): BalsaClient {
+    this.#assertOpen();
+    checkOptions("connect", options, { known: connectOptions, critical: connectOptions });
+    const known = Object.entries(options).filter(([name]) => connectOptions.includes(name));
+    const transport = new MemoryTransport(this.#node, this.#clock);
+    const client = new BalsaClient({ ...Object.fromEntries(known), endpoints: [`http://${memoryAddress}`] }, transport);
+    this.#transports.set(client, transport);
+    return client;
+  }
+
+  disconnect(client: BalsaClient): void {
+    this.#transportOf(client).disconnect();
+  }
+
+  reconnect(client: BalsaClient): void {
+    this.#transportOf(client).reconnect();
+  }
+
+  async advance(duration: string | number): Promise<void> {
+    this.#assertOpen();
+    const ms = typeof duration === "string" ? parseDurationMs(duration) : duration;
+    if (ms === undefined || !Number.isSafeInteger(ms) || ms < 0)
+      throw badRequest(`advance takes a duration such as "30s", or whole milliseconds, not ${formatValue(duration)}`);
+    const advanced = this.#advancing.then(() => {
+      if (this.#clock.now() + ms > nowMsMax) throw badRequest("the clock cannot advance beyond the year 9999");
+      return this.#clock.advance(ms);
+    });
+    this.#advancing = advanced.catch(() => undefined);
+    await advanced;
+    if (this.#node.failure !== undefined) throw this.#node.failure;
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    return this.#closing;
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close();
+  }
+
+  async #close(): Promise<void> {
+    for (const client of this.#transports.keys()) client.close();
+    await this.#clock.settle();
+    this.#node.stop();
+    this.#clock.clear();
+    await this.#advancing;
+  }
+
+  #assertOpen(): void {
+    if (this.#closing !== undefined) throw badRequest("this memoryCluster is closed");
+  }
+
+  #transportOf(client: BalsaClient): MemoryTransport {
+    const transport = this.#transports.get(client);
+    if (transport === undefined)
+      throw badRequest("this is no client of this memoryCluster: use its client or connect()");
+    return transport;
+  }
+}

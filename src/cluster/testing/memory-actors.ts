@@ -1,0 +1,217 @@
+/**
+ * @module
+ * Steps the four actors of a cluster's only node on one thread, with arrays as channels.
+ *
+ * Steps run in microtasks, so all work is done before the next event-loop iteration. The leader does not tick
+ * periodically: its tick count follows the manual clock, and it gets a tick when its store has something to expire.
+ */
+
+import { ingressDefaults } from "../../actors/ingress/limits.ts";
+import { createIngress, type Ingress, type IngressInput } from "../../actors/ingress/step.ts";
+import type { RaftActorInput } from "../../actors/raft/input.ts";
+import { publishCounters } from "../../actors/raft/report/publish.ts";
+import { createRaftActor, type RaftActorState, startedCore } from "../../actors/raft/state.ts";
+import { stepRaftActor } from "../../actors/raft/step/step.ts";
+import { createCounterMemory, SharedCounters } from "../../actors/runtime/shared-counters.ts";
+import { executeEffects, type StoreDependencies } from "../../actors/store/execute-effects.ts";
+import type { StoreInput, StoreTask } from "../../actors/store/input.ts";
+import { type ReadTask, runRead } from "../../actors/store/reads.ts";
+import { createStore, type StoreState } from "../../actors/store/state.ts";
+import { stepStore } from "../../actors/store/step.ts";
+import type { ClockTimer } from "../../base/async/clock.ts";
+import { assert } from "../../base/errors/assert.ts";
+import { emptyMeta } from "../../kv/rows/meta.ts";
+import { clusterVersionOf } from "../../raft/members/configuration.ts";
+import { emptyConfiguration } from "../../raft/types.ts";
+import { limitsOf } from "../../server/from-config.ts";
+import type { MemoryConfig } from "./config.ts";
+import type { ManualClock } from "./manual-clock.ts";
+import { MemoryLog } from "./memory-log.ts";
+import { MemoryRows } from "./memory-rows.ts";
+
+/** The most ticks until the node leads at its newest cluster version. */
+const startTicksMax = 100;
+/** How often the store gets the time without a reason, so that it compacts old history. */
+const idleTickMs = 60_000;
+/** The delay of the next tick if one has left something overdue. */
+const retryMs = 100;
+
+/** These concern snapshots and disk space. Those that occur here have no result. */
+const diskTasks = ["reclaim", "makeSnapshot", "readChunk", "storeChunk", "build", "keepSnapshot", "retire"] as const;
+
+function isRead(task: StoreTask): task is Exclude<StoreTask, { kind: (typeof diskTasks)[number] }> {
+  return !diskTasks.some((kind) => kind === task.kind);
+}
+
+export interface ActorListener {
+  onIngressStep(): void;
+  /** An actor has thrown. No step follows. */
+  onFailure(cause: unknown): void;
+}
+
+export class MemoryActors {
+  readonly counters: SharedCounters = new SharedCounters(createCounterMemory());
+  readonly rows: MemoryRows = new MemoryRows();
+  readonly ingress: Ingress;
+  readonly #clock: ManualClock;
+  readonly #listener: ActorListener;
+  readonly #raft: RaftActorState;
+  readonly #log: MemoryLog;
+  readonly #store: StoreState;
+  readonly #toRaft: RaftActorInput[] = [];
+  readonly #toStore: StoreInput[] = [];
+  readonly #toIngress: IngressInput[] = [];
+  readonly #reads: ReadTask[] = [];
+  /** The leader's tick count minus the monotonic time; null while the node starts. */
+  #tickOffset: number | null = null;
+  #lastTick = { atMs: 0, appliedIndex: 0 };
+  #wake: { readonly atMs: number; readonly timer: ClockTimer } | null = null;
+  #running: Promise<void> | null = null;
+  #isStopped = false;
+
+  constructor(config: MemoryConfig, clock: ManualClock, listener: ActorListener) {
+    this.#clock = clock;
+    this.#listener = listener;
+    this.#raft = createRaftActor(config.raft);
+    this.#log = new MemoryLog((messages) => {
+      for (const message of messages) this.#toRaft.push({ kind: "fromLog", message });
+    });
+    const empty = { generation: 1, path: "memory", meta: emptyMeta, configuration: emptyConfiguration };
+    this.#store = createStore(config.store, { ...empty, reader: this.rows }, 0);
+    // Group commit would wait for time that does not pass.
+    const groupCommit = { ...ingressDefaults.groupCommit, writersMin: Number.POSITIVE_INFINITY };
+    this.ingress = createIngress({ ...limitsOf(config.ingress), groupCommit });
+    this.counters.set("stateAwaited", 1);
+  }
+
+  /** Resolves once the node leads. */
+  async start(): Promise<void> {
+    this.#stepStore();
+    for (let ticks = 0; !this.#isReady(); ticks++) {
+      assert(ticks < startTicksMax, "the only voter becomes the leader");
+      this.#tick();
+      await this.#running;
+    }
+    this.#tickOffset = startedCore(this.#raft).ticksSinceElected - this.#clock.monotonic();
+    this.#clock.poll(idleTickMs, () => this.#tick());
+  }
+
+  /** The input is handled in a later microtask. */
+  submit(input: IngressInput): void {
+    this.#toIngress.push(input);
+    this.#run();
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+  }
+
+  #isReady(): boolean {
+    const { role, configuration } = this.ingress.node.leadership;
+    return role === "leader" && clusterVersionOf(configuration) === this.#raft.config.options.clusterVersionMax;
+  }
+
+  #tick(): void {
+    this.#lastTick = { atMs: this.#clock.monotonic(), appliedIndex: this.#store.meta.appliedIndex };
+    // A new leader clock sends the time with its first tick.
+    this.#raft.leaderClock = null;
+    this.#toRaft.push({ kind: "tick" });
+    this.submit({ kind: "tick" });
+  }
+
+  #run(): void {
+    this.#running ??= Promise.resolve()
+      .then(() => this.#stepUntilIdle())
+      .catch((cause: unknown) => {
+        this.stop();
+        this.#listener.onFailure(cause);
+      });
+  }
+
+  async #stepUntilIdle(): Promise<void> {
+    while (!this.#isStopped) {
+      const read = this.#reads.shift();
+      if (read !== undefined) this.#toStore.push(await runRead(this.rows, read));
+      else if (this.#toIngress.length > 0) this.#stepIngress();
+      else if (this.#toRaft.length > 0 || this.#isRaftBehind()) this.#stepRaft();
+      else if (this.#toStore.length > 0) this.#stepStore();
+      else break;
+    }
+    this.#running = null;
+    if (!this.#isStopped && this.#tickOffset !== null) this.#scheduleTick();
+  }
+
+  #isRaftBehind(): boolean {
+    return this.#raft.appliedIndex < this.counters.get("appliedIndex");
+  }
+
+  #stepIngress(): void {
+    const { appliedIndex, revision } = this.#store.meta;
+    const observed = { nowMs: this.#clock.monotonic(), appliedIndex, revision };
+    const { toRaft, toStore, responses, openView } = this.ingress.step(this.#toIngress.splice(0), observed);
+    for (const message of toRaft) this.#toRaft.push({ kind: "fromIngress", message });
+    for (const message of toStore) this.#toStore.push({ kind: "ingress", message });
+    for (const { ticket, outcome, milestones } of responses) ticket.onOutcome(outcome, milestones);
+    if (openView !== null) this.#toIngress.push({ kind: "viewOpened", generation: openView.generation });
+    this.#listener.onIngressStep();
+  }
+
+  #stepRaft(): void {
+    const nowMs = this.#clock.monotonic();
+    // A tick adds 1, and sends the store the time before that: exactly the time of the entries created now.
+    if (this.#tickOffset !== null) startedCore(this.#raft).ticksSinceElected = this.#tickOffset + nowMs;
+    const { appliedIndex, leases } = this.#store.meta;
+    const sample = { nowMs, wallMs: this.#clock.now(), appliedIndex, leases };
+    const constants = { applySteps: 0, stateAwaited: true, logAllowanceBytes: 0 };
+    const effects = stepRaftActor(this.#raft, this.#toRaft.splice(0), { ...sample, ...constants });
+    this.#log.onApplied(appliedIndex);
+    this.#log.receive(effects.toLog);
+    for (const message of effects.toStore) this.#toStore.push({ kind: "raft", message });
+    publishCounters(this.#raft, this.counters, 0);
+    if (effects.toIngress.length > 0) this.#toIngress.push({ kind: "raft", messages: effects.toIngress });
+  }
+
+  #stepStore(): void {
+    executeEffects(stepStore(this.#store, this.#toStore.splice(0)), this.#storeDependencies);
+  }
+
+  readonly #storeDependencies: StoreDependencies = {
+    counters: this.counters,
+    nowMs: () => this.#clock.monotonic(),
+    saveRedo: () => undefined,
+    write: ({ rows }) => {
+      this.rows.write(rows);
+      this.#toStore.push({ kind: "written" });
+    },
+    toRaft: (messages) => {
+      for (const message of messages) this.#toRaft.push({ kind: "fromStore", message });
+    },
+    toIngress: (messages) => {
+      if (messages.length > 0) this.#toIngress.push({ kind: "store", messages });
+    },
+    startTask: (task) => {
+      if (isRead(task)) this.#reads.push(task);
+    },
+  };
+
+  #scheduleTick(): void {
+    const nowMs = this.#clock.monotonic();
+    const delayMs = this.#tickDelayMs();
+    const hasTicked = this.#lastTick.atMs === nowMs && this.#lastTick.appliedIndex === this.#store.meta.appliedIndex;
+    if (delayMs <= 0 && !hasTicked) return this.#tick();
+    const atMs = nowMs + (delayMs <= 0 ? retryMs : delayMs);
+    if (atMs === this.#wake?.atMs) return;
+    this.#wake?.timer.cancel();
+    this.#wake = { atMs, timer: this.#clock.setTimer(atMs - nowMs, () => this.#tick()) };
+  }
+
+  /** The time until a lease or a key may expire, or a request may time out. */
+  #tickDelayMs(): number {
+    const { meta, expiry } = this.#store;
+    const clusterTime = startedCore(this.#raft).electedAt + (this.#tickOffset ?? 0) + this.#clock.monotonic();
+    return Math.min(
+      meta.leases > 0 ? expiry.nextScanTime - clusterTime : Number.POSITIVE_INFINITY,
+      this.ingress.isWaiting ? ingressDefaults.tickMs : Number.POSITIVE_INFINITY,
+    );
+  }
+}

@@ -1,0 +1,145 @@
+/**
+ * @module
+ * One request and its response in memory: what the HTTP handlers write, the client reads.
+ */
+
+import { EventEmitter } from "node:events";
+import { Socket } from "node:net";
+import type { ServerClock } from "../../base/async/server-clock.ts";
+import { TransportError, type TransportRequest, type TransportResponse } from "../../client/transport/transport.ts";
+import type { StreamableResponse } from "../../server/http/exchange/message.ts";
+import type { FastPathRequest } from "../../server/http/fast-path/request.ts";
+import { memoryAddress } from "./config.ts";
+
+/** The socket that handlers expect with a request. It never has a handle of the operating system. */
+class UnconnectedSocket extends Socket {
+  onDestroy: () => void = () => undefined;
+
+  override destroy(): this {
+    // The inherited method would use `process.nextTick`, which fake timers replace.
+    Reflect.set(this, "destroyed", true);
+    this.onDestroy();
+    return this;
+  }
+
+  override resetAndDestroy(): this {
+    return this.destroy();
+  }
+
+  override setTimeout(): this {
+    return this;
+  }
+}
+
+/** Emits `close` once, when the response is complete or the connection breaks. */
+export class MemoryConnection extends EventEmitter implements StreamableResponse {
+  readonly socket: Socket;
+  readonly request: FastPathRequest;
+  /** Resolves one event-loop iteration after the head is written, so watches get a change before its writer continues. */
+  readonly response: Promise<TransportResponse>;
+  readonly shouldKeepAlive = true;
+  readonly writableLength = 0;
+  statusCode = 0;
+  destroyed = false;
+  readonly #clock: ServerClock;
+  readonly #unread: Uint8Array[] = [];
+  #resolve: (response: TransportResponse) => void = () => undefined;
+  #reject: (error: TransportError) => void = () => undefined;
+  #onReadable: (() => void) | undefined;
+  #failure: TransportError | undefined;
+
+  constructor({ method, path, headers, body }: TransportRequest, clock: ServerClock) {
+    super();
+    this.#clock = clock;
+    const socket = new UnconnectedSocket();
+    socket.onDestroy = () => this.destroy();
+    this.socket = socket;
+    const fields = Object.entries({ host: memoryAddress, ...headers, "content-length": String(body?.length ?? 0) });
+    this.request = {
+      method,
+      url: path,
+      headers: Object.fromEntries(fields.map(([name, value]) => [name.toLowerCase(), value.trim()])),
+      rawHeaders: fields.flat(),
+      httpVersionMajor: 1,
+      httpVersionMinor: 1,
+      socket,
+      complete: true,
+      body: Buffer.from(body ?? []),
+    };
+    this.response = new Promise((resolve, reject) => {
+      this.#resolve = resolve;
+      this.#reject = reject;
+    });
+  }
+
+  writeHead(status: number, fields: string[]): void {
+    this.statusCode = status;
+    const headers = new Map([["date", new Date(this.#clock.now()).toUTCString()]]);
+    for (let at = fields.length - 2; at >= 0; at -= 2)
+      headers.set(fields[at]?.toLowerCase() ?? "", fields[at + 1] ?? "");
+    const chunks = { [Symbol.asyncIterator]: () => this.#chunks() };
+    this.#clock.defer(() => this.#resolve({ status, headers, chunks, whole: (bytesMax) => this.#whole(bytesMax) }));
+  }
+
+  write(bytes: string | Uint8Array, onFlushed?: (error?: Error | null) => void): boolean {
+    if (this.destroyed) return true;
+    this.#unread.push(Buffer.from(bytes));
+    this.#onReadable?.();
+    if (onFlushed !== undefined) void Promise.resolve(null).then(onFlushed);
+    return true;
+  }
+
+  end(body?: string | Uint8Array, encoding?: "latin1"): void {
+    if (body !== undefined) this.write(typeof body === "string" ? Buffer.from(body, encoding) : body);
+    this.#close();
+  }
+
+  /** Breaks the connection, unless the response is complete. */
+  destroy(reason = "the connection was reset"): void {
+    if (this.destroyed) return;
+    this.#failure = new TransportError(reason, true);
+    this.#reject(this.#failure);
+    this.#close();
+  }
+
+  // The client needs no interim responses, and nothing is buffered.
+  writeProcessing(): void {}
+  writeContinue(): void {}
+  flushHeaders(): void {}
+
+  #close(): void {
+    if (this.destroyed) return;
+    this.destroyed = true;
+    this.socket.destroy();
+    this.#onReadable?.();
+    // Handlers expect the event after their own call has returned.
+    void Promise.resolve().then(() => this.emit("close"));
+  }
+
+  async *#chunks(): AsyncGenerator<Uint8Array, void, void> {
+    try {
+      for (;;) {
+        if (this.#failure !== undefined) throw this.#failure;
+        if (this.#unread.length > 0) yield Buffer.concat(this.#unread.splice(0));
+        else if (this.destroyed) return;
+        else await this.#readable();
+      }
+    } finally {
+      this.destroy();
+    }
+  }
+
+  async #whole(bytesMax: number): Promise<Uint8Array> {
+    while (!this.destroyed) await this.#readable();
+    if (this.#failure !== undefined) throw this.#failure;
+    const body = Buffer.concat(this.#unread);
+    if (body.length > bytesMax) throw new TransportError("the response is too large", true);
+    return body;
+  }
+
+  #readable(): Promise<void> {
+    return new Promise((resolve) => {
+      this.#onReadable = resolve;
+    });
+  }
+}
