@@ -19,7 +19,7 @@ import {
 import { type Changer, type UpdateOptions, Updates } from "./api/update.ts";
 import { type Watch, type Watched, watch } from "./api/watch.ts";
 import type { WriteOptions } from "./call/call.ts";
-import { ClusterLink, expectJson, jsonBody } from "./call/cluster-link.ts";
+import { type ClusterLink, expectJson, jsonBody } from "./call/cluster-link.ts";
 import { type KeyRange, levelPairs, queryOf, type ReadOptions } from "./call/range.ts";
 import type { JsonObject } from "./call/response.ts";
 import {

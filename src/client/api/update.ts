@@ -55,9 +55,9 @@ export class Updates {
     });
     const { clock } = this.#link;
     const timeout = new AbortController();
-    const { signal: ended, release } = joinSignals([options.signal, timeout.signal]);
+    const joined = joinSignals([options.signal, timeout.signal]);
     const deadline = clock.monotonic() + timeoutMs;
-    const update: Update<T> = { key, change, options, deadline, ended, conflicts: 0, writeMs: 0 };
+    const update: Update<T> = { key, change, options, deadline, ended: joined.signal, conflicts: 0, writeMs: 0 };
     const timer = clock.setTimer(timeoutMs, () => timeout.abort(timeoutError(update)));
     try {
       // Updates queue only after a conflict, so that a slow `change` delays no other update without need.
@@ -65,7 +65,7 @@ export class Updates {
       return written === undefined ? await this.#inQueue(update) : written.value;
     } finally {
       timer.cancel();
-      release();
+      joined.release();
     }
   }
 

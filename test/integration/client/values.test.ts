@@ -86,6 +86,14 @@ describe("values", function () {
       .and.not.equal(lease);
   });
 
+  it("keeps the time at which a counter expires", async () => {
+    const expires = new Date("2100-01-01");
+    await client.increment("dated", 1, { expires });
+    await client.increment("dated", 1, { expires: new Date("2101-01-01") });
+    expect(await client.update("dated", addOne)).to.equal(3);
+    expect(await client.getItem("dated")).to.deep.include({ expires, lease: null });
+  });
+
   it("keeps a key on a lease that the token may not use", async () => {
     await using guarded = await startCluster({ nodes: 1, tokens: "required" });
     const { id: lease } = await guarded.client.leases.grant("1h");

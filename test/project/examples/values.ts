@@ -13,4 +13,4 @@ await client.update<string[]>("admins", (admins = []) => [...admins, "grace"]);
 const admins = await client.getJson<string[]>("admins");
 const attempts = await client.increment("logins/ada", 1, { ttl: "15m" });
 
-console.log(`${admins} ${attempts}`);
+console.log(`${admins?.join()} ${attempts}`);
