@@ -47,5 +47,7 @@ export type { KeyRange, Order, ReadLevel, ReadOptions } from "./call/range.ts";
 export type { ElectionOptions, ListOptions, PageOptions, QueueOptions, WatchOptions } from "./check/call-options.ts";
 export type { TlsOptions } from "./check/client-options.ts";
 export type { Leader, Leadership } from "./recipes/election.ts";
+export type { Followed } from "./recipes/follow.ts";
 export type { Lock } from "./recipes/lock.ts";
 export { type KeyLike, textOf } from "./support/bytes.ts";
+export type { Task, TaskOptions, Turn } from "./tasks/task.ts";

@@ -8,16 +8,65 @@ import type { ClusterLink } from "./call/cluster-link.ts";
 import type { ElectionOptions, QueueOptions } from "./check/call-options.ts";
 import { KeyClient } from "./key-client.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
+import { type Followed, follow } from "./recipes/follow.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
+import { discover, register } from "./recipes/registry.ts";
+import { singleton } from "./recipes/singleton.ts";
 import { runCall } from "./support/call-error.ts";
+import { TaskRuntime } from "./tasks/runtime.ts";
+import type { Task, TaskOptions, Turn } from "./tasks/task.ts";
 
 export class RecipeClient extends KeyClient {
   readonly #link: ClusterLink;
+  readonly #tasks: TaskRuntime;
 
   constructor(link: ClusterLink) {
     super(link);
     this.#link = link;
+    this.#tasks = new TaskRuntime(link, this);
     setLinkOf(this, link);
+  }
+
+  /**
+   * Loads the JSON values below a prefix into a map that stays current. Its keys lack the prefix.
+   *
+   * @example
+   * const flags = await client.follow<boolean>("flags/");
+   * if (flags.get("new-checkout") === true) console.log("enabled");
+   */
+  async follow<T = unknown>(prefix: string): Promise<Followed<T>> {
+    return await runCall("follow", prefix, () => follow<T>(this.#tasks, prefix));
+  }
+
+  /**
+   * Calls `run` in one process at a time, which keeps its turn after `run` returns. If the turn is lost or `run` throws,
+   * the turn's signal fires, and the process queues again after a second.
+   *
+   * @example
+   * const task = client.singleton("mailer", ({ signal }) => sendMailUntil(signal));
+   */
+  singleton(name: string, run: (turn: Turn) => unknown, options: TaskOptions = {}): Task {
+    return singleton(this.#tasks, name, run, options);
+  }
+
+  /**
+   * Lists a JSON value under a random id while this process lives. Resolves when it is listed.
+   *
+   * @example
+   * const task = await client.register("api", { url: "http://10.0.0.1:3000" });
+   */
+  async register(service: string, value: unknown, options: TaskOptions = {}): Promise<Task> {
+    return await runCall("register", service, () => register(this.#tasks, service, value, options));
+  }
+
+  /**
+   * Follows the values that are registered for a service, by their ids.
+   *
+   * @example
+   * const instances = await client.discover<{ url: string }>("api");
+   */
+  async discover<T = unknown>(service: string): Promise<Followed<T>> {
+    return await runCall("discover", service, () => discover<T>(this.#tasks, service));
   }
 
   /**

@@ -15,7 +15,9 @@ export {
   type TransactionOptions,
 } from "../client/balsa-client.ts";
 export type { ReadLevel, ReadOptions } from "../client/call/range.ts";
+export type { Followed } from "../client/recipes/follow.ts";
 export { type KeyLike, textOf } from "../client/support/bytes.ts";
+export type { Task, TaskOptions, Turn } from "../client/tasks/task.ts";
 export { auto } from "./auto/auto.ts";
 export type { AutoInstance, AutoOptions } from "./auto/options.ts";
 export type { Cluster, ClusterOptions } from "./options/cluster-options.ts";

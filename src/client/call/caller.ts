@@ -208,6 +208,7 @@ export class Caller {
       const remainingMs = Math.ceil(deadline - this.clock.monotonic() - pauseMs);
       if (remainingMs <= 0 || this.closed) break;
       if (pauseMs > 0) {
+        call.onPause?.();
         await sleep(pauseMs, call.signal, { background: call.background, clock: this.clock });
         call.signal?.throwIfAborted();
       }

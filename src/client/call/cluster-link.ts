@@ -46,6 +46,11 @@ export class ClusterLink {
     return this.#caller.closed;
   }
 
+  /** Fires when the client is closed. */
+  get closing(): AbortSignal {
+    return this.#caller.closing;
+  }
+
   /** The cluster that responded last. */
   get cluster(): KnownCluster {
     return this.#caller.clusters.current;

@@ -72,7 +72,8 @@ export class AwaitedSignal {
   }
 }
 
-function refreshBeforeReads(signal: AbortSignal, refresh: () => void): void {
+/** Runs `refresh` before each read of the signal's state. */
+export function refreshBeforeReads(signal: AbortSignal, refresh: () => void): void {
   const prototype = Object.getPrototypeOf(signal) as AbortSignal;
   const read = (name: "aborted" | "reason"): unknown => {
     refresh();

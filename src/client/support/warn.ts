@@ -1,6 +1,6 @@
 /**
  * @module
- * Warnings about misuse of the client, each emitted once.
+ * Warnings about misuse of the client, and about errors that have no caller to be thrown to.
  */
 
 const warned = new Set<string>();
@@ -12,10 +12,14 @@ interface Platform {
   readonly console?: { warn(text: string): void };
 }
 
-/** Emits a process warning, or writes to the console on platforms without `process`. */
 export function warnOnce(text: string): void {
   if (warned.has(text) || warned.size >= warningsMax) return;
   warned.add(text);
+  warn(text);
+}
+
+/** Emits a process warning, or writes to the console on platforms without `process`. */
+export function warn(text: string): void {
   const { process: node, console } = globalThis as Platform;
   if (typeof node?.emitWarning === "function") node.emitWarning(text, "BalsaWarning");
   else console?.warn(`BalsaWarning: ${text}`);

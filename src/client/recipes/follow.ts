@@ -1,0 +1,215 @@
+/**
+ * @module
+ * A followed map: the JSON values below a prefix, in memory and always current.
+ */
+
+import { onAbort } from "../../base/async/abort.ts";
+import type { Clock, ClockTimer } from "../../base/async/clock.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { isTransient } from "../call/call.ts";
+import { checkBytes } from "../check/value.ts";
+import { badRequest, formatValue } from "../support/call-error.ts";
+import { decodeJson } from "../support/json-value.ts";
+import { warn, warnOnce } from "../support/warn.ts";
+import type { Mirror } from "../tasks/mirror.ts";
+import { checkFunction } from "../tasks/options.ts";
+import type { TaskRuntime } from "../tasks/runtime.ts";
+
+/** Shows one whole revision at a time, and never goes back. It can lag, even behind this client's writes. */
+export interface Followed<T> extends ReadonlyMap<string, T> {
+  /** The store revision that the map shows. */
+  readonly revision: number;
+  /** False during an outage, and after `close`. The map then keeps its content. */
+  readonly connected: boolean;
+  /**
+   * Calls `listener` for each key that a revision changed, once the map shows all of that revision. `value` is
+   * undefined for a key that is gone. A listener keeps the process alive until the returned function removes it.
+   *
+   * @example
+   * const unsubscribe = flags.onChange((key, value) => console.log(key, value));
+   */
+  onChange(listener: (key: string, value: T | undefined) => void): () => void;
+  /**
+   * Stops following. The map keeps its content.
+   *
+   * @example
+   * flags.close();
+   */
+  close(): void;
+}
+
+export async function follow<T>(runtime: TaskRuntime, prefix: string): Promise<Followed<T>> {
+  if (typeof prefix !== "string") throw badRequest(`the prefix is ${formatValue(prefix)}, and has to be a string`);
+  checkBytes("the prefix", prefix);
+  if (runtime.link.closed) throw new BalsaError("UNREACHABLE", "this client is closed", "not-applied");
+  return await FollowedMap.open<T>(runtime, prefix);
+}
+
+/** The longest that `follow` waits for its watch after the listing. The map then starts as disconnected. */
+const connectMsMax = 5_000;
+/** A prefix full of other data gets only this many warnings. */
+const invalidWarningsMax = 10;
+
+export class FollowedMap<T> implements Followed<T> {
+  readonly #prefix: string;
+  readonly #clock: Clock;
+  readonly #mirror: Mirror;
+  readonly #closing = new AbortController();
+  readonly #values = new Map<string, T>();
+  /** The keys whose value is not JSON. Each has had its warning. */
+  readonly #invalid = new Set<string>();
+  readonly #changeListeners = new Set<(key: string, value: T | undefined) => void>();
+  readonly #connectionListeners = new Set<(isConnected: boolean) => void>();
+  #hold: ClockTimer | undefined;
+
+  private constructor(runtime: TaskRuntime, prefix: string) {
+    this.#prefix = prefix;
+    this.#clock = runtime.link.clock;
+    this.#mirror = runtime.createMirror({ prefix }, this.#closing.signal, {
+      onUpdate: (keys) => this.#onUpdate(keys),
+      onConnection: (isConnected) => this.#notify(this.#connectionListeners, isConnected),
+      onError: (cause) => {
+        if (!(cause instanceof BalsaError && isTransient(cause))) warnOnce(`${this.#label}: ${messageOf(cause)}`);
+      },
+    });
+    // Makes `console.log` show the content.
+    Object.defineProperty(this, Symbol.for("nodejs.util.inspect.custom"), { value: () => new Map(this.#values) });
+    const unsubscribe = onAbort(runtime.link.closing, () => this.close());
+    onAbort(this.#closing.signal, unsubscribe);
+  }
+
+  static async open<T>(runtime: TaskRuntime, prefix: string): Promise<FollowedMap<T>> {
+    const map = new FollowedMap<T>(runtime, prefix);
+    try {
+      await map.#mirror.load();
+      await map.#awaitConnection();
+      return map;
+    } catch (cause) {
+      map.close();
+      if (runtime.link.closed) throw new BalsaError("UNREACHABLE", "this client is closed", "not-applied");
+      throw cause;
+    }
+  }
+
+  get revision(): number {
+    return this.#mirror.revision;
+  }
+
+  get connected(): boolean {
+    return this.#mirror.connected;
+  }
+
+  get size(): number {
+    return this.#values.size;
+  }
+
+  get(key: string): T | undefined {
+    return this.#values.get(key);
+  }
+
+  has(key: string): boolean {
+    return this.#values.has(key);
+  }
+
+  keys(): MapIterator<string> {
+    return this.#values.keys();
+  }
+
+  values(): MapIterator<T> {
+    return this.#values.values();
+  }
+
+  entries(): MapIterator<[string, T]> {
+    return this.#values.entries();
+  }
+
+  [Symbol.iterator](): MapIterator<[string, T]> {
+    return this.#values.entries();
+  }
+
+  forEach(callback: (value: T, key: string, map: ReadonlyMap<string, T>) => void, thisArg?: unknown): void {
+    for (const [key, value] of this.#values) callback.call(thisArg, value, key, this);
+  }
+
+  onChange(listener: (key: string, value: T | undefined) => void): () => void {
+    checkFunction("the listener", listener);
+    // A wrapper, so that the same function can be registered twice.
+    const wrapper: typeof listener = (key, value) => listener(key, value);
+    if (!this.#closing.signal.aborted) this.#changeListeners.add(wrapper);
+    this.#updateHold();
+    return () => {
+      this.#changeListeners.delete(wrapper);
+      this.#updateHold();
+    };
+  }
+
+  /** For adapters: calls `listener` when `connected` changes, but not on `close`. */
+  onConnection(listener: (isConnected: boolean) => void): () => void {
+    this.#connectionListeners.add(listener);
+    return () => void this.#connectionListeners.delete(listener);
+  }
+
+  close(): void {
+    this.#changeListeners.clear();
+    this.#connectionListeners.clear();
+    this.#updateHold();
+    this.#closing.abort();
+  }
+
+  get #label(): string {
+    return `follow(${formatValue(this.#prefix)})`;
+  }
+
+  async #awaitConnection(): Promise<void> {
+    const timeout = new AbortController();
+    const timer = this.#clock.setTimer(connectMsMax, () => timeout.abort());
+    try {
+      await this.#mirror.until(() => this.connected, timeout.signal);
+    } catch (cause) {
+      if (!timeout.signal.aborted) throw cause;
+    } finally {
+      timer.cancel();
+    }
+  }
+
+  #onUpdate(fullKeys: readonly string[]): void {
+    const changes: [string, T | undefined][] = [];
+    for (const fullKey of fullKeys) {
+      const key = fullKey.slice(this.#prefix.length);
+      const value = this.#parse(fullKey);
+      if (value !== undefined) this.#values.set(key, value);
+      if (value !== undefined || this.#values.delete(key)) changes.push([key, value]);
+    }
+    for (const [key, value] of changes) this.#notify(this.#changeListeners, key, value);
+  }
+
+  #parse(fullKey: string): T | undefined {
+    const item = this.#mirror.items.get(fullKey);
+    const wasInvalid = this.#invalid.delete(fullKey);
+    try {
+      return item === undefined ? undefined : decodeJson<T>(item.value);
+    } catch {
+      this.#invalid.add(fullKey);
+      const text = `${this.#label}: the value of ${formatValue(fullKey)} is not JSON, and counts as absent`;
+      if (!wasInvalid && this.#invalid.size <= invalidWarningsMax) warn(text);
+      return undefined;
+    }
+  }
+
+  /** A listener that throws or rejects harms neither the map nor the other listeners. */
+  #notify<Values extends unknown[]>(listeners: ReadonlySet<(...values: Values) => unknown>, ...values: Values): void {
+    for (const listener of [...listeners]) {
+      if (!listeners.has(listener)) continue;
+      new Promise((resolve) => resolve(listener(...values))).catch((cause: unknown) =>
+        warn(`${this.#label}: a listener failed: ${messageOf(cause)}`),
+      );
+    }
+  }
+
+  #updateHold(): void {
+    this.#hold?.cancel();
+    const isHeld = this.#changeListeners.size > 0;
+    this.#hold = isHeld ? this.#clock.setTimer(Number.POSITIVE_INFINITY, () => undefined) : undefined;
+  }
+}

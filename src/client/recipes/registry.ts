@@ -1,0 +1,110 @@
+/**
+ * @module
+ * Service discovery. Each instance keeps a leased key with its JSON value below the service's prefix.
+ */
+
+import { joinSignals } from "../../base/async/abort.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { formatValue } from "../support/call-error.ts";
+import { encodeJson } from "../support/json-value.ts";
+import { checkTaskOptions, prefixOf } from "../tasks/options.ts";
+import { retryPauseMs } from "../tasks/requests.ts";
+import type { TaskRuntime } from "../tasks/runtime.ts";
+import type { LeaseShare } from "../tasks/shared-lease.ts";
+import type { Task, TaskContext, TaskOptions } from "../tasks/task.ts";
+import { type Followed, follow } from "./follow.ts";
+
+interface Registration {
+  readonly key: string;
+  readonly value: string;
+  readonly ttlMs: number;
+  readonly onListed: () => void;
+  /** Returns true if the caller of `register` gets the error, which ends the task. */
+  readonly onFailure: (cause: unknown) => boolean;
+}
+
+/** Resolves when the value is listed. If that first attempt fails, it rejects, and no task remains. */
+export async function register(
+  runtime: TaskRuntime,
+  service: string,
+  value: unknown,
+  options: TaskOptions,
+): Promise<Task> {
+  const key = `${prefixOf("service", service)}${randomId()}`;
+  const ttlMs = checkTaskOptions("register", options);
+  const text = encodeJson(value);
+  return await new Promise((resolve, reject) => {
+    let isListed = false;
+    const onListed = (): void => {
+      isListed = true;
+      resolve(started);
+    };
+    const onFailure = (cause: unknown): boolean => {
+      if (isListed) return false;
+      void started.stop();
+      reject(runtime.link.closed ? new BalsaError("UNREACHABLE", "this client is closed") : cause);
+      return true;
+    };
+    const registration = { key, value: text, ttlMs, onListed, onFailure };
+    const started = runtime.start(`register(${formatValue(service)})`, options, (task) =>
+      stayListed(runtime, task, registration).catch((cause: unknown) => {
+        if (!onFailure(cause)) throw cause;
+      }),
+    );
+  });
+}
+
+export async function discover<T>(runtime: TaskRuntime, service: string): Promise<Followed<T>> {
+  return await follow<T>(runtime, prefixOf("service", service));
+}
+
+/** Keeps the key for as long as one lease lasts. Only a stop deletes it: a cleanup could hit a later put. */
+async function stayListed(runtime: TaskRuntime, task: TaskContext, registration: Registration): Promise<void> {
+  const lease = await runtime.lease(registration.ttlMs, task.signal);
+  const turn = task.turn(lease);
+  const { signal } = turn;
+  let isInDoubt = false;
+  try {
+    for (;;) {
+      try {
+        await put(runtime, registration, lease, signal).catch((cause: unknown) => {
+          isInDoubt ||= !(cause instanceof BalsaError && cause.outcome === "not-applied");
+          throw cause;
+        });
+        registration.onListed();
+        await untilUnlisted(runtime, registration.key, lease, signal);
+      } catch (cause) {
+        if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
+        if (signal.aborted || registration.onFailure(cause)) throw cause;
+        task.report(cause);
+      }
+      await task.sleep(retryPauseMs, signal);
+      signal.throwIfAborted();
+    }
+  } finally {
+    turn.release();
+    await lease.release({ then: [{ delete: { key: registration.key } }] }, { isInDoubt });
+  }
+}
+
+async function put(runtime: TaskRuntime, { key, value }: Registration, lease: LeaseShare, signal: AbortSignal) {
+  await runtime.txn({ then: [{ put: { key, value, lease: lease.id } }] }, { signal, cluster: lease.cluster });
+}
+
+/** Resolves when the key is deleted, or has lost this lease. */
+async function untilUnlisted(runtime: TaskRuntime, key: string, lease: LeaseShare, signal: AbortSignal): Promise<void> {
+  const ended = new AbortController();
+  const joined = joinSignals([signal, ended.signal]);
+  try {
+    const own = await runtime.mirror({ key }, joined.signal);
+    await own.until(() => own.items.get(key)?.lease !== lease.id, signal);
+  } finally {
+    ended.abort();
+    joined.release();
+  }
+}
+
+function randomId(): string {
+  const bytes = crypto.getRandomValues(new Uint8Array(12));
+  return [...bytes].map((byte) => byte.toString(16).padStart(2, "0")).join("");
+}

@@ -1,0 +1,86 @@
+/**
+ * @module
+ * Work that runs in one process at a time. Each candidate has a leased key below the name's prefix, and the oldest key
+ * has the turn.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { formatValue, withCallName } from "../support/call-error.ts";
+import type { Mirror } from "../tasks/mirror.ts";
+import { checkTask, prefixOf } from "../tasks/options.ts";
+import type { TaskRuntime } from "../tasks/runtime.ts";
+import {
+  abortError,
+  type Task,
+  type TaskContext,
+  type TaskOptions,
+  type Turn,
+  type TurnControl,
+} from "../tasks/task.ts";
+import { heldCompare } from "./held-key.ts";
+
+type Run = (turn: Turn) => unknown;
+
+/** Numbers the keys. A key is never reused, so a late cleanup cannot delete a later candidate. */
+let candidates = 0;
+
+export function singleton(runtime: TaskRuntime, name: string, run: Run, options: TaskOptions): Task {
+  try {
+    const prefix = prefixOf("singleton", name);
+    const ttlMs = checkTask("singleton", run, options);
+    const label = `singleton(${formatValue(name)})`;
+    return runtime.start(label, options, (task) => compete(runtime, task, { prefix, ttlMs, run }));
+  } catch (cause) {
+    throw withCallName(cause, "singleton", name);
+  }
+}
+
+/** Joins the queue, takes the turn when it comes, and leaves the queue when that has ended. */
+async function compete(
+  runtime: TaskRuntime,
+  task: TaskContext,
+  { prefix, ttlMs, run }: { readonly prefix: string; readonly ttlMs: number; readonly run: Run },
+): Promise<void> {
+  const lease = await runtime.lease(ttlMs, task.signal);
+  const turn = task.turn(lease);
+  const { signal } = turn;
+  candidates += 1;
+  const key = `${prefix}${lease.id}-${candidates}`;
+  let isInDoubt = true;
+  try {
+    const put = { key, value: "", lease: lease.id };
+    await runtime.txn({ then: [{ put }] }, { signal, cluster: lease.cluster }).catch((cause: unknown) => {
+      isInDoubt = !(cause instanceof BalsaError && cause.outcome === "not-applied");
+      if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
+      throw cause;
+    });
+    isInDoubt = false;
+    await takeTurn(task, turn, await runtime.mirror({ prefix }, signal), { key, run });
+  } finally {
+    turn.abort(abortError("the turn has ended"));
+    await lease.release({ then: [{ delete: { key } }] }, { isInDoubt });
+  }
+}
+
+/** Returns when `run` has thrown. Throws when the key is lost or the task stops, once `run` has finished. */
+async function takeTurn(
+  task: TaskContext,
+  turn: TurnControl,
+  queue: Mirror,
+  { key, run }: { readonly key: string; readonly run: Run },
+): Promise<void> {
+  const { signal } = turn;
+  const fence = queue.items.get(key)?.createRevision ?? 0;
+  const isGone = (): boolean => queue.items.get(key)?.createRevision !== fence;
+  const isFirst = (): boolean => [...queue.items.values()].every((item) => item.createRevision >= fence);
+  const lost = queue.until(isGone, signal).then(
+    () => turn.abort(new BalsaError("LEASE_NOT_FOUND", `the key ${key} was deleted: another process may take over`)),
+    () => undefined,
+  );
+  await queue.until(() => !isGone() && isFirst(), signal);
+  signal.throwIfAborted();
+  const failure = await task.run(() => run({ signal, fence, held: heldCompare({ key, fence }) }), signal);
+  if (failure !== undefined && !signal.aborted) return turn.abort(failure.cause);
+  await lost;
+  signal.throwIfAborted();
+}

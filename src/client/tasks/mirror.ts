@@ -1,0 +1,186 @@
+/**
+ * @module
+ * A local copy of a key or prefix: listed once, then kept current by the shared watch, one whole revision at a time.
+ */
+
+import { joinSignals, onAbort } from "../../base/async/abort.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Change } from "../api/change.ts";
+import { arrayIn, type Item, itemOf, numberIn } from "../api/item.ts";
+import { expectJson } from "../call/cluster-link.ts";
+import type { KnownCluster } from "../call/known-cluster.ts";
+import { queryOf } from "../call/range.ts";
+import { queryPair, textOf } from "../support/bytes.ts";
+import { formatValue } from "../support/call-error.ts";
+import { warnOnce } from "../support/warn.ts";
+import { retryPauseMs, type TaskRequests } from "./requests.ts";
+import type { SharedWatch } from "./shared-watch.ts";
+import type { Target } from "./watch-stream.ts";
+
+export interface MirrorListener {
+  /** Called after each listing and each revision with changes, with the keys whose value differs from before. */
+  readonly onUpdate?: ((keys: readonly string[]) => void) | undefined;
+  readonly onConnection?: (isConnected: boolean) => void;
+  /** A later listing has failed. It is repeated. */
+  readonly onError?: (cause: unknown) => void;
+}
+
+interface Listing {
+  readonly revision: number;
+  readonly cluster: KnownCluster;
+  readonly items: Map<string, Item>;
+}
+
+export class Mirror {
+  revision = 0;
+  connected = false;
+  readonly #requests: TaskRequests;
+  readonly #watch: SharedWatch;
+  readonly #target: Target;
+  readonly #signal: AbortSignal;
+  readonly #listener: MirrorListener;
+  readonly #waiters = new Set<() => void>();
+  readonly #items = new Map<string, Item>();
+  #unsubscribe: () => void = () => undefined;
+
+  /** The mirror ends when `signal` fires, or the client closes. */
+  constructor(requests: TaskRequests, watch: SharedWatch, target: Target, signal: AbortSignal, on: MirrorListener) {
+    this.#requests = requests;
+    this.#watch = watch;
+    this.#target = target;
+    this.#listener = on;
+    const ended = joinSignals([signal, requests.link.closing]);
+    this.#signal = ended.signal;
+    onAbort(ended.signal, () => {
+      queueMicrotask(ended.release);
+      this.#unsubscribe();
+      this.#setConnected(false);
+    });
+  }
+
+  /** The items by their full keys. */
+  get items(): ReadonlyMap<string, Item> {
+    return this.#items;
+  }
+
+  /** Resolves after the first listing, and rejects if that fails. */
+  async load(): Promise<void> {
+    this.#resumeFrom(await this.#list(false));
+  }
+
+  /** Resolves once `test` is true, which is checked now and after every revision. Rejects with the signal's reason. */
+  async until(test: () => boolean, signal: AbortSignal): Promise<void> {
+    const ended = joinSignals([signal, this.#signal]);
+    let check = (): void => undefined;
+    try {
+      await new Promise<void>((resolve, reject) => {
+        onAbort(ended.signal, () => reject(ended.signal.reason));
+        check = () => (test() ? resolve() : undefined);
+        this.#waiters.add(check);
+        check();
+      });
+    } finally {
+      this.#waiters.delete(check);
+      ended.release();
+    }
+  }
+
+  /** The listing is linearizable, so it is never older than what the mirror shows. */
+  async #list(isBackground: boolean): Promise<Listing> {
+    const requests = this.#requests;
+    const signal = this.#signal;
+    const items = new Map<string, Item>();
+    let cluster: KnownCluster | undefined;
+    let cursorPairs: string[] = [];
+    for (;;) {
+      const path = queryOf("/keys", [...rangePairsOf(this.#target), "values=true", ...cursorPairs]);
+      const request = { method: "GET", path, signal, cluster } as const;
+      const response = await (isBackground
+        ? requests.sendInBackground(request, "read")
+        : requests.limit(() => requests.send(request, "read"), signal));
+      cluster ??= requests.link.clusterOf(response);
+      const page = expectJson(response);
+      for (const item of arrayIn(page, "items").map(itemOf)) {
+        const key = keyTextOf(item.key);
+        if (key !== undefined) items.set(key, item);
+      }
+      const { cursor } = page;
+      if (typeof cursor !== "string") return { revision: numberIn(page, "revision"), cluster, items };
+      cursorPairs = [`cursor=${encodeURIComponent(cursor)}`];
+    }
+  }
+
+  #resumeFrom({ revision, cluster, items }: Listing): void {
+    this.#signal.throwIfAborted();
+    cluster.replaced.throwIfAborted();
+    this.#unsubscribe = this.#watch.subscribe(this.#target, revision, {
+      onRevision: (next, changes) => this.#apply(next, updatesOf(changes)),
+      onConnection: (isConnected) => this.#setConnected(isConnected),
+      onEnd: (cause) => void this.#recover(cause),
+    });
+    const deleted = [...this.#items.keys()].filter((key) => !items.has(key)).map((key): Update => [key, undefined]);
+    this.#apply(revision, [...deleted, ...items], true);
+  }
+
+  async #recover(cause: unknown): Promise<void> {
+    this.#setConnected(false);
+    const signal = this.#signal;
+    let isAtOnce = cause instanceof BalsaError && cause.code === "COMPACTED";
+    for (; !signal.aborted; isAtOnce = false) {
+      if (!isAtOnce) await sleep(retryPauseMs, signal, { clock: this.#requests.link.clock, background: true });
+      try {
+        return this.#resumeFrom(await this.#list(true));
+      } catch (error) {
+        if (!signal.aborted) this.#listener.onError?.(error);
+      }
+    }
+  }
+
+  #apply(revision: number, updates: readonly Update[], isListing = false): void {
+    const keys: string[] = [];
+    for (const [key, item] of updates) {
+      if (!isSameValue(this.#items.get(key), item)) keys.push(key);
+      if (item === undefined) this.#items.delete(key);
+      else this.#items.set(key, item);
+    }
+    this.revision = revision;
+    if (isListing || updates.length > 0) this.#listener.onUpdate?.(keys);
+    for (const check of this.#waiters) check();
+  }
+
+  #setConnected(isConnected: boolean): void {
+    if (isConnected === this.connected) return;
+    this.connected = isConnected;
+    this.#listener.onConnection?.(isConnected);
+    for (const check of this.#waiters) check();
+  }
+}
+
+type Update = readonly [key: string, item: Item | undefined];
+
+function updatesOf(changes: readonly Change[]): Update[] {
+  return changes.flatMap((change): Update[] => {
+    const key = keyTextOf(change.key);
+    return key === undefined ? [] : [[key, change.kind === "put" ? change.item : undefined]];
+  });
+}
+
+function rangePairsOf(target: Target): string[] {
+  if ("prefix" in target) return [queryPair("prefix", target.prefix)];
+  return [queryPair("start", target.key), queryPair("end", `${target.key}\0`)];
+}
+
+function keyTextOf(key: Uint8Array): string | undefined {
+  try {
+    return textOf(key);
+  } catch {
+    warnOnce(`the key ${formatValue(key)} is not UTF-8, and counts as absent`);
+    return undefined;
+  }
+}
+
+function isSameValue(one: Item | undefined, other: Item | undefined): boolean {
+  if (one === undefined || other === undefined) return one === other;
+  return one.value.length === other.value.length && one.value.every((byte, at) => byte === other.value[at]);
+}

@@ -1,0 +1,42 @@
+/**
+ * @module
+ * Validates the arguments that all tasks share.
+ */
+
+import { checkOptions } from "../check/options.ts";
+import { checkBytes, checkName, ttlMsOf, ttlMsOfOptions } from "../check/value.ts";
+import { badRequest, formatValue } from "../support/call-error.ts";
+import type { TaskOptions } from "./task.ts";
+
+/** The prefix of a recipe's keys. The name is escaped, so that no name's prefix contains another's. */
+export function prefixOf(kind: string, name: unknown): string {
+  checkName(`the name of the ${kind}`, name);
+  checkBytes("the name", String(name));
+  return `balsa/${kind}/${encodeURIComponent(String(name))}/`;
+}
+
+export interface TaskDefaults {
+  readonly ttl?: string;
+  /** The names of the recipe's own options. */
+  readonly more?: readonly string[];
+}
+
+/** Checks a task's function and options, and returns its time to live in milliseconds. */
+export function checkTask(call: string, run: unknown, options: unknown, defaults: TaskDefaults = {}): number {
+  checkFunction("run", run);
+  return checkTaskOptions(call, options, defaults);
+}
+
+/** Returns the time to live in milliseconds. */
+export function checkTaskOptions(call: string, options: unknown, defaults: TaskDefaults = {}): number {
+  const { ttl: ttlDefault = "10s", more = [] } = defaults;
+  const known = ["ttl", "onError", ...more];
+  checkOptions(call, options, { known, critical: known, rejected: { ttlms: 'it takes ttl, such as "10s"' } });
+  const { ttl, onError } = (options ?? {}) as TaskOptions;
+  if (onError !== undefined) checkFunction("onError", onError);
+  return ttlMsOfOptions({ ttl }) ?? ttlMsOf(ttlDefault);
+}
+
+export function checkFunction(name: string, value: unknown): void {
+  if (typeof value !== "function") throw badRequest(`${name} is ${formatValue(value)}, and has to be a function`);
+}

@@ -1,0 +1,124 @@
+/**
+ * @module
+ * The requests of all tasks of one client. Only a few are in flight at a time, so that a thousand tasks that start or
+ * stop together neither take a socket each nor delay the program's own calls.
+ */
+
+import { Semaphore } from "../../base/async/semaphore.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import {
+  isReadOnly,
+  type Transaction,
+  type TransactionResult,
+  transactionResultOf,
+  transactionToWire,
+} from "../api/transaction.ts";
+import { type Call, isTransient } from "../call/call.ts";
+import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cluster-link.ts";
+import type { KnownCluster } from "../call/known-cluster.ts";
+import { checkTransaction } from "../check/transaction.ts";
+import type { BufferedResponse } from "../transport/exchange.ts";
+
+const requestsMax = 8;
+/** The longest that a request waits for its slot. */
+const queuedMsMax = 30_000;
+/** The longest that a stopping task waits for a cluster that does not respond. */
+const cleanupWaitMsMax = 3_000;
+export const retryPauseMs = 1_000;
+
+export interface RequestOptions {
+  readonly signal?: AbortSignal | undefined;
+  /** The only cluster in which the request is valid. */
+  readonly cluster?: KnownCluster | undefined;
+}
+
+type Request = Omit<Call, "retryPolicy">;
+
+export class TaskRequests {
+  readonly link: ClusterLink;
+  readonly #semaphore = new Semaphore(requestsMax);
+  /** The requests in flight that have failed at every endpoint. */
+  readonly #failing = new Set<Request>();
+  readonly #outageListeners = new Set<() => void>();
+
+  constructor(link: ClusterLink) {
+    this.link = link;
+  }
+
+  async limit<T>(request: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    signal?.throwIfAborted();
+    if (!(await this.#semaphore.acquireWithin(queuedMsMax, signal, this.link.clock))) {
+      const detail = "timed out before the request was sent: other tasks of this client were waiting for the cluster";
+      throw new BalsaError("TIMEOUT", detail, "not-applied");
+    }
+    try {
+      return await request();
+    } finally {
+      this.#semaphore.release();
+    }
+  }
+
+  async txn(transaction: Transaction, { signal, cluster }: RequestOptions = {}): Promise<TransactionResult> {
+    checkTransaction(transaction);
+    const request = { ...transactionRequest(transaction), signal, cluster };
+    const send = () => this.send(request, isReadOnly(transaction) ? "read" : "write");
+    return transactionResultOf(expectJson(await this.limit(send, signal)));
+  }
+
+  /** Sends a request at once, outside the limit. */
+  async send(request: Request, kind: "read" | "write"): Promise<BufferedResponse> {
+    const onPause = (): void => {
+      this.#failing.add(request);
+      for (const listener of [...this.#outageListeners]) listener();
+    };
+    const call = { ...request, onPause };
+    try {
+      return await (kind === "read" ? this.link.sendRead(call) : this.link.write(call, request));
+    } finally {
+      this.#failing.delete(request);
+    }
+  }
+
+  /** Like `send` within the limit, but waits as long as it takes, and does not keep the process alive. */
+  async sendInBackground(request: Request, kind: "read" | "write"): Promise<BufferedResponse> {
+    await this.#semaphore.acquire();
+    try {
+      request.signal?.throwIfAborted();
+      return await this.send({ ...request, background: true }, kind);
+    } finally {
+      this.#semaphore.release();
+    }
+  }
+
+  /** Repeats a write until the cluster accepts or rejects it, its signal fires, or the client closes. Never rejects. */
+  async cleanUp(request: Request): Promise<void> {
+    const { link } = this;
+    while (!link.closed) {
+      try {
+        const response = await this.sendInBackground(request, "write");
+        if (response.status >= 400) expectStatus(response, 200);
+        return;
+      } catch (cause) {
+        if (request.signal?.aborted === true || !(cause instanceof BalsaError && isTransient(cause))) return;
+      }
+      await sleep(retryPauseMs, request.signal, { clock: link.clock, background: true });
+    }
+  }
+
+  /** Waits for background work, but not through an outage. */
+  async awaitUnlessOutage(work: Promise<void>): Promise<void> {
+    if (this.#failing.size > 0) return;
+    let listener = (): void => undefined;
+    const outage = new Promise<void>((resolve) => {
+      listener = resolve;
+    });
+    this.#outageListeners.add(listener);
+    await sleep(cleanupWaitMsMax, this.link.closing, { clock: this.link.clock, until: Promise.race([work, outage]) });
+    this.#outageListeners.delete(listener);
+  }
+}
+
+export function transactionRequest(transaction: Transaction): Request {
+  return { method: "POST", path: "/txn", body: jsonBody(transactionToWire(transaction)) };
+}

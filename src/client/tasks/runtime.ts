@@ -1,0 +1,90 @@
+/**
+ * @module
+ * What all tasks of one client share: leases, watch connections, and a limit on their requests.
+ */
+
+import { onAbort } from "../../base/async/abort.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Transaction, TransactionResult } from "../api/transaction.ts";
+import type { ClusterLink } from "../call/cluster-link.ts";
+import { Mirror, type MirrorListener } from "./mirror.ts";
+import { type RequestOptions, TaskRequests } from "./requests.ts";
+import { type LeaseShare, SharedLeases } from "./shared-lease.ts";
+import { SharedWatch } from "./shared-watch.ts";
+import { abortError, type Task, TaskContext, type TaskOptions } from "./task.ts";
+import type { Subscriber, Target } from "./watch-stream.ts";
+
+const runtimes = new WeakMap<object, TaskRuntime>();
+
+/** Stops all tasks of a client that is about to close, so that other processes need not wait for their leases. */
+export async function stopTasksOf(client: object): Promise<void> {
+  await runtimes.get(client)?.stopAll();
+}
+
+export class TaskRuntime {
+  readonly link: ClusterLink;
+  readonly #requests: TaskRequests;
+  readonly #leases: SharedLeases;
+  readonly #watch: SharedWatch;
+  readonly #tasks = new Set<TaskContext>();
+  #isClosing = false;
+
+  constructor(link: ClusterLink, client: object) {
+    this.link = link;
+    this.#requests = new TaskRequests(link);
+    this.#leases = new SharedLeases(this.#requests);
+    this.#watch = new SharedWatch(link);
+    runtimes.set(client, this);
+    onAbort(link.closing, () => void this.stopAll());
+  }
+
+  /**
+   * Calls `attempt` again and again until the task is stopped, with a second's pause after each. What it throws goes to
+   * `onError`. `label` names the task in messages, as `singleton("mailer")`.
+   */
+  start(label: string, options: TaskOptions, attempt: (task: TaskContext) => Promise<void>): Task {
+    if (this.#isClosing) throw new BalsaError("UNREACHABLE", `${label}: this client is closed`, "not-applied");
+    const task = new TaskContext(label, options, this.link.clock);
+    this.#tasks.add(task);
+    void task.start(attempt).then(() => this.#tasks.delete(task));
+    return { stop: () => task.stop() };
+  }
+
+  /** Stops all tasks, and rejects new ones. */
+  async stopAll(): Promise<void> {
+    this.#isClosing = true;
+    await Promise.all([...this.#tasks].map((task) => task.stop(abortError("this client is closed"))));
+  }
+
+  /** Runs a request within the limit of all tasks. It must not wait for anything else. */
+  limit<T>(request: () => Promise<T>, signal?: AbortSignal): Promise<T> {
+    return this.#requests.limit(request, signal);
+  }
+
+  /** Runs a transaction within the limit. A read-only one bypasses the log. */
+  txn(transaction: Transaction, options?: RequestOptions): Promise<TransactionResult> {
+    return this.#requests.txn(transaction, options);
+  }
+
+  /** A share of the client's lease with this time to live. */
+  lease(ttlMs: number, signal: AbortSignal): Promise<LeaseShare> {
+    return this.#leases.share(ttlMs, signal);
+  }
+
+  /** Delivers the changes after `since` until the returned function is called. A new target reopens a connection. */
+  subscribe(target: Target, since: number, subscriber: Subscriber): () => void {
+    return this.#watch.subscribe(target, since, subscriber);
+  }
+
+  /** Resolves when the target is listed. The mirror then stays current until `signal` fires, as it must in the end. */
+  async mirror(target: Target, signal: AbortSignal, onUpdate?: MirrorListener["onUpdate"]): Promise<Mirror> {
+    const mirror = this.createMirror(target, signal, { onUpdate });
+    await mirror.load();
+    return mirror;
+  }
+
+  /** A mirror that is not loaded yet. */
+  createMirror(target: Target, signal: AbortSignal, listener: MirrorListener): Mirror {
+    return new Mirror(this.#requests, this.#watch, target, signal, listener);
+  }
+}

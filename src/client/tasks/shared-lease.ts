@@ -1,0 +1,169 @@
+/**
+ * @module
+ * One lease per client and time to live, shared by all tasks. It is granted for the first share, revoked with the last,
+ * and replaced after a loss.
+ */
+
+import { joinSignals, onAbort } from "../../base/async/abort.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { HeldLease, type LeaseCalls } from "../api/held-lease.ts";
+import type { Transaction } from "../api/transaction.ts";
+import { idempotent } from "../call/call.ts";
+import { expectJson, jsonBody } from "../call/cluster-link.ts";
+import type { KnownCluster } from "../call/known-cluster.ts";
+import { type TaskRequests, transactionRequest } from "./requests.ts";
+
+export interface LeaseShare {
+  readonly id: string;
+  readonly cluster: KnownCluster;
+  /** Fires before the cluster can expire the lease. */
+  readonly lost: AbortSignal;
+  /** Fires `lost` for all shares. Call it after `LEASE_NOT_FOUND`: the next keep-alive may be far off. */
+  markLost(): void;
+  /**
+   * Gives the share back. The lease may outlive it, so `cleanup` must remove its keys; it is retried in the background
+   * until it commits or the lease ends. Never rejects, and returns early in an outage.
+   *
+   * `isInDoubt`: a put of those keys had no known outcome. It may commit after the cleanup, which is then repeated.
+   */
+  release(cleanup?: Transaction, options?: { readonly isInDoubt?: boolean }): Promise<void>;
+}
+
+interface Granted {
+  readonly held: HeldLease;
+  readonly cluster: KnownCluster;
+  readonly markLost: () => void;
+}
+
+/** The pauses between the repeats of a cleanup. Together they outlast the longest timeout of a request. */
+const repeatPausesMs = [1_000, 4_000, 15_000, 60_000];
+
+export class SharedLeases {
+  readonly #requests: TaskRequests;
+  readonly #byTtl = new Map<number, SharedLease>();
+
+  constructor(requests: TaskRequests) {
+    this.#requests = requests;
+  }
+
+  async share(ttlMs: number, signal: AbortSignal): Promise<LeaseShare> {
+    signal.throwIfAborted();
+    let lease = this.#byTtl.get(ttlMs);
+    if (lease === undefined || !lease.isUsable) {
+      lease = new SharedLease(this.#requests, ttlMs);
+      this.#byTtl.set(ttlMs, lease);
+    }
+    return await lease.share(signal);
+  }
+}
+
+class SharedLease {
+  readonly #requests: TaskRequests;
+  /** Fires when the last share is gone. */
+  readonly #unused = new AbortController();
+  readonly #granting: Promise<Granted>;
+  #granted: Granted | undefined;
+  #revoked: Promise<void> | undefined;
+  /** Includes those that wait for the grant. */
+  #shares = 0;
+
+  constructor(requests: TaskRequests, ttlMs: number) {
+    this.#requests = requests;
+    this.#granting = this.#grant(ttlMs);
+  }
+
+  get isUsable(): boolean {
+    return !this.#unused.signal.aborted && this.#granted?.held.lost.aborted !== true;
+  }
+
+  async share(signal: AbortSignal): Promise<LeaseShare> {
+    this.#shares += 1;
+    try {
+      const granted = await unlessAborted(this.#granting, signal);
+      const { held, cluster, markLost } = granted;
+      held.lost.throwIfAborted();
+      let released: Promise<void> | undefined;
+      const release: LeaseShare["release"] = (cleanup, { isInDoubt = false } = {}) => {
+        released ??= this.#release(granted, cleanup, isInDoubt);
+        return released;
+      };
+      return { id: held.id, cluster, lost: held.lost, markLost, release };
+    } catch (cause) {
+      this.#leave();
+      throw cause;
+    }
+  }
+
+  async #grant(ttlMs: number): Promise<Granted> {
+    let granted = await this.#requestLease(ttlMs);
+    // A grant that waited out an outage may be lost before its first keep-alive.
+    if (granted.held.remainingMs < ttlMs / 2) {
+      void this.#revoke(granted);
+      granted = await this.#requestLease(ttlMs);
+    }
+    this.#granted = granted;
+    if (this.#unused.signal.aborted) void this.#revoke(granted);
+    return granted;
+  }
+
+  async #requestLease(ttlMs: number): Promise<Granted> {
+    const { link } = this.#requests;
+    const sentAtMs = link.clock.monotonic();
+    const body = jsonBody({ ttl: `${ttlMs}ms` });
+    const { signal } = this.#unused;
+    const response = await this.#requests.send({ method: "POST", path: "/lease", body, signal }, "write");
+    const id = String(expectJson(response, 201)["id"]);
+    const cluster = link.clusterOf(response);
+    const keepAlive = { method: "POST", path: `/lease/${id}/keepalive`, retryPolicy: idempotent, cluster } as const;
+    const gone = new AbortController();
+    const ended = joinSignals([cluster.replaced, gone.signal]);
+    onAbort(signal, ended.release);
+    const calls: LeaseCalls = {
+      keepAlive: async (limits) => expectJson(await link.call({ ...keepAlive, ...limits, urgent: true })),
+      // `#revoke` sends the request, since a lost lease needs it too.
+      revoke: () => Promise.resolve(),
+      replaced: ended.signal,
+    };
+    const markLost = (): void => gone.abort(new Error("it has ended"));
+    return { held: new HeldLease(calls, { id, ttlMs }, sentAtMs, link.clock), cluster, markLost };
+  }
+
+  async #release({ held, cluster }: Granted, cleanup: Transaction | undefined, isInDoubt: boolean): Promise<void> {
+    this.#leave();
+    if (this.#revoked !== undefined) return await this.#requests.awaitUnlessOutage(this.#revoked);
+    if (cleanup === undefined || held.lost.aborted) return;
+    const { signal } = this.#unused;
+    const send = () => this.#requests.cleanUp({ ...transactionRequest(cleanup), cluster, signal });
+    const cleaned = send();
+    if (isInDoubt) void cleaned.then(() => this.#repeat(send));
+    // If the last share goes meanwhile, the revocation replaces the cleanup.
+    await this.#requests.awaitUnlessOutage(cleaned.then(() => this.#revoked));
+  }
+
+  async #repeat(send: () => Promise<void>): Promise<void> {
+    for (const pauseMs of repeatPausesMs) {
+      await sleep(pauseMs, this.#unused.signal, { clock: this.#requests.link.clock, background: true });
+      await send();
+    }
+  }
+
+  #leave(): void {
+    this.#shares -= 1;
+    if (this.#shares > 0) return;
+    this.#unused.abort();
+    if (this.#granted !== undefined) this.#revoked = this.#revoke(this.#granted);
+  }
+
+  /** A lease that the client has given up as lost may still exist, and its keys would block other processes. */
+  async #revoke({ held, cluster }: Granted): Promise<void> {
+    await held.release();
+    await this.#requests.cleanUp({ method: "DELETE", path: `/lease/${held.id}`, cluster });
+  }
+}
+
+function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const unsubscribe = onAbort(signal, () => reject(signal.reason));
+    work.then(resolve, reject).finally(unsubscribe);
+  });
+}

@@ -1,0 +1,179 @@
+/**
+ * @module
+ * Spreads the subscriptions of one client over few connections. The targets of a connection are fixed, so a new target
+ * opens a new connection, which then takes over the subscriptions of those that it replaces.
+ */
+
+import { onAbort } from "../../base/async/abort.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { ClusterLink } from "../call/cluster-link.ts";
+import { idOf, type Subscriber, type Subscription, type Target, WatchStream } from "./watch-stream.ts";
+
+/** The limits of one connection: its targets, and their bytes. */
+const targetsMax = 500;
+const targetBytesMax = 128 * 1024;
+/** After a node of an older release has rejected a watch of several ranges, each target gets its own for this long. */
+const fallbackMs = 60_000;
+
+interface Opening {
+  readonly stream: WatchStream;
+  readonly planned: readonly Subscription[];
+  readonly replaced: readonly WatchStream[];
+}
+
+export class SharedWatch {
+  readonly #link: ClusterLink;
+  readonly #streams = new Set<WatchStream>();
+  /** The subscriptions that no stream serves. */
+  readonly #waiting = new Set<Subscription>();
+  /** One stream opens at a time. The subscriptions that arrive meanwhile share the next. */
+  #opening: Opening | undefined;
+  #isScheduled = false;
+  #fallbackUntilMs = Number.NEGATIVE_INFINITY;
+
+  constructor(link: ClusterLink) {
+    this.#link = link;
+  }
+
+  /** Delivers the target's changes after `since`, never synchronously, until the returned function is called. */
+  subscribe(target: Target, since: number, subscriber: Subscriber): () => void {
+    let [isActive, wasConnected] = [true, false];
+    const unsubscribers: (() => void)[] = [];
+    const cancel = (): void => {
+      isActive = false;
+      for (const unsubscribe of unsubscribers) unsubscribe();
+      this.#remove(subscription);
+    };
+    const subscription: Subscription = {
+      target,
+      id: idOf(target),
+      revision: since,
+      stream: undefined,
+      deliver: (revision, changes) => {
+        if (!isActive || revision <= subscription.revision) return;
+        subscription.revision = revision;
+        try {
+          subscriber.onRevision(revision, changes);
+        } catch (cause) {
+          subscription.end(cause);
+        }
+      },
+      setConnected: (isConnected) => {
+        if (!isActive || isConnected === wasConnected) return;
+        wasConnected = isConnected;
+        subscriber.onConnection?.(isConnected);
+      },
+      end: (cause) => {
+        if (!isActive) return;
+        cancel();
+        queueMicrotask(() => subscriber.onEnd(cause));
+      },
+    };
+    this.#waiting.add(subscription);
+    for (const signal of [this.#link.closing, this.#link.cluster.replaced])
+      unsubscribers.push(onAbort(signal, () => subscription.end(signal.reason)));
+    this.#schedule();
+    return cancel;
+  }
+
+  #remove(subscription: Subscription): void {
+    const { stream } = subscription;
+    this.#waiting.delete(subscription);
+    stream?.remove(subscription);
+    if (stream?.subscriptions.size === 0) this.#close(stream);
+    if (this.#streams.size > 0 || this.#waiting.size > 0) return;
+    this.#opening?.stream.close();
+    this.#opening = undefined;
+  }
+
+  #close(stream: WatchStream): void {
+    for (const subscription of stream.subscriptions) this.#waiting.add(subscription);
+    this.#streams.delete(stream);
+    stream.close();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    queueMicrotask(() => {
+      this.#isScheduled = false;
+      this.#assign();
+      if (this.#opening === undefined) this.#openNext();
+    });
+  }
+
+  /** Gives the waiting subscriptions to the streams that can serve them. */
+  #assign(): void {
+    const streams = [...this.#streams];
+    for (const subscription of [...this.#waiting]) {
+      if (!this.#waiting.has(subscription)) continue;
+      const stream = streams.find((each) => this.#streams.has(each) && each.tryAdd(subscription));
+      if (stream !== undefined) this.#waiting.delete(subscription);
+      subscription.setConnected(stream?.isConnected === true);
+    }
+  }
+
+  #openNext(): void {
+    const plan = new Plan(this.#link.clock.monotonic() < this.#fallbackUntilMs ? 1 : targetsMax);
+    for (const subscription of this.#waiting) plan.tryAdd([subscription]);
+    const streams = [...this.#streams];
+    const replaced = streams.filter((stream) => stream.isWasteful && plan.tryAdd([...stream.subscriptions]));
+    if (plan.targets.size === 0) return;
+    replaced.push(...streams.filter((stream) => !stream.isWasteful && plan.tryAdd([...stream.subscriptions])));
+    const stream = new WatchStream(this.#link, plan.targets, plan.since, {
+      onOpen: (opened) => this.#onOpen(opened),
+      onWaste: () => this.#schedule(),
+      onEnd: (ended, cause) => this.#onEnd(ended, cause),
+    });
+    this.#opening = { stream, planned: plan.subscriptions, replaced };
+  }
+
+  #onOpen(stream: WatchStream): void {
+    if (this.#opening?.stream !== stream) return;
+    for (const replaced of this.#opening.replaced) this.#close(replaced);
+    this.#opening = undefined;
+    this.#streams.add(stream);
+    this.#assign();
+    if (stream.subscriptions.size === 0) this.#close(stream);
+    this.#schedule();
+  }
+
+  /** The error does not name the target that caused it, so all subscribers read again, and only that one fails. */
+  #onEnd(stream: WatchStream, cause: unknown): void {
+    const affected = this.#opening?.stream === stream ? this.#opening.planned : [...stream.subscriptions];
+    if (this.#opening?.stream === stream) this.#opening = undefined;
+    this.#close(stream);
+    if (stream.targetCount > 1 && cause instanceof BalsaError && cause.code === "METHOD_NOT_ALLOWED")
+      this.#fallbackUntilMs = this.#link.clock.monotonic() + fallbackMs;
+    else for (const subscription of affected) subscription.end(cause);
+    this.#schedule();
+  }
+}
+
+/** The subscriptions of a stream that is about to open. */
+class Plan {
+  readonly targets = new Map<string, Target>();
+  readonly subscriptions: Subscription[] = [];
+  since = Number.POSITIVE_INFINITY;
+  readonly #targetsMax: number;
+  #bytes = 0;
+
+  constructor(targetsMax: number) {
+    this.#targetsMax = targetsMax;
+  }
+
+  /** Adds all of the subscriptions, or none if they do not fit. A single target always fits an empty plan. */
+  tryAdd(subscriptions: readonly Subscription[]): boolean {
+    const added = new Set(subscriptions.map(({ id }) => id).filter((id) => !this.targets.has(id)));
+    const count = this.targets.size + added.size;
+    const bytes = [...added].reduce((sum, id) => sum + id.length, this.#bytes);
+    if (count > this.#targetsMax || (count > 1 && bytes > targetBytesMax)) return false;
+    this.#bytes = bytes;
+    for (const subscription of subscriptions) {
+      this.targets.set(subscription.id, subscription.target);
+      this.subscriptions.push(subscription);
+      this.since = Math.min(this.since, Math.max(subscription.revision, subscription.stream?.revision ?? 0));
+    }
+    return true;
+  }
+}

@@ -1,0 +1,159 @@
+/**
+ * @module
+ * The life cycle of a task: a loop of attempts that outlasts errors and outages, until it is stopped.
+ */
+
+import { onAbort } from "../../base/async/abort.ts";
+import type { Clock } from "../../base/async/clock.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import type { Compare } from "../api/transaction.ts";
+import { refreshBeforeReads } from "../support/awaited-signal.ts";
+import { warn } from "../support/warn.ts";
+import { retryPauseMs } from "./requests.ts";
+import { isCalledBy, runAs } from "./run-scope.ts";
+import type { LeaseShare } from "./shared-lease.ts";
+
+export interface Task {
+  /**
+   * Fires the turn's signal, awaits `run`, and makes way for other processes. Inside `run`, it does not wait.
+   *
+   * @example
+   * process.on("SIGTERM", () => task.stop());
+   */
+  stop(): Promise<void>;
+}
+
+/** The right to work. A process that was paused may not notice its loss in time: guard writes with `held` or `fence`. */
+export interface Turn {
+  /** Fires when the turn is lost, or the task is stopped. */
+  readonly signal: AbortSignal;
+  /** The fencing revision, which increases with each turn. */
+  readonly fence: number;
+  /** A compare for a transaction's `if` that is true during the turn. */
+  readonly held: Compare;
+}
+
+export interface TaskOptions {
+  /** How long a silent process keeps its turn, from `"1s"`. Default `"10s"`. */
+  readonly ttl?: string | undefined;
+  /** Receives what `run` throws, and the errors that the task outlasts. Default: a process warning. */
+  onError?(error: unknown): unknown;
+}
+
+/** Controls the signal of a turn. End it with `abort` or `release`. */
+export interface TurnControl {
+  readonly signal: AbortSignal;
+  abort(reason: unknown): void;
+  /** Detaches the signal without firing it. */
+  release(): void;
+}
+
+/** Without `onError`, the same warning is repeated at most this often. */
+const warningMsMin = 60_000;
+
+/** What a recipe sees of its task. */
+export class TaskContext {
+  /** Fires on `stop`, and when the client closes. */
+  readonly signal: AbortSignal;
+  readonly #label: string;
+  readonly #options: TaskOptions;
+  readonly #clock: Clock;
+  readonly #stopping = new AbortController();
+  #ended: Promise<void> = Promise.resolve();
+  #warning = { text: "", atMs: 0 };
+
+  constructor(label: string, options: TaskOptions, clock: Clock) {
+    this.signal = this.#stopping.signal;
+    this.#label = label;
+    this.#options = options;
+    this.#clock = clock;
+  }
+
+  /** Calls `attempt` at least once, repeats it with pauses, and keeps the process alive. Resolves when the task has ended. */
+  start(attempt: (task: TaskContext) => Promise<void>): Promise<void> {
+    const hold = this.#clock.setTimer(Number.POSITIVE_INFINITY, () => undefined);
+    onAbort(this.signal, () => hold.cancel());
+    this.#ended = this.#loop(attempt);
+    return this.#ended;
+  }
+
+  async stop(reason: unknown = abortError(`${this.#label} was stopped`)): Promise<void> {
+    this.#stopping.abort(reason);
+    // The task waits for `run`, so `run` cannot wait for the task.
+    if (!isCalledBy(this)) await this.#ended;
+  }
+
+  /** Passes an error to `onError`. Never throws. */
+  report(cause: unknown): void {
+    const { onError } = this.#options;
+    if (onError === undefined) return this.#warn(messageOf(cause));
+    new Promise((resolve) => resolve(runAs(this, () => onError(cause)))).catch((error: unknown) =>
+      this.#warn(`onError failed: ${messageOf(error)}`),
+    );
+  }
+
+  /** Resolves after `ms`, or as soon as the task stops or `signal` fires. */
+  async sleep(ms: number, signal?: AbortSignal): Promise<void> {
+    const ended = new AbortController();
+    const unsubscribers = [this.signal, signal].map((each) => onAbort(each, () => ended.abort()));
+    await sleep(ms, ended.signal, { clock: this.#clock });
+    for (const unsubscribe of unsubscribers) unsubscribe();
+  }
+
+  /** The turn's signal fires on a stop, and on the loss of the lease. A process that was blocked finds out on reading it. */
+  turn({ lost }: LeaseShare): TurnControl {
+    const controller = new AbortController();
+    const unsubscribers = [this.signal, lost].map((each) => onAbort(each, () => controller.abort(each.reason)));
+    refreshBeforeReads(controller.signal, () => void lost.aborted);
+    const release = (): void => {
+      for (const unsubscribe of unsubscribers) unsubscribe();
+    };
+    const abort = (reason: unknown): void => {
+      release();
+      controller.abort(reason);
+    };
+    return { signal: controller.signal, abort, release };
+  }
+
+  /** Calls the user's function. Returns what it threw, and reports that unless it is just the abort of `signal`. */
+  async run(callback: () => unknown, signal: AbortSignal): Promise<{ readonly cause: unknown } | undefined> {
+    try {
+      await runAs(this, callback);
+      return undefined;
+    } catch (cause) {
+      if (!isAbortOf(signal, cause)) this.report(cause);
+      return { cause };
+    }
+  }
+
+  async #loop(attempt: (task: TaskContext) => Promise<void>): Promise<void> {
+    // The caller gets its Task before any of its functions is called.
+    await Promise.resolve();
+    do {
+      try {
+        await attempt(this);
+      } catch (cause) {
+        if (!this.signal.aborted) this.report(cause);
+      }
+      await this.sleep(retryPauseMs);
+    } while (!this.signal.aborted);
+  }
+
+  #warn(text: string): void {
+    const atMs = this.#clock.monotonic();
+    if (text === this.#warning.text && atMs - this.#warning.atMs < warningMsMin) return;
+    this.#warning = { text, atMs };
+    warn(`${this.#label}: ${text}`);
+  }
+}
+
+/** Whether the error only says that the signal has fired. Node's own functions throw an AbortError, not the reason. */
+export function isAbortOf(signal: AbortSignal, cause: unknown): boolean {
+  if (!signal.aborted) return false;
+  return cause === signal.reason || (cause as { name?: unknown } | null | undefined)?.name === "AbortError";
+}
+
+export function abortError(message: string): Error {
+  return Object.assign(new Error(message), { name: "AbortError" });
+}

@@ -1,0 +1,51 @@
+/**
+ * @module
+ * Followed maps, singletons and the registry on a real node: what they cost, and what keeps a process alive.
+ */
+
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts";
+import type { StoreClient } from "../../../src/client/store-client.ts";
+import type { Turn } from "../../../src/client/tasks/task.ts";
+import { type Cluster, startCluster } from "../../../src/cluster/index.ts";
+import { until, untilTrue } from "../../support/until.ts";
+
+describe("tasks on a real node", function () {
+  this.timeout(60_000);
+  let cluster: Cluster;
+  let httpUrl: string;
+  let client: StoreClient;
+  let other: StoreClient;
+
+  before(async () => {
+    cluster = await startCluster({ nodes: 1 });
+    httpUrl = String((await cluster.leader()).httpUrl);
+    client = new BalsaClient({ endpoints: [httpUrl], timeoutMs: 30_000 });
+    other = new FetchClient({ endpoints: [httpUrl], timeoutMs: 30_000 });
+  });
+
+  after(async () => {
+    client.close();
+    other.close();
+    await cluster.close();
+  });
+
+  it("hands a singleton over, and discovers a registration, in both clients", async () => {
+    const turns: Turn[] = [];
+    const instances = await other.discover("api");
+    const registration = await client.register("api", { port: 1 }, { ttl: "1h" });
+    const first = client.singleton("mailer", (turn) => turns.push(turn), { ttl: "1h" });
+    await until("the first turn", () => turns[0]);
+    const second = other.singleton("mailer", (turn) => turns.push(turn));
+    await first.stop();
+    const { held } = await until("the second turn", () => turns[1]);
+    expect((await client.txn({ if: [held] })).succeeded).to.equal(true);
+    await untilTrue("the instance is discovered", () => instances.size === 1);
+    expect([...instances.values()]).to.deep.equal([{ port: 1 }]);
+    await Promise.all([registration.stop(), second.stop()]);
+    await untilTrue("the instance is gone", () => instances.size === 0);
+    instances.close();
+  });
+});
