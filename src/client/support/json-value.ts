@@ -3,6 +3,7 @@
  * Converts between JavaScript values and the JSON text in which they are stored.
  */
 
+import { messageOf } from "../../base/errors/caught.ts";
 import { textOf } from "./bytes.ts";
 import { badRequest, formatValue } from "./call-error.ts";
 
@@ -12,7 +13,7 @@ export function encodeJson(value: unknown): string {
   try {
     text = JSON.stringify(value);
   } catch (cause) {
-    throw badRequest(`the value cannot be stored as JSON: ${cause instanceof Error ? cause.message : String(cause)}`);
+    throw badRequest(`the value cannot be stored as JSON: ${messageOf(cause)}`);
   }
   if (text !== undefined && (typeof value !== "number" || Number.isFinite(value))) return text;
   throw badRequest(`the value is ${formatValue(value)}, which JSON cannot hold`);

@@ -225,14 +225,13 @@ export class Model {
   #increment(work: WorkingState, operation: Extract<Operation, { kind: "increment" }>): Plain {
     const present = work.records.get(latin1Of(operation.key));
     this.#expect(operation.condition, present);
-    const text = present?.value ?? "0";
-    if (!Number.isSafeInteger(Number(text)) || String(Number(text)) !== text)
+    const count = Number(present?.value ?? 0);
+    if (!Number.isSafeInteger(count) || String(count) !== (present?.value ?? "0"))
       throw new RejectionError({ kind: "notAnInteger", what: "value" });
-    const sum = Number(BigInt(text) + BigInt(operation.by));
+    const sum = count + operation.by;
     if (!Number.isSafeInteger(sum)) throw new RejectionError({ kind: "notAnInteger", what: "sum" });
-    const { key, condition } = operation;
-    const lifetime = present === undefined ? operation : ({ leaseId: 0, keepsExpiry: true } as const);
-    this.#operate(work, { ...lifetime, kind: "put", key, value: Buffer.from(String(sum)), condition });
+    const base = present === undefined ? operation : ({ key: operation.key, leaseId: 0, keepsExpiry: true } as const);
+    this.#operate(work, { ...base, kind: "put", value: Buffer.from(String(sum)), condition: { kind: "none" } });
     return { kind: "incremented", value: sum };
   }
 

@@ -9,7 +9,6 @@ import { decodeJsonText } from "../../../base/json/text.ts";
 import type { Condition } from "../../../client/api/put.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import type { KeyRange, ReadOptions } from "../../../client/call/range.ts";
-import { parseCount } from "../../../kv/count.ts";
 import { claimStdin, isStdin } from "../args/file-name.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { adviceOnPattern, adviceOnValue } from "../io/advice.ts";
@@ -101,8 +100,9 @@ async function put(
 }
 
 async function increment(client: BalsaClient, key: string, argument: string, flags: Flags): Promise<number> {
-  const by = parseCount(argument);
-  if (by === undefined) throw new UsageError(`${JSON.stringify(argument)} is not a safe integer, such as 1 or -5`);
+  const by = /^-?\d+$/.test(argument) ? Number(argument) : Number.NaN;
+  if (!Number.isSafeInteger(by))
+    throw new UsageError(`${JSON.stringify(argument)} is not a safe integer, such as 1 or -5`);
   const options = { ttlMs: numberFlag(flags, "ttl"), expires: dateFlag(flags, "expires") };
   printCount(outputOf(flags), key, await client.increment(key, by, options));
   return 0;
