@@ -6,7 +6,7 @@
 import { type KeyRange, type Order, rangeFields } from "../call/range.ts";
 import type { JsonObject } from "../call/response.ts";
 import { expiresTextOf, ttlMsOfOptions } from "../check/value.ts";
-import { jsonField, type KeyLike } from "../support/bytes.ts";
+import { jsonField, type KeyLike, valueField } from "../support/bytes.ts";
 import { anyItemOf, arrayIn, type Item, itemOf, type KeyHead, numberIn, objectOf } from "./item.ts";
 
 export type CompareOperator = "=" | "!=" | "<" | ">";
@@ -109,7 +109,7 @@ export function transactionToWire(transaction: Transaction): JsonObject {
 
 function compareToWire(compare: Compare): JsonObject {
   const { key, target, op } = compare;
-  const operand = compare.target === "value" ? jsonField("operand", compare.operand) : { operand: compare.operand };
+  const operand = compare.target === "value" ? valueField("operand", compare.operand) : { operand: compare.operand };
   return { ...jsonField("key", key), target, op, ...operand };
 }
 
@@ -128,7 +128,7 @@ function operationToWire(operation: Operation): JsonObject {
 function putToWire({ key, value, lease, expires, ...ttlOptions }: PutOperation): JsonObject {
   const ttlMs = ttlMsOfOptions(ttlOptions);
   const ttl = ttlMs === undefined ? undefined : `${ttlMs}ms`;
-  return { ...jsonField("key", key), ...jsonField("value", value), ttl, lease, expires: expiresTextOf(expires) };
+  return { ...jsonField("key", key), ...valueField("value", value), ttl, lease, expires: expiresTextOf(expires) };
 }
 
 /** Throws a BalsaError `INTERNAL` for a malformed result. */

@@ -10,6 +10,9 @@ import { warnOnce } from "./warn.ts";
 /** A key or value. Strings are encoded as UTF-8. */
 export type KeyLike = string | Uint8Array;
 
+/** Values up to this size are sent as text, however many escapes they need. */
+const readableBytesMax = 1_024;
+
 export function bytesOf(value: KeyLike): Uint8Array {
   return typeof value === "string" ? new TextEncoder().encode(value) : value;
 }
@@ -51,6 +54,26 @@ export function queryPair(name: string, value: KeyLike): string {
 export function jsonField(name: string, value: KeyLike): Record<string, string> {
   const bytes = bytesOf(value);
   return isUtf8(bytes) ? { [name]: textOf(bytes) } : { [`${name}Base64`]: base64Of(bytes) };
+}
+
+/**
+ * Like `jsonField`, for a value in a request. A long text that would grow more by escaping than by base64 is sent as
+ * base64, so that any value within the size limit fits in a request.
+ */
+export function valueField(name: string, value: KeyLike): Record<string, string> {
+  const bytes = bytesOf(value);
+  const isShorter = bytes.length > readableBytesMax && escapeBytesOf(bytes) > bytes.length / 3;
+  return isShorter ? { [`${name}Base64`]: base64Of(bytes) } : jsonField(name, bytes);
+}
+
+/** At most how many bytes JSON's escapes add to a text. */
+function escapeBytesOf(bytes: Uint8Array): number {
+  let added = 0;
+  for (const byte of bytes) {
+    if (byte < 0x20) added += 5;
+    else if (byte === 0x22 || byte === 0x5c) added += 1;
+  }
+  return added;
 }
 
 /** The bytes of the response field `name` or `nameBase64`; undefined if neither exists. */

@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { isReadOnly, type Transaction } from "../../../src/client/api/transaction.ts";
+import { isReadOnly, type Transaction, transactionToWire } from "../../../src/client/api/transaction.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import { respondJson, startFakeNode } from "../../support/client/fake-node.ts";
 
@@ -76,6 +76,19 @@ describe("a transaction of the client", () => {
     expect(range).not.to.have.nested.property("range.items[0].value");
     expect(deleted).to.deep.equal({ delete: { deleted: 3 } });
     expect(nested).to.deep.equal({ txn: { succeeded: false, results: [{ delete: { deleted: 0 } }] } });
+  });
+
+  it("sends a long value as base64 if escaping would make it longer than that", () => {
+    for (const value of ['"', "\\", "\0"].map((character) => character.repeat(3_000))) {
+      const base64 = Buffer.from(value).toString("base64");
+      const compare = { key: "a", target: "value", op: "=", operand: value } as const;
+      const sent = transactionToWire({ if: [compare], then: [{ put: { key: "a", value } }] });
+      expect(sent).to.nested.include({ "if[0].operandBase64": base64, "then[0].put.valueBase64": base64 });
+    }
+    const value = '"text with few quotes"'.repeat(200);
+    expect(transactionToWire({ then: [{ put: { key: "a", value } }] })).to.nested.include({
+      "then[0].put.value": value,
+    });
   });
 
   it("that is read-only has a read level and no idempotency key", async () => {
