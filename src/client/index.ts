@@ -49,5 +49,8 @@ export type { TlsOptions } from "./check/client-options.ts";
 export type { Leader, Leadership } from "./recipes/election.ts";
 export type { Followed } from "./recipes/follow.ts";
 export type { Lock } from "./recipes/lock.ts";
+export type { Job } from "./recipes/queue/attempt.ts";
+export type { AddOptions, WorkOptions } from "./recipes/queue/options.ts";
+export type { DeadItem, QueueCounts, WorkQueue } from "./recipes/queue/work-queue.ts";
 export { type KeyLike, textOf } from "./support/bytes.ts";
 export type { Task, TaskOptions, Turn } from "./tasks/task.ts";

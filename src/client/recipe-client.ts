@@ -10,6 +10,7 @@ import { KeyClient } from "./key-client.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Followed, follow } from "./recipes/follow.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
+import { type WorkQueue, workQueue } from "./recipes/queue/work-queue.ts";
 import { discover, register } from "./recipes/registry.ts";
 import { singleton } from "./recipes/singleton.ts";
 import { runCall } from "./support/call-error.ts";
@@ -67,6 +68,16 @@ export class RecipeClient extends KeyClient {
    */
   async discover<T = unknown>(service: string): Promise<Followed<T>> {
     return await runCall("discover", service, () => discover<T>(this.#tasks, service));
+  }
+
+  /**
+   * Returns the work queue with this name. It needs no creation.
+   *
+   * @example
+   * await client.queue<string>("mails").add("ada@example.com");
+   */
+  queue<T = unknown>(name: string): WorkQueue<T> {
+    return workQueue<T>(this, this.#tasks, name);
   }
 
   /**

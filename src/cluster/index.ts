@@ -16,6 +16,9 @@ export {
 } from "../client/balsa-client.ts";
 export type { ReadLevel, ReadOptions } from "../client/call/range.ts";
 export type { Followed } from "../client/recipes/follow.ts";
+export type { Job } from "../client/recipes/queue/attempt.ts";
+export type { AddOptions, WorkOptions } from "../client/recipes/queue/options.ts";
+export type { DeadItem, QueueCounts, WorkQueue } from "../client/recipes/queue/work-queue.ts";
 export { type KeyLike, textOf } from "../client/support/bytes.ts";
 export type { Task, TaskOptions, Turn } from "../client/tasks/task.ts";
 export { auto } from "./auto/auto.ts";

@@ -1,0 +1,79 @@
+/**
+ * @module
+ * Running items whose worker is gone. They have failed an attempt, which the next process to notice records.
+ */
+
+import type { KeyClient } from "../../key-client.ts";
+import { textOf } from "../../support/bytes.ts";
+import type { TaskRuntime } from "../../tasks/runtime.ts";
+import { isAbsent, type QueueLayout, type Running, runningOf, writtenAt } from "./layout.ts";
+
+/** What all parts of one queue work with. */
+export interface QueueContext {
+  readonly client: KeyClient;
+  readonly runtime: TaskRuntime;
+  readonly layout: QueueLayout;
+}
+
+export interface Orphan {
+  readonly key: string;
+  readonly modRevision: number;
+  readonly running: Running;
+}
+
+export interface RunningItems {
+  /** The store revision of the listing. */
+  readonly revision: number;
+  /** The number of items whose worker is alive. */
+  readonly held: number;
+  readonly orphans: readonly Orphan[];
+}
+
+export const silenceError = "the worker's process ended, or was silent for its ttl";
+
+/** A recovery is three operations, and a transaction has 128 at most. */
+const recoveriesMax = 32;
+
+/** Lists the running items of all workers, or of the one with this id. Reads no waiting item. */
+export async function listRunning(
+  { client, layout }: QueueContext,
+  worker?: string,
+  signal?: AbortSignal,
+): Promise<RunningItems> {
+  const prefix = worker === undefined ? layout.running : `${layout.running}${worker}/`;
+  const first = await client.listPage({ prefix }, { signal });
+  const { revision } = first;
+  const items = [...first.items];
+  for (let page = first; page.cursor !== undefined; items.push(...page.items))
+    page = await client.listPage({ prefix }, { cursor: page.cursor, signal });
+  if (items.length === 0) return { revision, held: 0, orphans: [] };
+
+  const alive = new Set<string>();
+  for await (const { key } of client.keys({ prefix: layout.workers + (worker ?? "") }, { revision, signal }))
+    alive.add(textOf(key));
+  const orphans: Orphan[] = [];
+  let held = 0;
+  for (const item of items) {
+    const [key, running] = [textOf(item.key), runningOf(item.value)];
+    if (alive.has(layout.workerOf(key))) held += 1;
+    else if (running !== undefined) orphans.push({ key, modRevision: item.modRevision, running });
+  }
+  return { revision, held, orphans };
+}
+
+/** Records the failed attempts. Any number of processes may try: each attempt counts once. */
+export async function recover(
+  { runtime, layout }: QueueContext,
+  orphans: readonly Orphan[],
+  signal?: AbortSignal,
+): Promise<void> {
+  for (let at = 0; at < orphans.length; at += recoveriesMax) {
+    const recoveries = orphans.slice(at, at + recoveriesMax).map(({ key, modRevision, running }) => ({
+      txn: {
+        if: [writtenAt(key, modRevision), isAbsent(layout.workerOf(key))],
+        then: [{ delete: { key } }, layout.fail(running, silenceError, runtime.link.clock.now())],
+      },
+    }));
+    await runtime.txn({ then: recoveries }, { signal });
+  }
+}

@@ -1,0 +1,74 @@
+/**
+ * @module
+ * A cluster in memory for the tests of the work queue. It records the clients' requests, and can lose responses.
+ */
+
+import { afterEach, beforeEach } from "mocha";
+import type { BalsaClient, DeadItem, Job, Task, WorkOptions, WorkQueue } from "../../../src/client/index.ts";
+import { TransportError } from "../../../src/client/transport/transport.ts";
+import { type MemoryCluster, memoryCluster } from "../../../src/cluster/testing/index.ts";
+import { MemoryTransport } from "../../../src/cluster/testing/memory-transport.ts";
+
+/** A call of `run`, which the test ends. */
+export interface HeldRun {
+  readonly value: unknown;
+  readonly job: Job;
+  finish(): void;
+  fail(cause: unknown): void;
+}
+
+export interface QueueStage {
+  cluster: MemoryCluster;
+  queue: WorkQueue<unknown>;
+  /** Each request as `METHOD path body`. */
+  requests: string[];
+  /** What the workers passed to `onError`. */
+  errors: unknown[];
+  /** Called after the node has executed a request. True loses the response. */
+  losesResponse: (request: string) => boolean;
+  work(run: (value: unknown, job: Job) => unknown, options?: WorkOptions, client?: BalsaClient): Task;
+  /** Starts a worker whose runs last until the test ends them. */
+  hold(options?: WorkOptions, client?: BalsaClient): { runs: HeldRun[]; task: Task };
+  dead(): Promise<DeadItem<unknown>[]>;
+  /** Lets all requests finish, without moving the clock. */
+  settle(): Promise<void>;
+}
+
+/** Returns a stage that is reset before each test of the current `describe`. */
+export function queueStage(): QueueStage {
+  const send = MemoryTransport.prototype.request;
+  const stage = {
+    work: (run, options = {}, client = stage.cluster.client) =>
+      client.queue("q").work(run, { onError: (cause) => stage.errors.push(cause), ...options }),
+    hold: (options, client) => {
+      const runs: HeldRun[] = [];
+      const run = (value: unknown, job: Job) =>
+        new Promise<void>((finish, fail) => runs.push({ value, job, finish, fail }));
+      return { runs, task: stage.work(run, options, client) };
+    },
+    dead: async () => {
+      const items: DeadItem<unknown>[] = [];
+      for await (const item of stage.queue.dead()) items.push(item);
+      return items;
+    },
+    settle: () => stage.cluster.advance(0),
+  } as QueueStage;
+
+  beforeEach(async () => {
+    const cluster = await memoryCluster({ now: new Date("2030-01-01") });
+    Object.assign(stage, { cluster, queue: cluster.client.queue("q"), requests: [], errors: [] });
+    stage.losesResponse = () => false;
+    MemoryTransport.prototype.request = async function (request) {
+      const text = `${request.method} ${request.path} ${new TextDecoder().decode(request.body?.subarray(0, 4_096))}`;
+      stage.requests.push(text);
+      const response = await send.call(this, request);
+      if (stage.losesResponse(text)) throw new TransportError("the test lost the response", true);
+      return response;
+    };
+  });
+  afterEach(async () => {
+    MemoryTransport.prototype.request = send;
+    await stage.cluster.close();
+  });
+  return stage;
+}
