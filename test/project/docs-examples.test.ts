@@ -31,6 +31,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   cluster: { prints: "" },
   "cluster-tokens": { prints: "" },
   election: { prints: "host-1:8080\n" },
+  expires: { prints: "expires\n" },
   lock: { prints: "" },
   node: { prints: "" },
   "node-cron": { prints: "" },

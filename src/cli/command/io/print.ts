@@ -25,8 +25,8 @@ export function printValue(output: OutputFormat, key: string, found: KeyValue): 
     if (process.stdout.isTTY) process.stdout.write("\n");
     return;
   }
-  const { value, modRevision, revision } = found;
-  if (output === "json") printJson({ key, ...jsonField("value", value), modRevision, revision });
+  const { value, modRevision, revision, expires } = found;
+  if (output === "json") printJson({ key, ...jsonField("value", value), modRevision, revision, expires });
   else printTable(["key", "value", "modRevision"], [[key, cellOfBytes(value), String(modRevision)]]);
 }
 
