@@ -162,7 +162,7 @@ class RunningCluster implements MemoryCluster {
     for (const client of this.#transports.keys()) client.close();
     await this.#clock.settle();
     this.#node.stop();
-    this.#clock.clear();
+    await this.#clock.close();
     await this.#advancing;
   }
 

@@ -100,10 +100,15 @@ export class ManualClock implements ServerClock {
     return false;
   }
 
-  /** Drops all timers and polls. */
-  clear(): void {
-    this.#timers.length = 0;
+  /** Fires the remaining timers early, without moving the time, so that no call sleeps forever. Drops the polls. */
+  async close(): Promise<void> {
     this.#polls.clear();
+    for (const timer of this.#timers.toReversed()) {
+      if (!this.#remove(timer)) continue;
+      timer.callback();
+      await this.settle(busyIterationsMax);
+    }
+    this.#timers.length = 0;
   }
 
   /** Returns whether any was due. */

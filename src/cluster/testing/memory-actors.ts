@@ -133,16 +133,12 @@ export class MemoryActors {
       const read = this.#reads.shift();
       if (read !== undefined) this.#toStore.push(await runRead(this.rows, read));
       else if (this.#toIngress.length > 0) this.#stepIngress();
-      else if (this.#toRaft.length > 0 || this.#isRaftBehind()) this.#stepRaft();
+      else if (this.#toRaft.length > 0) this.#stepRaft();
       else if (this.#toStore.length > 0) this.#stepStore();
       else break;
     }
     this.#running = null;
     if (!this.#isStopped && this.#tickOffset !== null) this.#scheduleTick();
-  }
-
-  #isRaftBehind(): boolean {
-    return this.#raft.appliedIndex < this.counters.get("appliedIndex");
   }
 
   #stepIngress(): void {
@@ -161,9 +157,9 @@ export class MemoryActors {
     // A tick adds 1, and sends the store the time before that: exactly the time of the entries created now.
     if (this.#tickOffset !== null) startedCore(this.#raft).ticksSinceElected = this.#tickOffset + nowMs;
     const { appliedIndex, leases } = this.#store.meta;
-    const sample = { nowMs, wallMs: this.#clock.now(), appliedIndex, leases };
-    const constants = { applySteps: 0, stateAwaited: true, logAllowanceBytes: 0 };
-    const effects = stepRaftActor(this.#raft, this.#toRaft.splice(0), { ...sample, ...constants });
+    const wallMs = this.#clock.now();
+    const sample = { nowMs, wallMs, appliedIndex, leases, applySteps: 0, stateAwaited: true, logAllowanceBytes: 0 };
+    const effects = stepRaftActor(this.#raft, this.#toRaft.splice(0), sample);
     this.#log.onApplied(appliedIndex);
     this.#log.receive(effects.toLog);
     for (const message of effects.toStore) this.#toStore.push({ kind: "raft", message });
@@ -211,6 +207,7 @@ export class MemoryActors {
     const clusterTime = startedCore(this.#raft).electedAt + (this.#tickOffset ?? 0) + this.#clock.monotonic();
     return Math.min(
       meta.leases > 0 ? expiry.nextScanTime - clusterTime : Number.POSITIVE_INFINITY,
+      this.#raft.wallClocks.nextKeyExpiry - this.#clock.now(),
       this.ingress.isWaiting ? ingressDefaults.tickMs : Number.POSITIVE_INFINITY,
     );
   }
