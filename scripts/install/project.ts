@@ -20,7 +20,8 @@ export class Skipped extends Error {}
 /** The error codes that package managers print when the registry is unreachable. */
 const notFetched = /\b(?:ENOTFOUND|EAI_AGAIN|ECONNREFUSED|ECONNRESET|ETIMEDOUT|ENETUNREACH|ENOTCACHED)\b/;
 
-async function install(command: readonly string[], cwd: string): Promise<void> {
+/** Throws `Skipped` if the registry is unreachable. */
+export async function install(command: readonly string[], cwd: string): Promise<void> {
   try {
     await runCommand(command, { cwd, msMax: installMsMax });
   } catch (cause) {

@@ -25,6 +25,7 @@ const pages = ["README.md", ...readdirSync(new URL("docs/", root)).map((name) =>
 
 /** What each example prints. One that watches keeps running, and is stopped after that output. */
 const outputs: Readonly<Record<string, { readonly prints: string; readonly watches?: string }>> = {
+  adapters: { prints: "4711 false\n" },
   cache: { prints: "Ann Lee\n" },
   client: { prints: "config/host a\nconfig/port 8081\n" },
   "closed-node": { prints: "" },

@@ -1,0 +1,83 @@
+/**
+ * @module
+ * Named JSON values that expire, for sessions and keyv. The leader deletes an expired key a little late, so every read
+ * checks the expiry too.
+ */
+
+import type { Condition } from "../api/put.ts";
+import type { StoreClient } from "../store-client.ts";
+import { textOf } from "../support/bytes.ts";
+import { clockOf } from "../support/client-clock.ts";
+import { clearFolder, isDirectlyBelow, segmentOf } from "./folder.ts";
+
+export interface Entry<Value> {
+  /** Stored with the value, since the key may have only its hash. */
+  readonly name: string;
+  readonly value: Value;
+  /** Milliseconds since 1970. Default: never. */
+  readonly expiresAt?: number | undefined;
+}
+
+/** RFC 3339 has no later year. An entry that expires after it is stored without an expiry. */
+const timeMax = Date.UTC(9999, 0);
+
+export class Entries<Value> {
+  readonly #client: StoreClient;
+  readonly #prefix: string;
+
+  constructor(client: StoreClient, prefix: string) {
+    this.#client = client;
+    this.#prefix = prefix;
+  }
+
+  async get(name: string): Promise<(Entry<Value> & { readonly modRevision: number }) | undefined> {
+    const found = await this.#client.get(this.#keyOf(name));
+    if (found === undefined) return undefined;
+    const entry = this.#liveEntryOf(found.value);
+    return entry === undefined ? undefined : { ...entry, modRevision: found.modRevision };
+  }
+
+  async put({ name, value, expiresAt }: Entry<Value>, condition?: Extract<Condition, object>): Promise<void> {
+    const key = this.#keyOf(name);
+    if (this.#hasPassed(expiresAt)) {
+      await this.#client.delete(key, { condition });
+      return;
+    }
+    const expires = expiresAt !== undefined && expiresAt < timeMax ? new Date(Math.ceil(expiresAt)) : undefined;
+    await this.#client.put(key, JSON.stringify({ name, value, expiresAt: expires?.getTime() }), { condition, expires });
+  }
+
+  /** Resolves with whether the key existed. */
+  async delete(name: string): Promise<boolean> {
+    return (await this.#client.delete(this.#keyOf(name))).deleted > 0;
+  }
+
+  async *all(): AsyncGenerator<Entry<Value>, void, void> {
+    for await (const { key, value } of this.#client.list({ prefix: this.#prefix })) {
+      const entry = isDirectlyBelow(this.#prefix, key) ? this.#liveEntryOf(value) : undefined;
+      if (entry !== undefined) yield entry;
+    }
+  }
+
+  clear(): Promise<void> {
+    return clearFolder(this.#client, this.#prefix);
+  }
+
+  #keyOf(name: string): string {
+    return this.#prefix + segmentOf(name);
+  }
+
+  /** Undefined for an expired entry, and for a value that another program wrote. */
+  #liveEntryOf(bytes: Uint8Array): Entry<Value> | undefined {
+    try {
+      const entry = JSON.parse(textOf(bytes)) as Entry<Value>;
+      return typeof entry.name === "string" && !this.#hasPassed(entry.expiresAt) ? entry : undefined;
+    } catch {
+      return undefined;
+    }
+  }
+
+  #hasPassed(time: number | undefined): boolean {
+    return time !== undefined && time <= clockOf(this.#client).now();
+  }
+}

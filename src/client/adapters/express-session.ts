@@ -1,0 +1,134 @@
+/**
+ * @module
+ * The entry point of `balsa/express-session`: a store for express-session.
+ */
+
+import session, { type SessionData } from "express-session";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { StoreClient } from "../store-client.ts";
+import { clockOf } from "../support/client-clock.ts";
+import { warnOnce } from "../support/warn.ts";
+import { Entries } from "./entries.ts";
+import { type AdapterOptions, prefixOf } from "./prefix.ts";
+
+type Callback<Result = void> = (error: unknown, result?: Result) => void;
+
+/** A store of express-session with all optional methods. */
+export interface SessionStore extends session.Store {
+  /** Each session has its `id`, which is not enumerable, as on `request.session`. */
+  all(callback: Callback<(SessionData & { readonly id: string })[]>): void;
+  length(callback: Callback<number>): void;
+  clear(callback?: Callback): void;
+  touch(id: string, data: SessionData, callback?: Callback): void;
+}
+
+/** The life of a session whose cookie has no expiry. */
+const defaultLifeMs = 86_400_000;
+const touchAttemptsMax = 3;
+
+/**
+ * Returns a store for express-session. A session expires with its cookie, or after a day if that has no expiry. The
+ * default prefix is `sessions/`.
+ *
+ * @example
+ * app.use(session({ store: sessionStore(client), secret, resave: false, saveUninitialized: false }));
+ */
+export function sessionStore(client: StoreClient, options?: AdapterOptions): SessionStore {
+  return new BalsaSessionStore(client, prefixOf(client, options, { adapter: "sessionStore", prefix: "sessions/" }));
+}
+
+class BalsaSessionStore extends session.Store implements SessionStore {
+  readonly #client: StoreClient;
+  readonly #entries: Entries<SessionData>;
+
+  constructor(client: StoreClient, prefix: string) {
+    super();
+    this.#client = client;
+    this.#entries = new Entries(client, prefix);
+  }
+
+  get(id: string, callback: Callback<SessionData | null>): void {
+    respond(callback, async () => (await this.#entries.get(id))?.value ?? null);
+  }
+
+  set(id: string, data: SessionData, callback?: Callback): void {
+    respond(callback, () => this.#entries.put({ name: id, value: data, expiresAt: this.#lifeOf(data).expiresAt }));
+  }
+
+  destroy(id: string, callback?: Callback): void {
+    respond(callback, async () => {
+      await this.#entries.delete(id);
+    });
+  }
+
+  override touch(id: string, data: SessionData, callback?: Callback): void {
+    respond(callback, () => this.#touch(id, data));
+  }
+
+  override all(callback: Callback<(SessionData & { readonly id: string })[]>): void {
+    respond(callback, async () => {
+      const sessions: (SessionData & { readonly id: string })[] = [];
+      for await (const { name, value } of this.#entries.all())
+        sessions.push(Object.defineProperty({ ...value, id: name }, "id", { enumerable: false }));
+      return sessions;
+    });
+  }
+
+  override length(callback: Callback<number>): void {
+    respond(callback, async () => {
+      let count = 0;
+      for await (const _ of this.#entries.all()) count++;
+      return count;
+    });
+  }
+
+  override clear(callback?: Callback): void {
+    respond(callback, () => this.#entries.clear());
+  }
+
+  /** Writes the stored data back by compare-and-set, since the request's copy may be outdated or destroyed. */
+  async #touch(id: string, data: SessionData): Promise<void> {
+    const { expiresAt, lifeMs } = this.#lifeOf(data);
+    for (let attempt = 0; attempt < touchAttemptsMax; attempt++) {
+      const stored = await this.#entries.get(id);
+      if (stored === undefined || Math.abs(expiresAt - (stored.expiresAt ?? expiresAt)) < lifeMs / 10) return;
+      // The cookie moves too: a later `request.session.save()` takes the expiry from it.
+      const value = { ...stored.value, cookie: data.cookie };
+      try {
+        return await this.#entries.put({ name: id, value, expiresAt }, { modRevision: stored.modRevision });
+      } catch (error) {
+        if (!(error instanceof BalsaError && error.code === "PRECONDITION_FAILED")) throw error;
+      }
+    }
+  }
+
+  /** When the session expires by the client's clock, and the length of its whole life. */
+  #lifeOf({ cookie }: Partial<SessionData>): { readonly expiresAt: number; readonly lifeMs: number } {
+    const now = clockOf(this.#client).now();
+    const { expires, maxAge, originalMaxAge } = cookie ?? {};
+    // A `Cookie` computes `expires` from the system's clock, so only its `maxAge` is right for another clock. A cookie
+    // that is plain data has `expires` as a Date or as text.
+    const isPlain = cookie !== undefined && Object.hasOwn(cookie, "expires");
+    const remainingMs =
+      isPlain && expires ? new Date(expires).getTime() - now : (maxAge ?? originalMaxAge ?? Number.NaN);
+    if (typeof remainingMs !== "number" || Number.isNaN(remainingMs))
+      return { expiresAt: now + defaultLifeMs, lifeMs: defaultLifeMs };
+    return { expiresAt: now + remainingMs, lifeMs: originalMaxAge ?? remainingMs };
+  }
+}
+
+/** Calls the callback once with the outcome of `work`. Without a callback, an error becomes a warning. */
+function respond<Result>(callback: Callback<Result> | undefined, work: () => Promise<Result>): void {
+  new Promise<Result>((resolve) => resolve(work())).then(
+    (result) => callback?.(null, result),
+    (error: unknown) => {
+      // The message would name the key, and so the session's id.
+      if (callback === undefined) warnOnce(`sessionStore: a write failed: ${codeOf(error)}`);
+      else callback(error);
+    },
+  );
+}
+
+function codeOf(error: unknown): string {
+  return error instanceof BalsaError ? error.code : String(error);
+}

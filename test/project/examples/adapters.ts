@@ -1,0 +1,38 @@
+/**
+ * @module
+ * The examples of the adapters in docs/recipes.md, word for word: a test compares them, and runs this one.
+ */
+/* oxlint-disable no-console */
+
+import { BalsaClient } from "balsa/client";
+import express from "express";
+
+const client = new BalsaClient({ endpoints: ["127.0.0.1:8091", "127.0.0.1:8092", "127.0.0.1:8093"] });
+const app = express();
+const secret = "of this example";
+
+import { sessionStore } from "balsa/express-session";
+import session from "express-session";
+
+app.use(session({ store: sessionStore(client), secret, resave: false, saveUninitialized: false }));
+
+import { rateLimitStore } from "balsa/express-rate-limit";
+import { rateLimit } from "express-rate-limit";
+
+app.use("/login", rateLimit({ windowMs: 60_000, limit: 5, store: rateLimitStore(client, { prefix: "logins/" }) }));
+
+import { keyvStore } from "balsa/keyv";
+import { Keyv } from "keyv";
+
+const codes = new Keyv({ store: keyvStore(client), namespace: "codes" });
+await codes.set("ann", "4711", 60_000);
+
+import { OpenFeature } from "@openfeature/server-sdk";
+import { flagProvider } from "balsa/openfeature";
+
+await OpenFeature.setProviderAndWait(flagProvider(client));
+const isOn = await OpenFeature.getClient().getBooleanValue("new-checkout", false);
+
+console.log(await codes.get("ann"), isOn);
+await OpenFeature.close();
+client.close();

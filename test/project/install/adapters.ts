@@ -1,0 +1,105 @@
+/**
+ * @module
+ * The adapters of the packed package, in a project of their own, with keyv's test suite. That suite needs Vitest, and
+ * depends on sqlite3, which is never built. `npm run examples` and `.ci/run` run this, since it needs the registry.
+ */
+
+import { existsSync } from "node:fs";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { install, Skipped } from "../../../scripts/install/project.ts";
+import { packBuild } from "../../../scripts/install/source.ts";
+import { run } from "../../../scripts/stage/child.ts";
+
+interface Manifest {
+  readonly peerDependencies: Readonly<Record<string, string>>;
+  readonly devDependencies: Readonly<Record<string, string>>;
+}
+
+const npmInstall = ["npm", "install", "--ignore-scripts", "--prefer-offline", "--no-audit", "--no-fund"];
+
+/** Its packages are their CommonJS builds, while the adapters import the ES modules. */
+const commonProgram = `const { OpenFeature } = require("@openfeature/server-sdk");
+const { Store } = require("express-session");
+const { rateLimit } = require("express-rate-limit");
+const { Keyv } = require("keyv");
+
+require("balsa").startCluster({ nodes: 1 }).then(async (cluster) => {
+  const { client } = cluster;
+  await client.put("flags/on", "true");
+  await OpenFeature.setProviderAndWait(require("balsa/openfeature").flagProvider(client));
+  const limits = require("balsa/express-rate-limit").rateLimitStore(client);
+  rateLimit({ store: limits });
+  console.log(
+    await OpenFeature.getClient().getBooleanValue("on", false),
+    require("balsa/express-session").sessionStore(client) instanceof Store,
+    (await limits.increment("a")).totalHits,
+    await new Keyv(require("balsa/keyv").keyvStore(client)).set("a", 1),
+    await require("balsa/node-cron").runCoordinator(client).shouldRun("a:2020-01-01T00:00:00.000Z", 1000),
+  );
+  await OpenFeature.close();
+  await cluster.close();
+});
+`;
+
+const keyvSuite = `import suite, { keyvIteratorTests } from "@keyv/test-suite";
+import { startCluster } from "balsa";
+import { keyvStore } from "balsa/keyv";
+import Keyv from "keyv";
+import * as test from "vitest";
+
+const cluster = await startCluster({ nodes: 1 });
+test.afterAll(() => cluster.close());
+for (const tests of [suite, keyvIteratorTests]) tests(test, Keyv, () => keyvStore(cluster.client));
+`;
+
+describe("the installed adapters", function () {
+  this.timeout(300_000);
+  let cwd: string;
+  let installedWithBalsa: readonly string[];
+
+  before(async function () {
+    cwd = await mkdtemp(join(tmpdir(), "balsa-adapters-"));
+    const manifestText = await readFile(new URL("../../../../package.json", import.meta.url), "utf8");
+    const { peerDependencies, devDependencies } = JSON.parse(manifestText) as Manifest;
+    const peers = Object.keys(peerDependencies);
+    expect(peers).to.have.length(5);
+    await writeFile(join(cwd, "package.json"), '{"type":"module"}');
+    await packBuild(join(cwd, "balsa.tgz"));
+    try {
+      await install([...npmInstall, "./balsa.tgz"], cwd);
+      installedWithBalsa = peers.filter((name) => existsSync(join(cwd, "node_modules", name)));
+      const tested = peers.map((name) => `${name}@${devDependencies[name]}`);
+      await install([...npmInstall, ...tested, "@keyv/test-suite@2.1"], cwd);
+    } catch (cause) {
+      if (!(cause instanceof Skipped)) throw cause;
+      process.stdout.write(`skipped: ${cause.message}\n`);
+      this.skip();
+    }
+  });
+
+  after(async () => {
+    await rm(cwd, { recursive: true, force: true });
+  });
+
+  it("install none of their packages", () => {
+    expect(installedWithBalsa).to.deep.equal([]);
+  });
+
+  it("work with require", async () => {
+    await writeFile(join(cwd, "program.cjs"), commonProgram);
+    const { stdout } = await run(process.execPath, ["program.cjs"], { cwd, timeoutMs: 60_000 });
+    expect(stdout).to.equal("true true 1 true true\n");
+  });
+
+  it("pass @keyv/test-suite, with its iterator tests", async () => {
+    await writeFile(join(cwd, "keyv.test.js"), keyvSuite);
+    const args = ["node_modules/vitest/vitest.mjs", "run", "--reporter=tap-flat", "--testTimeout=30000"];
+    const { stdout } = await run(process.execPath, args, { cwd, timeoutMs: 120_000 });
+    expect(stdout).to.match(/^ok \d+ .*iterator\(\) iterates over all values/m);
+    expect(stdout.match(/^ok /gm)).to.have.length.above(40);
+  });
+});

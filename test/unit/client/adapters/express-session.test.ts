@@ -1,0 +1,146 @@
+import { promisify } from "node:util";
+import { expect } from "chai";
+import express from "express";
+import session, { type SessionData } from "express-session";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { type SessionStore, sessionStore } from "../../../../src/client/adapters/express-session.ts";
+import { type MemoryCluster, memoryCluster } from "../../../../src/cluster/testing/index.ts";
+import { Apps, awkwardKeys, keysOf } from "../../../support/client/adapters.ts";
+import { failureOf } from "../../../support/until.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
+
+type Data = SessionData & { user?: string };
+
+function dataOf(user: string, maxAge?: number): Data {
+  const cookie = new session.Cookie();
+  cookie.maxAge = maxAge;
+  return { cookie, user };
+}
+
+function promised(store: SessionStore) {
+  return {
+    userOf: async (id: string) => ((await promisify(store.get.bind(store))(id)) as Data | null)?.user,
+    set: promisify(store.set.bind(store)),
+    touch: promisify(store.touch.bind(store)),
+    destroy: promisify(store.destroy.bind(store)),
+    all: promisify(store.all.bind(store)),
+    length: promisify(store.length.bind(store)),
+    clear: promisify(store.clear.bind(store)),
+  };
+}
+
+describe("sessionStore", () => {
+  const apps = new Apps();
+  let cluster: MemoryCluster;
+  let store: ReturnType<typeof promised>;
+
+  beforeEach(async () => {
+    cluster = await memoryCluster({ now: new Date("2030-01-01") });
+    store = promised(sessionStore(cluster.client));
+  });
+
+  afterEach(async () => {
+    apps.close();
+    await cluster.close();
+  });
+
+  function serve(): Promise<string> {
+    const options = { secret: "s", resave: false, saveUninitialized: false, cookie: { maxAge: 100_000 } };
+    return apps.serve(
+      express()
+        .use(session({ ...options, store: sessionStore(cluster.connect()) }))
+        .get("/login", (request, response) => response.json(Object.assign(request.session, { user: "ann" }).user))
+        .get("/logout", (request, response) => request.session.destroy(() => response.json("nobody")))
+        .get("/", (request, response) => response.json((request.session as Data).user ?? "nobody")),
+    );
+  }
+
+  async function logIn(url: string): Promise<(url: string) => Promise<unknown>> {
+    const response = await fetch(`${url}/login`);
+    await response.text();
+    const cookie = response.headers.get("set-cookie")?.split(";")[0] ?? "";
+    return async (next) => await (await fetch(next, { headers: { cookie } })).json();
+  }
+
+  it("shares a session between apps until it is destroyed", async () => {
+    const [one, other] = [await serve(), await serve()];
+    const visit = await logIn(one);
+    expect(await visit(other)).to.equal("ann");
+    await visit(`${other}/logout`);
+    expect(await visit(one)).to.equal("nobody");
+  });
+
+  it("keeps a session while it is used, and then deletes it", async () => {
+    const url = await serve();
+    const visit = await logIn(url);
+    for (let round = 0; round < 3; round++) {
+      await cluster.advance("60s");
+      expect(await visit(url)).to.equal("ann");
+    }
+    await cluster.advance("100s");
+    expect(await visit(url)).to.equal("nobody");
+    await cluster.advance("3s");
+    expect(await keysOf(cluster.client)).to.deep.equal([]);
+  });
+
+  it("keeps a session without an expiry for a day", async () => {
+    await store.set("a", dataOf("ann"));
+    await cluster.advance("86399s");
+    expect(await store.userOf("a")).to.equal("ann");
+    await cluster.advance("1s");
+    expect([await store.userOf("a"), await store.all(), await store.length()]).to.deep.equal([undefined, [], 0]);
+  });
+
+  it("takes the expiry of a plain cookie, and removes a session that is set to the past", async () => {
+    const until = (expires: unknown): Data => ({ cookie: { expires }, user: "ann" }) as Data;
+    await store.set("a", until("2030-01-01T01:00:00Z"));
+    expect((await cluster.client.get("sessions/a"))?.expires).to.deep.equal(new Date("2030-01-01T01:00:00Z"));
+    await store.set("a", until(new Date(0)));
+    expect(await keysOf(cluster.client)).to.deep.equal([]);
+  });
+
+  it("writes a touch only when the expiry moves by a tenth of the life, and keeps the data", async () => {
+    const revision = async (): Promise<unknown> => (await cluster.client.get("sessions/a"))?.modRevision;
+    await store.set("a", dataOf("ann", 1_000_000));
+    const first = await revision();
+    await cluster.advance("90s");
+    await store.touch("a", dataOf("outdated", 1_000_000));
+    expect(await revision()).to.equal(first);
+    await cluster.advance("20s");
+    await store.touch("a", dataOf("outdated", 1_000_000));
+    await cluster.advance("990s");
+    expect(await store.userOf("a")).to.equal("ann");
+  });
+
+  it("neither revives nor overwrites a session that changes during a touch", async () => {
+    for (const id of ["destroyed", "changed"]) await store.set(id, dataOf("ann", 100_000));
+    await cluster.advance("50s");
+    await Promise.all([store.touch("destroyed", dataOf("ann", 100_000)), store.destroy("destroyed")]);
+    await Promise.all([store.touch("changed", dataOf("ann", 100_000)), store.set("changed", dataOf("bob", 100_000))]);
+    await store.touch("unknown", dataOf("ann", 100_000));
+    expect(await keysOf(cluster.client)).to.deep.equal(["sessions/changed"]);
+    expect(await store.userOf("changed")).to.equal("bob");
+  });
+
+  it("takes any text as an id, and lists, counts and clears only its own sessions", async () => {
+    await cluster.client.put("sessions", "of the app");
+    await promised(sessionStore(cluster.client, { prefix: "sessions/admin/" })).set("a", dataOf("root"));
+    for (const [at, id] of awkwardKeys.entries()) await store.set(id, dataOf(String(at)));
+    for (const [at, id] of awkwardKeys.entries()) expect(await store.userOf(id)).to.equal(String(at));
+    expect((await store.all())?.map(({ id }) => id)).to.have.members([...awkwardKeys]);
+    expect(await store.length()).to.equal(awkwardKeys.length);
+    await store.clear();
+    expect(await keysOf(cluster.client)).to.deep.equal(["sessions", "sessions/admin/a"]);
+  });
+
+  it("passes a failure to the callback, and warns without one", async () => {
+    const circular = dataOf("ann");
+    Object.assign(circular, { circular });
+    expect(await failureOf(store.set("a", circular))).to.be.an("error");
+    const warnings = await warningsDuring(async () => {
+      sessionStore(cluster.client).set("a", circular);
+      await store.length();
+    });
+    expect(warnings.join()).to.include("sessionStore: a write failed");
+  });
+});
