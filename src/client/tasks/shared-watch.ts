@@ -12,8 +12,10 @@ import { idOf, type Subscriber, type Subscription, type Target, WatchStream } fr
 /** The limits of one connection: its targets, and their bytes. */
 const targetsMax = 500;
 const targetBytesMax = 128 * 1024;
-/** After a node of an older release has rejected a watch of several ranges, each target gets its own for this long. */
+/** After an older node or a proxy has rejected a watch of several targets, each gets its own for this long. */
 const fallbackMs = 60_000;
+/** The errors that a watch of a single target would get too. */
+const targetErrorCodes: readonly string[] = ["COMPACTED", "UNAUTHENTICATED", "FORBIDDEN"];
 
 interface Opening {
   readonly stream: WatchStream;
@@ -143,7 +145,7 @@ export class SharedWatch {
     const affected = this.#opening?.stream === stream ? this.#opening.planned : [...stream.subscriptions];
     if (this.#opening?.stream === stream) this.#opening = undefined;
     this.#close(stream);
-    if (stream.targetCount > 1 && cause instanceof BalsaError && cause.code === "METHOD_NOT_ALLOWED")
+    if (stream.targetCount > 1 && cause instanceof BalsaError && !targetErrorCodes.includes(cause.code))
       this.#fallbackUntilMs = this.#link.clock.monotonic() + fallbackMs;
     else for (const subscription of affected) subscription.end(cause);
     this.#schedule();

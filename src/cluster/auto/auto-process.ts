@@ -11,6 +11,7 @@ import { holdProcess, sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
+import { stopTasksOf } from "../../client/tasks/runtime.ts";
 import { NodeCredentials } from "../host/node-credentials.ts";
 import { isTestRunner, requireNodeJs } from "../host/process.ts";
 import { removeDirectory } from "../host/temporary-directory.ts";
@@ -31,6 +32,8 @@ import { WaitLog } from "./wait-log.ts";
 
 const retryMs = 200;
 const conflictsMax = 8;
+/** How long `close` waits for tasks whose `run` ignores its signal. Their turns then end with their leases. */
+const tasksStopMsMax = 10_000;
 
 /** Skips verification: the request stays on this machine, and carries no credentials. */
 const probeAgent = new Agent({ rejectUnauthorized: false });
@@ -86,14 +89,14 @@ export class AutoProcess {
       this.#onReady = resolve;
     });
     let client: BalsaClient | undefined;
-    const unsubscribe = onAbort(signal, () => this.#stop.abort());
+    const unsubscribe = onAbort(signal, () => void this.#stopAfterTasks(client));
     const stopped = withCleanup(this.#run(), async () => {
       unsubscribe();
       client?.close();
       if (isTemporary) await removeDirectory(data);
     });
     const close = (): Promise<void> => {
-      this.#stop.abort();
+      void this.#stopAfterTasks(client);
       return stopped;
     };
     try {
@@ -122,6 +125,12 @@ export class AutoProcess {
       close,
       [Symbol.asyncDispose]: close,
     };
+  }
+
+  /** The client's tasks make way first, while the node can still commit that. */
+  async #stopAfterTasks(client: BalsaClient | undefined): Promise<void> {
+    if (client !== undefined) await sleep(tasksStopMsMax, undefined, { until: stopTasksOf(client) });
+    this.#stop.abort();
   }
 
   /** A member's former address may pass to a cluster of another name. The record changes only after `balsa recover`. */

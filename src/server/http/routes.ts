@@ -27,7 +27,7 @@ import { type Method, withHead } from "./exchange/message.ts";
 import { listKeys } from "./keys/key-lists.ts";
 import { getKey } from "./keys/key-reads.ts";
 import { getLease, grantLease, keepLeaseAlive, listLeases, revokeLease } from "./leases/leases.ts";
-import { watchKeys } from "./watch/watches.ts";
+import { watchKeys, watchRanges } from "./watch/watches.ts";
 import { compactHistory, deleteKey, deleteRange, incrementKey, putKey, putKeys } from "./writes/key-writes.ts";
 import { openWriteSession } from "./writes/sessions.ts";
 import { runTransaction } from "./writes/transactions.ts";
@@ -73,7 +73,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/lease/:id": { methods: { GET: data(getLease), DELETE: data(revokeLease) } },
   "/lease/:id/keepalive": { methods: { POST: data(keepLeaseAlive) } },
   "/session": { methods: { POST: data(openWriteSession) } },
-  "/watch": { methods: { GET: data(watchKeys) } },
+  "/watch": { methods: { GET: data(watchKeys), POST: data(watchRanges) } },
   "/join": { methods: { POST: admin(joinMember) } },
   "/remove": { methods: { POST: admin(removeMember) } },
   "/cluster/members": { methods: { GET: observe(listMembers), POST: admin(createMember) }, observes: true },

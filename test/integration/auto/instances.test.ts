@@ -1,7 +1,8 @@
+import { once } from "node:events";
 import { cp, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
-import type { AutoInstance } from "../../../src/cluster/index.ts";
+import type { AutoInstance, Turn } from "../../../src/cluster/index.ts";
 import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { Instances } from "../../support/cluster/instances.ts";
 import { fetchJson } from "../../support/cluster/node-process.ts";
@@ -47,6 +48,24 @@ describe("instances of auto", () => {
     const moved = [0, 1, 2].map((slot) => instances.start(slot + 3, { secret, peers, data: instances.data(slot) }));
     for (const instance of await Promise.all(moved))
       expect(await instance.client.getText("greeting")).to.equal("hello");
+  });
+
+  it("end their tasks, which make way, before their node stops", async () => {
+    const options = { peers: instances.addresses(0), expect: 1 } as const;
+    const first = await instances.start(0, options);
+    await first.client.register("api", 1, { ttl: "1h" });
+    await new Promise<void>((started) => {
+      const run = async ({ signal }: Turn): Promise<void> => {
+        started();
+        await once(signal, "abort");
+        await first.client.put("last", "words");
+      };
+      first.client.singleton("mailer", run, { ttl: "1h" });
+    });
+    await first.close();
+    const { client } = await instances.start(0, options);
+    expect(await client.getText("last")).to.equal("words");
+    expect((await client.keysPage({ prefix: "balsa/" })).items).to.eql([]);
   });
 
   it("replace a voter that comes back with an empty disk, with certificate files", async () => {

@@ -10,6 +10,7 @@ import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts"
 import type { StoreClient } from "../../../src/client/store-client.ts";
 import type { Turn } from "../../../src/client/tasks/task.ts";
 import { type Cluster, startCluster } from "../../../src/cluster/index.ts";
+import { runProgram } from "../../support/client/program.ts";
 import { until, untilTrue } from "../../support/until.ts";
 
 describe("tasks on a real node", function () {
@@ -47,5 +48,16 @@ describe("tasks on a real node", function () {
     await Promise.all([registration.stop(), second.stop()]);
     await untilTrue("the instance is gone", () => instances.size === 0);
     instances.close();
+  });
+
+  it("keeps the process alive while a task runs, and not after its stop or for a followed map", async () => {
+    const { code, stdout } = await runProgram(
+      httpUrl,
+      `await client.follow("flags/");
+      const task = client.singleton("alive", () => {
+        setTimeout(() => task.stop().then(() => console.log("stopped")), 200).unref();
+      });`,
+    );
+    expect([code, stdout]).to.deep.equal([0, "stopped\n"]);
   });
 });

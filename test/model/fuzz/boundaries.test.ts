@@ -6,7 +6,7 @@ import { defaultCodecLimits } from "../../../src/base/cbor/well-formed.ts";
 import { everyEndpoint } from "../../../src/server/http/routes.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { parseConfigurationChange } from "../../../src/storage/format/configuration.ts";
-import { problemOf, sendRequest } from "../../support/server/client.ts";
+import { problemOf, sendRequest, statusOfStream } from "../../support/server/client.ts";
 import { FakeNode } from "../../support/server/fake-node.ts";
 import { addToken } from "../../support/server/tokens.ts";
 import { type Field, type Sample, samples } from "./boundary-requests.ts";
@@ -81,10 +81,14 @@ describe(`boundary values in requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
         for (const { target, body, headers } of variantsOf(sample, random)) {
           // HEAD runs the same checks without a stream. A request that is too long to parse always gets a body.
           const isStream = path === "/watch" && target.length < 30_000;
-          const { status } = await sendRequest(node.port, isStream ? "HEAD" : method, target, {
+          const options = {
             headers: { ...(random.below(2) === 0 ? admin : {}), "balsa-timeout": "1s", ...headers },
             ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
-          });
+          };
+          const status =
+            isStream && method === "POST"
+              ? await statusOfStream(node.port, target, options)
+              : (await sendRequest(node.port, isStream ? "HEAD" : method, target, options)).status;
           const request = `${target.slice(0, 100)} ${JSON.stringify(body)?.slice(0, 200)}`;
           expect([...undecodable, ...node.failures], request).to.deep.equal([]);
           expect(status, request).not.to.equal(500);

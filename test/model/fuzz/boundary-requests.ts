@@ -99,6 +99,7 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
     (f) => ({ target: "/session", headers: { "balsa-session": header(f("new")), "idempotency-key": header(f("i")) } }),
   ],
   "GET /watch": [queried("/watch", { key: "a", since: 0 }), queried("/watch", { start: "a", end: "b" })],
+  "POST /watch": [(f) => ({ target: "/watch", body: { ranges: [{ key: f("a") }, { prefix: f("b") }] } })],
   "POST /join": [member("/join")],
   "POST /remove": [(f) => ({ target: "/remove", body: { id: f("n4") } })],
   "GET /cluster/endpoints": [plain("/cluster/endpoints")],

@@ -45,8 +45,7 @@ function leave(watcher: Watcher): void {
 function watchAfter(after: ChangePosition): { readonly sink: SinkDouble; readonly watcher: Watcher } {
   const sink = new SinkDouble();
   const request = {
-    key: null,
-    range: rangeOfPrefix(Buffer.from("")),
+    ranges: [{ key: null, range: rangeOfPrefix(Buffer.from("")) }],
     after: null,
     maxAgeMs: Number.POSITIVE_INFINITY,
   };

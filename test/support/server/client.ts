@@ -41,6 +41,18 @@ export function sendRequest(
   });
 }
 
+/** The status of a POST whose response may be an endless stream. */
+export function statusOfStream(port: number, path: string, { headers = {}, body }: SendOptions): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const sent = startRequest({ host: "127.0.0.1", port, method: "POST", path, agent: false, headers }, (response) => {
+      resolve(response.statusCode ?? 0);
+      response.destroy();
+    });
+    sent.on("error", reject);
+    sent.end(body);
+  });
+}
+
 /** The problem that a reply carries; throws when it carries none. */
 export function problemOf(reply: Reply): { code: string; outcome: string; status: number; detail: string } {
   if (reply.headers["content-type"] !== "application/problem+json") {

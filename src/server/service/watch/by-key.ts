@@ -5,7 +5,7 @@
 
 import { keyName } from "../../../kv/rows/keys.ts";
 import { RangeTree } from "./range-tree.ts";
-import type { Watcher } from "./watcher.ts";
+import type { WatchedRange, Watcher } from "./watcher.ts";
 
 export class WatchIndex {
   readonly #byKey = new Map<string, Set<Watcher>>();
@@ -26,7 +26,10 @@ export class WatchIndex {
 
   add(watcher: Watcher): void {
     this.#all.add(watcher);
-    const { key, range } = watcher.options;
+    for (const watched of watcher.options.ranges) this.#add(watched, watcher);
+  }
+
+  #add({ key, range }: WatchedRange, watcher: Watcher): void {
     if (key === null) return this.#byRange.add(range, watcher);
     const name = keyName(key);
     const watchers = this.#byKey.get(name);
@@ -36,7 +39,10 @@ export class WatchIndex {
 
   remove(watcher: Watcher): void {
     if (!this.#all.delete(watcher)) return;
-    const { key, range } = watcher.options;
+    for (const watched of watcher.options.ranges) this.#remove(watched, watcher);
+  }
+
+  #remove({ key, range }: WatchedRange, watcher: Watcher): void {
     if (key === null) return this.#byRange.remove(range, watcher);
     const name = keyName(key);
     const watchers = this.#byKey.get(name);
@@ -48,7 +54,7 @@ export class WatchIndex {
     return (this.#byKey.size > 0 && this.#byKey.has(keyName(key))) || this.#byRange.contains(key);
   }
 
-  /** Returns a copy, which later additions and removals do not affect. */
+  /** Returns a copy, which later additions and removals do not affect. A watcher with overlapping ranges may repeat. */
   watchersOf(key: Uint8Array): readonly Watcher[] {
     const found: Watcher[] = [];
     if (this.#byKey.size > 0) for (const watcher of this.#byKey.get(keyName(key)) ?? []) found.push(watcher);

@@ -8,10 +8,11 @@ import { Semaphore } from "../../../base/async/semaphore.ts";
 import { type ServerClock, systemServerClock } from "../../../base/async/server-clock.ts";
 import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { afterRevision } from "../../../kv/rows/keys.ts";
-import type { ChangesRead } from "../../../kv/state-view.ts";
+import type { ChangesQuery, ChangesRead } from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
 import type { CatchUpBudget } from "./catch-up-budget.ts";
 import type { WatchFeed } from "./feed.ts";
+import { RangeTree } from "./range-tree.ts";
 import { readAfter } from "./read-changes.ts";
 import { ChangeEvent } from "./sink.ts";
 import type { Watcher } from "./watcher.ts";
@@ -78,7 +79,7 @@ export class WatchHistory {
   }
 
   async #readNext(watcher: Watcher): Promise<ReadResult> {
-    const query = { after: watcher.position, ranges: [watcher.options.range], bytesMax: readBytesMax };
+    const query = { after: watcher.position, ...filterOf(watcher), bytesMax: readBytesMax };
     const read = await readAfter(this.#backend, query, "compacted");
     if (read.kind === "compacted") watcher.endLagged(null);
     if (read.kind !== "changes") return { kind: "delivered", caughtUp: false };
@@ -103,4 +104,13 @@ export class WatchHistory {
     watcher.advanceTo(through);
     return { kind: "delivered", caughtUp: !more };
   }
+}
+
+/** Comparing each change with each of many ranges would block the thread. */
+function filterOf({ options }: Watcher): Pick<ChangesQuery, "ranges" | "isWanted"> {
+  const ranges = options.ranges.map(({ range }) => range);
+  if (ranges.length === 1) return { ranges };
+  const tree = new RangeTree<null>();
+  for (const range of ranges) tree.add(range, null);
+  return { ranges: null, isWanted: (key) => tree.contains(key) };
 }

@@ -100,8 +100,8 @@ export class WatchHub {
    */
   watch(call: Call, request: WatchOptions, onWatch: OnWatch): void {
     assert(
-      request.key === null || isInRange(request.key, request.range),
-      "the range that is authorized contains the key",
+      request.ranges.length > 0 && request.ranges.every(({ key, range }) => key === null || isInRange(key, range)),
+      "there are ranges to authorize, and each contains its key",
     );
     const minRevision = call.request.minRevision();
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
@@ -129,8 +129,8 @@ export class WatchHub {
   }
 
   /** Checks the permission, then the capacity. */
-  #check(call: Call, { range, after }: WatchOptions): void {
-    call.authorize({ kind: "read", range });
+  #check(call: Call, { ranges, after }: WatchOptions): void {
+    for (const { range } of ranges) call.authorize({ kind: "read", range });
     if (after !== null) call.requireCurrent();
     const { watchesMax } = this.#dispatcher.options;
     if (this.#watchers.size < watchesMax || this.#halfClosed.oldest() !== undefined) return;

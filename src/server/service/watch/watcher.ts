@@ -8,10 +8,15 @@ import { afterRevision, type ChangePosition, type KeyRange } from "../../../kv/r
 import type { Backlogs } from "./backlogs.ts";
 import type { ChangeEvent, WatchSink } from "./sink.ts";
 
-export interface WatchOptions {
+export interface WatchedRange {
   readonly range: KeyRange;
-  /** The key of a single-key watch; null for a range. */
+  /** The only key in the range, if a single key is watched; otherwise null. */
   readonly key: Uint8Array | null;
+}
+
+export interface WatchOptions {
+  /** At least one. A change in several of them is sent once. */
+  readonly ranges: readonly WatchedRange[];
   /** The watch starts after this position; null to start at the current revision. */
   readonly after: ChangePosition | null;
   /** The watch ends when this node's state is older than this; infinite for no limit. */

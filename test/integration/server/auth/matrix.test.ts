@@ -8,7 +8,7 @@ import { randomUUID } from "node:crypto";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { everyEndpoint } from "../../../../src/server/http/routes.ts";
-import { problemOf, type SendOptions, sendRequest } from "../../../support/server/client.ts";
+import { problemOf, type SendOptions, sendRequest, statusOfStream } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
 import { addToken, type TestPermissions } from "../../../support/server/tokens.ts";
 
@@ -124,6 +124,10 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
     { target: "/watch?prefix=a/&since=1", allowed: readers },
     { target: "/watch?prefix=", allowed: adminOnly },
   ],
+  "POST /watch": [
+    { target: "/watch", body: '{"ranges":[{"prefix":"a/"},{"key":"a/1"}]}', allowed: readers },
+    { target: "/watch?since=1", body: '{"ranges":[{"prefix":"a/"},{"prefix":""}]}', allowed: adminOnly },
+  ],
   "POST /join": [{ target: "/join", body: "{}", allowed: adminOnly }],
   "POST /remove": [{ target: "/remove", body: "{}", allowed: adminOnly }],
   "GET /cluster/members": [{ target: "/cluster/members", allowed: observers }],
@@ -191,8 +195,8 @@ describe("the permission matrix", () => {
     const whole = { headers: { ...headers, ...sender.headers }, ...(body === undefined ? {} : { body }) };
     const path = target.replace("LEASE", lease);
     if (!path.startsWith("/watch")) return (await sendRequest(node.port, method, path, whole)).status;
-    const head = await sendRequest(node.port, "HEAD", path, whole);
-    return head.status;
+    if (method !== "POST") return (await sendRequest(node.port, "HEAD", path, whole)).status;
+    return await statusOfStream(node.port, path, whole);
   }
 
   for (const { method, path } of everyEndpoint()) {

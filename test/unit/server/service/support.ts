@@ -281,6 +281,6 @@ export function list(options: RangeOptions, itemsMax = 1000): Invoke {
 /** Sends the watch's handle. */
 export function watch(prefix: string, sink: WatchSink, since?: number): Invoke {
   const after = since === undefined ? null : afterRevision(since);
-  const options = { range: rangeOfPrefix(Buffer.from(prefix)), key: null, after, maxAgeMs: Infinity };
+  const options = { ranges: [{ range: rangeOfPrefix(Buffer.from(prefix)), key: null }], after, maxAgeMs: Infinity };
   return ({ watches }, call, send) => watches.watch(call, options, (_, start) => send(start(sink)));
 }

@@ -46,7 +46,7 @@ describe("watches of a node", () => {
       "key" in range
         ? { key: bytes, range: { from: bytes, to: successorOf(bytes) } }
         : { key: null, range: rangeOfPrefix(bytes) };
-    const request: WatchOptions = { ...keys, after: null, maxAgeMs: Number.POSITIVE_INFINITY };
+    const request: WatchOptions = { ranges: [keys], after: null, maxAgeMs: Number.POSITIVE_INFINITY };
     const watcher = new Watcher(request, after, new EventStream(sink, false), backlogs, tally);
     watchers.push(watcher);
     behind.catchUp(watcher);

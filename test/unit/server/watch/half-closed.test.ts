@@ -38,8 +38,7 @@ describe("a watch whose client has half-closed the connection", () => {
 
   function watch(sink = new SinkDouble()): Watcher {
     const request = {
-      key: null,
-      range: rangeOfPrefix(Buffer.of()),
+      ranges: [{ key: null, range: rangeOfPrefix(Buffer.of()) }],
       after: null,
       maxAgeMs: Number.POSITIVE_INFINITY,
     };

@@ -68,6 +68,30 @@ describeEachMode("GET /watch", () => {
     expect(connection.received).not.to.include('"b"');
   });
 
+  it("streams several ranges of a POST, from the history and live, and each change once", async () => {
+    command(["a/1", "1"], ["b", "1"], ["c", "1"]);
+    const body = JSON.stringify({ ranges: [{ prefix: "a/" }, { key: "a/1" }, { key: "c" }, { prefix: "a/" }] });
+    const connection = new RawConnection(node.port);
+    open.push(connection);
+    const head = `POST /watch?since=0 HTTP/1.1\r\nHost: 127.0.0.1:${node.port}\r\nContent-Length: ${body.length}`;
+    connection.socket.write(`${head}\r\n\r\n${body}`);
+    await connection.until("id: 1\n");
+    command(["a/1", "2"], ["a/2", "2"], ["cc", "2"]);
+    const text = await connection.until('"a/2"');
+    const events = [...text.matchAll(/id: (\S+)\nevent: put\ndata: \{"key":"(.*?)"/g)].map(([, id, key]) => [id, key]);
+    expect(events.join(" ")).to.equal("1.1,a/1 1,c 2.1,a/1 2,a/2");
+  });
+
+  it("rejects a POST without ranges, with too many or too long ones, or with a range in its query", async () => {
+    const many = (length: number, key: string): object => ({ ranges: Array.from({ length }, () => ({ key })) });
+    const bodies = [{}, many(1_001, "a"), many(300, "a".repeat(1_000)), { ranges: [{}] }, { ranges: ["a"] }];
+    const requests = [...bodies.map((body) => ["/watch", body] as const), ["/watch?key=a", many(1, "a")] as const];
+    for (const [path, body] of requests) {
+      const reply = await sendRequest(node.port, "POST", path, { body: JSON.stringify(body) });
+      expect(problemOf(reply).code).to.equal("BAD_REQUEST");
+    }
+  });
+
   it("starts after every write that any node has acknowledged", async () => {
     node.onMessage = (message) => message.kind === "readIndex";
     const connection = watch("prefix=");
@@ -160,7 +184,7 @@ describeEachMode("GET /watch", () => {
       const reply = await sendRequest(node.port, "GET", "/watch?key=a", { headers: { "Last-Event-ID": id } });
       expect(problemOf(reply).code, id).to.equal("BAD_REQUEST");
     }
-    expect((await sendRequest(node.port, "POST", "/watch?key=a")).status).to.equal(405);
+    expect((await sendRequest(node.port, "PUT", "/watch?key=a")).status).to.equal(405);
   });
 
   it("responds with 410 below the compacted revision, and can start exactly at it", async () => {
