@@ -106,7 +106,10 @@ export class RevisionFeed {
   }
 
   async *#chunksOf(stream: StreamingResponse): AsyncGenerator<Uint8Array, void, void> {
-    const startTimer = () => this.#link.clock.setTimer(maxAgeMs, () => stream.close()).unref();
+    const { clock } = this.#link;
+    // A manual clock skips idle time, and with it the node's keep-alives.
+    if (clock.isManual === true) return yield* stream.chunks;
+    const startTimer = () => clock.setTimer(maxAgeMs, () => stream.close()).unref();
     let silence = startTimer();
     try {
       for await (const chunk of stream.chunks) {

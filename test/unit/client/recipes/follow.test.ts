@@ -1,0 +1,141 @@
+/**
+ * @module
+ * Followed maps and the service registry, on the in-memory cluster.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import type { BalsaClient, Followed } from "../../../../src/client/index.ts";
+import { type MemoryCluster, memoryCluster } from "../../../../src/cluster/testing/index.ts";
+import { failureOf } from "../../../support/until.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
+
+const contentOf = (map: Followed<unknown>): object => Object.fromEntries(map);
+
+describe("followed maps", () => {
+  let cluster: MemoryCluster;
+  let client: BalsaClient;
+  let other: BalsaClient;
+
+  beforeEach(async () => {
+    cluster = await memoryCluster();
+    client = cluster.client;
+    other = cluster.connect();
+  });
+
+  afterEach(() => cluster.close());
+
+  it("are loaded and connected at first, and show a whole transaction before any listener is called", async () => {
+    const { revision } = await client.putAll({ "f/a": "1", "f/b": "null", g: "3" });
+    const map = await other.follow("f/");
+    expect([contentOf(map), map.revision, map.connected]).to.deep.equal([{ a: 1, b: null }, revision, true]);
+    const seen: unknown[] = [];
+    const unsubscribe = map.onChange((key, value) => seen.push([key, value, contentOf(map), map.revision]));
+    const next = await client.txn({ then: [{ delete: { key: "f/a" } }, { put: { key: "f/c", value: "[]" } }] });
+    await cluster.advance(0);
+    const after = { b: null, c: [] };
+    expect(seen).to.have.deep.members([
+      ["a", undefined, after, next.revision],
+      ["c", [], after, next.revision],
+    ]);
+    unsubscribe();
+    await client.put("f/b", "2");
+    await cluster.advance(0);
+    map.close();
+    await client.put("f/b", "3");
+    await cluster.advance(0);
+    expect([seen.length, map.get("b"), map.connected]).to.deep.equal([2, 2, false]);
+  });
+
+  it("load more than a page", async () => {
+    await client.putAll(Object.fromEntries(Array.from({ length: 1_100 }, (_, at) => [`f/${at}`, "1"])));
+    expect((await other.follow("f/")).size).to.equal(1_100);
+  });
+
+  it("warn about what is not JSON, which counts as absent, and about a listener that throws", async () => {
+    await client.put("f/a", "1");
+    const map = await other.follow("f/");
+    const seen: unknown[] = [];
+    map.onChange(() => Promise.reject(new Error("broken")));
+    map.onChange((key, value) => seen.push([key, value]));
+    const warnings = await warningsDuring(async () => {
+      await client.put("f/a", "{");
+      await client.put("f/a", "{{");
+      await cluster.advance(0);
+    });
+    expect([map.size, seen]).to.deep.equal([0, [["a", undefined]]]);
+    expect(warnings.join()).to.match(/^[^,]*"f\/a" is not JSON, and counts as absent,[^,]*listener failed: broken$/);
+  });
+
+  it("keep their content in an outage, and report only the differences after compaction", async () => {
+    await client.putAll({ "f/same": "1", "f/changed": "1", "f/gone": "1", "f/again": "1" });
+    const [map, neighbour] = [await other.follow("f/"), await other.follow("g/")];
+    const seen: unknown[] = [];
+    map.onChange((key, value) => seen.push([key, value]));
+    cluster.disconnect(other);
+    await client.putAll({ "f/changed": "2", "f/again": "2", "g/new": "1" });
+    await client.putAll({ "f/again": "1" });
+    await client.compact((await client.delete("f/gone")).revision);
+    await cluster.advance("1m");
+    expect([map.connected, map.size, seen]).to.deep.equal([false, 4, []]);
+    cluster.reconnect(other);
+    await cluster.advance("3s");
+    expect(seen).to.have.deep.members([
+      ["changed", 2],
+      ["gone", undefined],
+    ]);
+    expect([map.connected, map.revision, neighbour.get("new")]).to.deep.equal([true, client.revision, 1]);
+  });
+
+  it("stay connected, and miss nothing, while others open and close", async () => {
+    const map = await other.follow<number>("f/");
+    const seen: unknown[] = [];
+    map.onChange((_, value) => seen.push(map.connected && value));
+    for (let at = 0; at < 10; at++) {
+      const [overlapping] = await Promise.all([other.follow(at % 2 === 0 ? "f" : "f/"), client.putJson("f/n", at)]);
+      if (at % 3 > 0) overlapping.close();
+    }
+    await cluster.advance("1m");
+    expect(seen).to.deep.equal([0, 1, 2, 3, 4, 5, 6, 7, 8, 9]);
+    other.close();
+    expect(map.connected).to.equal(false);
+  });
+
+  it("list a registration under one id, also after an outage or a deletion, until it stops", async () => {
+    const errors: unknown[] = [];
+    const instances = await client.discover("a/b");
+    const task = await other.register("a/b", { port: 1 }, { onError: (error) => errors.push(error) });
+    await cluster.advance("1m");
+    const listed = contentOf(instances);
+    expect([Object.values(listed), errors]).to.deep.equal([[{ port: 1 }], []]);
+    cluster.disconnect(other);
+    await cluster.advance("12s");
+    expect([instances.size, errors.length > 0]).to.deep.equal([0, true]);
+    cluster.reconnect(other);
+    await cluster.advance("5s");
+    expect(contentOf(instances)).to.deep.equal(listed);
+    expect((await client.deleteRange({ prefix: "balsa/service/a%2Fb/" })).deleted).to.equal(1);
+    await cluster.advance("2s");
+    expect(contentOf(instances)).to.deep.equal(listed);
+    await task.stop();
+    await cluster.advance(0);
+    expect(instances.size).to.equal(0);
+  });
+
+  it("reject bad arguments and missing permissions, and leave nothing behind", async () => {
+    const calls = [
+      client.follow(1 as never),
+      client.discover(""),
+      client.register("a", undefined),
+      client.register("a", 1, { ttl: "1ms" }),
+      client.register("a", 1, { tll: "1s" } as never),
+    ];
+    for (const failure of await Promise.all(calls.map(failureOf))) expect(failure).to.include({ code: "BAD_REQUEST" });
+    const { token } = await client.tokens.create("narrow", { read: ["a/"], write: ["a/"] });
+    const narrow = cluster.connect({ token });
+    expect(await failureOf(narrow.follow("b/"))).to.include({ code: "FORBIDDEN" });
+    expect(await failureOf(narrow.register("b", 1))).to.include({ code: "FORBIDDEN" });
+    await cluster.advance("2s");
+    expect((await client.leases.list().next()).done).to.equal(true);
+  });
+});
