@@ -52,5 +52,6 @@ export type { Lock } from "./recipes/lock.ts";
 export type { Job } from "./recipes/queue/attempt.ts";
 export type { AddOptions, WorkOptions } from "./recipes/queue/options.ts";
 export type { DeadItem, QueueCounts, WorkQueue } from "./recipes/queue/work-queue.ts";
+export type { ScheduledTurn, ScheduleOptions } from "./recipes/schedule/schedule.ts";
 export { type KeyLike, textOf } from "./support/bytes.ts";
 export type { Task, TaskOptions, Turn } from "./tasks/task.ts";

@@ -12,6 +12,7 @@ import { type Followed, follow } from "./recipes/follow.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
 import { type WorkQueue, workQueue } from "./recipes/queue/work-queue.ts";
 import { discover, register } from "./recipes/registry.ts";
+import { type ScheduledTurn, type ScheduleOptions, schedule } from "./recipes/schedule/schedule.ts";
 import { singleton } from "./recipes/singleton.ts";
 import { runCall } from "./support/call-error.ts";
 import { TaskRuntime } from "./tasks/runtime.ts";
@@ -48,6 +49,17 @@ export class RecipeClient extends KeyClient {
    */
   singleton(name: string, run: (turn: Turn) => unknown, options: TaskOptions = {}): Task {
     return singleton(this.#tasks, name, run, options);
+  }
+
+  /**
+   * Calls `run` for each tick of a cron expression: in one process, at most once, and not while an earlier run lasts.
+   * Throws `BAD_REQUEST` for a wrong expression or time zone.
+   *
+   * @example
+   * const task = client.schedule("report", "0 6 * * *", ({ tick }) => sendReport(tick), { timezone: "Europe/Berlin" });
+   */
+  schedule(name: string, cron: string, run: (turn: ScheduledTurn) => unknown, options: ScheduleOptions = {}): Task {
+    return schedule(this.#tasks, name, cron, run, options);
   }
 
   /**

@@ -19,6 +19,7 @@ export type { Followed } from "../client/recipes/follow.ts";
 export type { Job } from "../client/recipes/queue/attempt.ts";
 export type { AddOptions, WorkOptions } from "../client/recipes/queue/options.ts";
 export type { DeadItem, QueueCounts, WorkQueue } from "../client/recipes/queue/work-queue.ts";
+export type { ScheduledTurn, ScheduleOptions } from "../client/recipes/schedule/schedule.ts";
 export { type KeyLike, textOf } from "../client/support/bytes.ts";
 export type { Task, TaskOptions, Turn } from "../client/tasks/task.ts";
 export { auto } from "./auto/auto.ts";

@@ -37,6 +37,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   node: { prints: "" },
   "node-cron": { prints: "" },
   queue: { prints: "" },
+  schedule: { prints: "" },
   secure: { prints: "" },
   readme: { prints: "8080\nonly one program at a time gets here\n" },
   "store-cache": { prints: "true\n" },

@@ -40,7 +40,7 @@ export function runCoordinator(client: StoreClient, options?: AdapterOptions): R
   async function claim(name: string, tick: string): Promise<boolean> {
     const key = `${prefix}${encodeURIComponent(name)}`;
     for (;;) {
-      const { items, clusterMs } = await readWithTime(link, [key]);
+      const { items, clusterMs } = await readWithTime([key], (request) => link.sendRead(request));
       const [last] = items;
       if (last !== undefined && Date.parse(textOf(last.value)) >= Date.parse(tick)) return false;
       if (isTooFarAhead(Date.parse(tick), clusterMs)) {

@@ -87,11 +87,15 @@ export function ttlMsOf(ttl: number | string): number {
   return ms;
 }
 
-function durationMsOf(name: string, value: unknown): number {
+/** Parses a duration such as `"30s"`, of at most a year. */
+export function durationMsOf(name: string, value: unknown, msMin: number = ttlMsMin): number {
   const [, count, unit = ""] = (typeof value === "string" && /^(\d{1,12})(ms|s|m|h|d)$/.exec(value)) || [];
   const ms = Number(count) * (unitMs[unit] ?? Number.NaN);
-  if (ms >= ttlMsMin && ms <= ttlMsMax) return ms;
-  throw badRequest(`${name} is ${formatValue(value)}, and takes a duration from "1s" to "365d", such as "30s" or "5m"`);
+  if (ms >= msMin && ms <= ttlMsMax) return ms;
+  const least = msMin % 1000 === 0 ? `${msMin / 1000}s` : `${msMin}ms`;
+  throw badRequest(
+    `${name} is ${formatValue(value)}, and takes a duration from "${least}" to "365d", such as "30s" or "5m"`,
+  );
 }
 
 function millisecondsOf(value: unknown, name = "ttlMs"): number | undefined {

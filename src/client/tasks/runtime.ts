@@ -6,7 +6,9 @@
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Transaction, TransactionResult } from "../api/transaction.ts";
+import type { Call } from "../call/call.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
+import type { BufferedResponse } from "../transport/exchange.ts";
 import { Mirror, type MirrorListener } from "./mirror.ts";
 import { type RequestOptions, TaskRequests } from "./requests.ts";
 import { type LeaseShare, SharedLeases } from "./shared-lease.ts";
@@ -59,6 +61,11 @@ export class TaskRuntime {
   /** Runs a request within the limit of all tasks. It must not wait for anything else. */
   limit<T>(request: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     return this.#requests.limit(request, signal);
+  }
+
+  /** Sends a request at once. Call it inside `limit`. */
+  send(request: Omit<Call, "retryPolicy">, kind: "read" | "write"): Promise<BufferedResponse> {
+    return this.#requests.send(request, kind);
   }
 
   /** Runs a transaction within the limit. A read-only one bypasses the log. */

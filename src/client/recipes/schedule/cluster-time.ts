@@ -6,8 +6,11 @@
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item } from "../../api/item.ts";
-import { transactionResultOf, transactionToWire } from "../../api/transaction.ts";
-import { type ClusterLink, expectJson, jsonBody } from "../../call/cluster-link.ts";
+import { transactionResultOf } from "../../api/transaction.ts";
+import type { Call } from "../../call/call.ts";
+import { expectJson } from "../../call/cluster-link.ts";
+import { transactionRequest } from "../../tasks/requests.ts";
+import type { BufferedResponse } from "../../transport/exchange.ts";
 
 const aheadMsMax = 60_000;
 
@@ -20,12 +23,10 @@ export interface TimedRead {
 
 /** Reads the keys, and takes the cluster's time from the response's `Date` header. */
 export async function readWithTime(
-  link: ClusterLink,
   keys: readonly string[],
-  signal?: AbortSignal,
+  send: (request: Omit<Call, "retryPolicy">) => Promise<BufferedResponse>,
 ): Promise<TimedRead> {
-  const body = jsonBody(transactionToWire({ then: keys.map((key) => ({ get: { key } })) }));
-  const response = await link.sendRead({ method: "POST", path: "/txn", body, ...link.freshness({}), signal });
+  const response = await send(transactionRequest({ then: keys.map((key) => ({ get: { key } })) }));
   const { results } = transactionResultOf(expectJson(response));
   const clusterMs = Date.parse(response.headers.get("date") ?? "");
   if (Number.isNaN(clusterMs))

@@ -10,22 +10,25 @@ import { badRequest } from "../../support/call-error.ts";
 import type { Ticks } from "./ticks.ts";
 
 /** Times are in milliseconds since 1970. */
-export interface ScheduleRecord {
-  readonly cron: string;
-  readonly timezone: string;
+export interface Times {
   /** When the expression was first scheduled. Earlier ticks do not count as missed. */
   readonly since: number;
   /** The last tick that was claimed. */
   readonly last: number | undefined;
 }
 
+export interface ScheduleRecord extends Times {
+  readonly cron: string;
+  readonly timezone: string;
+}
+
 /** The time up to which no tick can be claimed any more. */
-export function floorOf({ since, last = since }: Pick<ScheduleRecord, "since" | "last">): number {
+export function floorOf({ since, last = since }: Times): number {
   return Math.max(since, last);
 }
 
 /** Adds `next`, which is only for operators and tools. */
-export function encodeRecord(ticks: Ticks, times: Pick<ScheduleRecord, "since" | "last">): string {
+export function encodeRecord(ticks: Ticks, times: Times): string {
   const { cron, timezone } = ticks;
   const next = ticks.after(floorOf(times));
   return JSON.stringify({ cron, timezone, since: dateOf(times.since), last: dateOf(times.last), next: dateOf(next) });

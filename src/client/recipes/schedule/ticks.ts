@@ -7,6 +7,11 @@ import { messageOf } from "../../../base/errors/caught.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
 import { Cron } from "./croner.ts";
 
+/** A parsed expression holds a table of 10 000 years, so schedules share a few instead of keeping one each. */
+const parsed = new Map<string, Cron>();
+const parsedMax = 32;
+const knownTimezones = new Set(["UTC"]);
+
 export class Ticks {
   readonly cron: string;
   readonly timezone: string;
@@ -27,14 +32,7 @@ export class Ticks {
 
   /** The first tick later than `ms`; infinity if there is none. */
   after(ms: number): number {
-    // A parsed expression holds a table of 10 000 years. Parsing again is cheaper than keeping one for each schedule.
-    const cron = new Cron(this.cron, {
-      // A fixed offset spares the default zone the slow conversions of Intl.
-      ...(this.timezone === "UTC" ? { utcOffset: 0 } : { timezone: this.timezone }),
-      // With croner's default, a change of the clocks would skip or repeat the ticks of "0 2,14 * * *".
-      fixedTimeRule: "no-wildcard",
-    });
-    return cron.nextRun(new Date(ms))?.getTime() ?? Number.POSITIVE_INFINITY;
+    return parse(this.cron, this.timezone).nextRun(new Date(ms))?.getTime() ?? Number.POSITIVE_INFINITY;
   }
 
   /** The newest tick later than `afterMs` and not later than `untilMs`. It bisects, however many ticks lie between. */
@@ -51,6 +49,21 @@ export class Ticks {
   }
 }
 
+function parse(expression: string, timezone: string): Cron {
+  const key = `${timezone} ${expression}`;
+  const cached = parsed.get(key);
+  if (cached !== undefined) return cached;
+  const cron = new Cron(expression, {
+    // A fixed offset spares the default zone the slow conversions of Intl.
+    ...(timezone === "UTC" ? { utcOffset: 0 } : { timezone }),
+    // With croner's default, a change of the clocks would skip or repeat the ticks of "0 2,14 * * *".
+    fixedTimeRule: "no-wildcard",
+  });
+  if (parsed.size === parsedMax) parsed.clear();
+  parsed.set(key, cron);
+  return cron;
+}
+
 /** Returns the expression with single spaces. croner also takes nicknames, a seventh field, and a date with a colon. */
 function checkedFields(cron: unknown): string {
   const fields = typeof cron === "string" ? cron.trim().split(/\s+/) : [];
@@ -62,13 +75,14 @@ function checkedFields(cron: unknown): string {
 }
 
 function checkedTimezone(timezone: unknown): string {
-  if (typeof timezone === "string" && (timezone === "UTC" || isTimezone(timezone))) return timezone;
+  if (typeof timezone === "string" && (knownTimezones.has(timezone) || isTimezone(timezone))) return timezone;
   throw badRequest(`timezone is ${formatValue(timezone)}, and takes the name of a time zone, such as "Europe/Berlin"`);
 }
 
 function isTimezone(timeZone: string): boolean {
   try {
     new Date(0).toLocaleDateString("en-US", { timeZone });
+    knownTimezones.add(timeZone);
     return true;
   } catch {
     return false;

@@ -1,20 +1,22 @@
 /**
  * @module
- * `runCoordinator` against a node, with the unmodified node-cron and a token for its prefix only.
+ * `schedule`, and `runCoordinator` with the unmodified node-cron: against a node, over node:http and fetch, with a token
+ * for their prefixes only.
  */
 
+import { once } from "node:events";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import cron from "node-cron";
 import { runCoordinator } from "../../../src/client/adapters/node-cron.ts";
 import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts";
-import { BalsaClient } from "../../../src/client/index.ts";
+import { BalsaClient, type Turn } from "../../../src/client/index.ts";
 import { startNode } from "../../../src/cluster/index.ts";
 import type { BalsaNode } from "../../../src/cluster/options/options.ts";
 import { failureOf, untilTrue } from "../../support/until.ts";
 import { warningsDuring } from "../../support/warnings.ts";
 
-describe("runCoordinator", () => {
+describe("schedules on a node", () => {
   let node: BalsaNode;
   let first: BalsaClient;
   let second: FetchClient;
@@ -22,7 +24,8 @@ describe("runCoordinator", () => {
   before(async () => {
     node = await startNode({ tokens: "required" });
     await node.ready();
-    const { token } = await node.client.tokens.create("app", { read: ["cron/"], write: ["cron/"] });
+    const prefixes = ["cron/", "balsa/schedule/jobs%2Freport/"];
+    const { token } = await node.client.tokens.create("app", { read: prefixes, write: prefixes });
     first = new BalsaClient({ endpoints: [node.httpUrl], token });
     second = new FetchClient({ endpoints: [node.httpUrl], token });
   });
@@ -31,6 +34,29 @@ describe("runCoordinator", () => {
     first.close();
     second.close();
     await node.close();
+  });
+
+  it("passes a schedule to another client when the one that runs it stops", async () => {
+    const events: string[] = [];
+    const errors: unknown[] = [];
+    const start = (name: string, client: BalsaClient | FetchClient) => {
+      const run = async ({ signal }: Turn): Promise<void> => {
+        events.push(`${name} starts`);
+        await once(signal, "abort");
+        events.push(`${name} ends`);
+      };
+      return client.schedule("jobs/report", "* * * * * *", run, { onError: (error) => errors.push(error) });
+    };
+    const overFetch = start("fetch", second);
+    await untilTrue("a tick runs", () => events.length === 1);
+    const overHttp = start("http", first);
+    const startedAt = Date.now();
+    await untilTrue("a tick is missed", () => Date.now() > startedAt + 1_200);
+    await overFetch.stop();
+    await untilTrue("the other client runs a tick", () => events.length === 3);
+    await overHttp.stop();
+    expect(events).to.deep.equal(["fetch starts", "fetch ends", "http starts", "http ends"]);
+    expect(errors).to.deep.equal([]);
   });
 
   it("lets one of two instances of node-cron run each tick", async () => {
@@ -52,7 +78,7 @@ describe("runCoordinator", () => {
     expect(await first.getText("cron/jobs%3Areport")).to.match(/^\d{4}-.*\.000Z$/);
   });
 
-  it("grants a tick once, and none that is not newer, for each name", async () => {
+  it("grants node-cron a tick once, and none that is not newer, for each name", async () => {
     const [a, b] = [runCoordinator(first), runCoordinator(second)];
     for (const day of ["02", "03"]) {
       const key = `daily:2020-01-${day}T06:00:00.000Z`;

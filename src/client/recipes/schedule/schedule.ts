@@ -1,0 +1,284 @@
+/**
+ * @module
+ * Runs each tick of a cron expression in at most one process.
+ *
+ * A claim is one transaction. It advances the last tick in the key `state`, so that no tick runs twice, and creates the
+ * key `running` with a lease, so that no runs overlap. Between its ticks a schedule holds nothing but a timer.
+ */
+
+import { joinSignals } from "../../../base/async/abort.ts";
+import type { Clock } from "../../../base/async/clock.ts";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Item } from "../../api/item.ts";
+import { type Compare, type Transaction, transactionResultOf } from "../../api/transaction.ts";
+import { expectJson } from "../../call/cluster-link.ts";
+import { durationMsOf } from "../../check/value.ts";
+import { badRequest, formatValue, withCallName } from "../../support/call-error.ts";
+import { checkTask, prefixOf } from "../../tasks/options.ts";
+import { transactionRequest } from "../../tasks/requests.ts";
+import type { TaskRuntime } from "../../tasks/runtime.ts";
+import type { LeaseShare } from "../../tasks/shared-lease.ts";
+import type { Task, TaskContext, TaskOptions, Turn } from "../../tasks/task.ts";
+import { heldCompare } from "../held-key.ts";
+import { isTooFarAhead, readWithTime, tooFarAhead } from "./cluster-time.ts";
+import { decodeRecord, encodeRecord, floorOf, type ScheduleRecord, type Times } from "./record.ts";
+import { Ticks } from "./ticks.ts";
+
+export interface ScheduleOptions extends TaskOptions {
+  /** The time zone of the expression, as `"Europe/Berlin"`. Default `"UTC"`. */
+  readonly timezone?: string | undefined;
+  /** The age up to which the newest missed tick still runs. `"0s"` runs none. Default `"1m"`. */
+  readonly catchUp?: string | undefined;
+}
+
+export interface ScheduledTurn extends Turn {
+  /** The time for which this run was scheduled. */
+  readonly tick: Date;
+}
+
+interface Config {
+  readonly prefix: string;
+  readonly ticks: Ticks;
+  readonly run: (turn: ScheduledTurn) => unknown;
+  readonly ttlMs: number;
+  readonly catchUpMs: number;
+}
+
+/** The schedule's keys at one revision. */
+interface View {
+  readonly record: ScheduleRecord | undefined;
+  /** True while `state` is as it was read. */
+  readonly unchanged: Compare;
+  readonly state: Item | undefined;
+  readonly running: Item | undefined;
+  readonly clusterMs: number;
+}
+
+interface Claimant {
+  /** The value of the key `running`. */
+  readonly id: string;
+  readonly lease: LeaseShare;
+  readonly signal: AbortSignal;
+}
+
+interface Claim {
+  readonly tick: number;
+  readonly fence: number;
+  /** Whether the request waited out an outage, after which the tick is too old or no longer the newest. */
+  readonly isStale: boolean;
+}
+
+/** How long timers and requests may take before a tick counts as missed. */
+const onTimeMs = 1_000;
+/** A run watches its key only after this time. Most are shorter, and each new key reopens the shared watch. */
+const unwatchedMs = 1_000;
+const sleepMsMin = 30_000;
+const sleepMsMax = 3_600_000;
+
+export function schedule(
+  runtime: TaskRuntime,
+  name: string,
+  cron: string,
+  run: Config["run"],
+  options: ScheduleOptions,
+): Task {
+  try {
+    const prefix = prefixOf("schedule", name);
+    const ttlMs = checkTask("schedule", run, options, { more: ["timezone", "catchUp"] });
+    const { timezone = "UTC", catchUp = "1m" } = options;
+    const ticks = new Ticks(cron, timezone, runtime.link.clock.now());
+    const runner = new Runner(runtime, { prefix, ticks, run, ttlMs, catchUpMs: durationMsOf("catchUp", catchUp, 0) });
+    return runtime.start(`schedule(${formatValue(name)})`, options, (task) => runner.attempt(task));
+  } catch (cause) {
+    throw withCallName(cause, "schedule", name);
+  }
+}
+
+/** One process's part in a schedule. It outlasts failed attempts. */
+class Runner {
+  readonly #runtime: TaskRuntime;
+  readonly #clock: Clock;
+  readonly #config: Config;
+  readonly #stateKey: string;
+  readonly #runningKey: string;
+  /** When `schedule` was called; undefined once the cluster has had this expression. */
+  #startedAt: number | undefined;
+  /** The last tick that ran here. It does not run again even if `state` is deleted, or restored from a backup. */
+  #lastRun = 0;
+  /** The tick that the timer waited for. It is not missed if it is slightly late, whatever `catchUp` is. */
+  #awaited = 0;
+
+  constructor(runtime: TaskRuntime, config: Config) {
+    this.#runtime = runtime;
+    this.#clock = runtime.link.clock;
+    this.#config = config;
+    this.#stateKey = `${config.prefix}state`;
+    this.#runningKey = `${config.prefix}running`;
+    this.#startedAt = this.#clock.now();
+  }
+
+  async attempt(task: TaskContext): Promise<void> {
+    while (!task.signal.aborted) {
+      const view = await this.#read(task.signal);
+      const { record, running, clusterMs } = view;
+      if (record === undefined || (this.#startedAt !== undefined && !this.#isOwn(record))) {
+        await this.#define(task, view);
+        continue;
+      }
+      this.#startedAt = undefined;
+      const now = this.#clock.now();
+      const tick = this.#dueTick(record, now);
+      if (tick === undefined) await this.#sleepUntilTick(task, now);
+      else if (isTooFarAhead(tick, clusterMs)) {
+        task.report(badRequest(tooFarAhead));
+        await this.#sleepUntilTick(task, now);
+      } else if (running !== undefined) {
+        this.#awaited = 0;
+        await this.#untilDeleted(running.createRevision, task.signal);
+      } else if (await this.#claimAndRun(task, view, record)) {
+        await this.#sleepUnlessDue(task, record);
+      }
+    }
+  }
+
+  async #read(signal: AbortSignal): Promise<View> {
+    const key = this.#stateKey;
+    const runtime = this.#runtime;
+    const { items, clusterMs } = await readWithTime([key, this.#runningKey], (request) =>
+      runtime.limit(() => runtime.send({ ...request, signal }, "read"), signal),
+    );
+    const [state, running] = items;
+    const unchanged: Compare = { key, target: "modRevision", op: "=", operand: state?.modRevision ?? 0 };
+    return { record: state && decodeRecord(state), unchanged, state, running, clusterMs };
+  }
+
+  #isOwn({ cron, timezone }: ScheduleRecord): boolean {
+    return cron === this.#config.ticks.cron && timezone === this.#config.ticks.timezone;
+  }
+
+  /** Stores a new or changed expression, which has missed no tick. Does nothing if another process was faster. */
+  async #define(task: TaskContext, { record, unchanged, clusterMs }: View): Promise<void> {
+    const startedAt = this.#startedAt ?? this.#clock.now();
+    const times = { since: isTooFarAhead(startedAt, clusterMs) ? clusterMs : startedAt, last: record?.last };
+    const put = { key: this.#stateKey, value: encodeRecord(this.#config.ticks, times) };
+    const { succeeded } = await this.#runtime.txn({ if: [unchanged], then: [{ put }] }, { signal: task.signal });
+    if (!succeeded) return;
+    this.#startedAt = undefined;
+    await this.#sleepUnlessDue(task, times);
+  }
+
+  /** The newest tick up to `now`, unless it is claimed or too old. */
+  #dueTick(record: Times, now: number): number | undefined {
+    const { ticks, catchUpMs } = this.#config;
+    const tooOld = now - Math.max(catchUpMs, onTimeMs) - 1;
+    const tick = ticks.newest(Math.max(floorOf(record), this.#lastRun, tooOld), now);
+    return tick !== undefined && (now - tick <= catchUpMs || tick === this.#awaited) ? tick : undefined;
+  }
+
+  /** Spares the read after a write, unless a tick was missed meanwhile. */
+  async #sleepUnlessDue(task: TaskContext, record: Times): Promise<void> {
+    const now = this.#clock.now();
+    if (this.#dueTick(record, now) === undefined) await this.#sleepUntilTick(task, now);
+  }
+
+  /** Timers follow the monotonic clock, so it sleeps in steps: the wall clock may jump, or the machine be suspended. */
+  async #sleepUntilTick(task: TaskContext, from: number): Promise<void> {
+    const { ticks } = this.#config;
+    this.#awaited = ticks.after(from);
+    for (let before = from; !task.signal.aborted; ) {
+      const now = this.#clock.now();
+      if (now < before) this.#awaited = ticks.after(now);
+      const remainingMs = this.#awaited - now;
+      if (remainingMs <= 0) return;
+      before = now;
+      await task.sleep(Math.min(remainingMs, Math.max(sleepMsMin, remainingMs / 2), sleepMsMax));
+    }
+  }
+
+  /** Resolves when the key `running` that was created at `fence` no longer exists. */
+  async #untilDeleted(fence: number, signal: AbortSignal): Promise<void> {
+    const key = this.#runningKey;
+    const done = new AbortController();
+    const watching = joinSignals([signal, done.signal]);
+    try {
+      const mirror = await this.#runtime.mirror({ key }, watching.signal);
+      await mirror.until(() => mirror.items.get(key)?.createRevision !== fence, signal);
+    } finally {
+      done.abort();
+      watching.release();
+    }
+  }
+
+  /** Returns whether a tick ran. If the claim's outcome is unknown, it throws, and the tick does not run here. */
+  async #claimAndRun(task: TaskContext, view: View, record: ScheduleRecord): Promise<boolean> {
+    const { signal } = task;
+    const lease = await this.#runtime.lease(this.#config.ttlMs, signal);
+    // Tasks of one client share the lease, so the lease does not identify a claim.
+    const id = `${lease.id}-${Math.random().toString(36).slice(2)}`;
+    let cleanup: Transaction | undefined = this.#cleanupOf(view, id);
+    try {
+      const claim = await this.#runtime.limit(() => this.#claim(view, record, { id, lease, signal }), signal);
+      if (claim === undefined) cleanup = undefined;
+      if (claim === undefined || claim.isStale || signal.aborted || lease.lost.aborted) return false;
+      await this.#run(task, claim, lease);
+      return true;
+    } catch (cause) {
+      if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
+      throw cause;
+    } finally {
+      await lease.release(cleanup);
+    }
+  }
+
+  /** Claims the tick that is due now, since the waits for the lease and the request's slot may have been long. */
+  async #claim(view: View, record: ScheduleRecord, { id, lease, signal }: Claimant): Promise<Claim | undefined> {
+    const tick = this.#dueTick(record, this.#clock.now());
+    if (tick === undefined || isTooFarAhead(tick, view.clusterMs)) return undefined;
+    const key = this.#runningKey;
+    const request = transactionRequest({
+      if: [view.unchanged, { key, target: "version", op: "=", operand: 0 }],
+      then: [
+        { put: { key: this.#stateKey, value: encodeRecord(this.#config.ticks, { since: record.since, last: tick }) } },
+        { put: { key, value: id, lease: lease.id } },
+      ],
+    });
+    const sentAt = this.#clock.monotonic();
+    const response = await this.#runtime.send({ ...request, signal, cluster: lease.cluster }, "write");
+    const { succeeded, revision: fence } = transactionResultOf(expectJson(response));
+    // A prompt claim runs even if the next tick has come, or a busy process might never run a frequent schedule.
+    const isStale = this.#clock.monotonic() - sentAt > onTimeMs && this.#dueTick(record, this.#clock.now()) !== tick;
+    return succeeded ? { tick, fence, isStale } : undefined;
+  }
+
+  /**
+   * Ends a claim. One with an unknown outcome may still be on its way, and would then block the schedule for as long as
+   * the shared lease lives. Putting `state` again makes it fail.
+   */
+  #cleanupOf({ unchanged, state }: View, id: string): Transaction {
+    const key = this.#runningKey;
+    return {
+      if: [{ key, target: "value", op: "=", operand: id }],
+      then: [{ delete: { key } }],
+      else: [{ txn: { if: [unchanged], then: [{ put: { key: this.#stateKey, value: state?.value ?? "" } }] } }],
+    };
+  }
+
+  async #run(task: TaskContext, { tick, fence }: Claim, lease: LeaseShare): Promise<void> {
+    this.#lastRun = tick;
+    const key = this.#runningKey;
+    const turn = task.turn(lease);
+    const ended = new AbortController();
+    const onDeleted = (): void =>
+      turn.abort(new BalsaError("LEASE_NOT_FOUND", `the key ${key} was deleted: another process may have taken over`));
+    // If the watch fails, the lease still counts.
+    const watch = (): void => void this.#untilDeleted(fence, ended.signal).then(onDeleted, () => undefined);
+    const timer = this.#clock.setTimer(unwatchedMs, watch);
+    const { run } = this.#config;
+    const given = { signal: turn.signal, fence, held: heldCompare({ key, fence }), tick: new Date(tick) };
+    const failure = await task.run(() => run(given), turn.signal);
+    timer.cancel();
+    ended.abort();
+    if (failure === undefined) turn.release();
+    else turn.abort(failure.cause);
+  }
+}

@@ -1,0 +1,120 @@
+/**
+ * @module
+ * Clients of one in-memory node, each with a wall clock that can be wrong, and with faults for chosen requests.
+ */
+
+import type { Clock } from "../../../src/base/async/clock.ts";
+import { BalsaClient, type ClientOptions } from "../../../src/client/index.ts";
+import {
+  Cancellation,
+  type Transport,
+  TransportError,
+  type TransportRequest,
+  type TransportResponse,
+} from "../../../src/client/transport/transport.ts";
+import { memoryAddress } from "../../../src/cluster/testing/config.ts";
+import { ManualClock } from "../../../src/cluster/testing/manual-clock.ts";
+import { MemoryNode } from "../../../src/cluster/testing/memory-node.ts";
+import { MemoryTransport } from "../../../src/cluster/testing/memory-transport.ts";
+
+/** `delay` breaks the connection, and holds the request until `deliverDelayed`. `outage` disconnects the process. */
+type Fault = "lose response" | "delay" | "outage";
+type Options = Pick<ClientOptions, "repeatWrites">;
+
+export class SimulatedProcess implements Transport {
+  readonly protocols: readonly string[] = ["http:"];
+  readonly clock: Clock;
+  readonly client: BalsaClient;
+  /** The method and path of each request. */
+  readonly requests: string[] = [];
+  requestsInFlightMax = 0;
+  /** How far this process's wall clock is ahead of the cluster's. */
+  skewMs = 0;
+  readonly #transport: MemoryTransport;
+  #inFlight = 0;
+  #next: { readonly matches: (body: string) => boolean; readonly fault: Fault } | undefined;
+  #delayed: TransportRequest | undefined;
+
+  constructor(node: MemoryNode, clock: ManualClock, options: Options) {
+    this.#transport = new MemoryTransport(node, clock);
+    this.clock = {
+      now: () => clock.now() + this.skewMs,
+      monotonic: () => clock.monotonic(),
+      setTimer: (ms, callback) => clock.setTimer(ms, callback),
+    };
+    this.client = new BalsaClient({ ...options, endpoints: [`http://${memoryAddress}`] }, this);
+  }
+
+  /** Applies the fault to the next request whose body matches. */
+  onNext(matches: (body: string) => boolean, fault: Fault): void {
+    this.#next = { matches, fault };
+  }
+
+  async deliverDelayed(): Promise<void> {
+    if (this.#delayed !== undefined) await this.#deliver(this.#delayed);
+  }
+
+  async request(request: TransportRequest): Promise<TransportResponse> {
+    this.requests.push(`${request.method} ${request.path}`);
+    const fault = this.#next?.matches(new TextDecoder().decode(request.body)) === true ? this.#next.fault : undefined;
+    if (fault !== undefined) this.#next = undefined;
+    if (fault === "outage") this.disconnect();
+    if (fault === "delay") this.#delayed = request;
+    if (fault === "lose response") await this.#deliver(request);
+    if (fault === "delay" || fault === "lose response") throw new TransportError("the connection broke", true);
+    this.#inFlight += 1;
+    this.requestsInFlightMax = Math.max(this.requestsInFlightMax, this.#inFlight);
+    try {
+      return await this.#transport.request(request);
+    } finally {
+      this.#inFlight -= 1;
+    }
+  }
+
+  disconnect(): void {
+    this.#transport.disconnect();
+  }
+
+  reconnect(): void {
+    this.#transport.reconnect();
+  }
+
+  close(): void {
+    this.#transport.close();
+  }
+
+  async #deliver(request: TransportRequest): Promise<void> {
+    const response = await this.#transport.request({ ...request, ending: new Cancellation() });
+    await response.whole(Number.POSITIVE_INFINITY);
+  }
+}
+
+export class SimulatedProcesses {
+  readonly clock: ManualClock;
+  readonly #node: MemoryNode;
+  readonly #processes: SimulatedProcess[] = [];
+
+  private constructor(nowMs: number) {
+    this.clock = new ManualClock(nowMs);
+    this.#node = new MemoryNode(this.clock);
+  }
+
+  static async start(nowMs: number): Promise<SimulatedProcesses> {
+    const processes = new SimulatedProcesses(nowMs);
+    await processes.#node.start();
+    return processes;
+  }
+
+  add(options: Options = {}): SimulatedProcess {
+    const added = new SimulatedProcess(this.#node, this.clock, options);
+    this.#processes.push(added);
+    return added;
+  }
+
+  async close(): Promise<void> {
+    for (const { client } of this.#processes) client.close();
+    await this.clock.settle();
+    this.#node.stop();
+    await this.clock.close();
+  }
+}
