@@ -34,6 +34,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   election: { prints: "host-1:8080\n" },
   expires: { prints: "expires\n" },
   lock: { prints: "" },
+  "memory-cluster": { prints: "2030-01-01T00:00:30.000Z\n" },
   node: { prints: "" },
   "node-cron": { prints: "" },
   queue: { prints: "" },
