@@ -15,7 +15,7 @@ const targetBytesMax = 128 * 1024;
 /** After an older node or a proxy has rejected a watch of several targets, each gets its own for this long. */
 const fallbackMs = 60_000;
 /** The errors that a watch of a single target would get too. */
-const targetErrorCodes: readonly string[] = ["COMPACTED", "UNAUTHENTICATED", "FORBIDDEN"];
+const targetErrorCodes: readonly string[] = ["COMPACTED", "UNAUTHENTICATED", "FORBIDDEN", "INTERNAL"];
 
 interface Opening {
   readonly stream: WatchStream;

@@ -88,7 +88,7 @@ export class TaskContext {
   report(cause: unknown): void {
     const { onError } = this.#options;
     if (onError === undefined) return this.#warn(messageOf(cause));
-    new Promise((resolve) => resolve(runAs(this, () => onError(cause)))).catch((error: unknown) =>
+    new Promise((resolve) => resolve(onError(cause))).catch((error: unknown) =>
       this.#warn(`onError failed: ${messageOf(error)}`),
     );
   }

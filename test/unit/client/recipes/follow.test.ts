@@ -122,6 +122,14 @@ describe("followed maps", () => {
     expect(instances.size).to.equal(0);
   });
 
+  it("list a registration whose token may only write, with a single put", async () => {
+    const { token } = await client.tokens.create("writer", { write: ["balsa/service/api/"] });
+    await cluster.connect({ token }).register("api", 1);
+    await cluster.advance("30s");
+    const { items } = await client.keysPage({ prefix: "balsa/service/api/" });
+    expect(items.map(({ version }) => version)).to.deep.equal([1]);
+  });
+
   it("reject bad arguments and missing permissions, and leave nothing behind", async () => {
     const calls = [
       client.follow(1 as never),
