@@ -42,6 +42,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   secure: { prints: "" },
   readme: { prints: "8080\nonly one program at a time gets here\n" },
   "store-cache": { prints: "true\n" },
+  tasks: { prints: "http://10.0.0.1:3000\n" },
   values: { prints: "ada,grace 1\n" },
   watch: { prints: "put config/port ", watches: "config/port" },
 };
