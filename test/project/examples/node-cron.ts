@@ -11,7 +11,7 @@ import { runCoordinator } from "balsa/node-cron";
 import cron from "node-cron";
 
 cron.setRunCoordinator(runCoordinator(client));
-const task = cron.schedule("0 6 * * *", () => console.log("report"), { name: "report", distributed: true });
+const task = cron.schedule("0 6 * * *", () => client.increment("days"), { name: "count", distributed: true });
 
 await task.destroy();
 client.close();

@@ -39,12 +39,16 @@ export function decodeRecord({ key, value }: Item): ScheduleRecord {
   const fields = parseJson(value);
   if (isObject(fields)) {
     const { cron, timezone } = fields;
-    const since = Date.parse(String(fields["since"]));
-    const last = fields["last"] === null ? undefined : Date.parse(String(fields["last"]));
+    const since = timeOf(fields["since"]);
+    const last = fields["last"] === null ? undefined : timeOf(fields["last"]);
     if (typeof cron === "string" && typeof timezone === "string" && !Number.isNaN(floorOf({ since, last })))
       return { cron, timezone, since, last };
   }
   throw badRequest(`the key ${textOf(key)} does not hold the state of a schedule; delete it to start again`);
+}
+
+function timeOf(field: unknown): number {
+  return typeof field === "string" ? Date.parse(field) : Number.NaN;
 }
 
 function dateOf(ms: number | undefined): Date | null {
