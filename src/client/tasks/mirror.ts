@@ -53,7 +53,7 @@ export class Mirror {
     const ended = joinSignals([signal, requests.link.closing]);
     this.#signal = ended.signal;
     onAbort(ended.signal, () => {
-      queueMicrotask(ended.release);
+      void Promise.resolve().then(() => ended.release());
       this.#unsubscribe();
       this.#setConnected(false);
     });

@@ -68,7 +68,7 @@ export class SharedWatch {
       end: (cause) => {
         if (!isActive) return;
         cancel();
-        queueMicrotask(() => subscriber.onEnd(cause));
+        void Promise.resolve().then(() => subscriber.onEnd(cause));
       },
     };
     this.#waiting.add(subscription);
@@ -97,7 +97,8 @@ export class SharedWatch {
   #schedule(): void {
     if (this.#isScheduled) return;
     this.#isScheduled = true;
-    queueMicrotask(() => {
+    // Not `queueMicrotask`, which the fake timers of Jest replace.
+    void Promise.resolve().then(() => {
       this.#isScheduled = false;
       this.#assign();
       if (this.#opening === undefined) this.#openNext();

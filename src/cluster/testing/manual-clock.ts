@@ -55,11 +55,11 @@ export class ManualClock implements ServerClock {
   }
 
   /** Uses `scheduler.yield`, because the fake timers of test runners replace `setImmediate`. */
-  defer(callback: () => void): void {
+  defer(work: () => void): void {
     this.#deferred += 1;
     void scheduler.yield().then(() => {
       this.#deferred -= 1;
-      return callback();
+      return work();
     });
   }
 

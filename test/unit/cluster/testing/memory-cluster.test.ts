@@ -166,16 +166,21 @@ describe("memoryCluster", () => {
     expect(await failureOf(() => cluster.connect())).to.include("closed");
   });
 
-  it("loads no native code, and lets the process exit without close", async function () {
+  it("loads no native code, needs nothing that fake timers replace, and lets the process exit without close", async function () {
     this.timeout(30_000);
     const entry = new URL("../../../../src/cluster/testing/index.js", import.meta.url);
     const program = `
       const loaded = [];
       process.dlopen = (_, file) => loaded.push(file);
       const { memoryCluster } = await import(${JSON.stringify(entry.href)});
+      const { nextTick } = process;
+      process.nextTick = globalThis.queueMicrotask = globalThis.setImmediate = globalThis.setTimeout = () => {};
       const cluster = await memoryCluster();
+      await cluster.client.follow("flags/");
+      cluster.client.singleton("mailer", () => {});
       await cluster.client.lock("job");
       await cluster.advance("10s");
+      process.nextTick = nextTick;
       console.log(JSON.stringify(loaded));`;
     const { stdout } = await promisify(execFile)(process.execPath, ["--input-type=module", "-e", program]);
     expect(stdout.trim()).to.equal("[]");
