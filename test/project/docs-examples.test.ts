@@ -40,7 +40,6 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   queue: { prints: "" },
   schedule: { prints: "" },
   secure: { prints: "" },
-  readme: { prints: "8080\nonly one program at a time gets here\n" },
   "store-cache": { prints: "true\n" },
   tasks: { prints: "http://10.0.0.1:3000\n" },
   values: { prints: "ada,grace 1\n" },

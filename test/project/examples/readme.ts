@@ -1,18 +1,17 @@
 /**
  * @module
- * The example of README.md, word for word: a test compares them, and runs this one.
+ * The example of README.md, word for word: a test compares them. app-examples.test.ts runs it.
  */
 /* oxlint-disable no-console */
 
-import { startCluster } from "balsa";
+import { auto } from "balsa";
 
-const cluster = await startCluster({ nodes: 3 });
-const { client } = cluster;
+const balsa = await auto({ name: "shop", peers: ["127.0.0.1:8191"], expect: 1, data: "./data/shop" });
+const { client } = balsa;
 
-await client.put("config/port", "8080");
-console.log(await client.getText("config/port"));
-
-const lock = await client.lock("jobs/nightly");
-console.log("only one program at a time gets here");
-await lock.release();
-await cluster.close();
+await client.putJson("flags/greeting", "hello");
+const flags = await client.follow("flags/"); // A local map that stays current.
+client.schedule("report", "* * * * * *", async () => {
+  console.log(flags.get("greeting"), await client.increment("reports")); // Each second, in one process.
+});
+process.once("SIGINT", () => void balsa.close());

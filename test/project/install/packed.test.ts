@@ -77,7 +77,7 @@ describe("the package", () => {
       ...code,
       ...["actors", "base", "client", "cluster"].map((folder) => `dist/src/${folder}/*.d.ts`),
       ...["dist/src/cli/*.json", "dist/threads/*.cjs"],
-      ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "package.json"],
+      ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "docs/*.mjs", "package.json"],
       ...readdirSync(posix.join(root, "scripts/deploy")).map((name) => `scripts/deploy/${name}`),
     ];
     expect([...new Set(packed.map(kindOf))]).to.have.members(kinds);

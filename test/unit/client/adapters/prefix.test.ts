@@ -1,10 +1,14 @@
+import { promisify } from "node:util";
 import { expect } from "chai";
+import session from "express-session";
 import { describe, it } from "mocha";
 import { rateLimitStore } from "../../../../src/client/adapters/express-rate-limit.ts";
 import { sessionStore } from "../../../../src/client/adapters/express-session.ts";
 import { keyvStore } from "../../../../src/client/adapters/keyv.ts";
 import { flagProvider } from "../../../../src/client/adapters/openfeature.ts";
 import { BalsaClient } from "../../../../src/client/index.ts";
+import { memoryCluster } from "../../../../src/cluster/testing/index.ts";
+import { failureOf } from "../../../support/until.ts";
 
 describe("the arguments of an adapter", () => {
   for (const adapter of [sessionStore, rateLimitStore, keyvStore, flagProvider]) {
@@ -21,4 +25,29 @@ describe("the arguments of an adapter", () => {
       expectRejected("prefx", client, { prefx: "a/" });
     });
   }
+});
+
+describe("a token with permissions only for an adapter's prefix", () => {
+  it("is enough, and a provider of flags needs only to read", async () => {
+    const cluster = await memoryCluster();
+    try {
+      const stores = ["sessions/", "rate-limits/", "keyv/"];
+      const { token } = await cluster.client.tokens.create("app", { read: [...stores, "flags/"], write: stores });
+      const client = cluster.connect({ token });
+      const [sessions, limits, keyv] = [sessionStore(client), rateLimitStore(client), keyvStore(client)];
+      await promisify(sessions.set.bind(sessions))("a", { cookie: new session.Cookie() });
+      await promisify(sessions.clear.bind(sessions))();
+      await limits.increment("a");
+      await limits.decrement("a");
+      await limits.resetAll();
+      await keyv.set("a", "1", 1_000);
+      await keyv.clear();
+      await flagProvider(client).initialize();
+      expect(await failureOf(flagProvider(client, { prefix: "other/" }).initialize())).to.include({
+        code: "FORBIDDEN",
+      });
+    } finally {
+      await cluster.close();
+    }
+  });
 });
