@@ -21,7 +21,7 @@ import { checkTransaction } from "../check/transaction.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 
 const requestsMax = 8;
-/** The longest that a request waits for its slot. */
+/** A request stops waiting for its slot if none of those ahead of it gets a response for this long. */
 const queuedMsMax = 30_000;
 /** The longest that a stopping task waits for a cluster that does not respond. */
 const cleanupWaitMsMax = 3_000;
@@ -41,6 +41,7 @@ export class TaskRequests {
   /** The requests in flight that have failed at every endpoint. */
   readonly #failing = new Set<Request>();
   readonly #outageListeners = new Set<() => void>();
+  #responses = 0;
 
   constructor(link: ClusterLink) {
     this.link = link;
@@ -48,10 +49,7 @@ export class TaskRequests {
 
   async limit<T>(request: () => Promise<T>, signal?: AbortSignal): Promise<T> {
     signal?.throwIfAborted();
-    if (!(await this.#semaphore.acquireWithin(queuedMsMax, signal, this.link.clock))) {
-      const detail = "timed out before the request was sent: other tasks of this client were waiting for the cluster";
-      throw new BalsaError("TIMEOUT", detail, "not-applied");
-    }
+    if (!this.#semaphore.tryAcquire()) await this.#awaitSlot(signal);
     try {
       return await request();
     } finally {
@@ -74,7 +72,9 @@ export class TaskRequests {
     };
     const call = { ...request, onPause };
     try {
-      return await (kind === "read" ? this.link.sendRead(call) : this.link.write(call, request));
+      const response = await (kind === "read" ? this.link.sendRead(call) : this.link.write(call, request));
+      this.#responses += 1;
+      return response;
     } finally {
       this.#failing.delete(request);
     }
@@ -116,6 +116,23 @@ export class TaskRequests {
     this.#outageListeners.add(listener);
     await sleep(cleanupWaitMsMax, this.link.closing, { clock: this.link.clock, until: Promise.race([work, outage]) });
     this.#outageListeners.delete(listener);
+  }
+
+  async #awaitSlot(signal: AbortSignal | undefined): Promise<void> {
+    let hasSlot = false;
+    const slot = Promise.resolve(this.#semaphore.acquire()).then(() => {
+      hasSlot = true;
+    });
+    let responses: number;
+    do {
+      responses = this.#responses;
+      await sleep(queuedMsMax, signal, { clock: this.link.clock, until: slot });
+      if (hasSlot) return;
+    } while (signal?.aborted !== true && this.#responses > responses);
+    void slot.then(() => this.#semaphore.release());
+    signal?.throwIfAborted();
+    const detail = "timed out before the request was sent: other tasks of this client were waiting for the cluster";
+    throw new BalsaError("TIMEOUT", detail, "not-applied");
   }
 }
 

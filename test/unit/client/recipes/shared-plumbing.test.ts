@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { sleep } from "../../../../src/base/async/timer.ts";
 import { BalsaClient } from "../../../../src/client/balsa-client.ts";
 import {
   TransportError,
@@ -22,6 +23,7 @@ class ObservedTransport extends MemoryTransport {
   /** The body of the transaction that was held back, once `holdsTxn` has caught one. */
   held: string | undefined;
   holdsTxn = false;
+  listingDelayMs = 0;
   requestsPeak = 0;
   watchesPeak = 0;
   grants = 0;
@@ -35,6 +37,8 @@ class ObservedTransport extends MemoryTransport {
       this.held ??= new TextDecoder().decode(request.body);
       throw new TransportError("the connection broke", true);
     }
+    if (request.path.startsWith("/keys") && this.listingDelayMs > 0)
+      await sleep(this.listingDelayMs, undefined, { clock: this.clock });
     if (isWatch && request.method === "POST" && this.rejectsPostWatch)
       return await super.request({ ...request, method: "PUT" });
     if (isWatch) {
@@ -84,6 +88,19 @@ describe("the tasks of one client", () => {
     expect(transport.requestsPeak).to.be.at.most(10);
     expect(transport.watchesPeak).to.be.at.most(3);
   }).timeout(60_000);
+
+  it("wait for their requests' turn while the cluster responds, however slowly, and not in an outage", async () => {
+    const followMany = () => Promise.allSettled(Array.from({ length: 100 }, () => client.follow("mine/")));
+    transport.listingDelayMs = 3_000;
+    const slow = followMany();
+    await clock.advance(45_000);
+    expect((await slow).filter(({ status }) => status === "rejected")).to.deep.equal([]);
+    transport.listingDelayMs = 0;
+    transport.disconnect();
+    const failing = followMany();
+    await clock.advance(45_000);
+    expect((await failing).filter(({ status }) => status === "fulfilled")).to.deep.equal([]);
+  });
 
   it("watch each target by itself at an older node", async () => {
     transport.rejectsPostWatch = true;
