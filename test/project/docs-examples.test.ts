@@ -41,8 +41,7 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   schedule: { prints: "" },
   secure: { prints: "" },
   "store-cache": { prints: "true\n" },
-  tasks: { prints: "http://10.0.0.1:3000\n" },
-  values: { prints: "ada,grace 1\n" },
+  values: { prints: "ada,grace 1\nhttp://10.0.0.1:3000\n" },
   watch: { prints: "put config/port ", watches: "config/port" },
 };
 

@@ -117,7 +117,7 @@ class SharedLease {
     const keepAlive = { method: "POST", path: `/lease/${id}/keepalive`, retryPolicy: idempotent, cluster } as const;
     const gone = new AbortController();
     const ended = joinSignals([cluster.replaced, gone.signal]);
-    onAbort(signal, ended.release);
+    onAbort(signal, () => ended.release());
     const calls: LeaseCalls = {
       keepAlive: async (limits) => expectJson(await link.call({ ...keepAlive, ...limits, urgent: true })),
       // `#revoke` sends the request, since a lost lease needs it too.

@@ -38,7 +38,7 @@ export interface TaskOptions {
   /** How long a silent process keeps its turn, from `"1s"`. Default `"10s"`. */
   readonly ttl?: string | undefined;
   /** Receives what `run` throws, and the errors that the task outlasts. Default: a process warning. */
-  onError?(error: unknown): unknown;
+  onError?(this: void, error: unknown): unknown;
 }
 
 /** Controls the signal of a turn. End it with `abort` or `release`. */

@@ -1,6 +1,6 @@
 /**
  * @module
- * An example of docs/recipes.md, word for word: a test compares them, and runs this one.
+ * Examples of docs/recipes.md, word for word: a test compares them, and runs these.
  */
 /* oxlint-disable no-console */
 
@@ -14,3 +14,24 @@ const admins = await client.getJson<string[]>("admins");
 const attempts = await client.increment("logins/ada", 1, { ttl: "15m" });
 
 console.log(`${admins?.join()} ${attempts}`);
+
+const flags = await client.follow<boolean>("flags/");
+if (flags.get("new-checkout") === true) console.log("enabled");
+flags.onChange((name, value) => console.log(`${name} is now ${value}`));
+
+const mailer = client.singleton("mailer", ({ signal, held }) => {
+  const timer = setInterval(() => sendMail(held), 60_000);
+  signal.addEventListener("abort", () => clearInterval(timer));
+});
+// On shutdown:
+await mailer.stop();
+
+const registration = await client.register("api", { url: "http://10.0.0.1:3000" });
+const instances = await client.discover<{ url: string }>("api");
+for (const { url } of instances.values()) console.log(url);
+
+await registration.stop();
+
+function sendMail(held: unknown): void {
+  console.log(held);
+}

@@ -56,7 +56,9 @@ describe("followed maps", () => {
     await client.put("f/a", "1");
     const map = await other.follow("f/");
     const seen: unknown[] = [];
-    map.onChange(() => Promise.reject(new Error("broken")));
+    map.onChange(() => {
+      throw new Error("broken");
+    });
     map.onChange((key, value) => seen.push([key, value]));
     const warnings = await warningsDuring(async () => {
       await client.put("f/a", "{");

@@ -147,7 +147,7 @@ describe("singletons", () => {
     const run = (): void => undefined;
     const calls = [["", run], ["s"], ["s", run, { ttl: 5 }], ["s", run, { onError: 1 }], ["s", run, { ttlMs: 5 }]];
     for (const values of calls)
-      expect(() => Reflect.apply(client.singleton, client, values))
+      expect(() => Reflect.apply(client.singleton.bind(client), client, values))
         .to.throw(/^singleton/)
         .with.property("code", "BAD_REQUEST");
   });
