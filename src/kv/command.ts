@@ -30,7 +30,7 @@ export interface DueLease {
   readonly renewal: number;
 }
 
-/** A key to delete, unless it has been put again since. */
+/** A key as the leader saw it. It is deleted if it has existed since that revision, and is still due. */
 export interface DueKey {
   readonly key: Uint8Array;
   readonly modRevision: number;

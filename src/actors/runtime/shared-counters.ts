@@ -30,6 +30,8 @@ export const counterCells = [
   "freshAtMs",
   /** The number of members whose state differs from this leader's; 0 unless this node leads. */
   "stateMismatches",
+  /** 1 while this node leads, and has the alarm `clock-skew`. */
+  "clockSkew",
   /** 1 while the cluster rejects new data for lack of disk space. */
   "storageFull",
   /** 1 while the chunks of a leader's snapshot arrive, and 1 while that snapshot is installed. */

@@ -55,6 +55,7 @@ const gaugeCells: readonly (readonly [name: string, cell: CounterCell, help: str
   ["balsa_disk_reserve_bytes", "diskReserveBytes", "Bytes to be kept free there: with less, new data is rejected"],
   ["balsa_storage_full", "storageFull", "1 while the cluster rejects new data for lack of disk space"],
   ["balsa_state_hash_mismatch", "stateMismatches", "Members whose state is not this leader's, 0 on others"],
+  ["balsa_clock_skew", "clockSkew", "1 while this leader expires no keys, because no majority agrees with its clock"],
   ["balsa_peer_queue_bytes", "peerQueueBytes", "Bytes that wait to be sent to peers"],
 ];
 

@@ -17,8 +17,10 @@ import type {
   StateMismatch,
 } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { RaftActorEffects, RaftActorInput } from "../../../src/actors/raft/input.ts";
+import { publishCounters } from "../../../src/actors/raft/report/publish.ts";
 import { type Comparison, createRaftActor, type RaftActorState } from "../../../src/actors/raft/state.ts";
 import { stepRaftActor as turnRaft } from "../../../src/actors/raft/step/step.ts";
+import { createCounterMemory, SharedCounters } from "../../../src/actors/runtime/shared-counters.ts";
 import type { StoreInput } from "../../../src/actors/store/input.ts";
 import { createStore, type StoreState } from "../../../src/actors/store/state.ts";
 import { stepStore as turnStore } from "../../../src/actors/store/step.ts";
@@ -156,6 +158,13 @@ export class SteppedNode {
   /** As `/status` shows them. */
   get alarms(): readonly StateMismatch[] {
     return this.#ingress.node.alarms;
+  }
+
+  /** The counters that its raft actor would publish now. */
+  get counters(): SharedCounters {
+    const counters = new SharedCounters(createCounterMemory());
+    publishCounters(this.#raft, counters, 0);
+    return counters;
   }
 
   get clockAlarm(): ClockAlarm | null {

@@ -238,7 +238,7 @@ export class Model {
   #expireKeys(work: WorkingState, { keys, wallTime }: Extract<Operation, { kind: "keysExpire" }>): number {
     for (const { key, modRevision } of keys) {
       const record = work.records.get(latin1Of(key));
-      if (record?.modRevision === modRevision && (record.expiresAt ?? Number.NaN) <= wallTime)
+      if (record !== undefined && record.createRevision <= modRevision && (record.expiresAt ?? Number.NaN) <= wallTime)
         this.#delete(work, latin1Of(key));
     }
     return work.changes.length;

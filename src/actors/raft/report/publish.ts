@@ -8,7 +8,7 @@ import type { SharedCounters } from "../../runtime/shared-counters.ts";
 import type { RaftActorState } from "../state.ts";
 
 export function publishCounters(
-  { core, freshness, comparison, space }: RaftActorState,
+  { core, freshness, comparison, space, wallClocks }: RaftActorState,
   counters: SharedCounters,
   peerQueueBytes: number,
 ): void {
@@ -33,6 +33,7 @@ export function publishCounters(
   counters.set("freshAtMs", Math.floor(freshness.freshAtMs));
   counters.set("peerQueueBytes", peerQueueBytes);
   counters.set("stateMismatches", comparison.alarms.length);
+  counters.set("clockSkew", wallClocks.alarm === null ? 0 : 1);
   counters.set("storageFull", space.published.refusing ? 1 : 0);
   // Set last: it signals to other threads that the cells above are valid.
   counters.set("raftStarted", 1);

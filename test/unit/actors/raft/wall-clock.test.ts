@@ -48,8 +48,10 @@ describe("the expiry of keys in a cluster", () => {
     await setClocks(2 * hourMs, 0, 0);
     expect(values()).to.deep.equal(["1", "1", "1"]);
     expect(n1.clockAlarm).to.deep.include({ kind: "clock-skew", nodes: ["n1", "n2", "n3"] });
+    expect(nodes.map(({ counters }) => counters.get("clockSkew"))).to.deep.equal([1, 0, 0]);
     await setClocks(2 * hourMs, 2 * hourMs - 59_000, 0);
     expect(n1.clockAlarm).to.equal(null);
+    expect(n1.counters.get("clockSkew")).to.equal(0);
     expect(values()).to.deep.equal([undefined, undefined, undefined]);
   });
 

@@ -86,6 +86,16 @@ describe("the store's expiry of keys", () => {
     expect(indexed()).to.equal(0);
   });
 
+  it("deletes a key although writes that keep its expiry overtake the proposal", async () => {
+    await apply(put("count", 10, bytes("1")), put("updated", 10));
+    store.raft({ kind: "wallTime", term: 1, wallMs: 10 });
+    const increment = { kind: "increment", key: bytes("count"), by: 1, leaseId: 0, condition } as const;
+    receive(increment, { ...put("updated"), keepsExpiry: true });
+    await store.settle();
+    expect(proposals()).to.deep.equal([["count", "updated"]]);
+    expect(indexed()).to.equal(0);
+  });
+
   it("finds a key that is put with a time before the scan's position", async () => {
     await apply(put("m", 10), put("z", 99));
     await at(10);
