@@ -4,7 +4,10 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
+import type { Operation } from "../../../src/client/api/transaction.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { QueueLayout } from "../../../src/client/recipes/queue/layout.ts";
+import { prefixOf } from "../../../src/client/tasks/options.ts";
 import { inLanes } from "../../stage/concurrency.ts";
 import { totalProcessorMs } from "../../stage/machine-load.ts";
 import { eventually, type StagedNode } from "../../stage/stage.ts";
@@ -16,6 +19,8 @@ const fewWaiting = 1_000;
 /** The first items pay for the start of the workers, and are not measured. */
 const warmUpItems = 150;
 const measuredItemsMax = 5_000;
+const measuredMsMax = 20_000;
+const itemsPerWrite = 64;
 const itemsPerSecondMin = 300;
 const growthMax = 1.5;
 const idleMs = 2_000;
@@ -79,9 +84,8 @@ async function measure(nodes: readonly StagedNode[], name: string, waiting: numb
   const urls = nodes.map(({ url }) => url);
   const connect = (at: number): BalsaClient =>
     new BalsaClient({ endpoints: [...urls.slice(at % urls.length), ...urls.slice(0, at % urls.length)] });
-  await using producer = new BalsaClient({ endpoints: urls, timeoutMs: 30_000 });
   nodes[0]?.log(`adding ${formatCount(waiting)} items to a queue`);
-  await inLanes(128, waiting, (at) => producer.queue<number>(name).add(at));
+  await fill(urls, name, waiting);
 
   const seen = new Set<number>();
   let runs = 0;
@@ -89,8 +93,9 @@ async function measure(nodes: readonly StagedNode[], name: string, waiting: numb
     seen.add(item);
     runs += 1;
   };
-  const usageAfter = async (items: number): Promise<Usage> => {
-    await reach(() => seen.size >= items, `${items} items of the queue did not run`);
+  const usageAfter = async (items: number, withinMs = giveUpMs): Promise<Usage> => {
+    if (!(await eventually(withinMs, () => seen.size >= items)) && withinMs === giveUpMs)
+      throw new Error(`only ${seen.size} of ${items} items ran within ${giveUpMs / 1_000} s`);
     const { user, system } = process.cpuUsage();
     const usage = { atMs: performance.now(), items: seen.size, nodeMs: totalProcessorMs(nodes) };
     return { ...usage, workerMs: (user + system) / 1_000, requests: await requestsOf(nodes) };
@@ -99,7 +104,7 @@ async function measure(nodes: readonly StagedNode[], name: string, waiting: numb
   const tasks = clients.map((client) => client.queue<number>(name).work(run));
   try {
     const from = await usageAfter(warmUpItems);
-    const to = await usageAfter(Math.min(waiting - workers, from.items + measuredItemsMax));
+    const to = await usageAfter(Math.min(waiting - workers, from.items + measuredItemsMax), measuredMsMax);
     const items = to.items - from.items;
     let idleRequests = Number.NaN;
     if (name === "few") {
@@ -124,9 +129,19 @@ async function measure(nodes: readonly StagedNode[], name: string, waiting: numb
   }
 }
 
-async function reach(condition: () => boolean, otherwise: string): Promise<void> {
-  await eventually(giveUpMs, condition);
-  if (!condition()) throw new Error(`${otherwise} within ${giveUpMs / 1_000} s`);
+/** Writes the keys that `add` writes, for many items at a time. */
+async function fill(endpoints: readonly string[], name: string, count: number): Promise<void> {
+  await using client = new BalsaClient({ endpoints, timeoutMs: 60_000 });
+  const layout = new QueueLayout(prefixOf("queue", name));
+  const add = (item: number): Operation[] => [
+    { put: { key: layout.items + item, value: String(item) } },
+    layout.enqueue({ id: String(item), attempts: 0 }, Date.now()),
+  ];
+  const addFrom = (first: number) =>
+    client.txn({
+      then: Array.from({ length: Math.min(itemsPerWrite, count - first) }, (_, at) => add(first + at)).flat(),
+    });
+  await inLanes(16, count, addFrom, itemsPerWrite);
 }
 
 /** The number of responses that the nodes have sent. */

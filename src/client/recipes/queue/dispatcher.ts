@@ -37,6 +37,8 @@ export class Dispatcher {
   #spread = 1;
   /** The first due item that this idle worker leaves to others, and the monotonic time at which it stops doing so. */
   #yielded: { readonly key: string; readonly until: number } | undefined;
+  /** Whether workers may have gone while no watch was open. */
+  #mayMissOrphans = true;
   #isWoken = false;
   #resume: (() => void) | undefined;
 
@@ -53,21 +55,24 @@ export class Dispatcher {
     const { task, lost, context } = this.#session;
     const { signal, release } = joinSignals([task.signal, lost]);
     onAbort(signal, () => this.#wake());
+    let head: QueueHead | undefined;
     while (!signal.aborted) {
-      const head = new QueueHead(context, signal, () => this.#wake());
       try {
-        await head.load();
-        await this.#recover(undefined, signal);
-        while (!signal.aborted) await this.#step(head, signal);
+        // A failed request keeps the head: listing from the start would add to the load that may have caused it.
+        if (head?.isLive !== true) {
+          head?.close();
+          head = new QueueHead(context, signal, () => this.#wake());
+          await head.load();
+          this.#mayMissOrphans = true;
+        }
+        await this.#step(head, signal);
       } catch (cause) {
-        head.close();
         if (signal.aborted || (cause instanceof BalsaError && cause.code === "COMPACTED")) continue;
         task.report(cause);
         await task.sleep(retryPauseMs, signal);
-      } finally {
-        head.close();
       }
     }
+    head?.close();
     release();
   }
 
@@ -75,10 +80,12 @@ export class Dispatcher {
     const session = this.#session;
     const { clock } = session.context.runtime.link;
     this.#isWoken = false;
+    if (this.#mayMissOrphans) await this.#recover(undefined, signal);
+    this.#mayMissOrphans = false;
     for (const worker of head.departed) {
-      head.departed.delete(worker);
       if (session.context.layout.workers + worker === session.key) return session.abandon(unregistered());
       await this.#recover(worker, signal);
+      head.departed.delete(worker);
     }
     await head.update();
     if (signal.aborted || session.isLost) return;

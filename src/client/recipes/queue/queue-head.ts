@@ -52,6 +52,11 @@ export class QueueHead {
     this.#boundary = context.layout.waiting;
   }
 
+  /** Whether the head is loaded, and `update` has not reported the end of its watch. */
+  get isLive(): boolean {
+    return this.#unsubscribe !== undefined;
+  }
+
   get workerCount(): number {
     return this.#workers.size;
   }
@@ -77,11 +82,15 @@ export class QueueHead {
 
   close(): void {
     this.#unsubscribe?.();
+    this.#unsubscribe = undefined;
   }
 
   /** Lists more items if few are left. Throws if the watch has ended: the head has to be replaced. */
   async update(): Promise<void> {
-    if (this.#ended !== undefined) throw this.#ended.cause;
+    if (this.#ended !== undefined) {
+      this.close();
+      throw this.#ended.cause;
+    }
     while (this.#boundary !== undefined && this.#entries.length < refillBelow) await this.#refill();
   }
 

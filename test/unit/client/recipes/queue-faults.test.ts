@@ -179,6 +179,18 @@ describe("a work queue under faults", () => {
     expect(runs.map(({ value, job }) => [value, job.signal.aborted]).join(" ")).to.equal("1,false 2,false");
   });
 
+  it("gives up its items at once when its lease is revoked, and goes on under a new one", async () => {
+    await stage.queue.add(1);
+    const { runs } = stage.hold();
+    await stage.settle();
+    const held = await stage.cluster.client.getItem(at(runs, 0).job.held.key);
+    await stage.cluster.client.leases.revoke(held?.lease ?? "");
+    await stage.settle();
+    await expectFormerHolder(at(runs, 0).job);
+    await stage.cluster.advance("5s");
+    expect(at(runs, 1).job.attempt).to.equal(2);
+  });
+
   it("awaits its runs at stop(): a return acknowledges, the abort does not count, and another error does", async () => {
     for (const id of ["returns", "aborts", "throws"]) await stage.queue.add(id, { id });
     const { runs, task } = stage.hold({ concurrency: 3 });

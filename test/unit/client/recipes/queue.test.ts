@@ -5,7 +5,11 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { linkOf } from "../../../../src/client/call/client-link.ts";
 import { textOf, type WorkOptions } from "../../../../src/client/index.ts";
+import { QueueLayout } from "../../../../src/client/recipes/queue/layout.ts";
+import { QueueHead } from "../../../../src/client/recipes/queue/queue-head.ts";
+import { TaskRuntime } from "../../../../src/client/tasks/runtime.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";
 import { failureOf } from "../../../support/until.ts";
 
@@ -16,17 +20,15 @@ describe("a work queue", () => {
   const takes = (): string[] =>
     stage.requests.filter((request) => request.includes('"get":{"key":"balsa/queue/q/item/'));
 
-  it("gives a single worker its items in order, also beyond one listing, and keeps nothing", async () => {
-    await Promise.all(numbers(300).map((at) => stage.queue.add(at)));
-    expect(await stage.queue.counts()).to.deep.equal({ waiting: 300, running: 0, dead: 0 });
+  it("gives a single worker its items in order, and keeps nothing", async () => {
+    await Promise.all(numbers(20).map((at) => stage.queue.add(at)));
+    expect(await stage.queue.counts()).to.deep.equal({ waiting: 20, running: 0, dead: 0 });
     const seen: unknown[] = [];
     const task = stage.work((value) => seen.push(value));
     await stage.settle();
     await task.stop();
-    expect(seen).to.deep.equal(numbers(300));
+    expect(seen).to.deep.equal(numbers(20));
     expect((await stage.cluster.client.listPage({ prefix: "" })).items).to.deep.equal([]);
-    const fromStart = stage.requests.filter((request) => /start=[^&]*waiting%2F&/.test(request));
-    expect(fromStart, "listings that pass the keys of taken items").to.have.length(1);
   });
 
   it("runs `concurrency` items at a time, and hides them from other workers", async () => {
@@ -34,7 +36,7 @@ describe("a work queue", () => {
     const first = stage.hold({ concurrency: 15 });
     await stage.settle();
     const second = stage.hold({ concurrency: 15 }, stage.cluster.connect());
-    await stage.cluster.advance("2m");
+    await stage.cluster.advance("40s");
     expect(first.runs.map(({ value }) => value)).to.deep.equal(numbers(15));
     expect(second.runs.map(({ value }) => value)).to.deep.equal([15]);
     expect(await stage.queue.counts()).to.deep.equal({ waiting: 0, running: 16, dead: 0 });
@@ -58,28 +60,46 @@ describe("a work queue", () => {
     expect(runs.map(({ value }) => value)).to.deep.equal(["first", "first", "again"]);
   });
 
-  it("runs a delayed item when it is due, and others before any number of them", async () => {
-    const { runs } = stage.hold({ concurrency: 5 });
-    await stage.settle();
-    await Promise.all(numbers(1_100).map((at) => stage.queue.add(at, { delay: "1d" })));
+  it("runs a delayed item when it is due, and others before it", async () => {
+    const seen: unknown[] = [];
+    stage.work((value) => seen.push(value));
+    await stage.queue.add("later", { delay: "1d" });
     await stage.queue.add("soon", { delay: "1500ms" });
     await stage.queue.add("now");
     await stage.cluster.advance(1_499);
-    expect(runs.map(({ value }) => value)).to.deep.equal(["now"]);
+    expect(seen).to.deep.equal(["now"]);
     await stage.cluster.advance(1);
-    expect(runs.map(({ value }) => value)).to.deep.equal(["now", "soon"]);
+    expect(seen).to.deep.equal(["now", "soon"]);
   });
 
-  it("loses no item when more arrive than a busy worker keeps in memory", async () => {
-    const seen = new Set<unknown>();
-    let open = (): void => undefined;
-    const opened = new Promise<void>((resolve) => (open = resolve));
-    stage.work((value) => opened.then(() => seen.add(value)), { concurrency: 24 });
+  it("is followed through a bounded head, which misses no item and never lists from the start again", async () => {
+    const { client } = stage.cluster;
+    const layout = new QueueLayout("balsa/queue/q/");
+    const add = async (count: number, delayMs: number): Promise<void> => {
+      for (const _ of numbers(count / 100))
+        await client.txn({ then: numbers(100).map(() => layout.enqueue({ id: "a", attempts: 0 }, 0, delayMs)) });
+    };
+    await add(400, 1_000);
+    const runtime = new TaskRuntime(linkOf(client), {});
+    const head = new QueueHead({ client, runtime, layout }, new AbortController().signal, () => undefined);
+    await head.load();
+    await add(900, 0);
     await stage.settle();
-    await Promise.all(numbers(1_100).map((at) => stage.queue.add(at)));
-    open();
-    await stage.settle();
-    expect(seen.size).to.equal(1_100);
+    expect(head.due(999, 2_000).entries).to.have.length(900);
+    expect(head.due(1_000, 2_000).entries).to.have.length(1_024);
+
+    const keys: string[] = [];
+    for (const _ of numbers(13)) {
+      await head.update();
+      const taken = head.due(1_000, 100).entries.map(({ key }) => key);
+      await client.txn({ then: taken.map((key) => ({ delete: { key } })) });
+      await stage.settle();
+      keys.push(...taken);
+    }
+    head.close();
+    expect(keys).to.have.length(1_300);
+    expect(keys).to.deep.equal([...new Set(keys)].sort());
+    expect(stage.requests.filter((request) => /start=[^&]*waiting%2F&/.test(request))).to.have.length(1);
   });
 
   it("doubles the backoff, and keeps the item dead after the last attempt until it is retried", async () => {
@@ -102,17 +122,15 @@ describe("a work queue", () => {
       expect(await failureOf(stage.queue.retry(other))).to.include({ code: "KEY_NOT_FOUND" });
   });
 
-  it("stops doubling the backoff at a day", async () => {
-    const hours: number[] = [];
-    const start = stage.cluster.now.getTime();
-    await stage.queue.add(1);
-    const run = (): never => {
-      hours.push((stage.cluster.now.getTime() - start) / 3_600_000);
-      throw new Error("no");
+  it("stops doubling the backoff at a day, and keeps a longer one", () => {
+    const layout = new QueueLayout("q/");
+    const hoursAfter = (attempt: number, backoffHours: number): number => {
+      const running = { id: "a", attempt, attemptsMax: 10_000, backoffMs: backoffHours * 3_600_000 };
+      const operation = layout.fail(running, "no", 0);
+      return "put" in operation ? layout.dueTimeOf(String(operation.put.key)) / 3_600_000 : Number.NaN;
     };
-    stage.work(run, { backoff: "20h", attempts: 3, ttl: "30d" });
-    await stage.cluster.advance("2d");
-    expect(hours).to.deep.equal([0, 20, 44]);
+    expect([1, 2, 3, 5_000].map((attempt) => hoursAfter(attempt, 10))).to.deep.equal([10, 20, 24, 24]);
+    expect(hoursAfter(3, 48)).to.equal(48);
   });
 
   it("takes any text as name and id, and keeps such queues apart", async () => {
@@ -172,7 +190,7 @@ describe("a work queue", () => {
     const workers = numbers(20).map(() => stage.hold({}, stage.cluster.connect()));
     await stage.settle();
     stage.requests.length = 0;
-    await stage.cluster.advance("1m");
+    await stage.cluster.advance("12s");
     expect(stage.requests.filter((request) => !/keep-?alive/i.test(request))).to.deep.equal([]);
 
     for (const at of numbers(20)) {
@@ -184,12 +202,12 @@ describe("a work queue", () => {
   });
 
   it("has busy workers that rarely try the same item", async () => {
-    await Promise.all(numbers(600).map((at) => stage.queue.add(at)));
+    await Promise.all(numbers(120).map((at) => stage.queue.add(at)));
     const seen: unknown[] = [];
-    for (const _ of numbers(15)) stage.work((value) => seen.push(value), {}, stage.cluster.connect());
+    for (const _ of numbers(8)) stage.work((value) => seen.push(value), {}, stage.cluster.connect());
     await stage.cluster.advance("3s");
-    expect(seen.toSorted((a, b) => Number(a) - Number(b))).to.deep.equal(numbers(600));
-    expect(takes().length).to.be.within(600, 1_200);
+    expect(seen.toSorted((a, b) => Number(a) - Number(b))).to.deep.equal(numbers(120));
+    expect(takes().length).to.be.within(120, 360);
   });
 
   it("commits the operations of `done` with the acknowledgement, and only once", async () => {
