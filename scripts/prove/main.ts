@@ -9,6 +9,7 @@ import { busyWarning, describeMachine, MachineLoad } from "../stage/machine-load
 import { type LogProgress, withProgressLog } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
 import { formatMs, renderTable } from "../stage/table.ts";
+import { apps } from "./apps/apps.ts";
 import { doors } from "./auth/auth.ts";
 import { auto } from "./auto/auto.ts";
 import type { Check, Experiment, RunOptions } from "./experiment.ts";
@@ -56,6 +57,7 @@ export const experiments: readonly Experiment[] = [
   cache,
   doors,
   auto,
+  apps,
 ];
 
 /** Returns the exit code: 1 if a claim does not hold, 2 for an unknown name or option. */
