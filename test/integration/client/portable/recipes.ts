@@ -5,7 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
-import type { Turn } from "../../../../src/client/index.ts";
+import type { Task, Turn } from "../../../../src/client/index.ts";
 import type { Subject } from "./subject.ts";
 
 /** Returns task options that collect errors. A test fails if it has caused any. */
@@ -77,6 +77,22 @@ export function describeTasks(subject: Subject): void {
       const guarded = await Promise.all(turns.map(({ held }) => one.txn({ if: [held] })));
       expect(guarded.map(({ succeeded }) => succeeded)).to.deep.equal([false, true]);
       await second.stop();
+    });
+
+    it("run each tick of a schedule in one client, in order and not early", async () => {
+      const runs: { readonly tickMs: number; readonly atMs: number }[] = [];
+      const tasks: Task[] = [];
+      while (tasks.length < 2) {
+        const client = await subject.connect(`balsa/schedule/${name}/`);
+        const run = ({ tick }: { tick: Date }): unknown => runs.push({ tickMs: tick.getTime(), atMs: subject.now() });
+        tasks.push(client.schedule(name, "* * * * * *", run, options));
+      }
+      await subject.until("two ticks", () => runs.length >= 2);
+      await Promise.all(tasks.map((task) => task.stop()));
+      for (const [at, { tickMs, atMs }] of runs.entries()) {
+        expect(tickMs % 1_000).to.equal(0);
+        expect(tickMs).to.be.within((runs[at - 1]?.tickMs ?? 0) + 1, atMs);
+      }
     });
   });
 }
