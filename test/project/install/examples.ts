@@ -48,6 +48,15 @@ async function commandsOf(runner: string): Promise<{ readonly install: string | 
   return { install: commands[0], test };
 }
 
+/** Writes the test of `memoryCluster`, with the import that the page names for the runner. Returns the file's name. */
+async function writeMemoryTest(directory: string, runner: string): Promise<string> {
+  const source = { "node:test": "node:test", Vitest: "vitest" }[runner];
+  const test = await readFile(join(directory, "reports.test.js"), "utf8");
+  const name = "in-memory.test.js";
+  await writeFile(join(directory, name), source === undefined ? test : `import { it } from "${source}";\n${test}`);
+  return name;
+}
+
 describe("the examples of docs/testing.md", () => {
   let directory: string;
   let fetchUntil = 0;
@@ -92,8 +101,11 @@ describe("the examples of docs/testing.md", () => {
         process.stdout.write(`${runner} is skipped: ${reason}\n`);
         this.skip();
       }
-      const { code, output } = await run(directory, commands.test, runMsMax);
-      expect(code, output).to.equal(0);
+      const inMemory = await writeMemoryTest(directory, runner);
+      for (const command of [commands.test, commands.test.replace(/\S+$/, inMemory)]) {
+        const { code, output } = await run(directory, command, runMsMax);
+        expect(code, output).to.equal(0);
+      }
     }).timeout(fetchMsMax + runMsMax);
   }
 });
