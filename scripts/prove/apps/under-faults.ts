@@ -15,9 +15,12 @@ import { count, donePrefix, queueName, schedules, sharedCounter, ttlMs } from ".
 export const appCount = 4;
 /** Its callers are never killed and wait out every fault, so its total is known exactly. */
 const ownCounter = "counter of the experiment";
-const addEveryMs = 40;
+const addedAtOnce = 4;
+const addEveryMs = 200;
 /** A lease may end up to 2 s late. */
 const appPauseMs = ttlMs + 2_500;
+/** Passes in full only if the paused process had already sent a `done`. */
+const handOverMsMax = 4_000;
 const leaderPauseMs = 2_500;
 const drainMsMax = 30_000;
 
@@ -62,9 +65,9 @@ async function addItems(client: BalsaClient, signal: AbortSignal): Promise<reado
   const queue = client.queue<string>(queueName);
   const added: string[] = [];
   while (!signal.aborted) {
-    const id = `item-${added.length}`;
-    await queue.add(id);
-    added.push(id);
+    const ids = Array.from({ length: addedAtOnce }, (_, at) => `item-${added.length + at}`);
+    await Promise.all(ids.map((id) => queue.add(id)));
+    added.push(...ids);
     await sleep(addEveryMs);
   }
   return added;
@@ -104,6 +107,7 @@ async function disturbApp(apps: AppProcesses, app: NodeProcess, how: string): Pr
   if (how === "pause") {
     app.signal("SIGSTOP");
     await sleep(appPauseMs);
+    await eventually(handOverMsMax, () => !holdsJob(apps, app));
     app.signal("SIGCONT");
     // It must get to use its former turn before the next fault can end it.
     await apps.next("the paused process to resume", "incremented", ({ from }) => from === app);
@@ -112,6 +116,13 @@ async function disturbApp(apps: AppProcesses, app: NodeProcess, how: string): Pr
     await apps.kill(app);
     await apps.start(1);
   }
+}
+
+/** Whether a job that the process has not finished still waits for its next holder. */
+function holdsJob({ reports }: AppProcesses, app: NodeProcess): boolean {
+  const newest = new Map(ofKind(reports, "job").map((job) => [job.id, job]));
+  for (const { id, committed } of ofKind(reports, "done")) if (committed) newest.delete(id);
+  return [...newest.values()].some(({ from }) => from === app);
 }
 
 /** Ends the app first, so that the counters stand still. */

@@ -13,7 +13,8 @@ export const queueName = "jobs";
 export const donePrefix = "done/";
 export const sharedCounter = "counter of the app";
 export const schedules: readonly string[] = ["a", "b", "c", "d"];
-const jobMs = 300;
+/** Long enough that a fault finds its worker before `done`, even on a busy machine. */
+const jobMs = 800;
 const tickMs = 400;
 const writeEveryMs = 50;
 
