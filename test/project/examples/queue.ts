@@ -2,6 +2,7 @@
  * @module
  * An example of docs/recipes.md, word for word: a test compares them, and runs this one.
  */
+/* oxlint-disable no-console */
 
 import { BalsaClient } from "balsa/client";
 

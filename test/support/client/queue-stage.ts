@@ -13,8 +13,8 @@ import { MemoryTransport } from "../../../src/cluster/testing/memory-transport.t
 export interface HeldRun {
   readonly value: unknown;
   readonly job: Job;
-  finish(): void;
-  fail(cause: unknown): void;
+  readonly finish: () => void;
+  readonly fail: (cause: unknown) => void;
 }
 
 export interface QueueStage {
@@ -36,7 +36,7 @@ export interface QueueStage {
 
 /** Returns a stage that is reset before each test of the current `describe`. */
 export function queueStage(): QueueStage {
-  const send = MemoryTransport.prototype.request;
+  const send = Reflect.get(MemoryTransport.prototype, "request");
   const stage = {
     work: (run, options = {}, client = stage.cluster.client) =>
       client.queue("q").work(run, { onError: (cause) => stage.errors.push(cause), ...options }),

@@ -121,7 +121,8 @@ export class Attempt {
       if (!Array.isArray(operations))
         throw badRequest(`the operations are ${formatValue(operations)}, and have to be an array`);
       checkTransaction({ then: operations });
-      if (this.#isOver || this.#isLate) throw this.#undecided?.cause ?? notHeld();
+      if (this.#undecided !== undefined) throw this.#undecided.cause;
+      if (this.#isOver || this.#isLate) throw notHeld();
       this.#donesInFlight += 1;
       const committed = this.#lastDone.then(() => this.#commit(operations));
       this.#lastDone = committed.then(

@@ -53,7 +53,8 @@ export class Dispatcher {
   /** Takes items until the task stops or the session is lost. Other errors do not disturb the running items. */
   async run(): Promise<void> {
     const { task, lost, context } = this.#session;
-    const { signal, release } = joinSignals([task.signal, lost]);
+    const ended = joinSignals([task.signal, lost]);
+    const { signal } = ended;
     onAbort(signal, () => this.#wake());
     let head: QueueHead | undefined;
     while (!signal.aborted) {
@@ -73,7 +74,7 @@ export class Dispatcher {
       }
     }
     head?.close();
-    release();
+    ended.release();
   }
 
   async #step(head: QueueHead, signal: AbortSignal): Promise<void> {
@@ -135,8 +136,10 @@ export class Dispatcher {
 
   #claim({ key, value }: Entry): Claim | undefined {
     const waiting = waitingOf(value);
-    if (waiting === undefined)
-      return void warnOnce(`the key ${formatValue(key)} is no item of a queue, and is ignored`);
+    if (waiting === undefined) {
+      warnOnce(`the key ${formatValue(key)} is no item of a queue, and is ignored`);
+      return undefined;
+    }
     const { attemptsMax, backoffMs } = this.#settings;
     const running = { id: waiting.id, attempt: waiting.attempts + 1, attemptsMax, backoffMs };
     const slot = this.#freeSlots.pop();

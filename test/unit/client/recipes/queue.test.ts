@@ -159,7 +159,7 @@ describe("a work queue", () => {
 
   it("rejects bad arguments before it sends anything", async () => {
     const { queue, cluster } = stage;
-    const work = (options: object) => () => queue.work(() => undefined, options as WorkOptions);
+    const work = (options: WorkOptions) => () => queue.work(() => undefined, options);
     const calls: [RegExp, () => unknown][] = [
       [/name/, () => cluster.client.queue("")],
       [/undefined/, () => queue.add(undefined)],
