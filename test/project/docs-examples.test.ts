@@ -36,7 +36,6 @@ const outputs: Readonly<Record<string, { readonly prints: string; readonly watch
   lock: { prints: "" },
   "memory-cluster": { prints: "2030-01-01T00:00:30.000Z\n" },
   node: { prints: "" },
-  "node-cron": { prints: "" },
   queue: { prints: "" },
   schedule: { prints: "" },
   secure: { prints: "" },

@@ -42,7 +42,7 @@ const flags = await client.follow("flags/");
 
 // Every instance schedules the job, and one of them runs each tick.
 const report = client.schedule("report", REPORT_CRON, async ({ tick }) => {
-  console.log(`report ${tick.toISOString()}: ${(await client.getJson("orders")) ?? 0} orders`);
+  console.log(`report ${tick.toISOString()}: ${(await client.getText("orders")) ?? 0} orders`);
 });
 
 const app = express();

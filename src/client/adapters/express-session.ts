@@ -48,25 +48,25 @@ class BalsaSessionStore extends session.Store implements SessionStore {
   }
 
   get(id: string, callback: Callback<SessionData | null>): void {
-    respond(callback, async () => (await this.#entries.get(id))?.value ?? null);
+    void respond(callback, async () => (await this.#entries.get(id))?.value ?? null);
   }
 
   set(id: string, data: SessionData, callback?: Callback): void {
-    respond(callback, () => this.#entries.put({ name: id, value: data, expiresAt: this.#lifeOf(data).expiresAt }));
+    void respond(callback, () => this.#entries.put({ name: id, value: data, expiresAt: this.#lifeOf(data).expiresAt }));
   }
 
   destroy(id: string, callback?: Callback): void {
-    respond(callback, async () => {
+    void respond(callback, async () => {
       await this.#entries.delete(id);
     });
   }
 
   override touch(id: string, data: SessionData, callback?: Callback): void {
-    respond(callback, () => this.#touch(id, data));
+    void respond(callback, () => this.#touch(id, data));
   }
 
   override all(callback: Callback<(SessionData & { readonly id: string })[]>): void {
-    respond(callback, async () => {
+    void respond(callback, async () => {
       const sessions: (SessionData & { readonly id: string })[] = [];
       for await (const { name, value } of this.#entries.all())
         sessions.push(Object.defineProperty({ ...value, id: name }, "id", { enumerable: false }));
@@ -75,7 +75,7 @@ class BalsaSessionStore extends session.Store implements SessionStore {
   }
 
   override length(callback: Callback<number>): void {
-    respond(callback, async () => {
+    void respond(callback, async () => {
       let count = 0;
       for await (const _ of this.#entries.all()) count++;
       return count;
@@ -83,7 +83,7 @@ class BalsaSessionStore extends session.Store implements SessionStore {
   }
 
   override clear(callback?: Callback): void {
-    respond(callback, () => this.#entries.clear());
+    void respond(callback, () => this.#entries.clear());
   }
 
   /** Writes the stored data back by compare-and-set, since the request's copy may be outdated or destroyed. */
@@ -118,15 +118,17 @@ class BalsaSessionStore extends session.Store implements SessionStore {
 }
 
 /** Calls the callback once with the outcome of `work`. Without a callback, an error becomes a warning. */
-function respond<Result>(callback: Callback<Result> | undefined, work: () => Promise<Result>): void {
-  new Promise<Result>((resolve) => resolve(work())).then(
-    (result) => callback?.(null, result),
-    (error: unknown) => {
-      // The message would name the key, and so the session's id.
-      if (callback === undefined) warnOnce(`sessionStore: a write failed: ${codeOf(error)}`);
-      else callback(error);
-    },
-  );
+async function respond<Result>(callback: Callback<Result> | undefined, work: () => Promise<Result>): Promise<void> {
+  let result: Result;
+  try {
+    result = await work();
+  } catch (error) {
+    // The message would name the key, and so the session's id.
+    if (callback === undefined) warnOnce(`sessionStore: a write failed: ${codeOf(error)}`);
+    else callback(error);
+    return;
+  }
+  callback?.(null, result);
 }
 
 function codeOf(error: unknown): string {

@@ -33,6 +33,13 @@ import { flagProvider } from "balsa/openfeature";
 await OpenFeature.setProviderAndWait(flagProvider(client));
 const isOn = await OpenFeature.getClient().getBooleanValue("new-checkout", false);
 
+import { runCoordinator } from "balsa/node-cron";
+import cron from "node-cron";
+
+cron.setRunCoordinator(runCoordinator(client));
+const task = cron.schedule("0 6 * * *", () => client.increment("days"), { name: "count", distributed: true });
+
+await task.destroy();
 console.log(await codes.get("ann"), isOn);
 await OpenFeature.close();
 client.close();
