@@ -1,3 +1,9 @@
+/**
+ * @module
+ * An example of docs/testing.md, word for word: a test compares them, and runs this one.
+ */
+/* oxlint-disable no-console */
+
 import { memoryCluster } from "balsa/testing";
 
 const cluster = await memoryCluster({ now: new Date("2030-01-01") });
