@@ -22,8 +22,11 @@ export interface Clock {
   now(): number;
   /** Milliseconds since an arbitrary start, not negative. It never goes back. */
   monotonic(): number;
-  /** Calls `callback` once after `ms`, which may have any size, and never synchronously. */
-  setTimer(ms: number, callback: () => void): ClockTimer;
+  /**
+   * Calls `callback` once after `ms`, which may have any size, and never synchronously. On a manual clock, a timer that
+   * `isFirst` precedes everything else that is due at the same time.
+   */
+  setTimer(ms: number, callback: () => void, options?: { readonly isFirst?: boolean }): ClockTimer;
 }
 
 class SystemTimer implements ClockTimer {

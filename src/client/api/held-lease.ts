@@ -138,7 +138,8 @@ export class HeldLease implements AsyncDisposable {
     if (this.#ended) return;
     const waitMs = Math.max(0, this.#validUntilMs - this.#clock.monotonic());
     // A timer can fire a fraction of a millisecond early; it is then set again.
-    this.#expiryTimer = this.#clock.setTimer(Math.ceil(waitMs), () => this.#onExpiry()).unref();
+    // In memory a request takes no time, so the cluster expires the lease in the same millisecond.
+    this.#expiryTimer = this.#clock.setTimer(Math.ceil(waitMs), () => this.#onExpiry(), { isFirst: true }).unref();
   }
 
   #onExpiry(): void {

@@ -15,6 +15,7 @@ const busyIterationsMax = 100;
 interface Timer {
   readonly dueMs: number;
   readonly callback: () => void;
+  readonly isFirst: boolean;
 }
 
 interface Poll {
@@ -28,7 +29,7 @@ export class ManualClock implements ServerClock {
   readonly #wallOffsetMs: number;
   /** Starts above 0, which the service takes for "never". */
   #monotonicMs = 1;
-  /** The next one is last. Timers that are due together fire in the order in which they were set. */
+  /** The next one is last. Timers that are due together fire in the order of their creation, unless `isFirst`. */
   readonly #timers: Timer[] = [];
   readonly #polls = new Set<Poll>();
   #deferred = 0;
@@ -46,9 +47,9 @@ export class ManualClock implements ServerClock {
   }
 
   /** A timer without a delay needs no `advance`. No timer keeps the process alive. */
-  setTimer(ms: number, callback: () => void): ClockTimer {
-    const timer: Timer = { dueMs: this.#monotonicMs + (ms > 0 ? Math.ceil(ms) : 0), callback };
-    this.#timers.splice(this.#positionOf(timer.dueMs), 0, timer);
+  setTimer(ms: number, callback: () => void, { isFirst = false }: { readonly isFirst?: boolean } = {}): ClockTimer {
+    const timer: Timer = { dueMs: this.#monotonicMs + (ms > 0 ? Math.ceil(ms) : 0), callback, isFirst };
+    this.#timers.splice(this.#positionOf(isFirst ? timer.dueMs - 1 : timer.dueMs), 0, timer);
     if (timer.dueMs === this.#monotonicMs) this.defer(() => this.#remove(timer) && callback());
     const handle: ClockTimer = { cancel: () => void this.#remove(timer), ref: () => handle, unref: () => handle };
     return handle;
@@ -79,15 +80,12 @@ export class ManualClock implements ServerClock {
     let isIdle = await this.settle();
     for (;;) {
       const next = this.#timers.at(-1);
-      if (next !== undefined && next.dueMs <= this.#monotonicMs) {
-        this.#timers.pop();
-        next.callback();
-      } else {
-        if (this.#monotonicMs === endMs) return;
-        this.#monotonicMs = Math.min(endMs, next?.dueMs ?? endMs);
-        if (!this.#runPolls()) continue;
-      }
-      isIdle = await this.settle(isIdle ? iterationsMax : busyIterationsMax);
+      const due = next !== undefined && next.dueMs <= this.#monotonicMs ? next : undefined;
+      const hasPolled = due?.isFirst !== true && this.#runPolls();
+      if (!hasPolled && due !== undefined) this.#timers.pop()?.callback();
+      if (hasPolled || due !== undefined) isIdle = await this.settle(isIdle ? iterationsMax : busyIterationsMax);
+      else if (this.#monotonicMs === endMs) return;
+      else this.#monotonicMs = Math.min(endMs, next?.dueMs ?? endMs);
     }
   }
 
