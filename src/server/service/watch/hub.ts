@@ -25,6 +25,9 @@ import { type WatchCounters, Watcher, type WatchOptions } from "./watcher.ts";
 /** A watch that was idle for this long gets a keep-alive. Checked once a second. */
 const idleMsMax = 10_000;
 const checkIntervalMs = 1_000;
+/** The memory for the ranges of all watches that have several, and the estimate for one range without its keys. */
+const rangeBytesMax = 128 * 1024 * 1024;
+const rangeOverheadBytes = 512;
 
 /** The watch metrics in `/metrics`. */
 export interface WatchCounts {
@@ -53,6 +56,7 @@ export class WatchHub {
   readonly #halfClosed: HalfClosed;
   readonly #watchers = new Set<Watcher>();
   readonly #counters: WatchCounters = { events: 0, lagged: 0 };
+  #rangeBytes = 0;
   #stopChecks: (() => void) | undefined;
 
   constructor(dispatcher: Dispatcher) {
@@ -132,6 +136,8 @@ export class WatchHub {
   #check(call: Call, { ranges, after }: WatchOptions): void {
     for (const { range } of ranges) call.authorize({ kind: "read", range });
     if (after !== null) call.requireCurrent();
+    if (this.#rangeBytes + rangeBytesOf(ranges) > rangeBytesMax)
+      throw new BalsaError("OVERLOADED", "the watches of this node have as many ranges as it can hold");
     const { watchesMax } = this.#dispatcher.options;
     if (this.#watchers.size < watchesMax || this.#halfClosed.oldest() !== undefined) return;
     throw new BalsaError("OVERLOADED", `this node has ${watchesMax} watches, which is its limit`);
@@ -145,14 +151,19 @@ export class WatchHub {
     if (this.#watchers.size < this.#dispatcher.options.watchesMax) return;
     const oldest = this.#halfClosed.oldest();
     if (oldest === undefined) return;
-    this.#watchers.delete(oldest);
+    this.#forget(oldest);
     this.#end(oldest);
+  }
+
+  #forget(watcher: Watcher): void {
+    if (this.#watchers.delete(watcher)) this.#rangeBytes -= rangeBytesOf(watcher.options.ranges);
   }
 
   #start(call: Call, watcher: Watcher): WatchHandle {
     const onStreamEnd = call.abortOnRevocation();
     this.#evictHalfClosed();
     this.#watchers.add(watcher);
+    this.#rangeBytes += rangeBytesOf(watcher.options.ranges);
     watcher.start();
     this.#stopChecks ??= this.#dispatcher.options.clock.poll(checkIntervalMs, () => void this.#checkWatches());
     this.#history.catchUp(watcher);
@@ -160,7 +171,7 @@ export class WatchHub {
       onHalfClosed: () => this.#halfClosed.add(watcher),
       onClosed: () => {
         onStreamEnd();
-        this.#watchers.delete(watcher);
+        this.#forget(watcher);
         this.#feed.leave(watcher);
         watcher.close();
       },
@@ -188,4 +199,10 @@ export class WatchHub {
   #keepAlive(watcher: Watcher): void {
     watcher.keepAlive(this.#feed.has(watcher) ? this.#feed.position : null);
   }
+}
+
+/** A single range is free, since the number of watches limits those. */
+function rangeBytesOf(ranges: WatchOptions["ranges"]): number {
+  if (ranges.length === 1) return 0;
+  return ranges.reduce((sum, { range }) => sum + rangeOverheadBytes + range.from.length + (range.to?.length ?? 0), 0);
 }

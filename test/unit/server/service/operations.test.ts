@@ -185,6 +185,22 @@ describe("service", () => {
       (first as { value: WatchHandle }).value.onClosed();
       expect(await start()).to.have.property("value");
     });
+
+    it("are limited in the memory of their ranges, which does not affect a watch of one range", async () => {
+      const from = Buffer.alloc(70 * 1024, "z");
+      const ranges = Array.from({ length: 1_000 }, () => ({ range: { from, to: null }, key: null }));
+      const start = (): Promise<Reply> =>
+        node.run(({ watches }, call, send) =>
+          watches.watch(call, { ranges, after: null, maxAgeMs: Infinity }, (_, open) =>
+            send(open(new RecordingSink())),
+          ),
+        );
+      const first = await start();
+      expect(await start()).to.deep.equal({ error: "OVERLOADED" });
+      expect(await node.run(watch("a/", new RecordingSink()))).to.have.property("value");
+      (first as { value: WatchHandle }).value.onClosed();
+      expect(await start()).to.have.property("value");
+    });
   });
 
   describe("cancellation", () => {
