@@ -8,11 +8,17 @@ import { checkBytes, checkName, ttlMsOf, ttlMsOfOptions } from "../check/value.t
 import { badRequest, formatValue } from "../support/call-error.ts";
 import type { TaskOptions } from "./task.ts";
 
+/** Of the escaped name. A node takes keys of twice this size, which leaves room for what a recipe adds. */
+const nameBytesMax = 2_048;
+
 /** The prefix of a recipe's keys. The name is escaped, so that no name's prefix contains another's. */
 export function prefixOf(kind: string, name: unknown): string {
   checkName(`the name of the ${kind}`, name);
   checkBytes("the name", String(name));
-  return `balsa/${kind}/${encodeURIComponent(String(name))}/`;
+  const escaped = encodeURIComponent(String(name));
+  if (escaped.length > nameBytesMax)
+    throw badRequest(`the name has ${escaped.length} bytes when percent-encoded, at most ${nameBytesMax} are allowed`);
+  return `balsa/${kind}/${escaped}/`;
 }
 
 export interface TaskDefaults {

@@ -62,6 +62,22 @@ describe("singletons", () => {
     expect(fired()).to.deep.equal([true, false]);
   });
 
+  // After a minute, the node's periodic work is due together with the expiry.
+  for (const ttl of ["10s", "1m"]) {
+    it(`call the signal's listeners before a successor starts, with a ttl of ${ttl}`, async () => {
+      const events: string[] = [];
+      other.singleton("s", ({ signal }) => signal.addEventListener("abort", () => events.push("lost")), {
+        ttl,
+        onError,
+      });
+      await cluster.advance(0);
+      client.singleton("s", () => events.push("taken over"), { ttl: "1h" });
+      cluster.disconnect(other);
+      await cluster.advance(ttl);
+      expect(events).to.deep.equal(["lost", "taken over"]);
+    });
+  }
+
   it("lose the turn when the key is deleted or the lease revoked, and take a new one after a second", async () => {
     await other.register("keeps the lease", 1, { onError });
     await compete(other);
@@ -146,7 +162,7 @@ describe("singletons", () => {
   it("throw for bad arguments", () => {
     const run = (): void => undefined;
     const calls = [["", run], ["s"], ["s", run, { ttl: 5 }], ["s", run, { onError: 1 }], ["s", run, { ttlMs: 5 }]];
-    for (const values of calls)
+    for (const values of [...calls, ["é".repeat(700), run]])
       expect(() => Reflect.apply(client.singleton.bind(client), client, values))
         .to.throw(/^singleton/)
         .with.property("code", "BAD_REQUEST");
