@@ -13,13 +13,13 @@ import type { Subject } from "./subject.ts";
 
 export function describeKeys(subject: Subject): void {
   const prefix = `${subject.name}/keys/`;
-  let client: StoreClient;
-  const connect = async (): Promise<void> => {
-    client = await subject.connect(prefix);
-  };
 
   describe("keys", () => {
-    beforeEach(connect);
+    let client: StoreClient;
+
+    beforeEach(async () => {
+      client = await subject.connect(prefix);
+    });
 
     it("compares and sets, and reports the conflict", async () => {
       const { modRevision } = await client.put(`${prefix}cas`, "1", { condition: "absent" });
@@ -57,6 +57,41 @@ export function describeKeys(subject: Subject): void {
       await client.deleteRange({ prefix: bytes });
     });
 
+    it("names what is wrong with a request, and leaves everything as it was", async () => {
+      const before = (await client.listPage({ prefix })).revision;
+      const twice = { then: [{ put: { key: `${prefix}x`, value: "1" } }, { delete: { prefix } }] };
+      for (const call of [
+        () => client.txn(twice),
+        () => client.put(`${prefix}x`, "1", { ttlMs: 1 }),
+        () => client.get(`${prefix}x`, { revision: 10 ** 9 }),
+      ]) {
+        expect(await failureOf(call()))
+          .to.be.instanceOf(BalsaError)
+          .and.include({ code: "BAD_REQUEST" });
+      }
+      expect(await failureOf(client.put(`${prefix}x`, "1", { lease: "999" }))).to.include({ code: "LEASE_NOT_FOUND" });
+      expect((await client.listPage({ prefix })).revision).to.equal(before);
+    });
+
+    it("applies a write with an idempotency key once", async () => {
+      const options = { idempotencyKey: `${subject.name}-once` };
+      const first = await client.put(`${prefix}once`, "1", options);
+      expect(await client.put(`${prefix}once`, "1", options)).to.include({ modRevision: first.modRevision });
+      expect(await client.getItem(`${prefix}once`)).to.include({ version: 1 });
+    });
+  });
+}
+
+export function describeListings(subject: Subject): void {
+  const prefix = `${subject.name}/listings/`;
+
+  describe("listings and history", () => {
+    let client: StoreClient;
+
+    beforeEach(async () => {
+      client = await subject.connect(prefix);
+    });
+
     it("lists ranges page by page and as a stream, as of one revision", async () => {
       const names = Array.from({ length: 25 }, (_, at) => `${prefix}list/${String(at).padStart(2, "0")}`);
       const { revision } = await client.putAll(Object.fromEntries(names.map((name) => [name, `v${name}`])));
@@ -85,33 +120,18 @@ export function describeKeys(subject: Subject): void {
       expect(await failureOf(client.get(`${prefix}old`, { revision: modRevision }))).to.include({ code: "COMPACTED" });
       expect(await failureOf(subject.admin().compact(revision))).to.include({ code: "COMPACTED" });
     });
-
-    it("names what is wrong with a request, and leaves everything as it was", async () => {
-      const before = (await client.listPage({ prefix })).revision;
-      const twice = { then: [{ put: { key: `${prefix}x`, value: "1" } }, { delete: { prefix } }] };
-      for (const call of [
-        () => client.txn(twice),
-        () => client.put(`${prefix}x`, "1", { ttlMs: 1 }),
-        () => client.get(`${prefix}x`, { revision: 10 ** 9 }),
-      ]) {
-        expect(await failureOf(call()))
-          .to.be.instanceOf(BalsaError)
-          .and.include({ code: "BAD_REQUEST" });
-      }
-      expect(await failureOf(client.put(`${prefix}x`, "1", { lease: "999" }))).to.include({ code: "LEASE_NOT_FOUND" });
-      expect((await client.listPage({ prefix })).revision).to.equal(before);
-    });
-
-    it("applies a write with an idempotency key once", async () => {
-      const options = { idempotencyKey: `${subject.name}-once` };
-      const first = await client.put(`${prefix}once`, "1", options);
-      expect(await client.put(`${prefix}once`, "1", options)).to.include({ modRevision: first.modRevision });
-      expect(await client.getItem(`${prefix}once`)).to.include({ version: 1 });
-    });
   });
+}
+
+export function describeWatches(subject: Subject): void {
+  const prefix = `${subject.name}/watches/`;
 
   describe("watches", () => {
-    beforeEach(connect);
+    let client: StoreClient;
+
+    beforeEach(async () => {
+      client = await subject.connect(prefix);
+    });
 
     it("report the changes since a revision, and then the new ones, with previous values", async () => {
       const key = `${prefix}watched`;

@@ -12,7 +12,7 @@ import type { Subject } from "./subject.ts";
 export function describeLeases(subject: Subject): void {
   const prefix = `${subject.name}/leases/`;
 
-  describe("leases and locks", () => {
+  describe("a client with leases", () => {
     it("keeps leases alive, lists them, and lets them expire with their keys", async () => {
       const client = await subject.connect(prefix);
       const { lease: own } = await client.put(`${prefix}ttl`, "1", { ttlMs: 1_000 });
@@ -29,7 +29,13 @@ export function describeLeases(subject: Subject): void {
       expect(await client.get(`${prefix}leased`)).to.equal(undefined);
       expect(await failureOf(client.leases.keepAlive(held.id))).to.include({ code: "LEASE_NOT_FOUND" });
     });
+  });
+}
 
+export function describeLocks(subject: Subject): void {
+  const prefix = `${subject.name}/locks/`;
+
+  describe("a client with locks", () => {
     it("acquires a free lock, whose fence rejects a former holder", async () => {
       const client = await subject.connect(prefix, `balsa/lock/${subject.name}%20b/`);
       const lock = await client.lock(`${subject.name} b`, { waitMs: 0 });
