@@ -13,7 +13,11 @@ export function isError(value: unknown): value is Error {
   return errorTags.has(Object.prototype.toString.call(value));
 }
 
-/** The message of an error, or any other thrown value as a string. */
+/** The message of an error, or any other thrown value as a string. Never throws: users' code can throw anything. */
 export function messageOf(cause: unknown): string {
-  return isError(cause) ? cause.message : String(cause);
+  try {
+    return String(isError(cause) ? cause.message : cause);
+  } catch {
+    return "a value that cannot be converted to a string";
+  }
 }

@@ -122,6 +122,19 @@ describe("a work queue", () => {
       expect(await failureOf(stage.queue.retry(other))).to.include({ code: "KEY_NOT_FOUND" });
   });
 
+  it("records any thrown value as the error, and keeps its other items running", async () => {
+    for (const id of ["a", "b", "c"]) await stage.queue.add(id, { id });
+    const { runs } = stage.hold({ attempts: 1, concurrency: 3 });
+    await stage.settle();
+    runs[0]?.fail(Object.create(null));
+    runs[1]?.fail(Object.assign(new Error(), { message: 404 }));
+    await stage.settle();
+    const errors: string[] = [];
+    for await (const { error } of stage.queue.dead()) errors.push(error);
+    expect(errors).to.deep.equal(["a value that cannot be converted to a string", "404"]);
+    expect(await stage.queue.counts()).to.deep.equal({ waiting: 0, running: 1, dead: 2 });
+  });
+
   it("stops doubling the backoff at a day, and keeps a longer one", () => {
     const layout = new QueueLayout("q/");
     const hoursAfter = (attempt: number, backoffHours: number): number => {
