@@ -93,7 +93,7 @@ class BalsaSessionStore extends session.Store implements SessionStore {
       const stored = await this.#entries.get(id);
       if (stored === undefined || Math.abs(expiresAt - (stored.expiresAt ?? expiresAt)) < lifeMs / 10) return;
       // The cookie moves too: a later `request.session.save()` takes the expiry from it.
-      const value = { ...stored.value, cookie: data.cookie };
+      const value = { ...stored.value, cookie: data.cookie ?? stored.value.cookie };
       try {
         return await this.#entries.put({ name: id, value, expiresAt }, { modRevision: stored.modRevision });
       } catch (error) {
@@ -108,7 +108,7 @@ class BalsaSessionStore extends session.Store implements SessionStore {
     const { expires, maxAge, originalMaxAge } = cookie ?? {};
     // A `Cookie` computes `expires` from the system's clock, so only its `maxAge` is right for another clock. A cookie
     // that is plain data has `expires` as a Date or as text.
-    const isPlain = cookie !== undefined && Object.hasOwn(cookie, "expires");
+    const isPlain = Object.hasOwn(cookie ?? {}, "expires");
     const remainingMs =
       isPlain && expires ? new Date(expires).getTime() - now : (maxAge ?? originalMaxAge ?? Number.NaN);
     if (typeof remainingMs !== "number" || Number.isNaN(remainingMs))

@@ -112,6 +112,13 @@ describe("sessionStore", () => {
     expect(await store.userOf("a")).to.equal("ann");
   });
 
+  it("gives a day to data without a cookie, and keeps the stored cookie in a touch with such data", async () => {
+    await store.set("a", dataOf("ann", 1_000));
+    await store.touch("a", { cookie: null } as unknown as Data);
+    await cluster.advance("2s");
+    expect((await store.all())?.[0]?.cookie.originalMaxAge).to.equal(1_000);
+  });
+
   it("neither revives nor overwrites a session that changes during a touch", async () => {
     for (const id of ["destroyed", "changed"]) await store.set(id, dataOf("ann", 100_000));
     await cluster.advance("50s");
