@@ -71,12 +71,8 @@ export async function queueLengthChecks(nodes: readonly StagedNode[], waiting = 
     ...(Number.isNaN(many.nodeMs) ? [] : [compared("processor ms of the nodes", "nodeMs")]),
     compared("processor ms of the workers", "workerMs"),
     noneOf("queue: items that ran twice without a fault", few.repeated + many.repeated, few.items + many.items),
-    // One renewal for each lease at most, and one read of the metrics for each node.
-    atMost(
-      `queue: requests of ${workers} idle workers in ${idleMs / 1_000} s`,
-      workers + nodes.length,
-      few.idleRequests,
-    ),
+    // No lease is due for renewal this early. The reads of the metrics count too, but polling would be one per worker.
+    atMost(`queue: requests of ${workers} idle workers in ${idleMs / 1_000} s`, workers - 1, few.idleRequests),
   ];
 }
 
@@ -101,7 +97,7 @@ async function measure(nodes: readonly StagedNode[], name: string, waiting: numb
     return { ...usage, workerMs: (user + system) / 1_000, requests: await requestsOf(nodes) };
   };
   const clients = Array.from({ length: workers }, (_, at) => connect(at));
-  const tasks = clients.map((client) => client.queue<number>(name).work(run));
+  const tasks = clients.map((client) => client.queue<number>(name).work(run, { ttl: "10m" }));
   try {
     const from = await usageAfter(warmUpItems);
     const to = await usageAfter(Math.min(waiting - workers, from.items + measuredItemsMax), measuredMsMax);
