@@ -14,6 +14,7 @@ import { decodeJson } from "../support/json-value.ts";
 import { warn, warnOnce } from "../support/warn.ts";
 import type { Mirror } from "../tasks/mirror.ts";
 import { checkFunction } from "../tasks/options.ts";
+import { runUnscoped } from "../tasks/run-scope.ts";
 import type { TaskRuntime } from "../tasks/runtime.ts";
 
 /** Shows one whole revision at a time, and never goes back. It can lag, even behind this client's writes. */
@@ -201,7 +202,7 @@ export class FollowedMap<T> implements Followed<T> {
   #notify<Values extends unknown[]>(listeners: ReadonlySet<(...values: Values) => unknown>, ...values: Values): void {
     for (const listener of [...listeners]) {
       if (!listeners.has(listener)) continue;
-      new Promise((resolve) => resolve(listener(...values))).catch((cause: unknown) =>
+      new Promise((resolve) => resolve(runUnscoped(() => listener(...values)))).catch((cause: unknown) =>
         warn(`${this.#label}: a listener failed: ${messageOf(cause)}`),
       );
     }

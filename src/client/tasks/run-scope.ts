@@ -39,6 +39,12 @@ export async function runAs(owner: object, callback: () => unknown): Promise<voi
   }
 }
 
+/** Calls `callback` as no task's code. The events of a shared connection have the scope of whoever opened it. */
+export function runUnscoped<T>(callback: () => T): T {
+  if (storage?.getStore() === undefined) return callback();
+  return storage.run({ owner: {}, isRunning: false }, callback);
+}
+
 /** Whether a callback of `owner` that has not finished yet led to this call. */
 export function isCalledBy(owner: object): boolean {
   const scope = storage?.getStore();

@@ -136,6 +136,22 @@ describe("singletons", () => {
     expect(fired()).to.deep.equal([false]);
   });
 
+  it("await run on a stop by a map's listener, although run has opened the shared connection", async () => {
+    const events: string[] = [];
+    const flags = await client.follow("flags/");
+    const task = client.singleton("s", async ({ signal }) => {
+      await client.follow("jobs/");
+      await once(signal, "abort");
+      await client.put("a", "1");
+      events.push("run has ended");
+    });
+    flags.onChange(() => void task.stop().then(() => events.push("stopped")));
+    await cluster.advance(0);
+    await other.put("flags/stop", "true");
+    await cluster.advance(0);
+    expect(events).to.deep.equal(["run has ended", "stopped"]);
+  });
+
   it("stop during an outage, and delete their key when it is over", async () => {
     await other.register("keeps the lease", 1);
     const task = await compete(other);
