@@ -106,6 +106,11 @@ export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): Cu
   if (row[4] !== formatVersions.plain && row[4] !== formatVersions.expiring)
     throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
   if (row[5] !== kinds.value && !isDeletedRow(row)) throw new RecordFormatError(`a record of kind ${row[5] ?? 0}`);
+  return recordOfRow(row);
+}
+
+/** The row must be verified or encoded by this process. The value is a view of it. */
+export function recordOfRow(row: Uint8Array): CurrentRecord {
   const modRevision = modRevisionOfRow(row);
   if (isDeletedRow(row)) return { kind: "deleted", modRevision };
   const record: ValueRecord = {

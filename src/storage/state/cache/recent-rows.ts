@@ -25,6 +25,8 @@ export class RecentRows {
   readonly #hashes: Int32Array;
   /** Where the next entry starts, counted like `#positions`. */
   #end = 0;
+  /** Entries before this position are invalid. */
+  #start = 0;
 
   /** `bytes` is the size of the ring: a power of two, at least 8 KiB. */
   constructor(bytes: number) {
@@ -36,7 +38,7 @@ export class RecentRows {
   /** A copy of the row; undefined if it is not cached. `hash` is the key's. */
   get(key: Uint8Array, hash: number): Uint8Array | undefined {
     const position = this.#positions[this.#slotOf(hash)] ?? -1;
-    if (position < 0 || this.#end - position > this.#ring.length) return undefined;
+    if (position < this.#start || this.#end - position > this.#ring.length) return undefined;
     const ring = this.#ring;
     const at = position % ring.length;
     const keyBytes = read16(ring, at);
@@ -68,6 +70,10 @@ export class RecentRows {
     this.#positions[slot] = this.#end;
     this.#hashes[slot] = hash;
     this.#end += bytes;
+  }
+
+  clear(): void {
+    this.#start = this.#end;
   }
 
   /** The slot with that hash; otherwise the slot in its set with the oldest entry. */

@@ -11,14 +11,17 @@
  *   deleted above `floor` was dropped. Such rows go only with history up to `compactedRevision`, which is raised in the
  *   shared counters first.
  *
- * The revisions of one view never go back.
+ * The revisions of one view never go back. So a small row is cached until `floor` rises: it is exact at `floor`, and a
+ * second read needs neither LevelDB nor a checksum.
  */
 
 import { crc32 } from "node:zlib";
 import { currentKey, metaKey } from "../../../kv/rows/keys.ts";
 import { decodeMeta } from "../../../kv/rows/meta.ts";
-import { type CurrentRecord, decodeRecord } from "../../../kv/rows/record.ts";
+import { type CurrentRecord, decodeRecord, recordOfRow } from "../../../kv/rows/record.ts";
 import type { KeyRead, ReadView, StateView } from "../../../kv/state-view.ts";
+import { hashOfKey } from "../cache/key-hash.ts";
+import { RecentRows } from "../cache/recent-rows.ts";
 import type { RowView } from "../state-storage.ts";
 import { verifiedSync } from "../verify/verified.ts";
 import { RowReadView } from "./row-read-view.ts";
@@ -28,12 +31,17 @@ export interface RevisionCells {
   get(cell: "revisionApplied" | "compactedRevision"): number;
 }
 
+/** About 13 000 rows with values of 256 bytes. */
+const cacheBytes = 4 * 1024 * 1024;
+
 /** Reads the rows of a state; the same for LevelDB and memory. */
 export class RowStateView implements StateView {
   readonly #get: (rowKey: Uint8Array) => Uint8Array | undefined;
   readonly #cells: RevisionCells;
   readonly #close: () => Promise<void>;
   readonly #openRowView: () => RowView;
+  /** Verified rows that are exact at `#floor`, by the user's key. */
+  readonly #cache = new RecentRows(cacheBytes);
   #floor = 0;
 
   constructor(
@@ -52,6 +60,13 @@ export class RowStateView implements StateView {
   }
 
   read(key: Uint8Array): KeyRead {
+    const revision = this.revision();
+    const hash = hashOfKey(key);
+    const cached = this.#cache.get(key, hash);
+    return cached === undefined ? this.#readRow(key, hash) : keyRead(revision, recordOfRow(cached));
+  }
+
+  #readRow(key: Uint8Array, hash: number): KeyRead {
     const rowKey = currentKey(key);
     for (;;) {
       const floor = this.revision();
@@ -64,6 +79,7 @@ export class RowStateView implements StateView {
       }
       const record: CurrentRecord = verifiedSync(() => decodeRecord(key, row, crc32));
       this.#raiseFloor(record.modRevision);
+      this.#cache.set(key, hash, row);
       return keyRead(this.#floor, record);
     }
   }
@@ -84,7 +100,9 @@ export class RowStateView implements StateView {
   }
 
   #raiseFloor(revision: number): void {
-    if (revision > this.#floor) this.#floor = revision;
+    if (revision <= this.#floor) return;
+    this.#floor = revision;
+    this.#cache.clear();
   }
 }
 

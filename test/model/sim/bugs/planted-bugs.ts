@@ -230,6 +230,12 @@ const reads: readonly PlantedBug[] = [
     text: "return keyRead(this.#floor, record);",
     replacement: 'return keyRead(this.#cells.get("revisionApplied"), record);',
   },
+  {
+    name: "a cached row is served after its revision",
+    file: "storage/state/read/row-state-view",
+    text: "this.#cache.clear();",
+    replacement: "",
+  },
 ];
 
 const actors: readonly PlantedBug[] = [

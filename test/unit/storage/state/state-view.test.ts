@@ -35,6 +35,31 @@ function viewOn(storage: MemoryStateStorage, cells: Cells): RowStateView {
 }
 
 describe("the view of the state", () => {
+  it("reads a row once for as long as the revision stays", async () => {
+    const storage = new MemoryStateStorage();
+    const cells = new Cells();
+    let rowsRead = 0;
+    const get = (key: Uint8Array): Uint8Array | undefined => {
+      rowsRead += 1;
+      return storage.get(key);
+    };
+    const { meta } = await apply(storage, emptyMeta, [put("a", "1")]);
+    const view = new RowStateView(
+      get,
+      cells,
+      async () => undefined,
+      () => storage.view(),
+    );
+    rowsRead = 0;
+    const first = view.read(bytes("a"));
+    expect(view.read(bytes("a"))).to.deep.equal(first);
+    expect(rowsRead).to.equal(1);
+
+    cells.revisionApplied = (await apply(storage, meta, [put("a", "2")])).meta.revision;
+    expect(read(view, "a")).to.deep.equal({ revision: 2, value: "2" });
+    expect(rowsRead).to.equal(2);
+  });
+
   it("returns each value with a revision at which it was current, and never goes back", async () => {
     const storage = new MemoryStateStorage();
     const cells = new Cells();
