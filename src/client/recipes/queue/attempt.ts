@@ -6,7 +6,7 @@
 import { onAbort } from "../../../base/async/abort.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
-import type { Compare, Operation } from "../../api/transaction.ts";
+import type { Compare, Operation, Transaction } from "../../api/transaction.ts";
 import { checkTransaction } from "../../check/transaction.ts";
 import { badRequest, formatValue, runCall } from "../../support/call-error.ts";
 import { decodeJson } from "../../support/json-value.ts";
@@ -31,6 +31,9 @@ export interface Job extends Turn {
 
 export type Run<T> = (value: T, job: Job) => unknown;
 
+/** Sends an acknowledgement like `Session.decide`, perhaps together with the next take. */
+export type Acknowledge = (transaction: Transaction) => Promise<unknown>;
+
 type Failure = { readonly cause: unknown } | undefined;
 
 export class Attempt {
@@ -39,6 +42,7 @@ export class Attempt {
   readonly #held: Compare;
   readonly #timeoutMs: number;
   readonly #deadline: number;
+  readonly #sendAcknowledgement: Acknowledge;
   /** The latest call of `done`. Calls run one after another, and the end of the attempt waits for them. */
   #lastDone: Promise<Failure> = Promise.resolve(undefined);
   #donesInFlight = 0;
@@ -47,7 +51,8 @@ export class Attempt {
   #undecided: Failure;
   #isOver = false;
 
-  constructor(session: Session, taken: Taken, timeoutMs: number) {
+  constructor(session: Session, taken: Taken, timeoutMs: number, acknowledge: Acknowledge) {
+    this.#sendAcknowledgement = acknowledge;
     this.#session = session;
     this.#taken = taken;
     this.#held = { key: session.heldKey(taken.slot), target: "createRevision", op: "=", operand: taken.fence };
@@ -164,7 +169,7 @@ export class Attempt {
 
   async #acknowledge(): Promise<void> {
     const result = { if: [this.#held], then: [this.#deleteItem()], else: [this.#fail(silenceError)] };
-    await this.#session.decide({ if: [this.#isInSlot()], then: [{ txn: result }, ...this.#vacate()] });
+    await this.#sendAcknowledgement({ if: [this.#isInSlot()], then: [{ txn: result }, ...this.#vacate()] });
   }
 
   /** Returns the item to the queue without counting the attempt. */

@@ -3,14 +3,17 @@
  * Fills a worker's slots with due items, and keeps the workers of a queue from racing for the same ones.
  *
  * Idle workers are ranked, the most recently idle first. Each tries the item at its rank, so a new item wakes only a
- * few. A busy worker picks at random among the first items, and among more of them after each conflict.
+ * few. A busy worker picks at random among the first items, and among more of them after each conflict. It
+ * takes its next item in the transaction that acknowledges the last one.
  */
 
 import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Transaction } from "../../api/transaction.ts";
 import { formatValue } from "../../support/call-error.ts";
 import { warnOnce } from "../../support/warn.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
+import type { Acknowledge } from "./attempt.ts";
 import { waitingOf } from "./layout.ts";
 import type { WorkSettings } from "./options.ts";
 import { listRunning, recover } from "./orphans.ts";
@@ -27,12 +30,19 @@ const rankDelayMsMax = 2_000;
 /** Timers do not follow the wall clock when it is set, so a long wait is checked again. That sends no request. */
 const waitMsMax = 60_000;
 
+/** Resolves when the attempt has ended, and its slot is empty. */
+type Perform = (taken: Taken, acknowledge: Acknowledge) => Promise<void>;
+
 export class Dispatcher {
   readonly #session: Session;
   readonly #settings: WorkSettings;
-  readonly #perform: (taken: Taken) => Promise<void>;
-  /** Slots are reused, so that running items leave few deleted keys. */
+  readonly #perform: Perform;
+  /**
+   * Slots are reused, so that running items leave few deleted keys. They come in pairs, of which one is listed or in
+   * use: a transaction cannot empty a slot and fill it again.
+   */
   readonly #freeSlots: number[];
+  #head: QueueHead | undefined;
   /** A busy worker picks among this many items for each one that it takes. */
   #spread = 1;
   /** The first due item that this idle worker leaves to others, and the monotonic time at which it stops doing so. */
@@ -42,12 +52,11 @@ export class Dispatcher {
   #isWoken = false;
   #resume: (() => void) | undefined;
 
-  /** `perform` resolves when the item's slot is free again. */
-  constructor(session: Session, settings: WorkSettings, perform: (taken: Taken) => Promise<void>) {
+  constructor(session: Session, settings: WorkSettings, perform: Perform) {
     this.#session = session;
     this.#settings = settings;
     this.#perform = perform;
-    this.#freeSlots = Array.from({ length: settings.concurrency }, (_, slot) => slot).reverse();
+    this.#freeSlots = Array.from({ length: settings.concurrency }, (_, pair) => 2 * pair).reverse();
   }
 
   /** Takes items until the task stops or the session is lost. Other errors do not disturb the running items. */
@@ -56,24 +65,23 @@ export class Dispatcher {
     const ended = joinSignals([task.signal, lost]);
     const { signal } = ended;
     onAbort(signal, () => this.#wake());
-    let head: QueueHead | undefined;
     while (!signal.aborted) {
       try {
         // A failed request keeps the head: listing from the start would add to the load that may have caused it.
-        if (head?.isLive !== true) {
-          head?.close();
-          head = new QueueHead(context, signal, () => this.#wake());
-          await head.load();
+        if (this.#head?.isLive !== true) {
+          this.#head?.close();
+          this.#head = new QueueHead(context, signal, () => this.#wake());
+          await this.#head.load();
           this.#mayMissOrphans = true;
         }
-        await this.#step(head, signal);
+        await this.#step(this.#head, signal);
       } catch (cause) {
         if (signal.aborted || (cause instanceof BalsaError && cause.code === "COMPACTED")) continue;
         task.report(cause);
         await task.sleep(retryPauseMs, signal);
       }
     }
-    head?.close();
+    this.#head?.close();
     ended.release();
   }
 
@@ -115,35 +123,60 @@ export class Dispatcher {
   }
 
   async #take(head: QueueHead, entries: readonly Entry[]): Promise<void> {
-    const claims = entries.flatMap((entry) => this.#claim(entry) ?? []);
-    for (const { key } of entries) head.remove(key);
+    const claims = this.#claim(head, entries, this.#freeSlots);
     if (claims.length === 0) return;
-    const wasIdle = this.#session.isIdle;
-    const taken = await this.#session.take(claims);
+    const taken = await this.#send(head, claims);
     for (const { slot } of claims) if (!taken.some((one) => one.slot === slot)) this.#freeSlots.push(slot);
-    for (const one of taken) {
-      void this.#perform(one).then(() => {
-        this.#freeSlots.push(one.slot);
-        this.#wake();
-      });
+  }
+
+  /** Sends an acknowledgement. Returns whether it also took an item, into the other slot of the pair. */
+  async #acknowledge(slot: number, acknowledgement: Transaction): Promise<boolean> {
+    const [session, head] = [this.#session, this.#head];
+    if (head?.isLive === true && !session.isIdle && !session.task.signal.aborted) {
+      const { entries } = head.due(session.context.runtime.link.clock.now(), Math.round(this.#spread));
+      const claims = this.#claim(head, sample(entries, 1), [slot ^ 1]);
+      if (claims.length > 0) return (await this.#send(head, claims, acknowledgement)).length > 0;
     }
-    if (wasIdle) return;
+    await session.decide(acknowledgement);
+    return false;
+  }
+
+  /** Starts the attempts of the claims that win, and returns those. */
+  async #send(head: QueueHead, claims: readonly Claim[], acknowledgement?: Transaction): Promise<readonly Taken[]> {
+    const wasIdle = this.#session.isIdle;
+    const taken = await this.#session.take(claims, acknowledgement);
+    for (const one of taken) void this.#start(one);
+    if (wasIdle) return taken;
     // Settles where about one claim in eight is lost. A worker that is alone takes the items in order.
     const lostShare = 1 - taken.length / claims.length;
     const spread = this.#spread * 2 ** lostShare * 0.9 ** (1 - lostShare);
     this.#spread = Math.max(1, Math.min(spread, 4 * (head.workerCount - 1)));
+    return taken;
   }
 
-  #claim({ key, value }: Entry): Claim | undefined {
-    const waiting = waitingOf(value);
-    if (waiting === undefined) {
-      warnOnce(`the key ${formatValue(key)} is no item of a queue, and is ignored`);
-      return undefined;
-    }
+  async #start(taken: Taken): Promise<void> {
+    let hasSuccessor = false;
+    await this.#perform(taken, async (acknowledgement) => {
+      hasSuccessor = await this.#acknowledge(taken.slot, acknowledgement);
+    });
+    if (!hasSuccessor) this.#freeSlots.push(taken.slot);
+    this.#wake();
+  }
+
+  /** Removes the entries from the head, and one of `slots` for each claim. */
+  #claim(head: QueueHead, entries: readonly Entry[], slots: number[]): readonly Claim[] {
     const { attemptsMax, backoffMs } = this.#settings;
-    const running = { id: waiting.id, attempt: waiting.attempts + 1, attemptsMax, backoffMs };
-    const slot = this.#freeSlots.pop();
-    return slot === undefined ? undefined : { waitingKey: key, slot, running };
+    return entries.flatMap(({ key, value }) => {
+      head.remove(key);
+      const waiting = waitingOf(value);
+      if (waiting === undefined) {
+        warnOnce(`the key ${formatValue(key)} is no item of a queue, and is ignored`);
+        return [];
+      }
+      const running = { id: waiting.id, attempt: waiting.attempts + 1, attemptsMax, backoffMs };
+      const slot = slots.pop();
+      return slot === undefined ? [] : [{ waitingKey: key, slot, running }];
+    });
   }
 
   #wake(): void {

@@ -14,6 +14,9 @@ import type { TaskContext } from "../../tasks/task.ts";
 import { exists, type Running, randomName } from "./layout.ts";
 import type { QueueContext } from "./orphans.ts";
 
+/** Giving up after a lost response costs the items of that request an attempt. */
+const requestsAfterStopMax = 3;
+
 /** A waiting item that a worker tries to take. */
 export interface Claim {
   readonly waitingKey: string;
@@ -101,13 +104,19 @@ export class Session {
     if (!succeeded) this.abandon(unregistered());
   }
 
-  /** Returns the claims that no other worker won. An idle worker must make only one. */
-  async take(claims: readonly Claim[]): Promise<readonly Taken[]> {
+  /**
+   * Returns the claims that no other worker won. An idle worker must make only one. `acknowledgement` is applied in the
+   * same transaction, whether or not a claim wins.
+   */
+  async take(claims: readonly Claim[], acknowledgement?: Transaction): Promise<readonly Taken[]> {
+    const wasIdle = this.isIdle;
+    const then = claims.map((claim) => this.#take(claim));
+    if (acknowledgement !== undefined) then.push({ txn: acknowledgement });
     try {
-      const decision = await this.decide({ if: [exists(this.key)], then: claims.map((claim) => this.#take(claim)) });
+      const decision = await this.decide({ if: [exists(this.key)], then });
       if (!decision.succeeded) throw unregistered();
       const taken = await this.#winnersOf(claims, decision);
-      if (taken.length > 0) this.isIdle = false;
+      if (wasIdle && taken.length > 0) this.isIdle = false;
       return taken;
     } catch (cause) {
       // The worker may hold items that it does not know of. They return when its key is deleted.
@@ -118,18 +127,20 @@ export class Session {
 
   /**
    * Sends a transaction until the cluster responds. Its compares must make a second execution harmless. Gives up when
-   * the session is lost, or when a request that began after `stop()` fails. The error's outcome covers all requests.
+   * the session is lost, or when a request that began after `stop()` fails, unless only its response was lost. The
+   * error's outcome covers all requests.
    */
   async decide(transaction: Transaction): Promise<Decision> {
     let isRepeat = false;
-    for (;;) {
-      const isLast = this.task.signal.aborted;
+    for (let requestsAfterStop = 0; ; ) {
+      if (this.task.signal.aborted) requestsAfterStop += 1;
       try {
         return { ...(await this.#send(transaction)), isRepeat };
       } catch (cause) {
         if (!(cause instanceof BalsaError)) throw cause;
         isRepeat ||= cause.outcome === "unknown";
         const error = isRepeat ? new BalsaError(cause.code, cause.message, "unknown") : cause;
+        const isLast = requestsAfterStop >= (cause.code === "CONNECTION_LOST" ? requestsAfterStopMax : 1);
         if (isLast || this.isLost || !(cause.outcome === "unknown" || isTransient(cause))) throw error;
         this.task.report(cause);
         await this.task.sleep(retryPauseMs, this.lost);

@@ -35,7 +35,7 @@ export class Worker<T> {
       }
       await task.sleep(retryPauseMs);
     }
-    await Promise.all(this.#attempts);
+    await allEnded(this.#attempts);
   }
 
   async #serve(task: TaskContext): Promise<void> {
@@ -44,8 +44,8 @@ export class Worker<T> {
     const own = new Set<Promise<void>>();
     try {
       await session.register();
-      await new Dispatcher(session, this.#settings, (taken) => {
-        const attempt = new Attempt(session, taken, this.#settings.timeoutMs).perform(this.#run);
+      await new Dispatcher(session, this.#settings, (taken, acknowledge) => {
+        const attempt = new Attempt(session, taken, this.#settings.timeoutMs, acknowledge).perform(this.#run);
         for (const attempts of [own, this.#attempts]) {
           attempts.add(attempt);
           void attempt.then(() => attempts.delete(attempt));
@@ -55,11 +55,16 @@ export class Worker<T> {
       // After `stop()` the worker holds its items until their attempts end.
       await new Promise<unknown>((resolve) => {
         onAbort(session.lost, () => resolve(undefined));
-        void Promise.all(own).then(resolve);
+        void allEnded(own).then(resolve);
       });
       if (session.isLost && !this.#context.runtime.link.closed) task.report(session.lost.reason);
     } finally {
       await session.close();
     }
   }
+}
+
+/** An attempt can start the next one before it ends. */
+async function allEnded(attempts: ReadonlySet<Promise<void>>): Promise<void> {
+  while (attempts.size > 0) await Promise.all(attempts);
 }

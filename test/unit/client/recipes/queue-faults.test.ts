@@ -222,6 +222,25 @@ describe("a work queue under faults", () => {
     expect([runs.length, at(next.runs, 0).job.attempt]).to.deep.equal([0, 1]);
   });
 
+  for (const repeatWrites of [true, false]) {
+    it(`returns an item whose take lost its response after stop(), with repeatWrites ${repeatWrites}`, async () => {
+      for (const value of [1, 2]) await stage.queue.add(value);
+      const { runs, task } = stage.hold({}, stage.cluster.connect({ repeatWrites }));
+      await stage.settle();
+      let losses = 0;
+      stage.losesResponse = (request) => {
+        if (!request.includes('"get":{"key":"balsa/queue/q/item/')) return false;
+        void task.stop();
+        return ++losses <= 2;
+      };
+      at(runs, 0).finish();
+      await stage.cluster.advance("2s");
+      const next = stage.hold({ concurrency: 2 });
+      await stage.cluster.advance("5s");
+      expect([runs.length, next.runs.map(({ value, job }) => [value, job.attempt])]).to.deep.equal([1, [[2, 1]]]);
+    });
+  }
+
   it("can be stopped from inside `run`", async () => {
     for (const value of [1, 2]) await stage.queue.add(value);
     const task = stage.work(async () => await task.stop());

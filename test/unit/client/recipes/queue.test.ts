@@ -31,6 +31,17 @@ describe("a work queue", () => {
     expect((await stage.cluster.client.listPage({ prefix: "" })).items).to.deep.equal([]);
   });
 
+  it("takes the next item in the transaction that acknowledges the last", async () => {
+    await Promise.all(numbers(20).map((at) => stage.queue.add(at)));
+    stage.work(() => undefined);
+    await stage.settle();
+    const acknowledgements = stage.requests.filter((request) =>
+      request.includes('"delete":{"key":"balsa/queue/q/item/'),
+    );
+    expect(acknowledgements).to.have.length(20);
+    expect(acknowledgements.slice(0, -1)).to.deep.equal(takes().slice(1));
+  });
+
   it("runs `concurrency` items at a time, and hides them from other workers", async () => {
     for (const at of numbers(16)) await stage.queue.add(at);
     const first = stage.hold({ concurrency: 15 });
