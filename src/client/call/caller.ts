@@ -56,7 +56,7 @@ export const timeoutMsMax = 60_000;
 /** The minimum timeout of one attempt, if the call has that much time left. */
 const attemptMsMin = 1_000;
 const redirectsMax = 3;
-/** The limit of calls in flight, each on its own connection. More would not raise the write throughput. */
+/** The limit of calls in flight, and so of their connections. More would not raise the write throughput. */
 const callsMax = 128;
 /** A call that waits by design counts towards `callsMax` only this long: what it waits for may be queued behind it. */
 const waitingCountsMs = 250;
@@ -354,6 +354,7 @@ export class Caller {
       headTimeoutMs: attemptMs + graceMs,
       signals: [signal, this.#closing.signal],
       background,
+      waits: call.waits === true || (call.minRevision ?? 0) > 0,
     };
     try {
       return await send(this.#transport, request);

@@ -16,7 +16,8 @@ import {
   type TransportResponse,
 } from "./transport.ts";
 
-export interface Exchange extends Pick<TransportRequest, "method" | "endpoint" | "path" | "headers" | "body"> {
+export interface Exchange
+  extends Pick<TransportRequest, "method" | "endpoint" | "path" | "headers" | "body" | "waits"> {
   /** The time limit until the last byte of the response; for a stream, until the end of its head. */
   readonly timeoutMs: number;
   /** A shorter time limit for the response's head. */
@@ -110,11 +111,11 @@ class Attempt {
   }
 
   async head(): Promise<TransportResponse> {
-    const { method, endpoint, path, headers, body, headTimeoutMs, background = false } = this.#request;
+    const { method, endpoint, path, headers, body, waits, headTimeoutMs, background = false } = this.#request;
     const timer = headTimeoutMs === undefined ? undefined : this.cancelAfter(headTimeoutMs);
     try {
-      const cancellation = this.#cancellation;
-      return await this.#transport.request({ method, endpoint, path, headers, body, background, ending: cancellation });
+      const ending = this.#cancellation;
+      return await this.#transport.request({ method, endpoint, path, headers, body, background, waits, ending });
     } catch (cause) {
       throw this.#failure(cause);
     } finally {

@@ -11,6 +11,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../../base/errors/secret.ts";
 import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import type { TlsOptions } from "../check/client-options.ts";
+import { Batcher } from "./batcher.ts";
 import { portOf, prefixOf } from "./endpoints.ts";
 import type { SecretAgent } from "./secret-agent.ts";
 import { isClientCertificateRejected, isTlsResponse, tlsFailureOf } from "./tls-failure.ts";
@@ -35,6 +36,7 @@ export class NodeTransport implements Transport {
   readonly #options: AgentOptions;
   readonly #tls: TransportTls;
   readonly #agent: Agent;
+  readonly #batcher = new Batcher((request) => this.#send(request));
   #secureAgent: Promise<SecureAgent> | undefined;
   #secretAgent: Promise<SecretAgent> | undefined;
 
@@ -45,6 +47,10 @@ export class NodeTransport implements Transport {
   }
 
   request(request: TransportRequest): Promise<TransportResponse> {
+    return this.#batcher.request(request);
+  }
+
+  #send(request: TransportRequest): Promise<TransportResponse> {
     if (request.endpoint.protocol === "http:") return send(request, this.#agent);
     if (this.#tls.secret !== undefined) return this.#requestWithSecret(request, this.#tls.secret);
     this.#secureAgent ??= createSecureAgent(this.#options, this.#tls).catch((cause: unknown) => {
@@ -71,6 +77,7 @@ export class NodeTransport implements Transport {
   }
 
   close(): void {
+    this.#batcher.close();
     this.#agent.destroy();
     for (const created of [this.#secureAgent, this.#secretAgent])
       created?.then((agent) => agent.destroy()).catch(() => undefined);

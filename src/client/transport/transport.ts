@@ -42,6 +42,8 @@ export interface TransportRequest {
   readonly body?: Uint8Array | undefined;
   /** Whether the process may exit while this request is in flight. Only Node makes that distinction. */
   readonly background: boolean;
+  /** Whether the node may hold the request until something else has happened. It is then never batched. */
+  readonly waits?: boolean | undefined;
   /** Cancels the request, including the response's body. */
   readonly ending: Cancellation;
 }

@@ -22,14 +22,22 @@ export interface Target {
   readonly id: string;
 }
 
+/** What a batch needs of the router, to run its requests. */
+interface Routing {
+  onRequest(exchange: Exchange): void;
+  abandon(exchange: Exchange): void;
+}
+
 export class Context {
   readonly service: Service;
   readonly options: HttpOptions;
+  readonly router: Routing;
   readonly pages: ByteBudget = createPageBudget();
   /** The budget for the bodies of pending requests. */
   readonly #bodies: ByteBudget;
 
-  constructor(service: Service, options: HttpOptions) {
+  constructor(service: Service, options: HttpOptions, router: Routing) {
+    this.router = router;
     this.service = service;
     this.options = options;
     this.#bodies = new ByteBudget(options.bodiesBytesMax);

@@ -27,7 +27,7 @@ export class Router {
 
   constructor(service: Service, options: HttpOptions) {
     this.#service = service;
-    this.#context = new Context(service, options);
+    this.#context = new Context(service, options, this);
     this.#guard = new Guard(options);
     this.#audit = new AuditLog(service.log, service.clock);
     this.#clusterId = () => service.clusterId;

@@ -19,6 +19,7 @@ import {
 } from "./admin/members.ts";
 import { getInstance, getLiveness, getMetrics, getReadiness, getStatus } from "./admin/status.ts";
 import { createToken, listTokens, revokeToken } from "./admin/tokens.ts";
+import { runBatch } from "./batch/batch.ts";
 import { deleteGroup, getGroup, listGroups, putGroup } from "./cache/groups.ts";
 import { getCacheValue, invalidateCacheValue } from "./cache/reads.ts";
 import { type Context, type ExchangeCall, type Target } from "./context.ts";
@@ -68,6 +69,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/keys": { methods: { GET: data(listKeys), DELETE: data(deleteRange) } },
   "/increment/*": { methods: { POST: data(incrementKey) } },
   "/txn": { methods: { POST: data(runTransaction) } },
+  "/batch": { methods: { POST: data(runBatch) } },
   "/compact": { methods: { POST: admin(compactHistory) } },
   "/lease": { methods: { GET: data(listLeases), POST: data(grantLease) } },
   "/lease/:id": { methods: { GET: data(getLease), DELETE: data(revokeLease) } },

@@ -83,7 +83,9 @@ describe(`boundary values in requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
           const isStream = path === "/watch" && target.length < 30_000;
           const options = {
             headers: { ...(random.below(2) === 0 ? admin : {}), "balsa-timeout": "1s", ...headers },
-            ...(body === undefined ? {} : { body: typeof body === "string" ? body : JSON.stringify(body) }),
+            ...(body === undefined
+              ? {}
+              : { body: typeof body === "string" || body instanceof Uint8Array ? body : JSON.stringify(body) }),
           };
           const status =
             isStream && method === "POST"

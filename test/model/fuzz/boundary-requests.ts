@@ -3,6 +3,8 @@
  * Valid requests for every route. Each field passes through a function that may replace its value.
  */
 
+import { encodeFrames } from "../../../src/base/batch/frames.ts";
+
 export type Field = <Value extends string | number>(usual: Value) => Value;
 
 export type Sample = (field: Field) => {
@@ -89,6 +91,12 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
   "GET /keys": [queried("/keys", { prefix: "a", limit: 1, order: "asc" }), queried("/keys", { start: "a", end: "b" })],
   "DELETE /keys": [queried("/keys", { prefix: "a" }), queried("/keys", { start: "a", end: "b" })],
   "POST /txn": [transaction],
+  "POST /batch": [
+    (f) => {
+      const head = `PUT\n/key/${escaped(f("a"))}?${query(f, { ttl: "1000ms" })}\nidempotency-key\n${header(f("k"))}`;
+      return { target: "/batch", body: encodeFrames([{ head, body: Buffer.from(f("v")) }]) };
+    },
+  ],
   "POST /compact": [(f) => ({ target: "/compact", body: { revision: f(1) } })],
   "GET /lease": [queried("/lease", { limit: 1, cursor: "128" })],
   "POST /lease": [(f) => ({ target: "/lease", body: { ttl: f("1000ms") } })],

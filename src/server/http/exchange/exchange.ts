@@ -6,6 +6,7 @@
 import type { Milestones, Ticket } from "../../../actors/ingress/request.ts";
 import type { LogFields } from "../../../actors/runtime/context.ts";
 import type { Clock } from "../../../base/async/clock.ts";
+import { batchHeader } from "../../../base/batch/frames.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { type ErrorCode, errorKinds } from "../../../base/errors/codes.ts";
 import type { ServiceRequest } from "../../service/request.ts";
@@ -81,6 +82,11 @@ export class Exchange implements ServiceRequest {
     const response = this.#response;
     assert(isStreamable(response), "a fast-path response is never streamed");
     return response;
+  }
+
+  /** Creates the exchange of a request that arrived inside this one. */
+  nested(request: HttpRequest, response: HttpResponse): Exchange {
+    return new Exchange(request, response, this.#recorders.clock.monotonic(), this.#recorders);
   }
 
   get connection(): object {
@@ -169,6 +175,7 @@ export class Exchange implements ServiceRequest {
     if (status !== 204) headers.push("X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox");
     const clusterId = this.clusterId?.() ?? null;
     if (clusterId !== null) headers.push("Balsa-Cluster-Id", clusterId);
+    if (this.request.headers[batchHeader] !== undefined) headers.push("Balsa-Batch", "1");
     if (this.origin !== "") {
       headers.push("Access-Control-Allow-Origin", this.origin, "Vary", "Origin");
       headers.push("Access-Control-Expose-Headers", exposedFields);

@@ -7,6 +7,7 @@
 import { randomUUID } from "node:crypto";
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
+import { encodeFrames } from "../../../../src/base/batch/frames.ts";
 import { everyEndpoint } from "../../../../src/server/http/routes.ts";
 import { problemOf, type SendOptions, sendRequest, statusOfStream } from "../../../support/server/client.ts";
 import { FakeNode } from "../../../support/server/fake-node.ts";
@@ -107,6 +108,10 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
     txn({ if: [{ ...compare, target: "value", operand: "v" }], then: [put] }, readWriters),
     txn({ if: [{ ...compare, target: "version", operand: 0 }], then: [put] }, writers),
     txn({ if: [{ ...compare, key: "c", target: "version", operand: 0 }], then: [put] }, adminOnly),
+  ],
+  // Each request in it has a status of its own, which http/batch.test.ts checks.
+  "POST /batch": [
+    { target: "/batch", body: encodeFrames([{ head: "GET\n/key/a/1", body: Buffer.alloc(0) }]), allowed: anyToken },
   ],
   "POST /compact": [{ target: "/compact", body: '{"revision":1}', allowed: adminOnly }],
   "GET /lease": [{ target: "/lease", allowed: readers }],

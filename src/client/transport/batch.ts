@@ -1,0 +1,175 @@
+/**
+ * @module
+ * One `POST /batch`: sends its requests, and gives each its response or its error.
+ */
+
+import {
+  batchPath,
+  batchType,
+  encodeFrames,
+  type Frame,
+  FrameReader,
+  sendAloneStatus,
+  sizeOf,
+} from "../../base/batch/frames.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { Cancellation, TransportError, type TransportRequest, type TransportResponse } from "./transport.ts";
+
+export type Send = (request: TransportRequest) => Promise<TransportResponse>;
+
+/** With these, a node or a proxy rejects a batch before any of its requests has started. */
+const rejections: ReadonlySet<number> = new Set([301, 302, 307, 308, 400, 401, 403, 404, 405, 413, 415, 421, 429, 501]);
+const errorBytesMax = 1024 * 1024;
+
+interface Entry {
+  readonly request: TransportRequest;
+  readonly frame: Frame;
+  readonly resolve: (response: TransportResponse | Promise<TransportResponse>) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class Batch {
+  readonly authorization: string | undefined;
+  /** The size of its frames. */
+  bytes = 0;
+  readonly #send: Send;
+  readonly #endpoint: URL;
+  readonly #onFailed: () => void;
+  readonly #ending = new Cancellation();
+  /** The requests that wait for a response, in the order of their frames. */
+  readonly #pending = new Set<Entry>();
+  #isSent = false;
+  #hasResponse = false;
+  /** Whether the node may still be working on a request that nobody waits for. */
+  #hasAbandoned = false;
+
+  /** `onFailed` is called if the batch as a whole is rejected or lost. */
+  constructor(send: Send, endpoint: URL, authorization: string | undefined, onFailed: () => void) {
+    this.#send = send;
+    this.#endpoint = endpoint;
+    this.authorization = authorization;
+    this.#onFailed = onFailed;
+  }
+
+  get size(): number {
+    return this.#pending.size;
+  }
+
+  add(request: TransportRequest, frame: Frame): Promise<TransportResponse> {
+    return new Promise((resolve, reject) => {
+      const entry = { request, frame, resolve, reject };
+      this.#pending.add(entry);
+      this.bytes += sizeOf(frame);
+      request.ending.onEnd(() => {
+        if (!this.#pending.delete(entry)) return;
+        // Even if the batch is still connecting, it will carry this request.
+        reject(new TransportError(messageOf(request.ending.reason), this.#isSent));
+        this.#hasAbandoned ||= this.#isSent;
+        this.#endIfAbandoned();
+      });
+    });
+  }
+
+  /** Call instead of `send`. */
+  discard(): void {
+    for (const { reject } of this.#takeAll()) reject(new TransportError("this client is closed", false));
+  }
+
+  send(): void {
+    if (this.size <= 1) return this.#sendSingly();
+    this.#isSent = true;
+    this.#exchange([...this.#pending]).catch((cause: unknown) => {
+      // A batch that nobody awaits any more has failed too, if it never got a response.
+      if (this.size > 0 || !this.#hasResponse) this.#onFailed();
+      const error = cause instanceof TransportError ? cause : new TransportError(messageOf(cause), true);
+      for (const { reject } of this.#takeAll()) reject(error);
+      this.#ending.end(error);
+    });
+  }
+
+  async #exchange(entries: readonly Entry[]): Promise<void> {
+    const { authorization } = this;
+    const response = await this.#send({
+      method: "POST",
+      endpoint: this.#endpoint,
+      path: batchPath,
+      headers: { "content-type": batchType, ...(authorization === undefined ? {} : { authorization }) },
+      body: encodeFrames(entries.map(({ frame }) => frame)),
+      background: false,
+      ending: this.#ending,
+    });
+    this.#hasResponse = true;
+    if (response.status !== 200) return await this.#onError(response);
+    if (response.headers.get("content-type") !== batchType) throw new Error("the response to a batch is not a batch");
+    const reader = new FrameReader();
+    for await (const chunk of response.chunks) {
+      for (const frame of reader.read(chunk)) this.#onFrame(frame, entries);
+      this.#endIfAbandoned();
+    }
+    if (this.size > 0) throw new Error("the response to a batch is incomplete");
+  }
+
+  async #onError(response: TransportResponse): Promise<void> {
+    const { status, headers } = response;
+    const body = await response.whole(errorBytesMax);
+    // Callers would take it for the success of their own request.
+    if (status < 400 && !rejections.has(status)) throw new Error(`the response to a batch has the status ${status}`);
+    this.#onFailed();
+    if (rejections.has(status)) return this.#sendSingly();
+    // A proxy may have forwarded the batch, so only the callers know which requests are safe to repeat.
+    for (const { resolve } of this.#takeAll()) resolve(new CompleteResponse(status, headers, body));
+  }
+
+  #onFrame({ head, body }: Frame, entries: readonly Entry[]): void {
+    const lines = head.split("\n");
+    const entry = entries[Number.parseInt(lines[0] ?? "", 10)];
+    const status = Number(lines[1]);
+    if (entry === undefined || !(status >= 200)) throw new Error("the response to a batch has a malformed frame");
+    if (!this.#pending.delete(entry)) return;
+    // A proxy cannot rewrite the Location inside a frame.
+    if (status === sendAloneStatus || status === 307) return entry.resolve(this.#send(entry.request));
+    const headers = new Map<string, string>();
+    // Backwards, so that the first value of a repeated header wins.
+    for (let at = lines.length - 2; at >= 2; at -= 2) headers.set(lines[at]?.toLowerCase() ?? "", lines[at + 1] ?? "");
+    entry.resolve(new CompleteResponse(status, headers, body));
+  }
+
+  #sendSingly(): void {
+    for (const { request, resolve } of this.#takeAll()) resolve(this.#send(request));
+  }
+
+  #takeAll(): readonly Entry[] {
+    const entries = [...this.#pending];
+    this.#pending.clear();
+    return entries;
+  }
+
+  #endIfAbandoned(): void {
+    if (this.#hasAbandoned && this.size === 0) this.#ending.end(new Error("no request of the batch is awaited"));
+  }
+}
+
+class CompleteResponse implements TransportResponse {
+  readonly status: number;
+  readonly headers: ReadonlyMap<string, string>;
+  readonly #body: Uint8Array;
+
+  constructor(status: number, headers: ReadonlyMap<string, string>, body: Uint8Array) {
+    this.status = status;
+    this.headers = headers;
+    this.#body = body;
+  }
+
+  get chunks(): AsyncIterable<Uint8Array> {
+    return this.#chunks();
+  }
+
+  async *#chunks(): AsyncGenerator<Uint8Array, void, void> {
+    yield await this.whole(Number.POSITIVE_INFINITY);
+  }
+
+  whole(bytesMax: number): Promise<Uint8Array> {
+    if (this.#body.length <= bytesMax) return Promise.resolve(this.#body);
+    return Promise.reject(new TransportError("the response is too large", true));
+  }
+}
