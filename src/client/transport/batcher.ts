@@ -4,6 +4,7 @@
  * request ids: each request still gets its own response, or its own TransportError.
  */
 
+import { scheduler } from "node:timers/promises";
 import {
   batchBytesMax,
   batchHeader,
@@ -20,8 +21,6 @@ import type { TransportRequest, TransportResponse } from "./transport.ts";
 
 /** After a batch has failed, requests to its endpoint go singly for this long: a proxy may block the route. */
 const pauseMs = 10_000;
-/** Read once, so that a test's fake timers do not hold requests back. */
-const afterIteration = setImmediate;
 const noBody = new Uint8Array(0);
 
 interface EndpointState {
@@ -95,7 +94,8 @@ export class Batcher {
       state.pausedUntilMs = performance.now() + pauseMs;
     });
     state.open = batch;
-    afterIteration(() => {
+    // Not `setImmediate`, which the fake timers of test runners replace.
+    void scheduler.yield().then(() => {
       if (state.open === batch) flush(state);
     });
     return batch;

@@ -102,6 +102,16 @@ describe("the client's batches", () => {
     expect(paths()).to.deep.equal(["/key/a"]);
   });
 
+  it("are sent although a test runner has replaced setImmediate", async () => {
+    await start();
+    const real = setImmediate;
+    Object.assign(globalThis, { setImmediate: () => undefined });
+    for (const key of ["a", "b"]) void put(key);
+    Object.assign(globalThis, { setImmediate: real });
+    await nextIteration();
+    expect(paths()).to.deep.equal(["/batch"]);
+  });
+
   it("exclude requests that wait, are large, run in the background, or have another route or header", async () => {
     await start();
     const excluded = [
