@@ -210,6 +210,8 @@ export class Network {
 
   #deliver(link: Link, frame: Frame, target: SimulatedProcess): void {
     if (!target.isAlive || !canRead(frame.from, target) || !this.#acceptsFrom(target, frame.from)) return;
+    // After healing, a dead voter must look dead: a late frame would let the leader rightly count it as live.
+    if (!this.#world.isFaultPhase && frame.from.machine.isAbandoned) return;
     const wires = decodeUntrusted(frame.bytes, defaultLinkLimits.codec) as readonly unknown[];
     const { nodeId: from, incarnation } = frame.from.machine.identity;
     const { clusterVersionMax } = frame.from.raft.config.options;
