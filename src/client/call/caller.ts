@@ -273,7 +273,9 @@ export class Caller {
       const response = await this.#attempt(endpoint, call, timeouts, send);
       const error = response.status >= 400 && "body" in response ? errorOf(response) : undefined;
       const { clusterId } = this.#endpoints;
-      if (clusterId !== undefined && (response.headers.get(clusterIdHeader) ?? clusterId) !== clusterId) {
+      // The client may have moved to a successor meanwhile, which rejects a request that names its predecessor.
+      const expectedId = response.status === 410 ? (call.memberOf ?? clusterId) : clusterId;
+      if (expectedId !== undefined && (response.headers.get(clusterIdHeader) ?? expectedId) !== expectedId) {
         if ("close" in response) response.close();
         throw foreignError(endpoint, error);
       }

@@ -207,6 +207,29 @@ describe("a client that follows the members", () => {
     expect(await reading).to.equal("recovered");
   });
 
+  it("repeats a call that named the old cluster while the client moved to its successor", async () => {
+    const [cluster, seed, second] = await startPair();
+    const inner = new NodeTransport();
+    let release = (): void => undefined;
+    const released = new Promise<void>((resolve) => (release = resolve));
+    const transport = Object.assign(new NodeTransport(), {
+      close: () => inner.close(),
+      request: async (request: Parameters<NodeTransport["request"]>[0]) => {
+        if (request.path !== "/key/held") return await inner.request(request);
+        await released;
+        return await inner.request({ ...request, endpoint: new URL(seed.endpoint) });
+      },
+    });
+    const client = track(new BalsaClient(optionsFor(seed), transport));
+    await untilKnows(client, cluster);
+    const held = client.getText("held", { timeoutMs: 60_000 });
+    seed.cluster = { id: "recovered", members: [seed] };
+    await second.close();
+    expect(await client.getText("other", { timeoutMs: 60_000 })).to.equal("recovered");
+    release();
+    expect(await held).to.equal("recovered");
+  });
+
   it("keeps a seed that works although the members have other addresses", async () => {
     const [cluster, first, second] = await startPair();
     cluster.members = [second];
