@@ -153,6 +153,7 @@ export function changeOf({ revision, ordinal, key, record, previous }: KeyChange
 
 export function recordOf(record: KeyChange["record"]): ModelRecord | null {
   if (record === null) return null;
-  const { value, createRevision, modRevision, version, leaseId } = record;
-  return { value: latin1Of(value), createRevision, modRevision, version, leaseId };
+  const { value, createRevision, modRevision, version, leaseId, expiresAt } = record;
+  const expiry = expiresAt === undefined ? {} : { expiresAt };
+  return { value: latin1Of(value), createRevision, modRevision, version, leaseId, ...expiry };
 }
