@@ -8,7 +8,7 @@ import { checkBytes, checkName, ttlMsOf, ttlMsOfOptions } from "../check/value.t
 import { badRequest, formatValue } from "../support/call-error.ts";
 import type { TaskOptions } from "./task.ts";
 
-/** Of the escaped name. A node takes keys of twice this size, which leaves room for what a recipe adds. */
+/** The size limit of an escaped name: half of the key limit, so that a recipe can add its own parts. */
 const nameBytesMax = 2_048;
 
 /** The prefix of a recipe's keys. The name is escaped, so that no name's prefix contains another's. */

@@ -39,7 +39,7 @@ export async function runAs(owner: object, callback: () => unknown): Promise<voi
   }
 }
 
-/** Calls `callback` as no task's code. The events of a shared connection have the scope of whoever opened it. */
+/** Calls `callback` outside any task's scope. A shared connection's events inherit the scope that opened it. */
 export function runUnscoped<T>(callback: () => T): T {
   if (storage?.getStore() === undefined) return callback();
   return storage.run({ owner: {}, isRunning: false }, callback);

@@ -40,7 +40,7 @@ export class Batch {
   readonly #pending = new Set<Entry>();
   #isSent = false;
   #hasResponse = false;
-  /** Whether the node may still be working on a request that nobody waits for. */
+  /** Whether the node may still be working on a cancelled request. */
   #hasAbandoned = false;
 
   /** `onFailed` is called if the batch as a whole is rejected or lost. */
@@ -79,7 +79,7 @@ export class Batch {
     if (this.size <= 1) return this.#sendSingly();
     this.#isSent = true;
     this.#exchange([...this.#pending]).catch((cause: unknown) => {
-      // A batch that nobody awaits any more has failed too, if it never got a response.
+      // A batch whose requests were all cancelled has failed too, if it never got a response.
       if (this.size > 0 || !this.#hasResponse) this.#onFailed();
       const error = cause instanceof TransportError ? cause : new TransportError(messageOf(cause), true);
       for (const { reject } of this.#takeAll()) reject(error);
