@@ -7,7 +7,7 @@
  */
 
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
-import { open, readdir } from "node:fs/promises";
+import { type FileHandle, open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import {
@@ -62,16 +62,13 @@ export class DiskLogFiles implements LogFiles {
     });
   }
 
-  async create(name: string, bytes: number): Promise<void> {
+  async create(name: string, bytes: number, isSparse: boolean): Promise<void> {
     const path = join(this.location, name);
     try {
       const file = await open(path, "w", privateFileMode);
       try {
-        for (let position = 0; position < bytes; position += zeros.length) {
-          await file.writeFile(zeros.subarray(0, bytes - position));
-          const end = position + zeros.length;
-          if (end % zerosPerSync === 0 || end >= bytes) await file.datasync();
-        }
+        await (isSparse ? file.truncate(bytes) : writeZeros(file, bytes));
+        await file.datasync();
       } finally {
         await file.close();
       }
@@ -120,6 +117,13 @@ export class DiskLogFiles implements LogFiles {
     } catch (cause) {
       throw failure(join(this.location, name), verb, cause);
     }
+  }
+}
+
+async function writeZeros(file: FileHandle, bytes: number): Promise<void> {
+  for (let position = 0; position < bytes; position += zeros.length) {
+    if (position > 0 && position % zerosPerSync === 0) await file.datasync();
+    await file.writeFile(zeros.subarray(0, bytes - position));
   }
 }
 

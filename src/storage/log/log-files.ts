@@ -24,9 +24,9 @@ export interface LogFiles {
 
   /**
    * Creates or replaces a file of `bytes` zeros. Its contents are durable, its name is not. May run concurrently with
-   * writes to other files.
+   * writes to other files. A sparse file reads the same, but gets its disk blocks only when they are written.
    */
-  create(name: string, bytes: number): Promise<void>;
+  create(name: string, bytes: number, isSparse: boolean): Promise<void>;
 
   /** Writes within the file's size. Durable when it resolves. */
   write(name: string, position: number, bytes: Buffer): Promise<void>;

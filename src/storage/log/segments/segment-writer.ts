@@ -4,6 +4,8 @@
  *
  * Segments are preallocated with zeros: a write that does not change the file's size needs only a data sync. A segment
  * gets its number once its head and first write are synced, so a numbered segment is always valid.
+ *
+ * While writes are large, segments are sparse instead: writing the zeros would cost more than it saves.
  */
 
 import type { HardState } from "../../../raft/types.ts";
@@ -39,6 +41,9 @@ export interface Change {
 /** The file name of the preallocated segment. One left by an earlier process is overwritten. */
 const spareName = "next";
 
+/** The average write size from which the next segment is sparse. */
+const largeWriteBytes = 64 * 1024;
+
 interface Spare {
   readonly bytes: number;
   /** Resolves to false if the preallocation failed. */
@@ -51,6 +56,8 @@ export class SegmentWriter {
   /** Whether the next write must start a new segment, even if the last one has free space. */
   #isClosed: boolean;
   #spare: Spare | null = null;
+  /** This process's writes to the last segment, and their total size. */
+  #written = { count: 0, bytes: 0 };
 
   constructor(set: SegmentSet, sizes: SegmentSizes, isClosed: boolean) {
     this.#set = set;
@@ -67,6 +74,8 @@ export class SegmentWriter {
     await files.write(segmentName(last.number), last.end, bytes);
     const address = last.address + last.end;
     last.end += bytes.length;
+    this.#written.count += 1;
+    this.#written.bytes += bytes.length;
     if (last.end > last.size / 2) this.#preallocate(last);
     return offsets.map((offset) => address + offset);
   }
@@ -88,6 +97,7 @@ export class SegmentWriter {
     await files.rename(spareName, segmentName(number));
     segments.push({ number, marker, size, address, end: bytes.length, afterIndex: after.index });
     this.#isClosed = false;
+    this.#written = { count: 1, bytes: bytes.length };
     return (write?.offsets ?? []).map((offset) => address + head.length + offset);
   }
 
@@ -97,7 +107,7 @@ export class SegmentWriter {
     this.#spare = null;
     if (ready !== null && (await ready.isCreated) && ready.bytes >= bytes) return ready.bytes;
     const size = Math.max(bytes, this.#nextBytes(this.#set.last));
-    await this.#set.files.create(spareName, size);
+    await this.#createSpare(size);
     return size;
   }
 
@@ -107,12 +117,17 @@ export class SegmentWriter {
   #preallocate(last: Segment): void {
     if (this.#spare !== null) return;
     const bytes = this.#nextBytes(last);
-    const isCreated = this.#set.files.create(spareName, bytes).then(
+    const isCreated = this.#createSpare(bytes).then(
       () => true,
       // It is retried when the segment is needed. A failure then stops the node.
       () => false,
     );
     this.#spare = { bytes, isCreated };
+  }
+
+  #createSpare(bytes: number): Promise<void> {
+    const isSparse = this.#written.bytes > this.#written.count * largeWriteBytes;
+    return this.#set.files.create(spareName, bytes, isSparse);
   }
 
   #nextBytes(last: Segment | null): number {

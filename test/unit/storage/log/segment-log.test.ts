@@ -244,6 +244,16 @@ for (const [name, prepare] of [
       expect(read.map(([, , , payload]) => payload.byteLength)).to.deep.equal(sizes.slice(4));
     });
 
+    it("returns after a restart the large entries that it wrote to sparse files", async () => {
+      log = new SegmentLog(files, { firstBytes: 250_000, bytesMax: 250_000 });
+      await log.open();
+      const written = ["a", "b", "c", "d", "e"].map((letter) => letter.repeat(100_000));
+      for (const [at, text] of written.entries()) await log.write([append(at + 1, [command(1, text)])]);
+      await reopen();
+      await log.write([append(6, [command(1, "f")])]);
+      expect(texts(await log.read({ from: 1, to: 7, ...everything }))).to.deep.equal([...written, "f"]);
+    });
+
     it("rejects an operation that would leave a gap or forget a term", async () => {
       await log.open();
       await log.write([append(1, commands(5, 2), { currentTerm: 5, votedFor: "n1" })]);
@@ -310,6 +320,21 @@ describe("the log's file I/O", () => {
       "create next of 3000",
       "write 0000000000000002.segment",
     ]);
+  });
+
+  it("creates sparse files only while writes are large", async () => {
+    const sparse: boolean[] = [];
+    const memory: LogFiles = new MemoryLogFiles();
+    const create = memory.create.bind(memory);
+    memory.create = (name, bytes, isSparse) => {
+      sparse.push(isSparse);
+      return create(name, bytes, isSparse);
+    };
+    log = new SegmentLog(memory, { firstBytes: 250_000, bytesMax: 250_000 });
+    await log.open();
+    const sizes = [100_000, 100_000, 100_000, ...Array<number>(10).fill(10_000)];
+    for (const [at, size] of sizes.entries()) await log.write([append(at + 1, [command(1, "x".repeat(size))])]);
+    expect(sparse).to.deep.equal([false, true, false]);
   });
 
   it("is nothing for a write that changes nothing", async () => {
