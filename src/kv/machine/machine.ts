@@ -12,6 +12,7 @@ import type { Command, Idempotency } from "../command.ts";
 import type { MachineLimits } from "../limits.ts";
 import { type ChangedMetadataItem, MetadataTable } from "../metadata.ts";
 import type { Result } from "../result.ts";
+import { chunkFormats, indexedHistoryClusterVersion } from "../rows/history.ts";
 import { configurationKey } from "../rows/keys.ts";
 import type { StateMeta } from "../rows/meta.ts";
 import type { ReadAhead } from "../rows/read-ahead.ts";
@@ -129,8 +130,8 @@ export function* applyBatch(
     execution.termStartTime = entry.term === appliedTerm ? termStartTime : entry.time;
     if (entry.kind === "configuration") configuration = entry.configuration;
     if (entry.kind === "command") {
-      const { origin, sequence, principal } = entry.command;
-      execution.leaseOwner = (entry.clusterVersion ?? 1) >= leaseOwnerClusterVersion ? principal : undefined;
+      const { origin, sequence } = entry.command;
+      useClusterVersion(execution, entry.command, entry.clusterVersion ?? 1);
       const isFirst = appliedIndex === before.appliedIndex;
       const executed =
         tryExecuteSmall(execution, entry.command) ??
@@ -191,6 +192,12 @@ function createExecution(before: StateMeta, batch: StagedBatch, options: BatchOp
     revision: before.revision + 1,
     compactedRevision: before.compactedRevision,
   };
+}
+
+/** Selects the row formats that all members can read. */
+function useClusterVersion(execution: Execution, { principal }: Command, clusterVersion: number): void {
+  execution.leaseOwner = clusterVersion >= leaseOwnerClusterVersion ? principal : undefined;
+  if (clusterVersion >= indexedHistoryClusterVersion) execution.batch.chunkFormat = chunkFormats.indexed;
 }
 
 /** Executes a small command, as most are, without creating a generator. Returns null for other commands. */

@@ -4,7 +4,14 @@
  */
 
 import { encodeExpiryRow, expiryKey } from "../rows/expiry-row.ts";
-import { type Change, changeBytes, chunkBytesTarget, encodeChunk } from "../rows/history.ts";
+import {
+  type Change,
+  type ChunkFormat,
+  changeBytes,
+  chunkBytesTarget,
+  chunkFormats,
+  encodeChunk,
+} from "../rows/history.ts";
 import {
   type ChangePosition,
   currentKey,
@@ -58,6 +65,8 @@ export class StagedBatch {
   readonly rows: StagedRows;
   /** The earliest `expiresAt` that the batch has put. */
   earliestExpiry: number = Number.POSITIVE_INFINITY;
+  /** The format of the chunks that are closed from now on. */
+  chunkFormat: ChunkFormat = chunkFormats.complete;
   readonly #reader: RowReader;
   readonly #readAhead: ReadAhead;
   readonly #crc32: Crc32;
@@ -66,8 +75,8 @@ export class StagedBatch {
   readonly #rows: RowChange[] = [];
   /** No further command follows in this batch, so keys deleted from now on need only their rows, not a staged entry. */
   #isLast = false;
-  /** The tombstone rows of the keys deleted while `#isLast` is set. */
-  readonly #deleted = new PackedRows();
+  /** The tombstones and index rows made while `#isLast` is set. */
+  readonly #packed = new PackedRows();
   #chunk: Change[] = [];
   #chunkBytes = 0;
   #chunkFirst: ChangePosition = { revision: 0, ordinal: 0 };
@@ -194,9 +203,10 @@ export class StagedBatch {
     this.#rows.push(row);
   }
 
-  /** Drops history chunks, and the tombstones of the deletions in them. */
+  /** Drops history chunks, their index rows, and the tombstones of the deletions in them. */
   trim(trim: Trim): void {
     for (const key of trim.chunkKeys) this.#rows.push({ key, value: null });
+    for (const key of trim.indexKeys) this.#rows.push({ key, value: null });
     this.#historyBytes -= trim.bytes;
     this.#historyFrom = trim.historyFrom;
     for (const { key, revision } of trim.deletions) {
@@ -233,7 +243,7 @@ export class StagedBatch {
     };
     this.#rows.push({ key: metaKey, value: encodeMeta(meta, this.#crc32) });
     addNumberedRow(this.#rows, batch, meta.appliedIndex, this.#crc32);
-    return { rows: this.#deleted.length === 0 ? this.#rows : new JoinedRows(this.#rows, this.#deleted), meta };
+    return { rows: this.#packed.length === 0 ? this.#rows : new JoinedRows(this.#rows, this.#packed), meta };
   }
 
   #lookUp(key: Uint8Array): Staged {
@@ -249,11 +259,11 @@ export class StagedBatch {
   }
 
   #setDeleted(key: Uint8Array, row: Uint8Array, modRevision: number): void {
-    if (this.#isLast && this.#staged.size === 0) return this.#deleted.add(currentKey(key), row);
+    if (this.#isLast && this.#staged.size === 0) return this.#packed.add(currentKey(key), row);
     const name = keyName(key);
     const staged = this.#staged.get(name);
     if (staged !== undefined) this.#set(staged, row, { kind: "deleted", modRevision });
-    else if (this.#isLast) this.#deleted.add(currentKey(key), row);
+    else if (this.#isLast) this.#packed.add(currentKey(key), row);
     else {
       const record: CurrentRecord = { kind: "deleted", modRevision };
       this.#staged.set(name, { key, rowKey: currentKey(key), row, record, changed: true });
@@ -283,9 +293,19 @@ export class StagedBatch {
 
   #closeChunk(time: number): void {
     if (this.#chunk.length === 0) return;
-    const row = encodeChunk(this.#chunkFirst, this.#chunk, time, this.#crc32);
-    this.#rows.push(row);
-    this.#historyBytes += row.value.length;
+    const { key, value, bytes, indexRows } = encodeChunk(
+      this.#chunkFirst,
+      this.#chunk,
+      time,
+      this.#crc32,
+      this.chunkFormat,
+    );
+    this.#rows.push({ key, value });
+    for (const row of indexRows) {
+      if (this.#isLast) this.#packed.add(row.key, row.value);
+      else this.#rows.push(row);
+    }
+    this.#historyBytes += bytes;
     this.#chunk = [];
     this.#chunkBytes = 0;
   }

@@ -27,6 +27,8 @@ export const historyRevisionsMin: number = 10_000;
 /** What to drop, for `applyBatch` to write with its next batch. */
 export interface Trim {
   readonly chunkKeys: readonly Uint8Array[];
+  /** The keys of the index rows that point into these chunks. */
+  readonly indexKeys: readonly Uint8Array[];
   readonly bytes: number;
   /** The new `historyFrom`. */
   readonly historyFrom: number;
@@ -55,6 +57,7 @@ export interface TrimPlan {
  */
 export function planTrim(meta: StateMeta, chunks: readonly Row[], crc32: Crc32): TrimPlan {
   const chunkKeys: Uint8Array[] = [];
+  const indexKeys: Uint8Array[] = [];
   const deletions: { key: Uint8Array; revision: number }[] = [];
   let bytes = 0;
   let deletedBytes = 0;
@@ -67,12 +70,13 @@ export function planTrim(meta: StateMeta, chunks: readonly Row[], crc32: Crc32):
       break;
     }
     chunkKeys.push(key);
-    bytes += value.length;
+    indexKeys.push(...chunk.indexKeys);
+    bytes += chunk.bytes;
     historyFrom = chunk.lastRevision;
     deletions.push(...chunk.deletions);
     deletedBytes += chunk.deletedBytes;
   }
-  const trim = { chunkKeys, bytes, historyFrom, deletions, deletedBytes };
+  const trim = { chunkKeys, indexKeys, bytes, historyFrom, deletions, deletedBytes };
   return { trim: chunkKeys.length === 0 ? null : trim, oldest };
 }
 
@@ -97,7 +101,7 @@ export function planCompaction(
   for (const { key, value } of chunks) {
     const chunk = summarizeChunk(key, value, crc32);
     if (bytes <= bytesKept && !isTooOld(chunk, meta, limits)) break;
-    bytes -= value.length;
+    bytes -= chunk.bytes;
     compactTo = chunk.lastRevision;
   }
   return compactTo;

@@ -1,18 +1,22 @@
 /**
  * @module
- * The history: all changes in revision order, stored in chunks. Each change has the new record and the one it replaced.
+ * The history: all changes in revision order, stored in chunks. Each change has the record that it replaced.
  *
- * Because a change holds both, the current rows and the remaining chunks can serve every read from `historyFrom` on. A
- * key's record at revision q is the one that its first change above q replaced, or else its current record. A watcher
- * from q sees the changes above q. So dropping a chunk only deletes one row, and nothing must be saved from it first.
+ * So the current rows and the remaining chunks can serve every read from `historyFrom` on. A key's record at revision q
+ * is the one that its first change above q replaced, or else its current record. A watcher from q sees the changes above
+ * q. Nothing refers to an older chunk, so nothing must be saved from a chunk before it is dropped.
  *
  * Chunk layout: crc-32 of the row key and of all that follows (4 bytes); format version (1); number of changes (4);
  * number of deletions among them (4); cluster time of the batch (8); revision of the last change (8). Then, per change:
  * the lengths of key, new record and old record (4 each), followed by those three. The row key holds the position of
  * the first change.
+ *
+ * Format 1 holds every new record. Format 2 holds only the revision (8) of a large one, after its full length. That
+ * record is the key's current one, or a later chunk holds it as an old record (`history-index.ts`).
  */
 
 import { allocate } from "./bytes.ts";
+import { encodeIndexRow, indexKey, isIndexed, RecordFinder } from "./history-index.ts";
 import {
   type ChangePosition,
   historyKey,
@@ -30,6 +34,7 @@ import {
   modRevisionOfRow,
   RecordFormatError,
 } from "./record.ts";
+import type { Row, RowReader } from "./row.ts";
 
 /** One key's change, as encoded rows. `before` is null if the key had no row. */
 export interface Change {
@@ -53,6 +58,10 @@ export interface ChunkSummary {
   readonly deletions: readonly { readonly key: Uint8Array; readonly revision: number }[];
   /** Bytes of the records that these deletions have replaced. */
   readonly deletedBytes: number;
+  /** What the chunk counts towards `historyBytes`. */
+  readonly bytes: number;
+  /** The keys of the index rows that point into the chunk. */
+  readonly indexKeys: readonly Uint8Array[];
 }
 
 export interface Chunk {
@@ -61,27 +70,49 @@ export interface Chunk {
   readonly changes: readonly DecodedChange[];
 }
 
-/** A chunk is closed once it has this many bytes; one change may exceed it. */
+/** A chunk is closed once it counts this many bytes; one change may exceed it. */
 export const chunkBytesTarget = 65_536;
 
-const formatVersion = 1;
+/** The cluster version from which chunks are written in format 2. */
+export const indexedHistoryClusterVersion = 8;
+
+export const chunkFormats = { complete: 1, indexed: 2 } as const;
+export type ChunkFormat = (typeof chunkFormats)[keyof typeof chunkFormats];
+
 const chunkHeaderBytes = 29;
 const changeHeaderBytes = 12;
+const revisionBytes = 8;
 
+/** What a change counts towards `historyBytes`: both records in full, in every format. */
 export function changeBytes(change: Change): number {
   return changeHeaderBytes + change.key.length + change.after.length + (change.before?.length ?? 0);
 }
 
-export interface ChunkRow {
-  readonly key: Uint8Array;
-  readonly value: Uint8Array;
+export interface EncodedChunk extends Row {
+  /** What the chunk counts towards `historyBytes`. */
+  readonly bytes: number;
+  /** Must be written with the chunk. */
+  readonly indexRows: readonly Row[];
 }
 
 /** `first` is the position of the first of `changes`, which follow each other without a gap. */
-export function encodeChunk(first: ChangePosition, changes: readonly Change[], time: number, crc32: Crc32): ChunkRow {
-  const bytes = changes.reduce((total, change) => total + changeBytes(change), chunkHeaderBytes);
-  const value = allocate(bytes);
-  value[4] = formatVersion;
+export function encodeChunk(
+  first: ChangePosition,
+  changes: readonly Change[],
+  time: number,
+  crc32: Crc32,
+  format: ChunkFormat = chunkFormats.complete,
+): EncodedChunk {
+  let bytes = chunkHeaderBytes;
+  let omittedBytes = 0;
+  for (const change of changes) {
+    bytes += changeBytes(change);
+    if (usesIndex(format, change.key.length, change.after.length)) omittedBytes += change.after.length - revisionBytes;
+  }
+  const rowKey = historyKey(first);
+  const value = allocate(bytes - omittedBytes);
+  const indexRows: Row[] = [];
+  value[4] = format;
   putUint32(value, 5, changes.length);
   putUint32(value, 9, changes.filter((change) => isDeletedRow(change.after)).length);
   putUint64(value, 13, time);
@@ -95,22 +126,33 @@ export function encodeChunk(first: ChangePosition, changes: readonly Change[], t
     offset += changeHeaderBytes;
     value.set(key, offset);
     offset += key.length;
-    value.set(after, offset);
-    offset += after.length;
+    const isOmitted = usesIndex(format, key.length, after.length);
+    if (isOmitted) putUint64(value, offset, modRevisionOfRow(after));
+    else value.set(after, offset);
+    offset += isOmitted ? revisionBytes : after.length;
     if (before === null) continue;
+    if (usesIndex(format, key.length, before.length)) indexRows.push(encodeIndexRow(key, before, rowKey, offset));
     value.set(before, offset);
     offset += before.length;
   }
-  const rowKey = historyKey(first);
   putUint32(value, 0, crc32(value.subarray(4), crc32(rowKey)));
-  return { key: rowKey, value };
+  return { key: rowKey, value, bytes, indexRows };
 }
 
-/** Verifies the chunk, and every record in it. Bytes in the result are views of `row`. Throws `RecordFormatError`. */
-export function decodeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): Chunk {
+/**
+ * Verifies the chunk, and every record of its changes. `rows` is the state, for the records that the chunk omits. Throws
+ * `RecordFormatError`.
+ */
+export function decodeChunk(
+  rowKey: Uint8Array,
+  row: Uint8Array,
+  crc32: Crc32,
+  rows: RowReader = { get: () => undefined },
+): Chunk {
   verifyChunk(rowKey, row, crc32);
+  const records = new RecordFinder(rows);
   const changes: DecodedChange[] = [];
-  for (const change of changesOfChunk(rowKey, row)) changes.push(decodeChange(change, crc32));
+  for (const change of changesOfChunk(rowKey, row)) changes.push(decodeChange(change, records, crc32));
   return { time: uint64At(row, 13), changes };
 }
 
@@ -118,36 +160,46 @@ export function decodeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): 
 export function verifyChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): void {
   if (row.length < chunkHeaderBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
     throw new RecordFormatError("the checksum of a chunk of history is wrong");
-  if (row[4] !== formatVersion) throw new RecordFormatError(`a chunk of format ${row[4] ?? 0}`);
+  if (row[4] !== chunkFormats.complete && row[4] !== chunkFormats.indexed)
+    throw new RecordFormatError(`a chunk of format ${row[4] ?? 0}`);
 }
 
 /** A change in a verified chunk, with its records still encoded. */
-export interface StoredChange extends Change, ChangePosition {}
+export interface StoredChange extends ChangePosition {
+  readonly key: Uint8Array;
+  /** Null if the chunk omits it. */
+  readonly after: Uint8Array | null;
+  readonly before: Uint8Array | null;
+  /** How much longer the chunk would be if it held `after`. */
+  readonly omittedBytes: number;
+}
 
 /** The changes of a verified chunk, in order. Bytes in them are views of `row`. */
 export function* changesOfChunk(rowKey: Uint8Array, row: Uint8Array): Generator<StoredChange> {
   let offset = chunkHeaderBytes;
   let { revision, ordinal } = positionOfHistory(rowKey);
   for (let remaining = uint32At(row, 5), isFirst = true; remaining > 0; remaining--, isFirst = false) {
-    const [keyEnd, afterEnd, end] = endsOf(row, offset);
-    const after = row.subarray(keyEnd, afterEnd);
-    const modRevision = modRevisionOfRow(after);
+    const [keyEnd, afterEnd, end, omittedBytes] = endsOf(row, offset);
+    const after = omittedBytes > 0 ? null : row.subarray(keyEnd, afterEnd);
+    const modRevision = after === null ? uint64At(row, keyEnd) : modRevisionOfRow(after);
     if (!isFirst) ordinal = modRevision === revision ? ordinal + 1 : 0;
     revision = modRevision;
     const key = row.subarray(offset + changeHeaderBytes, keyEnd);
-    yield { revision, ordinal, key, after, before: end === afterEnd ? null : row.subarray(afterEnd, end) };
+    const before = end === afterEnd ? null : row.subarray(afterEnd, end);
+    yield { revision, ordinal, key, after, before, omittedBytes };
     offset = end;
   }
   if (offset !== row.length) throw new RecordFormatError("a chunk of history has bytes left over");
 }
 
-/** Throws `RecordFormatError` when a record does not verify. */
-export function decodeChange({ revision, ordinal, key, after, before }: StoredChange, crc32: Crc32): DecodedChange {
+/** Throws `RecordFormatError` when a record is missing or does not verify. */
+export function decodeChange(change: StoredChange, records: RecordFinder, crc32: Crc32): DecodedChange {
+  const { revision, ordinal, key, after, before } = change;
   return {
     revision,
     ordinal,
     key,
-    after: decodeRecord(key, after, crc32),
+    after: after === null ? records.find(key, revision, crc32) : decodeRecord(key, after, crc32),
     before: before === null ? null : decodeRecord(key, before, crc32),
   };
 }
@@ -157,27 +209,37 @@ export function lastRevisionOfChunk(row: Uint8Array): number {
   return uint64At(row, 21);
 }
 
-/** Verifies the chunk, and reads its changes only if some are deletions. Throws `RecordFormatError`. */
+/** Verifies the chunk. Throws `RecordFormatError`. */
 export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): ChunkSummary {
   verifyChunk(rowKey, row, crc32);
   const deletions: { key: Uint8Array; revision: number }[] = [];
+  const indexKeys: Uint8Array[] = [];
   let deletedBytes = 0;
-  let offset = chunkHeaderBytes;
-  for (let remaining = uint32At(row, 9); remaining > 0; ) {
-    const [keyEnd, afterEnd, end] = endsOf(row, offset);
-    const after = row.subarray(keyEnd, afterEnd);
-    if (isDeletedRow(after)) {
-      deletions.push({ key: row.subarray(offset + changeHeaderBytes, keyEnd), revision: modRevisionOfRow(after) });
-      deletedBytes += end - afterEnd;
-      remaining--;
-    }
-    offset = end;
+  let bytes = row.length;
+  for (const { key, revision, after, before, omittedBytes } of changesOfChunk(rowKey, row)) {
+    bytes += omittedBytes;
+    if (before !== null && usesIndex(row[4], key.length, before.length))
+      indexKeys.push(indexKey(key, modRevisionOfRow(before)));
+    if (after === null || !isDeletedRow(after)) continue;
+    deletions.push({ key, revision });
+    deletedBytes += before?.length ?? 0;
   }
-  return { time: uint64At(row, 13), lastRevision: uint64At(row, 21), deletions, deletedBytes };
+  return { time: uint64At(row, 13), lastRevision: uint64At(row, 21), deletions, deletedBytes, bytes, indexKeys };
 }
 
-function endsOf(row: Uint8Array, offset: number): readonly [keyEnd: number, afterEnd: number, end: number] {
-  const keyEnd = offset + changeHeaderBytes + uint32At(row, offset);
-  const afterEnd = keyEnd + uint32At(row, offset + 4);
-  return [keyEnd, afterEnd, afterEnd + uint32At(row, offset + 8)];
+/** Whether a chunk of this format omits such a record if it is new, and has an index row for it if it is old. */
+function usesIndex(format: number | undefined, keyBytes: number, recordBytes: number): boolean {
+  return format === chunkFormats.indexed && isIndexed(keyBytes, recordBytes);
+}
+
+function endsOf(
+  row: Uint8Array,
+  offset: number,
+): readonly [keyEnd: number, afterEnd: number, end: number, omittedBytes: number] {
+  const keyBytes = uint32At(row, offset);
+  const afterBytes = uint32At(row, offset + 4);
+  const omittedBytes = usesIndex(row[4], keyBytes, afterBytes) ? afterBytes - revisionBytes : 0;
+  const keyEnd = offset + changeHeaderBytes + keyBytes;
+  const afterEnd = keyEnd + afterBytes - omittedBytes;
+  return [keyEnd, afterEnd, afterEnd + uint32At(row, offset + 8), omittedBytes];
 }

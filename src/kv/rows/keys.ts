@@ -9,6 +9,7 @@
  * | `d` | cluster time (8), lease id (8) | the lease's expiry time, unless a later term extends it (empty) |
  * | `e` | wall-clock time (8), user key | the key expires then (`expiry-row.ts`) |
  * | `h` | first revision (8), position in its command (4) | a history chunk (`history.ts`) |
+ * | `i` | modRevision (8), user key | where the history holds that replaced record (`history-index.ts`) |
  * | `k` | user key | its current record or tombstone (`record.ts`) |
  * | `l` | lease id (8) | the lease (`lease.ts`) |
  * | `m` | – | the state's progress and counters (`meta.ts`) |
@@ -34,6 +35,7 @@ export const rowPrefixes = {
   due: 0x64,
   expiry: 0x65,
   history: 0x68,
+  historyIndex: 0x69,
   current: 0x6b,
   lease: 0x6c,
   meta: 0x6d,

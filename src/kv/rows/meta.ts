@@ -26,7 +26,7 @@ export interface StateMeta {
   readonly stateHash: number;
   /** The number of the last batch, from 1. It counts local writes, so it differs between nodes. */
   readonly batch: number;
-  /** The size of the history chunks on this node. */
+  /** The size of the history chunks on this node, counting the records that they omit. */
   readonly historyBytes: number;
   /** This node's history has every change above this revision. At most `compactedRevision`. */
   readonly historyFrom: number;

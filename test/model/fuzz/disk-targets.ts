@@ -32,6 +32,8 @@ const record = { createRevision: 3, modRevision: 5, version: 2, leaseId: 128, va
 const rowErrors = ["RecordFormatError"];
 const [after, before] = [encodeDeleted(key, 6, crc32).row, encodeValue(key, record, crc32).row];
 const chunk = encodeChunk({ revision: 6, ordinal: 0 }, [{ key, after, before }], 1_000, crc32);
+const largeRow = encodeValue(key, { ...record, value: Buffer.alloc(100) }, crc32).row;
+const indexedChunk = encodeChunk({ revision: 6, ordinal: 0 }, [{ key, after, before: largeRow }], 1_000, crc32, 2);
 const lease = { ttlMs: 5_000, implicit: true, renewedTime: 77, renewal: 2, keys: 1, bytes: 3 };
 
 const start = firstLink({ index: 7, term: 2, time: 10 });
@@ -53,7 +55,7 @@ export const diskTargets: readonly Target[] = [
   },
   {
     name: "history of the state",
-    valid: [chunk.value],
+    valid: [chunk.value, indexedChunk.value],
     read: (bytes) => orRejected(rowErrors, () => decodeChunk(chunk.key, bytes, crc32)),
     isSealed: true,
   },

@@ -14,6 +14,7 @@ import type {
   SessionPosition,
 } from "../../../src/kv/command.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
+import { indexedHistoryClusterVersion } from "../../../src/kv/rows/history.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import { tokenToWire } from "../../../src/kv/token.ts";
 import {
@@ -27,7 +28,10 @@ import { latin1Of } from "./model.ts";
 import { bytes, origin } from "./support.ts";
 
 const key: fc.Arbitrary<Uint8Array> = fc.constantFrom("a", "ab", "b", "ba", "c", "ÿ").map(bytes);
-const value: fc.Arbitrary<Uint8Array> = fc.constantFrom("", "1", "2", "a longer value").map(bytes);
+/** The history stores the last two only once. */
+const value: fc.Arbitrary<Uint8Array> = fc
+  .constantFrom("", "1", "2", "a longer value", "x".repeat(120), "y".repeat(300))
+  .map(bytes);
 const ttlMs = fc.constantFrom(1000, 3000, 100_000);
 const expiresAt = fc.constantFrom(0, 5, 2 ** 40);
 /** Ids that the first entries would grant, and some that no entry grants. */
@@ -258,15 +262,18 @@ const step: fc.Arbitrary<Step> = fc.record({
   command: fc.oneof({ weight: 12, arbitrary: command }, { weight: 1, arbitrary: fc.constant(null) }),
 });
 
-/** A log. */
-export const entries: fc.Arbitrary<MachineEntry[]> = fc.array(step, { maxLength: 40, size: "max" }).map((steps) => {
+const logSteps = fc.array(step, { maxLength: 40, size: "max" });
+
+/** A log. The history changes its format at some entry, which may lie beyond the end. */
+export const entries: fc.Arbitrary<MachineEntry[]> = fc.tuple(logSteps, fc.nat(20)).map(([steps, upgradeAt]) => {
   let time = 0;
   let term = 1;
   return steps.map((each, at): MachineEntry => {
     time += each.elapsed;
     if (each.newTerm) term++;
     if (each.command === null) return { kind: "noop", term, time };
-    return { kind: "command", term, time, command: { origin, sequence: at + 1, ...each.command } };
+    const clusterVersion = at < upgradeAt ? 1 : indexedHistoryClusterVersion;
+    return { kind: "command", term, time, clusterVersion, command: { origin, sequence: at + 1, ...each.command } };
   });
 });
 

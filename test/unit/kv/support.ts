@@ -153,7 +153,7 @@ export class Rows implements RowReader {
   }
 
   history(): Chunk[] {
-    return this.historyRows().map(({ key, value }) => decodeChunk(key, value, crc32));
+    return this.historyRows().map(({ key, value }) => decodeChunk(key, value, crc32, this));
   }
 }
 

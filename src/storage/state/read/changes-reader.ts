@@ -19,7 +19,7 @@ export async function readChanges(history: HistoryReader, revision: number, quer
   if (!isAbove(afterRevision(revision), after)) return { changes: [], through: after, more: false };
   const chunks = new Chunks(history.chunksFrom(await startOf(history, after)));
   try {
-    return await readFrom(chunks, revision, query);
+    return await readFrom(history, chunks, revision, query);
   } finally {
     await chunks.close();
   }
@@ -43,7 +43,12 @@ async function startOf(history: HistoryReader, after: ChangePosition): Promise<C
   return (await history.chunkBefore(next))?.first ?? next;
 }
 
-async function readFrom(chunks: Chunks, revision: number, query: ChangesQuery): Promise<ChangesRead> {
+async function readFrom(
+  history: HistoryReader,
+  chunks: Chunks,
+  revision: number,
+  query: ChangesQuery,
+): Promise<ChangesRead> {
   let changes: KeyChange[] = [];
   let through = query.after;
   let bytes = 0;
@@ -53,9 +58,10 @@ async function readFrom(chunks: Chunks, revision: number, query: ChangesQuery): 
     verifiedChunk(row.key, row.value);
     bytes += row.value.length;
     for (const change of changesOfChunk(row.key, row.value)) {
+      bytes += change.omittedBytes;
       if (!isAbove(change, query.after)) continue;
       through = { revision: change.revision, ordinal: change.ordinal };
-      if (matchesQuery(change, query)) changes.push(keyChange(change));
+      if (matchesQuery(change, query)) changes.push(keyChange(history, change));
     }
     if (bytes < query.bytesMax) continue;
     const next = await chunks.peek();
@@ -76,8 +82,8 @@ function matchesQuery({ key }: StoredChange, { ranges, isWanted }: ChangesQuery)
   return isInRanges && (isWanted === undefined || isWanted(key));
 }
 
-function keyChange(change: StoredChange): KeyChange {
-  const { revision, ordinal, key, after, before } = decodeChange(change, crc32);
+function keyChange(history: HistoryReader, change: StoredChange): KeyChange {
+  const { revision, ordinal, key, after, before } = decodeChange(change, history.records, crc32);
   return {
     revision,
     ordinal,

@@ -10,6 +10,7 @@
 
 import { crc32 } from "node:zlib";
 import { changesOfChunk, lastRevisionOfChunk, verifyChunk } from "../../../kv/rows/history.ts";
+import { RecordFinder } from "../../../kv/rows/history-index.ts";
 import {
   afterRevision,
   type ChangePosition,
@@ -34,12 +35,15 @@ const cachedChunksMax = 16;
 const history = rangeOf(rowPrefixes.history);
 
 export class HistoryReader {
+  /** Finds the new records that chunks omit. */
+  readonly records: RecordFinder;
   readonly #rows: RowView;
   /** The newest last. */
   #cached: HistoryChunk[] = [];
 
   constructor(rows: RowView) {
     this.#rows = rows;
+    this.records = new RecordFinder(rows);
   }
 
   /** The last chunk that begins before this position. */

@@ -9,7 +9,8 @@ import type { MachineEntry } from "../../../../src/kv/machine/machine.ts";
 import { planTrim } from "../../../../src/kv/machine/trim.ts";
 import { readMetadata } from "../../../../src/kv/metadata.ts";
 import { resultFromWire, resultToWire } from "../../../../src/kv/result.ts";
-import { dueOfKey, keyOfAttachment, numberOfKey, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
+import { summarizeChunk } from "../../../../src/kv/rows/history.ts";
+import { dueOfKey, keyOfAttachment, numberOfKey, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { decodeCommand, encodeCommand } from "../../../../src/storage/format/command.ts";
 import { authorizeNaively, batchSizes, entries } from "../../../unit/kv/commands.ts";
 import { latin1Of, Model } from "../../../unit/kv/model.ts";
@@ -41,9 +42,14 @@ function applyToModel(model: Model, log: readonly MachineEntry[]): Outcome[] {
   });
 }
 
-/** The rows that are identical on every node, by key name: all except history, numbered rows and meta. */
+/** The rows that are identical on every node, by key name: all except history and its index, numbered rows and meta. */
 function replicatedRows(rows: Rows): unknown {
-  const local: readonly (number | undefined)[] = [rowPrefixes.history, rowPrefixes.batch, rowPrefixes.meta];
+  const local: readonly (number | undefined)[] = [
+    rowPrefixes.history,
+    rowPrefixes.historyIndex,
+    rowPrefixes.batch,
+    rowPrefixes.meta,
+  ];
   return [...rows.rows.entries()]
     .filter(([, { key }]) => !local.includes(key[0]))
     .map(([name, { value }]) => [name, latin1Of(value)])
@@ -153,8 +159,13 @@ describe("determinism", () => {
         });
         expect(trimmed).to.deep.equal(outcomes);
         expect(other.meta.stateHash).to.equal(one.meta.stateHash);
-        const stored = other.historyRows().reduce((total, { value }) => total + value.byteLength, 0);
-        expect(other.meta.historyBytes).to.equal(stored);
+        const chunks = other.historyRows().map(({ key, value }) => summarizeChunk(key, value, crc32));
+        expect(other.meta.historyBytes).to.equal(chunks.reduce((total, { bytes }) => total + bytes, 0));
+        const index = other.scan({ ...rangeOf(rowPrefixes.historyIndex), order: "asc" }).map(({ key }) => key);
+        expect(index.map(latin1Of)).to.have.members(chunks.flatMap(({ indexKeys }) => indexKeys.map(latin1Of)));
+        const remaining = other.history().flatMap(({ changes }) => changes);
+        const all = one.history().flatMap(({ changes }) => changes);
+        expect(remaining).to.deep.equal(all.slice(all.length - remaining.length));
       }),
       { numRuns: 200 },
     );
