@@ -7,6 +7,7 @@ import { setLinkOf } from "./call/client-link.ts";
 import type { ClusterLink } from "./call/cluster-link.ts";
 import type { ElectionOptions, QueueOptions } from "./check/call-options.ts";
 import { KeyClient } from "./key-client.ts";
+import { Deletions } from "./recipes/deletions.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Followed, follow } from "./recipes/follow.ts";
 import { type Lock, lock } from "./recipes/lock.ts";
@@ -14,17 +15,18 @@ import { type WorkQueue, workQueue } from "./recipes/queue/work-queue.ts";
 import { discover, register } from "./recipes/registry.ts";
 import { type ScheduledTurn, type ScheduleOptions, schedule } from "./recipes/schedule/schedule.ts";
 import { singleton } from "./recipes/singleton.ts";
+import type { QueueContext } from "./recipes/wait-queue.ts";
 import { runCall } from "./support/call-error.ts";
 import { TaskRuntime } from "./tasks/runtime.ts";
 import type { Task, TaskOptions, Turn } from "./tasks/task.ts";
 
 export class RecipeClient extends KeyClient {
-  readonly #link: ClusterLink;
+  readonly #queues: QueueContext;
   readonly #tasks: TaskRuntime;
 
   constructor(link: ClusterLink) {
     super(link);
-    this.#link = link;
+    this.#queues = { client: this, link, deletions: new Deletions(link) };
     this.#tasks = new TaskRuntime(link, this);
     setLinkOf(this, link);
   }
@@ -99,7 +101,7 @@ export class RecipeClient extends KeyClient {
    * await using lock = await client.lock("nightly-report", { waitMs: 5_000 });
    */
   async lock(name: string, options: QueueOptions = {}): Promise<Lock> {
-    return await lock(this, this.#link, name, options);
+    return await lock(this.#queues, name, options);
   }
 
   /**
@@ -109,7 +111,7 @@ export class RecipeClient extends KeyClient {
    * await using leadership = await client.elect("scheduler", { value: "10.0.0.1:9000" });
    */
   async elect(name: string, options: ElectionOptions = {}): Promise<Leadership> {
-    return await elect(this, this.#link, name, options);
+    return await elect(this.#queues, name, options);
   }
 
   /**

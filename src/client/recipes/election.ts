@@ -10,7 +10,7 @@ import { checkQueueOptions, type ElectionOptions } from "../check/call-options.t
 import type { KeyLike } from "../support/bytes.ts";
 import { runCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare, putQueueKey } from "./held-key.ts";
-import { queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
+import { type QueueContext, queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
 
 export interface Leader {
   readonly value: Uint8Array;
@@ -90,17 +90,12 @@ export class Leadership implements AsyncDisposable {
 }
 
 /** Resolves when this candidate leads. Candidates lead in order of arrival. */
-export async function elect(
-  client: RecipeClient,
-  link: ClusterLink,
-  name: string,
-  options: ElectionOptions,
-): Promise<Leadership> {
+export async function elect(context: QueueContext, name: string, options: ElectionOptions): Promise<Leadership> {
   return await runCall("elect", name, async () => {
     const prefix = queuePrefixOf("election", name);
     checkQueueOptions("elect", options);
-    const held = await waitInQueue(client, link, prefix, options.value ?? "", options);
-    return new Leadership(link, name, held);
+    const held = await waitInQueue(context, prefix, options.value ?? "", options);
+    return new Leadership(context.link, name, held);
   });
 }
 

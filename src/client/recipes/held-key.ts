@@ -5,21 +5,23 @@
 
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { ChangeFeed } from "../api/change-feed.ts";
+import type { Change } from "../api/change.ts";
 import type { HeldLease } from "../api/held-lease.ts";
 import { itemOf } from "../api/item.ts";
 import { type PutOptions, putCall } from "../api/put.ts";
 import type { Compare } from "../api/transaction.ts";
 import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { queryOf } from "../call/range.ts";
 import { revisionIn } from "../call/response.ts";
 import { checkBytes, checkKey } from "../check/value.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
-import { type KeyLike, keyPath, queryPair } from "../support/bytes.ts";
+import { type KeyLike, keyPath } from "../support/bytes.ts";
+import type { Deletions } from "./deletions.ts";
 
 /** A key in a wait queue, with its lease. */
 export interface QueueKey {
+  /** The prefix of the queue. */
+  readonly prefix: string;
   readonly key: string;
   /** The key's create revision. Later arrivals have a higher one. */
   readonly fence: number;
@@ -64,12 +66,12 @@ export class HeldKey {
   readonly #unsubscribe: () => void = () => undefined;
 
   /** `since`: a revision at which the key existed. */
-  constructor(link: ClusterLink, queueKey: QueueKey, since: number) {
+  constructor(link: ClusterLink, deletions: Deletions, queueKey: QueueKey, since: number) {
     this.queueKey = queueKey;
     this.#link = link;
     const { lost } = queueKey.lease;
     this.#unsubscribe = onAbort(lost, () => this.#lose(lost.reason));
-    this.#watchKey(since).catch((cause: unknown) => {
+    this.#watchKey(deletions, since).catch((cause: unknown) => {
       // After any other failure, such as a missing permission or a closed client, the lease still counts.
       if (cause instanceof BalsaError && cause.code === "UNAUTHENTICATED") this.#giveUp(cause);
     });
@@ -86,16 +88,15 @@ export class HeldKey {
     await this.queueKey.lease.release();
   }
 
-  async #watchKey(from: number): Promise<void> {
-    const { key } = this.queueKey;
-    const path = queryOf("/watch", [queryPair("key", key)]);
+  async #watchKey(deletions: Deletions, from: number): Promise<void> {
+    const { prefix, key } = this.queueKey;
+    const { signal } = this.#cancellation;
+    const ownPath = keyPath(key);
+    const matches = (deletion: Change): boolean => keyPath(deletion.key) === ownPath;
     for (let since: number | undefined = from; since !== undefined; ) {
-      const feed = new ChangeFeed(this.#link, () => path, { since, signal: this.#cancellation.signal });
       try {
-        for (let change = await feed.take(); change !== undefined; change = await feed.take()) {
-          if (change.kind === "delete") return this.#onDeleted();
-        }
-        return;
+        await deletions.find({ prefix }, { since, signal, matches });
+        break;
       } catch (cause) {
         if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
         since = await this.#revisionIfHeld();

@@ -4,11 +4,10 @@
  */
 
 import type { Compare } from "../api/transaction.ts";
-import type { ClusterLink } from "../call/cluster-link.ts";
 import { checkQueueOptions, type QueueOptions } from "../check/call-options.ts";
 import { runCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
-import { queuePrefixOf, type RecipeClient, waitInQueue } from "./wait-queue.ts";
+import { type QueueContext, queuePrefixOf, waitInQueue } from "./wait-queue.ts";
 
 /**
  * A lock, held until `release`, the end of an `await using`, or `lost`.
@@ -70,15 +69,10 @@ export class Lock implements AsyncDisposable {
 }
 
 /** Resolves when the lock is held. Waiters acquire it in order of arrival. */
-export async function lock(
-  client: RecipeClient,
-  link: ClusterLink,
-  name: string,
-  options: QueueOptions,
-): Promise<Lock> {
+export async function lock(context: QueueContext, name: string, options: QueueOptions): Promise<Lock> {
   return await runCall("lock", name, async () => {
     const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
-    return new Lock(name, await waitInQueue(client, link, prefix, "", options));
+    return new Lock(name, await waitInQueue(context, prefix, "", options));
   });
 }

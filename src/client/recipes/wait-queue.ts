@@ -1,21 +1,24 @@
 /**
  * @module
- * The wait queue behind locks and elections: the oldest key wins, and each waiter watches only its predecessor.
+ * The wait queue behind locks and elections: the oldest key wins. A waiter lists the keys ahead of it, and is first
+ * once a watch has reported the deletion of each.
  */
 
 import { joinSignals } from "../../base/async/abort.ts";
-import type { Clock } from "../../base/async/clock.ts";
+import { holdProcess } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Change } from "../api/change.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import type { Leases } from "../api/leases.ts";
 import type { Page } from "../api/listing.ts";
-import type { Watch, Watched } from "../api/watch.ts";
+import { positionOf } from "../api/watch-position.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import type { KeyRange } from "../call/range.ts";
-import type { PageOptions, QueueOptions, WatchOptions } from "../check/call-options.ts";
+import type { PageOptions, QueueOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, ttlMsOfOptions } from "../check/value.ts";
-import { type KeyLike, textOf } from "../support/bytes.ts";
+import { type KeyLike, keyPath, textOf } from "../support/bytes.ts";
 import { OptionError } from "../support/call-error.ts";
+import type { Deletions, DeletionTarget } from "./deletions.ts";
 import { HeldKey, putQueueKey, type QueueKey } from "./held-key.ts";
 
 /** The part of the client that locks and elections are built on. */
@@ -23,10 +26,18 @@ export interface RecipeClient {
   readonly leases: Leases;
   list(range: KeyRange): AsyncIterable<Item>;
   keysPage(range: KeyRange, options: PageOptions): Promise<Page<KeyHead>>;
-  watch(watched: Watched, options: WatchOptions): Watch;
+}
+
+/** What the locks and elections of one client share. */
+export interface QueueContext {
+  readonly client: RecipeClient;
+  readonly link: ClusterLink;
+  readonly deletions: Deletions;
 }
 
 const ttlMsDefault = 10_000;
+/** Only this many waiters watch the whole queue, so the cost of a release does not grow with the queue's length. */
+const watchersMax = 8;
 
 /** The key prefix of the queue for `name`. The name is escaped, so that no queue's prefix contains another's. */
 export function queuePrefixOf(kind: "lock" | "election", name: string): string {
@@ -38,26 +49,27 @@ export function queuePrefixOf(kind: "lock" | "election", name: string): string {
 
 /** Joins the queue, and resolves when this key is first. Leaves the queue if it throws. */
 export async function waitInQueue(
-  client: RecipeClient,
-  link: ClusterLink,
+  context: QueueContext,
   prefix: string,
   value: KeyLike,
   options: QueueOptions,
 ): Promise<HeldKey> {
+  const { client, link, deletions } = context;
   const { clock } = link;
   const deadlineMs = clock.monotonic() + (options.waitMs ?? Number.POSITIVE_INFINITY);
   const lease = await client.leases.hold(ttlMsOfOptions(options) ?? ttlMsDefault, { signal: options.signal });
   // Unless the lease is lost already, the current cluster granted it.
-  const own = { key: `${prefix}${lease.id}`, lease, cluster: link.cluster };
+  const own = { prefix, key: `${prefix}${lease.id}`, lease, cluster: link.cluster };
   const cancellation = joinSignals([lease.lost, options.signal]);
   try {
     const { signal } = cancellation;
     const queueKey = { ...own, fence: await putQueueKey(link, own, value, { condition: "absent", signal }) };
     for (;;) {
-      const { revision, predecessor } = await findPredecessor(client, prefix, queueKey, signal);
+      const place = await findPlace(client, queueKey, signal);
       lease.lost.throwIfAborted();
-      if (predecessor === undefined) return new HeldKey(link, queueKey, revision);
-      await waitForDeletion(client, predecessor, { since: revision, deadlineMs, signal, clock });
+      const firstAt = await advance(context, queueKey, place, { deadlineMs, signal });
+      lease.lost.throwIfAborted();
+      if (firstAt !== undefined) return new HeldKey(link, deletions, queueKey, firstAt);
     }
   } catch (cause) {
     await lease.release();
@@ -67,55 +79,81 @@ export async function waitInQueue(
   }
 }
 
-/** The key directly ahead of this one, and the revision of the read. Throws if this key no longer exists. */
-async function findPredecessor(
+/** A key's place in its queue at one revision. Keys that are created later are behind it. */
+interface Place {
+  readonly revision: number;
+  /** The keys ahead of it, nearest first. */
+  readonly ahead: readonly Uint8Array[];
+}
+
+/** Throws if this key no longer exists. */
+async function findPlace(
   client: RecipeClient,
-  prefix: string,
-  { key, fence, lease }: QueueKey,
+  { prefix, key, fence, lease }: QueueKey,
   signal: AbortSignal,
-): Promise<{ readonly revision: number; readonly predecessor: KeyHead | undefined }> {
-  let predecessor: KeyHead | undefined;
+): Promise<Place> {
+  const ahead: KeyHead[] = [];
   let hasOwnKey = false;
   let page = await client.keysPage({ prefix }, { signal });
   const { revision } = page;
   for (;;) {
     for (const head of page.items) {
       if (head.createRevision === fence) hasOwnKey = true;
-      if (head.createRevision < fence && head.createRevision > (predecessor?.createRevision ?? 0)) predecessor = head;
+      if (head.createRevision < fence) ahead.push(head);
     }
     if (page.cursor === undefined) break;
     page = await client.keysPage({ prefix }, { cursor: page.cursor, signal });
   }
-  if (hasOwnKey) return { revision, predecessor };
-  throw new BalsaError("LEASE_NOT_FOUND", `the key ${key} and lease ${lease.id} no longer exist`);
+  if (!hasOwnKey) throw new BalsaError("LEASE_NOT_FOUND", `the key ${key} and lease ${lease.id} no longer exist`);
+  ahead.sort((one, other) => other.createRevision - one.createRevision);
+  return { revision, ahead: ahead.map((head) => head.key) };
 }
 
-interface WaitOptions {
-  readonly since: number;
+interface WaitLimits {
   readonly deadlineMs: number;
-  readonly clock: Clock;
   readonly signal: AbortSignal;
 }
 
-/** Resolves when the key may have been deleted; the caller checks again. */
-async function waitForDeletion(
-  client: RecipeClient,
-  { key }: KeyHead,
-  { since, deadlineMs, signal, clock }: WaitOptions,
-): Promise<void> {
+/** Waits for the keys ahead. Returns the revision at which this key is first; undefined if the caller must list again. */
+async function advance(
+  { link: { clock }, deletions }: QueueContext,
+  { prefix, key }: QueueKey,
+  { revision: since, ahead }: Place,
+  { deadlineMs, signal }: WaitLimits,
+): Promise<number | undefined> {
   const remainingMs = deadlineMs - clock.monotonic();
-  if (remainingMs <= 0) throw new BalsaError("TIMEOUT", `${textOf(key)} is still ahead in the queue`, "not-applied");
-  const changes = client.watch({ key }, { since, signal });
+  const [predecessor] = ahead;
+  if (predecessor === undefined) return since;
+  if (remainingMs <= 0)
+    throw new BalsaError("TIMEOUT", `${textOf(predecessor)} is still ahead in the queue`, "not-applied");
+  // A waiter that is far from the front watches a single key, whose deletion usually brings it near.
+  const distant = ahead[watchersMax];
+  const target: DeletionTarget = distant === undefined ? { prefix } : { key: distant };
+  const ownPath = keyPath(key);
+  const remaining = new Set(distant === undefined ? ahead.map((each) => keyPath(each)) : []);
+  const matches = (deletion: Change): boolean => {
+    const path = keyPath(deletion.key);
+    remaining.delete(path);
+    return path === ownPath || remaining.size === 0;
+  };
+  const timeout = new AbortController();
   const timer = Number.isFinite(remainingMs)
-    ? clock.setTimer(Math.ceil(remainingMs), () => void changes.return())
+    ? clock.setTimer(Math.ceil(remainingMs), () => timeout.abort())
     : undefined;
+  const ended = joinSignals([signal, timeout.signal]);
+  const releaseProcess = holdProcess();
   try {
-    for await (const change of changes) if (change.kind === "delete") return;
+    const last = await deletions.find(target, { since, signal: ended.signal, matches });
+    if (distant !== undefined || remaining.size > 0) return undefined;
+    // If the revision has further changes, one of them may delete this key.
+    return Number.isFinite(positionOf(last.id)?.ordinal) ? undefined : last.revision;
   } catch (cause) {
     signal.throwIfAborted();
-    // The changes after `since` are compacted, so the caller reads the queue again.
-    if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
+    if (timeout.signal.aborted || (cause instanceof BalsaError && cause.code === "COMPACTED")) return undefined;
+    throw cause;
   } finally {
+    releaseProcess();
+    ended.release();
     timer?.cancel();
   }
 }

@@ -7,6 +7,8 @@ import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
 import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import type { QueueOptions } from "../../../src/client/check/call-options.ts";
+import type { Lock } from "../../../src/client/recipes/lock.ts";
 import type { FakeNode } from "../../support/client/fake-node.ts";
 import { FakeStore } from "../../support/client/fake-store.ts";
 import { runProgram, startProgram } from "../../support/client/program.ts";
@@ -31,6 +33,18 @@ afterEach(async () => {
 
 function keepAlives(): number {
   return node.requests.filter(({ path }) => path.endsWith("/keepalive")).length;
+}
+
+function listings(): number {
+  return node.requests.filter(({ path }) => path.startsWith("/keys")).length;
+}
+
+/** Starts a waiter, and returns once it has listed the queue. A failure becomes the result. */
+async function enqueue(options: QueueOptions = {}): Promise<{ readonly result: Promise<Lock> }> {
+  const before = listings();
+  const result = client.lock("a", options).catch((cause: Lock) => cause);
+  await untilTrue("its listing", () => listings() > before);
+  return { result };
 }
 
 function fired(signal: AbortSignal): Promise<unknown> {
@@ -100,60 +114,36 @@ describe("a lock", () => {
     expect(store.keys.size).to.equal(0);
   });
 
-  it("wakes only the next waiter", async () => {
-    const first = await client.lock("a");
-    const waiting = [client.lock("a")];
-    await untilTrue("a second place in the queue", () => store.keys.size === 2);
-    waiting.push(client.lock("a"));
-    // Each holder also watches its own key.
-    await untilTrue("3 watches", () => store.watched.length === 3);
-    expect(store.watched).to.deep.equal([first.key, first.key, "balsa/lock/a/2"]);
-    await first.release();
-    const second = await waiting[0];
-    await untilTrue("4 watches", () => store.watched.length === 4);
-    expect(store.watched[3]).to.equal(second?.key);
-    await second?.release();
-    await (await waiting[1])?.release();
-  });
-
   it("is not granted to a waiter whose predecessor only stopped waiting", async () => {
     const first = await client.lock("a");
-    const impatient = client.lock("a", { waitMs: 1_000 }).catch((cause: unknown) => cause);
-    await untilTrue("2 watches", () => store.watched.length === 2);
-    let third: unknown;
-    const waiting = client.lock("a").then((lock) => {
-      third = lock;
-      return lock;
-    });
-    await untilTrue("3 watches", () => store.watched.length === 3);
-    expect(await impatient)
+    const impatient = await enqueue({ waitMs: 300 });
+    const third = await enqueue();
+    const wasHeld = third.result.then(() => store.keys.has(first.key));
+    expect(await impatient.result)
       .to.be.instanceOf(BalsaError)
       .and.include({ code: "TIMEOUT", outcome: "not-applied" });
-    await untilTrue("4 watches", () => store.watched.length === 4);
-    expect(store.watched).to.deep.equal([first.key, first.key, "balsa/lock/a/2", first.key]);
-    expect(third).to.equal(undefined);
+    await client.leaderOf("a round trip");
     await first.release();
-    await (await waiting).release();
+    expect(await wasHeld).to.equal(false);
+    await (await third.result).release();
   });
 
   it("is not acquired by a caller that stopped waiting, which leaves no key behind", async () => {
     const first = await client.lock("a");
     const cancellation = new AbortController();
     const reason = new Error("enough");
-    const waiting = client.lock("a", { signal: cancellation.signal }).catch((cause: unknown) => cause);
-    await untilTrue("2 watches", () => store.watched.length === 2);
+    const { result } = await enqueue({ signal: cancellation.signal });
     cancellation.abort(reason);
-    expect(await waiting).to.equal(reason);
+    expect(await result).to.equal(reason);
     expect([...store.keys.keys()]).to.deep.equal([first.key]);
     await first.release();
   });
 
   it("is lost with its lease, even while it waits", async () => {
     const first = await client.lock("a", { ttlMs: 1_000 });
-    const waiting = client.lock("a", { ttlMs: 1_000 }).catch((cause: unknown) => cause);
-    await untilTrue("2 watches", () => store.watched.length === 2);
+    const { result } = await enqueue({ ttlMs: 1_000 });
     store.revokeLease("2");
-    expect(await waiting)
+    expect(await result)
       .to.be.instanceOf(BalsaError)
       .and.include({ code: "LEASE_NOT_FOUND" });
     store.revokeLease("1");
@@ -182,6 +172,47 @@ describe("a lock", () => {
     await using other = await client.lock("a/b", { waitMs: 0 });
     expect(other.key).to.equal("balsa/lock/a%2Fb/2");
     expect(one.key).to.equal("balsa/lock/a/1");
+  });
+});
+
+describe("the wait queue of a lock", () => {
+  const useFakeClock = fakeClocks({ withNow: true });
+  const prefix = "balsa/lock/a/";
+
+  it("is listed once for each holder, and watched once for all", async () => {
+    const clock = useFakeClock();
+    const first = await client.lock("a");
+    const waiters = [await enqueue(), await enqueue()];
+    await first.release();
+    for (const { result } of waiters) await (await result).release();
+    expect(listings()).to.equal(3);
+    expect(store.watched).to.deep.equal([prefix]);
+    clock.tick(1_000);
+    await untilTrue("the end of the watch", () => store.openWatches === 0);
+  });
+
+  it("is watched as a whole only from near its front", async () => {
+    const first = await client.lock("a");
+    const waiters = [];
+    for (let count = 0; count < 10; count++) waiters.push(await enqueue());
+    const distant = (): string[] => store.watched.filter((target) => target !== prefix);
+    await untilTrue("two watches of keys", () => distant().length === 2);
+    expect(distant()).to.have.members([...store.keys.keys()].slice(0, 2));
+    await first.release();
+    for (const { result } of waiters) {
+      await using lock = await result;
+      expect([...store.keys.keys()][0]).to.equal(lock.key);
+    }
+  });
+
+  it("grants nothing to a waiter whose key is deleted in the same revision as the holder's", async () => {
+    for (const isHolderFirst of [true, false]) {
+      await client.lock("a");
+      const { result } = await enqueue();
+      const keys = [...store.keys.keys()];
+      store.deleteKey(...(isHolderFirst ? keys : keys.toReversed()));
+      expect(await result).to.include({ code: "LEASE_NOT_FOUND" });
+    }
   });
 });
 
@@ -225,7 +256,10 @@ describe("a program with a lock", () => {
       const program = startProgram(node.endpoint, body);
       const key = "balsa/lock/a/1";
       // Until the watch has a connection, connecting keeps the program running.
-      await untilTrue("a lock that is watched", () => program.printed() !== "" && store.watched.includes(key));
+      await untilTrue(
+        "a lock that is watched",
+        () => program.printed() !== "" && store.watched.includes("balsa/lock/a/"),
+      );
       expect(await stillRuns(program.child)).to.equal(true);
       store.deleteKey(key);
       expect(await program.end).to.deep.equal({ code: 0, stdout: `${key}\nruns\nLEASE_NOT_FOUND\n`, stderr: "" });

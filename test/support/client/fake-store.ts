@@ -17,14 +17,18 @@ export interface Stored {
 export class FakeStore {
   readonly keys: Map<string, Stored> = new Map();
   readonly leases: Set<string> = new Set();
-  /** The watched keys, in order. */
+  /** The watched keys and prefixes, in order. */
   readonly watched: string[] = [];
   /** While true, keep-alives get 503. */
   rejectsKeepAlives = false;
   #revision = 1;
   #granted = 0;
-  readonly #deleted: { readonly key: string; readonly revision: number }[] = [];
-  readonly #watchers = new Set<{ readonly key: string; readonly response: ServerResponse }>();
+  readonly #deleted: { readonly key: string; readonly id: string }[] = [];
+  readonly #watchers = new Set<{ covers(key: string): boolean; readonly response: ServerResponse }>();
+
+  get openWatches(): number {
+    return this.#watchers.size;
+  }
 
   async start(): Promise<FakeNode> {
     return await startFakeNode((requested, response) => this.#respond(requested, response));
@@ -37,16 +41,17 @@ export class FakeStore {
     for (const [key, { lease }] of this.keys) if (lease === id) this.#delete(key);
   }
 
-  /** Deletes a key regardless of its lease, as an operator would. */
-  deleteKey(key: string): void {
+  /** Deletes keys in one revision, regardless of their leases, as an operator would. */
+  deleteKey(...keys: readonly string[]): void {
     this.#revision += 1;
-    this.#delete(key);
+    for (const [at, key] of keys.entries()) this.#delete(key, at < keys.length - 1 ? `.${at + 1}` : "");
   }
 
-  #delete(key: string): void {
+  #delete(key: string, ordinal = ""): void {
     this.keys.delete(key);
-    this.#deleted.push({ key, revision: this.#revision });
-    for (const watcher of this.#watchers) if (watcher.key === key) sendEvent(watcher.response, key, this.#revision);
+    const id = `${this.#revision}${ordinal}`;
+    this.#deleted.push({ key, id });
+    for (const watcher of this.#watchers) if (watcher.covers(key)) sendEvent(watcher.response, key, id);
   }
 
   #respond(requested: RecordedRequest, response: ServerResponse): void {
@@ -56,7 +61,7 @@ export class FakeStore {
     if (family === "key" && method === "PUT")
       return this.#put(rest.map(decodeURIComponent).join("/"), url, requested, response);
     if (family === "keys") return this.#list(url.searchParams.get("prefix") ?? "", requested, response);
-    if (family === "watch") return this.#watch(url.searchParams.get("key") ?? "", requested, response);
+    if (family === "watch") return this.#watch(url.searchParams, requested, response);
     if (family === "lease") return this.#lease(method, rest, response);
     problem(response, 404, "ROUTE_NOT_FOUND", "not-applied");
   }
@@ -88,14 +93,16 @@ export class FakeStore {
     response.end(items.map((item) => `${JSON.stringify(item)}\n`).join(""));
   }
 
-  #watch(key: string, { headers }: RecordedRequest, response: ServerResponse): void {
-    this.watched.push(key);
+  #watch(query: URLSearchParams, { headers }: RecordedRequest, response: ServerResponse): void {
+    const target = query.get("key") ?? query.get("prefix") ?? "";
+    const covers = (key: string): boolean => (query.has("key") ? key === target : key.startsWith(target));
+    this.watched.push(target);
     response.writeHead(200, { "content-type": "text/event-stream", "balsa-revision": String(this.#revision) });
     response.flushHeaders();
     const since = Number(headers["last-event-id"]);
     for (const past of this.#deleted)
-      if (past.key === key && past.revision > since) sendEvent(response, key, past.revision);
-    const watcher = { key, response };
+      if (covers(past.key) && Number.parseInt(past.id, 10) > since) sendEvent(response, past.key, past.id);
+    const watcher = { covers, response };
     this.#watchers.add(watcher);
     response.on("close", () => this.#watchers.delete(watcher));
   }
@@ -114,6 +121,6 @@ export class FakeStore {
   }
 }
 
-function sendEvent(response: ServerResponse, key: string, revision: number): void {
-  response.write(`id: ${revision}\nevent: delete\ndata: ${JSON.stringify({ key, modRevision: revision })}\n\n`);
+function sendEvent(response: ServerResponse, key: string, id: string): void {
+  response.write(`id: ${id}\nevent: delete\ndata: ${JSON.stringify({ key })}\n\n`);
 }
