@@ -109,7 +109,7 @@ export class RunningNode implements BalsaNode {
       },
     });
     this.counters = new SharedCounters(this.#threads.counterMemory);
-    if (options.caches !== undefined) this.#serveCaches(options.caches);
+    if (options.caches !== undefined) this.#serveCaches(options.caches).catch((cause: unknown) => this.#fail(cause));
     this.#loopTimer = watchEventLoop(this.counters, "loopDelay:main");
     void this.#threads.firstEnd.then((end) => this.#fail(end));
   }
@@ -237,9 +237,9 @@ export class RunningNode implements BalsaNode {
     await this.close();
   }
 
-  #serveCaches(caches: ProgramCaches): void {
+  async #serveCaches(caches: ProgramCaches): Promise<void> {
     const loader = new ProgramLoader(caches, this.#options);
-    const channel = this.#threads.channelToIngress<IngressToMain, MainToIngress>((messages) => {
+    const channel = await this.#threads.channelToIngress<IngressToMain, MainToIngress>((messages) => {
       for (const message of messages) void loader.handleLoad(message).then((response) => channel.send([response]));
     });
   }

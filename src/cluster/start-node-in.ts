@@ -11,7 +11,6 @@ import { LostDataError, StartError } from "../base/errors/balsa-error.ts";
 import { type DataDirectory, makeDataDirectory, openDataDirectory } from "../storage/directory/data-directory.ts";
 import { requireReadable } from "../storage/directory/readable.ts";
 import { openModeWarning } from "../storage/disk/files.ts";
-import { scheduleBackups } from "./backup/backup-schedule.ts";
 import { heal, withResyncLock } from "./heal/heal.ts";
 import { healIdentity } from "./heal/lost-identity.ts";
 import { readRecord } from "./heal/record.ts";
@@ -160,6 +159,8 @@ async function startActors(
   { options, environment, credentials, calls, temporary }: StartContext,
 ): Promise<RunningNode> {
   const { signal } = options;
+  // Imported lazily: most nodes have no schedule.
+  const schedule = options.backups === undefined ? null : await import("./backup/backup-schedule.ts");
   const addresses = addressesOf(options);
   const { syntax, managed } = environment;
   const { begin, ...identity } = await identify(directory, options, syntax, calls, managed?.identity);
@@ -172,7 +173,7 @@ async function startActors(
     { isTemporary: temporary, localToken: environment.localToken ?? newLocalToken() },
   );
   await node.start(environment.cuts, signal, managed);
-  if (options.backups !== undefined) scheduleBackups(node, options.backups, options.log);
+  if (options.backups !== undefined) schedule?.scheduleBackups(node, options.backups, options.log);
   return node;
 }
 

@@ -4,7 +4,7 @@
  * is replaced while it is read (docs/architecture/snapshots.md).
  */
 
-import { readdir, realpath } from "node:fs/promises";
+import { readdir, realpath, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { StartError, StorageError } from "../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../base/errors/caught.ts";
@@ -12,7 +12,7 @@ import type { StateMeta } from "../kv/rows/meta.ts";
 import { type EntryId, emptyConfiguration } from "../raft/types.ts";
 import type { NodeIdentity } from "./directory/data-directory.ts";
 import { makeDirectoryDurably } from "./disk/files.ts";
-import type { SnapshotJobs } from "./snapshot/jobs.ts";
+import { inlineJobs, type SnapshotJobs } from "./snapshot/jobs.ts";
 import { restoreSnapshot } from "./snapshot/restore-snapshot.ts";
 import type { SnapshotDirectory } from "./snapshot/snapshot-directory.ts";
 import { configurationIn } from "./state/configuration-in.ts";
@@ -29,6 +29,8 @@ import { RedoFile } from "./state/redo-file.ts";
 import { verifyAndRedo, verifyState } from "./state/verify/verify.ts";
 
 const tablePattern = /\.(ldb|sst)$/;
+/** A state within both limits is verified in milliseconds. A pool thread takes longer to start, and 10 MiB of memory. */
+const smallState = { tablesMax: 32, bytesMax: 4 * 1024 * 1024 };
 
 /** The main thread's handle on a LevelDB directory. It is opened before this thread's handle, and closed after it. */
 export interface LevelHandles {
@@ -154,8 +156,9 @@ export class StateGenerations {
     const tables = names.filter((name) => tablePattern.test(name));
     // LevelDB would create a new database there, delete the tables, and keep only its journal.
     if (tables.length > 0 && !names.includes("CURRENT")) return "it has tables, and LevelDB's file CURRENT is missing";
+    const jobs = (await isSmallState(path, tables)) ? inlineJobs : this.#jobs;
     const results = await Promise.all(
-      tables.map(async (name) => ({ name, reason: await this.#jobs.inspectTable(join(path, name)) })),
+      tables.map(async (name) => ({ name, reason: await jobs.inspectTable(join(path, name)) })),
     );
     const damaged = results.find(({ reason }) => reason !== null);
     return damaged === undefined ? null : `${damaged.name} is damaged, ${damaged.reason}`;
@@ -207,4 +210,10 @@ export class StateGenerations {
 function isDamage(error: unknown): boolean {
   if (/Corruption: |No such file or directory/.test(messageOf(error))) return true;
   return isError(error) && error.cause !== undefined && isDamage(error.cause);
+}
+
+async function isSmallState(path: string, tables: readonly string[]): Promise<boolean> {
+  if (tables.length > smallState.tablesMax) return false;
+  const files = await Promise.all(tables.map((name) => stat(join(path, name))));
+  return files.reduce((bytes, { size }) => bytes + size, 0) <= smallState.bytesMax;
 }

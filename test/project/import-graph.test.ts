@@ -1,6 +1,6 @@
 /**
  * @module
- * What the client imports: only node:http and timers on Node, and nothing elsewhere.
+ * What the client imports: only node:http and timers on Node, and nothing elsewhere. And what a node loads at its start.
  */
 
 import { readFileSync } from "node:fs";
@@ -72,5 +72,22 @@ describe("the import graph of the client", () => {
     expect(conditions["default"]).to.equal("./dist/src/client/index.js");
     expect(Object.keys(conditions)[0]).to.equal("types");
     expect(Object.keys(conditions).at(-1)).to.equal("default");
+  });
+});
+
+describe("what a node loads at its start", () => {
+  it("on the main thread is no package but comlink, and neither the state machine, the log nor backups", () => {
+    const { outside, files } = graphOf("../cluster/index.js");
+    expect([...outside].filter((name) => !name.startsWith("node:"))).to.deep.equal(["comlink"]);
+    const unneeded = /\/src\/(?:kv\/machine|storage\/log\/segments|storage\/backup)\//;
+    expect(files.map(({ href }) => href).filter((href) => unneeded.test(href))).to.deep.equal([]);
+    expect(files.length).to.be.above(100);
+  });
+
+  it("on the store's thread does not include the pool", () => {
+    const { outside } = graphOf("../../workers/store.js");
+    expect([...outside])
+      .to.include("level")
+      .and.not.include("piscina");
   });
 });

@@ -10,7 +10,7 @@ import { TerminationLatch } from "../../base/async/termination-latch.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { TlsPort } from "../../base/tls/mode.ts";
-import { Channel } from "./channel.ts";
+import type { Channel } from "./channel.ts";
 import {
   type ActorName,
   type AdvertisedAddresses,
@@ -116,7 +116,11 @@ export class Threads {
   }
 
   /** Opens the main thread's data channel to ingress. Call it once. The channel does not keep the process alive. */
-  channelToIngress<Received, Sent>(onMessages: (messages: readonly Received[]) => void): Channel<Received, Sent> {
+  async channelToIngress<Received, Sent>(
+    onMessages: (messages: readonly Received[]) => void,
+  ): Promise<Channel<Received, Sent>> {
+    // Imported lazily: it loads cbor-x, and most nodes have no such channel. Messages wait in the port meanwhile.
+    const { Channel } = await import("./channel.ts");
     const channel = new Channel<Received, Sent>(this.#ingressPort, new SharedCounters(this.counterMemory), {
       own: "main",
       peer: "ingress",

@@ -6,7 +6,6 @@
 import { realpath } from "node:fs/promises";
 import type { Configuration } from "../../raft/types.ts";
 import type { DataDirectory, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
-import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { generationPath, readCurrentGeneration, stateDatabaseOptions } from "../../storage/state/generation.ts";
 import type { NodeEndpoint } from "../join/node-calls.ts";
 import { loadLevel } from "../package-files.ts";
@@ -26,6 +25,8 @@ export async function knownEndpoints(
 async function membersInState(stateDirectory: string): Promise<Configuration["members"] | null> {
   const generation = await readCurrentGeneration(stateDirectory);
   if (generation === null) return null;
+  // Imported lazily: it loads the state machine, which the main thread needs for nothing else.
+  const { configurationIn } = await import("../../storage/state/configuration-in.ts");
   const Database = loadLevel();
   const path = await realpath(generationPath(stateDirectory, generation));
   const database = new Database<Uint8Array, Uint8Array>(path, { ...stateDatabaseOptions, createIfMissing: false });

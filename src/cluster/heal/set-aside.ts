@@ -12,8 +12,6 @@ import {
   writeLostIdentity,
 } from "../../storage/directory/data-directory.ts";
 import { errorCode, makeDirectoryDurably, removeDurably, renameDurably } from "../../storage/disk/files.ts";
-import { DiskLogFiles } from "../../storage/log/disk-log-files.ts";
-import { SegmentLog } from "../../storage/log/segments/segment-log.ts";
 
 /** Empties the directory. The log is kept for inspection, and the state and the snapshots are deleted. */
 export async function setAside(directory: DataDirectory): Promise<void> {
@@ -77,6 +75,9 @@ export async function keepIntactLog({ logDirectory }: DataDirectory, warn: (mess
 
 /** 0 for a log that is missing or does not verify. */
 async function lastVerifiedIndex(logDirectory: string): Promise<number> {
+  // Imported lazily: the main thread reads a log only here.
+  const { DiskLogFiles } = await import("../../storage/log/disk-log-files.ts");
+  const { SegmentLog } = await import("../../storage/log/segments/segment-log.ts");
   const log = new SegmentLog(new DiskLogFiles(join(logDirectory, "segments")));
   try {
     const { last } = await log.open();

@@ -28,7 +28,7 @@ import {
   writeFileDurably,
   writeSyncedFile,
 } from "../disk/files.ts";
-import { checksum } from "../log/record.ts";
+import { checksum } from "../log/checksum.ts";
 import { requireReadable } from "./readable.ts";
 
 const identityVersion = 2;

@@ -14,7 +14,7 @@ import type {
   ProcessStart,
 } from "../../raft/rollback/record.ts";
 import { errorCode, writeFileDurably } from "../disk/files.ts";
-import { checksum } from "../log/record.ts";
+import { checksum } from "../log/checksum.ts";
 
 const formatVersion = 1;
 /**

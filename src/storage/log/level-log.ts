@@ -16,8 +16,9 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { HardState, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
 import { explainOpenFailure } from "../directory/data-directory.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
+import { checksum } from "./checksum.ts";
 import type { LogOperation } from "./log-storage.ts";
-import { type ChainLink, checksum, describeFault, findFault, openRecord, writeU64 } from "./record.ts";
+import { type ChainLink, describeFault, findFault, openRecord, writeU64 } from "./record.ts";
 import type { LogStart } from "./segments/segment.ts";
 
 const hardStateKey: Buffer = Buffer.from([0, 1]);

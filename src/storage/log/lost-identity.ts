@@ -17,7 +17,6 @@ import {
   writeLostIdentity,
 } from "../directory/data-directory.ts";
 import { errorCode, isAccessible } from "../disk/files.ts";
-import { decodeSlot, slotBytes } from "./watermark/mark.ts";
 
 /**
  * The identity from the watermark, if `identity.json` is missing or damaged and the watermark is intact; otherwise
@@ -25,6 +24,8 @@ import { decodeSlot, slotBytes } from "./watermark/mark.ts";
  */
 export async function findLostIdentity(data: string): Promise<DirectoryIdentity | null> {
   if (!(await isIdentityLost(data))) return null;
+  // Imported lazily: it loads cbor-x, and every start calls this function on the main thread.
+  const { decodeSlot, slotBytes } = await import("./watermark/mark.ts");
   const root = await realpath(data);
   const { watermarkFile } = await resolveLayout(root, null);
   const bytes = await readFile(watermarkFile).catch(() => Buffer.alloc(0));

@@ -9,13 +9,11 @@
  * that field. So it covers every byte of the log up to its record.
  */
 
-import { hash } from "node:crypto";
 import { assert } from "../../base/errors/assert.ts";
 import type { ClusterTime, EntryId, LogIndex } from "../../raft/types.ts";
 import { decodePacked, encodePackedWithPrefix, type PackedEntry } from "../format/entries.ts";
+import { checksum, checksumBytes, checksumText } from "./checksum.ts";
 
-/** A checksum is a digest truncated to this many bytes. */
-export const checksumBytes = 16;
 const recordVersion = 2;
 const firstIndexOffset = 1;
 const chainHashOffset = 9;
@@ -55,19 +53,6 @@ export interface Run {
 export function firstLink(start: EntryId & { readonly time: ClusterTime }): ChainLink {
   const seed = `balsa log after index ${start.index} of term ${start.term}`;
   return { index: start.index, term: start.term, time: start.time, chainHash: checksum(seed) };
-}
-
-/** The first 16 bytes of SHA-256: the checksum of everything that the log writes. */
-export function checksum(bytes: Uint8Array | string): Buffer {
-  return hash("sha256", bytes, "buffer").subarray(0, checksumBytes);
-}
-
-/**
- * The whole SHA-256 as a string, one character per byte; only the first 16 count. It costs half as much as a Buffer,
- * and stays on the heap.
- */
-export function checksumText(bytes: Uint8Array): string {
-  return hash("sha256", bytes, "binary");
 }
 
 /** Splits the entries, in order, into runs that each fit one record. */

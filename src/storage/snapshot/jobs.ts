@@ -1,10 +1,10 @@
 /**
  * @module
- * Runs the jobs of job.ts in a thread pool or, for tests, inline. Deflating needs neither: zlib is asynchronous.
+ * Runs the jobs of job.ts in a thread pool or, for small inputs and tests, inline. Deflating needs neither: zlib is asynchronous.
  */
 
 import { fileURLToPath } from "node:url";
-import { Piscina } from "piscina";
+import type { Piscina } from "piscina";
 import { inspectTable } from "../state/verify/table-file.ts";
 import type { BlockHead } from "./format.ts";
 import { type DeflatedBlock, deflateBlock, type Inspection, inflateBlock, inspectSnapshot } from "./job.ts";
@@ -53,7 +53,11 @@ export class PoolJobs implements SnapshotJobs {
   }
 
   #getPool(): Piscina {
-    this.#pool ??= new Piscina({
+    if (this.#pool !== null) return this.#pool;
+    // Loaded with the first job, as the threads are: a new node runs none.
+    const load = process.getBuiltinModule("node:module").createRequire(this.#entry);
+    const { Piscina: Pool } = load("piscina") as { readonly Piscina: typeof Piscina };
+    this.#pool = new Pool({
       filename: this.#entry,
       minThreads: 0,
       maxThreads: 2,

@@ -16,7 +16,7 @@ import {
   renameDurably,
   writeFileDurably,
 } from "../../../src/storage/disk/files.ts";
-import { checksum } from "../../../src/storage/log/record.ts";
+import { checksum } from "../../../src/storage/log/checksum.ts";
 import { rejection } from "./log/fixtures.ts";
 
 /** An identity file for n1 with these fields replaced, and a matching checksum. */

@@ -9,8 +9,9 @@
 
 import type { StorageError } from "../../../base/errors/balsa-error.ts";
 import { compactTerms } from "../../../raft/log/term-runs.ts";
+import { checksumBytes } from "../checksum.ts";
 import { FileWindow } from "../log-files.ts";
-import { type ChainLink, checksumBytes } from "../record.ts";
+import { type ChainLink } from "../record.ts";
 import { addRecord, emptyAfter, initialImage, type LogImage, truncateAfter } from "./log-image.ts";
 import {
   decodeSegmentHead,

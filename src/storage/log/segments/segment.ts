@@ -15,7 +15,8 @@ import { randomBytes } from "node:crypto";
 import { crc32 } from "node:zlib";
 import { decode, encodePooled, encodeWithPrefix } from "../../../base/cbor/codec.ts";
 import type { HardState, SnapshotMetadata } from "../../../raft/types.ts";
-import { type ChainLink, checksum, checksumBytes } from "../record.ts";
+import { checksum, checksumBytes } from "../checksum.ts";
+import { type ChainLink } from "../record.ts";
 
 const magic: Buffer = Buffer.from("balsalog", "latin1");
 export const segmentVersion = 1;

@@ -10,8 +10,9 @@ import { decode, encodePooled } from "../../../base/cbor/codec.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import type { EntryId, HardState, NodeId } from "../../../raft/types.ts";
 import type { NodeIdentity } from "../../directory/data-directory.ts";
+import { checksum, checksumBytes, checksumText } from "../checksum.ts";
 import type { LogContents } from "../log-storage.ts";
-import { checksum, checksumBytes, checksumText, readU64, writeU64 } from "../record.ts";
+import { readU64, writeU64 } from "../record.ts";
 
 const magic: Buffer = Buffer.from([0xba, 0x15, 0xa0, 1]);
 const sequenceOffset = 4;

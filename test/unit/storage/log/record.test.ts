@@ -2,8 +2,8 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { AssertionError } from "../../../../src/base/errors/assert.ts";
 import { encodePacked, type PackedEntry } from "../../../../src/storage/format/entries.ts";
+import { checksum } from "../../../../src/storage/log/checksum.ts";
 import {
-  checksum,
   findFault,
   findFaultAlone,
   firstLink,

@@ -98,6 +98,22 @@ describe("generations of the state", () => {
     expect(second).to.deep.include({ meta, warnings: [], generation: first.generation });
   });
 
+  for (const [mebibytes, thread] of [
+    [1, "the calling thread"],
+    [5, "the pool"],
+  ] as const)
+    it(`with ${mebibytes} MiB of tables are verified by ${thread}`, async () => {
+      const { generations, path, snapshots, keeper: handle } = await createFixture();
+      const first = await generations.open();
+      await generations.close(first);
+      await writeFile(join(first.path, "1000.ldb"), new Uint8Array(mebibytes * 1024 * 1024));
+      const jobs = { ...inlineJobs, inspectTable: async () => "says the pool" };
+      const second = await new StateGenerations({ directory: path, owner }, snapshots, handle, jobs).open();
+      cleanUp(() => generations.close(second));
+      const reason = thread === "the pool" ? "says the pool" : "it does not end as a table does";
+      expect(second.warnings.join()).to.contain(`1000.ldb is damaged, ${reason}`);
+    });
+
   it("are rebuilt empty when a batch is missing, and report that", async () => {
     const { generations, path } = await createFixture();
     const first = await generations.open();

@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { checksum } from "../../../../../src/storage/log/checksum.ts";
 import type { LogContents } from "../../../../../src/storage/log/log-storage.ts";
-import { checksum } from "../../../../../src/storage/log/record.ts";
 import {
   decodeSlot,
   encodeSlot,

@@ -1,0 +1,23 @@
+/**
+ * @module
+ * The checksum of the log's files and of the node's identity. It is apart from record.ts, so that the main thread reads
+ * the identity without loading cbor-x.
+ */
+
+import { hash } from "node:crypto";
+
+/** A checksum is a digest truncated to this many bytes. */
+export const checksumBytes = 16;
+
+/** The first 16 bytes of SHA-256: the checksum of everything that the log writes. */
+export function checksum(bytes: Uint8Array | string): Buffer {
+  return hash("sha256", bytes, "buffer").subarray(0, checksumBytes);
+}
+
+/**
+ * The whole SHA-256 as a string, one character per byte; only the first 16 count. It costs half as much as a Buffer,
+ * and stays on the heap.
+ */
+export function checksumText(bytes: Uint8Array): string {
+  return hash("sha256", bytes, "binary");
+}
