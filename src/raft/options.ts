@@ -56,7 +56,8 @@ export interface RaftOptions {
    * `eager`: each follower is notified of a commit at once, by an empty append.
    *
    * `withEntries`: a follower with an append in flight is notified with the next append, or after its response. While
-   * proposals follow each other closely, the next entries carry the commit index. That halves the messages.
+   * proposals follow each other closely, the next entries carry the commit index. That halves the messages. An
+   * append that only commits acknowledged entries gets no response.
    */
   readonly commitNotice: "eager" | "withEntries";
   /**

@@ -35,8 +35,19 @@ export function onAppendEntriesRequest(state: RaftState, request: AppendEntriesR
   const accepted = acceptableEntries(state, entries);
   mergeEntries(state, accepted);
   const matchIndex = prevLogIndex + accepted.length;
+  const isNotice = isCommitNotice(state, trimmed);
   followCommit(state, Math.min(request.leaderCommit, matchIndex));
-  acknowledge(state, from, matchIndex);
+  if (!isNotice) acknowledge(state, from, matchIndex);
+}
+
+/**
+ * Whether the request only commits entries that this node has acknowledged. A response would repeat that, so none is
+ * sent. If the acknowledgement was lost, the leader retries, and a request that commits nothing new gets a response.
+ */
+function isCommitNotice({ options, log, acknowledged }: RaftState, request: AppendEntriesRequest): boolean {
+  const { entries, prevLogIndex, leaderCommit } = request;
+  if (options.commitNotice === "eager" || entries.length > 0) return false;
+  return prevLogIndex <= acknowledged.reportedIndex && Math.min(leaderCommit, prevLogIndex) > log.commitIndex;
 }
 
 /**

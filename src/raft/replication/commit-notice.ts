@@ -2,9 +2,8 @@
  * @module
  * Decides whether a follower learns of a commit from an empty append or with the next entries.
  *
- * An empty append costs a follower as many wake-ups as one with entries, and its response costs the leader another.
- * While proposals follow each other closely, the next entries carry the commit index shortly afterwards at no cost. If
- * none come, the next heartbeat does.
+ * An empty append costs the leader a socket write, and wakes the follower. While proposals follow each other closely,
+ * the next entries carry the commit index shortly afterwards at no cost. If none come, the next heartbeat does.
  */
 
 import type { AppendPace, RaftState } from "../state.ts";

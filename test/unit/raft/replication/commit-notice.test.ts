@@ -63,6 +63,46 @@ describe("a commit notice", () => {
   });
 });
 
+describe("a follower that gets an empty append", () => {
+  /** b has acknowledged entry 2, and does not know that it is committed. Returns b's responses to an empty append. */
+  function follower(commitNotice: RaftOptions["commitNotice"]) {
+    const { cluster } = ledByA(commitNotice);
+    const b = cluster.node("b");
+    cluster.propose("a", "x");
+    cluster.endStep(cluster.node("a"));
+    for (const message of cluster.network.splice(0)) if (message.to === "b") cluster.deliver(message);
+    cluster.endStep(b);
+    cluster.work(b);
+    cluster.endStep(b);
+    const responsesTo = (leaderCommit: number, term = 1): readonly string[] => {
+      const position = { prevLogIndex: 2, prevLogTerm: 1, leaderCommit };
+      cluster.network.splice(0);
+      cluster.deliver({ kind: "appendEntriesRequest", from: "a", to: "b", term, entries: [], ...position });
+      cluster.endStep(b);
+      cluster.work(b);
+      cluster.endStep(b);
+      return cluster.network.map(({ kind }) => kind);
+    };
+    return { log: b.state.log, responsesTo };
+  }
+
+  it("commits what it has acknowledged without a response, but responds to a retry", () => {
+    const { log, responsesTo } = follower("withEntries");
+    expect(responsesTo(1)).to.deep.equal(["appendEntriesMatched"]);
+    expect(responsesTo(2)).to.deep.equal([]);
+    expect(log.commitIndex).to.equal(2);
+    expect(responsesTo(3)).to.deep.equal(["appendEntriesMatched"]);
+  });
+
+  it("responds to the leader of a new term, which has no acknowledgement yet", () => {
+    expect(follower("withEntries").responsesTo(2, 2)).to.deep.equal(["appendEntriesMatched"]);
+  });
+
+  it("always responds in eager mode", () => {
+    expect(follower("eager").responsesTo(2)).to.deep.equal(["appendEntriesMatched"]);
+  });
+});
+
 /** The steps per tick that make a leader busy: at most 25 ms apart, with ticks of 100 ms. */
 const busySteps = 4;
 /** The entries per step. */
