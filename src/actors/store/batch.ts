@@ -27,7 +27,7 @@ import { type BatchRun, changedMetadataMessage, isInstalling, type StoreState } 
 /** A batch takes no more commands after this many key changes. An entry limit alone would not bound a step. */
 export const batchChangesMax = 4096;
 
-export function startBatch(state: StoreState): void {
+export function startBatch(state: StoreState, stateAwaited: boolean): void {
   if (state.writing !== null || isInstalling(state)) return;
   if (state.batchRun === null) {
     if (state.waiting.length === 0 && state.trim === null) return;
@@ -36,7 +36,7 @@ export function startBatch(state: StoreState): void {
   const { batchRun } = state;
   if (batchRun.isWaiting) return;
   const step = batchRun.steps.next();
-  if (step.done === true) return startWrite(state, step.value, batchRun.trim);
+  if (step.done === true) return startWrite(state, step.value, batchRun.trim, stateAwaited);
   batchRun.isWaiting = true;
   state.outbox.working = true;
   if (step.value === null) state.outbox.tasks.push({ kind: "rest" });
@@ -60,7 +60,7 @@ function createBatchRun(state: StoreState): BatchRun {
   return { steps, entries, trim, isWaiting: false };
 }
 
-function startWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): void {
+function startWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null, stateAwaited: boolean): void {
   state.batchRun = null;
   state.waiting.splice(0, batch.meta.appliedIndex - state.meta.appliedIndex);
   state.readAhead.clear();
@@ -72,8 +72,9 @@ function startWrite(state: StoreState, batch: AppliedBatch, trim: Trim | null): 
   if (state.trim === trim) state.trim = null;
   state.writing = batch;
   state.outbox.write = batch;
+  const isAwaited = stateAwaited || batch.results.length > 0;
   // Rows of deleted keys may be removed only once the compaction is published, which may happen in this same step.
-  state.isPending = batch.results.length > 0 && trim === null && fitsRedo(batch.rows, state.options.redoBytesMax);
+  state.isPending = isAwaited && trim === null && fitsRedo(batch.rows, state.options.redoBytesMax);
   if (!state.isPending) return;
   state.outbox.pending = { number: batch.meta.batch, afterIndex: state.meta.appliedIndex, rows: batch.rows };
   publishApplied(state, batch);

@@ -130,7 +130,7 @@ class RunningStore implements RunningActor {
 
   #step(inputs: readonly StoreInput[]): void {
     this.#stepStartedMs = performance.now();
-    const effects = stepStore(this.#state, inputs);
+    const effects = stepStore(this.#state, inputs, this.#context.counters.get("stateAwaited") === 1);
     executeEffects(effects, this.#dependencies);
     for (const warning of effects.warnings) this.#context.supervisor.log("warn", warning);
   }

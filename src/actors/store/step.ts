@@ -18,15 +18,18 @@ import { onExpiringRead, onKeysProposed, onWallTime, restartKeyExpiry, startKeyE
 import { machineEntries } from "./machine-entries.ts";
 import { collectEffects, type StoreState } from "./state.ts";
 
-/** Processes `inputs`, then starts the next batch if none is being written. */
-export function stepStore(state: StoreState, inputs: readonly StoreInput[]): StoreEffects {
+/**
+ * Processes `inputs`, then starts the next batch if none is being written. `stateAwaited`: a watch or a request of this
+ * node waits for the state.
+ */
+export function stepStore(state: StoreState, inputs: readonly StoreInput[], stateAwaited = false): StoreEffects {
   for (const input of inputs) onInput(state, input);
   startSnapshot(state);
   startBuild(state);
   startTrim(state);
   startExpiry(state);
   startKeyExpiry(state);
-  startBatch(state);
+  startBatch(state, stateAwaited);
   return collectEffects(state);
 }
 

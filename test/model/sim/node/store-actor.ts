@@ -97,7 +97,7 @@ export class SimulatedStoreActor {
 
   #step(inputs: readonly StoreInput[]): void {
     if (this.#state === null) throw new Error("the state is opened before it is used");
-    const effects = stepStore(this.#state, inputs);
+    const effects = stepStore(this.#state, inputs, this.counters.get("stateAwaited") === 1);
     executeEffects(effects, this.#dependencies);
     if (effects.applied === null) return;
     this.current().publishedIndex = effects.applied.appliedIndex;

@@ -40,6 +40,14 @@ describe("a batch of the store", () => {
     expect(counters.get("pendingBatch")).to.equal(0);
   });
 
+  it("of another node's commands is published before it is written, if a watch waits for it", async () => {
+    const { board: counters, store } = started();
+    store.stateAwaited = true;
+    const begun = store.raft(applyMessage([put(1, "a", "1", { origin: origin + 1 })]));
+    expect(executed(counters, begun)).to.deep.equal(["save 1 after 0 0/0", "tell 1 1/1", "write 1/1"]);
+    expect(executed(counters, await store.finishWrite())).to.deep.equal([]);
+  });
+
   it("replaces the pending batch only once that is written and the shared counters show it", async () => {
     const { board: counters, store } = started();
     executed(counters, store.raft(applyMessage([put(1, "a", "1")])));

@@ -83,6 +83,8 @@ export class SteppedStore {
   readonly state: StoreState;
   /** The effects of the last step. */
   effects: StoreEffects;
+  /** Whether the next steps see a watch or a request that waits for the state. */
+  stateAwaited = false;
   /** What the store has proposed so far, in `settle`. */
   readonly proposed: Operation[] = [];
   /** The number of operations in each proposal. */
@@ -109,7 +111,7 @@ export class SteppedStore {
   }
 
   step(...inputs: StoreInput[]): StoreEffects {
-    this.effects = stepStore(this.state, inputs);
+    this.effects = stepStore(this.state, inputs, this.stateAwaited);
     this.#unsettled.push(this.effects);
     return this.effects;
   }
