@@ -4,12 +4,12 @@
  */
 
 import { crc32 } from "node:zlib";
-import { changesOfChunk, decodeChange, type StoredChange } from "../../../kv/rows/history.ts";
+import { changesOfChunk, chunkBytesTarget, decodeChange, type StoredChange } from "../../../kv/rows/history.ts";
 import { afterRevision, type ChangePosition, positionOfHistory } from "../../../kv/rows/keys.ts";
 import type { ChangesQuery, ChangesRead, KeyChange } from "../../../kv/state-view.ts";
 import { isInRange } from "../../../kv/transaction.ts";
 import type { Row, RowCursor } from "../state-storage.ts";
-import { type HistoryReader, verifiedChunk } from "./history-reader.ts";
+import { type HistoryChunk, type HistoryReader, verifiedChunk } from "./history-reader.ts";
 
 const chunksPerRead = 16;
 
@@ -17,7 +17,7 @@ const chunksPerRead = 16;
 export async function readChanges(history: HistoryReader, revision: number, query: ChangesQuery): Promise<ChangesRead> {
   const { after } = query;
   if (!isAbove(afterRevision(revision), after)) return { changes: [], through: after, more: false };
-  const chunks = new Chunks(history.chunksFrom(await startOf(history, after)));
+  const chunks = await chunksAbove(history, revision, after);
   try {
     return await readFrom(history, chunks, revision, query);
   } finally {
@@ -25,22 +25,21 @@ export async function readChanges(history: HistoryReader, revision: number, quer
   }
 }
 
-/** The start of the chunk that holds the first change above the position. */
-async function startOf(history: HistoryReader, after: ChangePosition): Promise<ChangePosition> {
+/** The chunks from the one that holds the first change above the position. */
+async function chunksAbove(history: HistoryReader, revision: number, after: ChangePosition): Promise<Chunks> {
   const isEnd = after.ordinal === afterRevision(after.revision).ordinal;
   const next = isEnd ? { revision: after.revision + 1, ordinal: 0 } : { ...after, ordinal: after.ordinal + 1 };
-  const cursor = history.chunksFrom(next);
-  try {
-    // The common case for a reader of the newest changes: a chunk starts exactly there.
-    const [row] = await cursor.next(1);
-    if (row !== undefined) {
-      const first = positionOfHistory(row.key);
-      if (first.revision === next.revision && first.ordinal === next.ordinal) return next;
-    }
-  } finally {
-    await cursor.close();
-  }
-  return (await history.chunkBefore(next))?.first ?? next;
+  const chunk = history.chunkAt(next);
+  // The common case for a live watch: it lacks only the newest batch.
+  if (chunk?.lastRevision === revision && !mayBeFull(chunk)) return new Chunks(null, [chunk]);
+  return new Chunks(history.chunksFrom((chunk ?? (await history.chunkBefore(next)))?.first ?? next));
+}
+
+/** Only a full chunk can end in the middle of a command. */
+function mayBeFull({ key, value }: HistoryChunk): boolean {
+  let bytes = value.length;
+  for (const { omittedBytes } of changesOfChunk(key, value)) bytes += omittedBytes;
+  return bytes >= chunkBytesTarget;
 }
 
 async function readFrom(
@@ -99,12 +98,14 @@ function isAbove(one: ChangePosition, other: ChangePosition): boolean {
 
 /** Iterates over chunks, with a lookahead of one. */
 class Chunks {
-  readonly #cursor: RowCursor;
-  #buffered: readonly Row[] = [];
+  readonly #cursor: RowCursor | null;
+  #buffered: readonly Row[];
   #position = 0;
 
-  constructor(cursor: RowCursor) {
+  /** `buffered` come first. Without a cursor, none follow. */
+  constructor(cursor: RowCursor | null, buffered: readonly Row[] = []) {
     this.#cursor = cursor;
+    this.#buffered = buffered;
   }
 
   async next(): Promise<Row | undefined> {
@@ -114,14 +115,14 @@ class Chunks {
   }
 
   async peek(): Promise<Row | undefined> {
-    if (this.#position >= this.#buffered.length) {
+    if (this.#position >= this.#buffered.length && this.#cursor !== null) {
       this.#buffered = await this.#cursor.next(chunksPerRead);
       this.#position = 0;
     }
     return this.#buffered[this.#position];
   }
 
-  close(): Promise<void> {
-    return this.#cursor.close();
+  async close(): Promise<void> {
+    await this.#cursor?.close();
   }
 }

@@ -46,6 +46,13 @@ export class HistoryReader {
     this.records = new RecordFinder(rows);
   }
 
+  /** The chunk that begins exactly at this position. Needs no cursor, and so no other thread. */
+  chunkAt(position: ChangePosition): HistoryChunk | undefined {
+    const key = historyKey(position);
+    const value = this.#rows.get(key);
+    return value === undefined ? undefined : verifiedChunk(key, value);
+  }
+
   /** The last chunk that begins before this position. */
   async chunkBefore(position: ChangePosition): Promise<HistoryChunk | undefined> {
     const cursor = this.#rows.scan({ from: history.from, to: historyKey(position), order: "desc" });

@@ -261,7 +261,8 @@ for (const [name, open] of [
         view.getAt(bytes("a"), 1, wanted),
         view.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 }),
       ];
-      for (const read of reads) expect(await read.catch((error: unknown) => error)).to.be.instanceOf(StorageError);
+      const outcomes = await Promise.all(reads.map((read) => read.catch((error: unknown) => error)));
+      for (const outcome of outcomes) expect(outcome).to.be.instanceOf(StorageError);
       await view.close();
     });
   });

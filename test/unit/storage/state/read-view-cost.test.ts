@@ -68,11 +68,30 @@ for (const [name, open] of [
       const view = new RowReadView(counted);
       const read = await view.changes({ after: afterRevision(49), ranges: null, bytesMax: 1e6 });
       expect(read.changes.map(({ revision }) => revision)).to.deep.equal([50]);
-      expect(counted.cursorReads, "one to find it, one to read it, one to see that it is the last").to.equal(3);
+      expect(counted.cursorReads, "the newest chunk is read by its key").to.equal(0);
       const nothing = await view.changes({ after: afterRevision(50), ranges: null, bytesMax: 1e6 });
       expect(nothing).to.deep.equal({ changes: [], through: afterRevision(50), more: false });
-      expect(counted.cursorReads, "nothing is looked for").to.equal(3);
+      expect(counted.cursorReads, "nothing is looked for").to.equal(0);
+      const two = await view.changes({ after: afterRevision(48), ranges: null, bytesMax: 1e6 });
+      expect(two.changes.map(({ revision }) => revision)).to.deep.equal([49, 50]);
+      expect(counted.cursorReads, "one to read them, one to see that none follows").to.equal(2);
       expect(counted.openCursors).to.equal(0);
+      await view.close();
+    });
+
+    it("reads all chunks of the newest command", async () => {
+      const { storage, view: openView } = await (await open())();
+      const keys = Array.from({ length: 20 }, (_, at) => `k${at}`);
+      const value = new Uint8Array(8192);
+      const success = keys.map((key) => ({ kind: "put", key: bytes(key), value, leaseId: 0, ttlMs: 0 }) as const);
+      const operation = { kind: "txn", transaction: { compares: [], success, failure: [] } } as const;
+      const command = { origin: 1, sequence: 1, operation };
+      await apply(storage, emptyMeta, [{ kind: "command", term: 1, time: 5, command }]);
+      const view = new RowReadView(openView());
+      const read = await view.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 });
+      expect(read.changes.map(({ revision, key }) => [revision, latin1Of(key)])).to.deep.equal(
+        keys.map((key) => [1, key]),
+      );
       await view.close();
     });
 
