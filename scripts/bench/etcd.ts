@@ -1,56 +1,96 @@
 /**
  * @module
- * Three etcd nodes on loopback, for the same measurement over their JSON gateway in the same run.
+ * Three etcd nodes, with default settings except for a larger quota.
  */
 
 import { join } from "node:path";
+import type { Etcd3 } from "etcd3";
 import { sleep } from "../../src/base/async/timer.ts";
+import { messageOf } from "../../src/base/errors/caught.ts";
+import { binaryPath } from "../../src/cluster/package-files.ts";
 import { Child, run } from "../stage/child.ts";
 import { freePorts } from "../stage/ports.ts";
 import { type Stage, until } from "../stage/stage.ts";
+import { connectEtcd3, etcd3Client } from "./etcd3-client.ts";
+import type { Store } from "./store.ts";
 
-const members = 3;
-const healthyMsMax = 20_000;
+const ids = ["e1", "e2", "e3"];
+const leaderMsMax = 30_000;
+const pollMs = 500;
+/** etcd retains all history by default, so large values would exceed its default quota of 2 GiB. */
+const quotaBytes = 8_000_000_000;
 
-export interface EtcdCluster {
-  /** The leader's `http://host:port`. */
-  readonly leader: string;
-  readonly version: string;
+interface Certificates {
+  readonly ca: string;
+  readonly cert: string;
+  readonly key: string;
 }
 
-/** Null if etcd is not on the PATH. Throws if it does not become healthy. It stops with the stage. */
-export async function startEtcd(stage: Stage): Promise<EtcdCluster | null> {
-  const version = await run("etcd", ["--version"]).catch(() => null);
-  if (version === null) return null;
-  const ports = await freePorts(members * 2);
-  const nodes = Array.from({ length: members }, (_, at) => ({
-    name: `e${at + 1}`,
-    client: `http://127.0.0.1:${ports[at * 2]}`,
-    peer: `http://127.0.0.1:${ports[at * 2 + 1]}`,
-  }));
-  const cluster = nodes.map(({ name, peer }) => `${name}=${peer}`).join(",");
-  for (const { name, client, peer } of nodes) {
+/** The version of the etcd on the PATH, or why it cannot be run. */
+export async function findEtcd(): Promise<{ readonly version: string } | { readonly problem: string }> {
+  try {
+    return { version: /\d+\.\d+\.\d+/.exec((await run("etcd", ["--version"])).stdout)?.[0] ?? "of unknown version" };
+  } catch (cause) {
+    const isMissing = (cause as NodeJS.ErrnoException).code === "ENOENT";
+    return { problem: isMissing ? "there is no `etcd` on the PATH" : messageOf(cause) };
+  }
+}
+
+export async function startEtcd(stage: Stage, tls: boolean): Promise<Store> {
+  stage.log("starting etcd");
+  const certificates = tls ? await createCertificates(join(stage.directory, "etcd", "certs")) : undefined;
+  const urls = (await freePorts(ids.length * 2)).map((port) => `${tls ? "https" : "http"}://127.0.0.1:${port}`);
+  const members = ids.map((id, at) => ({ id, client: urls[at * 2] ?? "", peer: urls[at * 2 + 1] ?? "" }));
+  const nodes = members.map(({ id, client, peer }) => {
+    const data = join(stage.directory, "etcd", id);
     const args = [
-      ...["--name", name, "--data-dir", join(stage.directory, "etcd", name), "--log-level", "error"],
+      ...["--name", id, "--data-dir", data, "--quota-backend-bytes", String(quotaBytes)],
+      ...["--logger", "zap", "--log-level", "error"],
       ...["--listen-client-urls", client, "--advertise-client-urls", client],
       ...["--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer],
-      ...["--initial-cluster", cluster, "--initial-cluster-state", "new"],
+      ...["--initial-cluster", members.map((member) => `${member.id}=${member.peer}`).join(",")],
+      ...(certificates === undefined ? [] : tlsArgs(certificates)),
     ];
     const child = new Child("etcd", args, { ownGroup: true });
     stage.defer(() => child.process.kill("SIGKILL") && child.exited);
+    return { id, pid: child.process.pid ?? Number.NaN, snapshotDirectory: join(data, "member", "snap"), child };
+  });
+  // A new connection for each attempt, because etcd3 suspends calls to a host for seconds after it has failed.
+  const connect = (url: string): Etcd3 => connectEtcd3(stage, url, certificates?.ca);
+  const leaderUrl = await until(leaderMsMax, async () => {
+    await sleep(pollMs);
+    const roles = await Promise.all(members.map(({ client }) => roleOf(connect(client))));
+    return roles.includes("unknown") ? undefined : members[roles.indexOf("leader")]?.client;
+  });
+  if (leaderUrl === undefined) {
+    const logs = nodes.map(({ id, child }) => `${id}: ${String(child.output("stderr")).slice(-500)}`);
+    throw new Error(`etcd has no leader after ${leaderMsMax / 1_000} s\n${logs.join("\n")}`);
   }
-  const leader = await until(healthyMsMax, () => leaderOf(nodes.map(({ client }) => client)));
-  if (leader === undefined) throw new Error(`etcd is not healthy after ${healthyMsMax / 1_000} s`);
-  await sleep(500);
-  return { leader, version: /\d+\.\d+\.\d+/.exec(version.stdout)?.[0] ?? "?" };
+  const leader = connect(leaderUrl);
+  const follower = connect(members.find(({ client }) => client !== leaderUrl)?.client ?? "");
+  const hasSameLeader = async (): Promise<boolean> => (await roleOf(leader)) === "leader";
+  return { name: "etcd", nodes, hasSameLeader, client: etcd3Client(leader, follower) };
 }
 
-async function leaderOf(urls: readonly string[]): Promise<string | undefined> {
-  for (const url of urls) {
-    const response = await fetch(`${url}/v3/maintenance/status`, { method: "POST", body: "{}" }).catch(() => null);
-    if (response?.status !== 200) continue;
-    const { header, leader } = (await response.json()) as { header?: { member_id?: string }; leader?: string };
-    if (leader !== undefined && header?.member_id === leader) return url;
+async function roleOf(connection: Etcd3): Promise<"leader" | "follower" | "unknown"> {
+  const status = await connection.maintenance.status({ deadline: Date.now() + 2_000 }).catch(() => undefined);
+  if (status === undefined || status.leader === "0") return "unknown";
+  return status.leader === status.header.member_id ? "leader" : "follower";
+}
+
+/** The same kind of certificate as Balsa's nodes have. The three nodes share one. */
+async function createCertificates(directory: string): Promise<Certificates> {
+  for (const args of [["init"], ["node", "etcd"]]) {
+    await run(process.execPath, [binaryPath(), "cert", ...args, "--dir", directory]);
   }
-  return undefined;
+  const path = (name: string): string => join(directory, name);
+  return { ca: path("ca.crt"), cert: path("node-etcd.crt"), key: path("node-etcd.key") };
+}
+
+/** As in Balsa, peers authenticate each other by certificate, and clients present none. */
+function tlsArgs({ ca, cert, key }: Certificates): readonly string[] {
+  return [
+    ...["--cert-file", cert, "--key-file", key, "--peer-cert-file", cert, "--peer-key-file", key],
+    ...["--peer-trusted-ca-file", ca, "--peer-client-cert-auth"],
+  ];
 }

@@ -4,21 +4,35 @@
  */
 
 import { parseArgs } from "node:util";
+import { type Workload, workloads } from "./workloads.ts";
 
-export const usage = `npm run bench                           against a bare node:http server, and etcd where it is installed
-npm run bench -- --against REV|DIR      against the build of a revision, or the one in a directory
-    --all             puts and gets; without it puts alone
-    --pairs N         slices of each, for each scenario (default 24)
-    --at-least X      exit 1 when the median of a ratio of rates is below X
-npm run bench -- --closed               what TLS and tokens cost
-    --pairs N         slices of each, for each scenario (default 6)
-npm run bench -- --growth               what a put costs with more of something: bytes, nodes, keys, connections, watches
+export type Part = "open" | "tls" | "sustained";
+
+const parts: readonly Part[] = ["open", "tls", "sustained"];
+const workloadNames = workloads.map(({ name }) => name);
+
+export const usage: string = `npm run bench                        Balsa beside etcd, each through its Node.js client
+    --parts A,B              ${parts.join(", ")} (default all)
+    --workloads A,B          ${workloadNames.join(", ")} (default all)
+    --rounds N               slices of each store, for each workload (default 3)
+    --seconds X              length of such a slice (default 1)
+    --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 300)
+npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
+    --all                    puts and gets; without it puts alone
+    --pairs N                slices of each build, for each scenario (default 24)
+    --at-least X             exit 1 when the median of a ratio of rates is below X
 `;
 
-const pairsDefault = 24;
-/** Fewer, because these slices are longer. */
-const closedPairsDefault = 6;
-const pairsMax = 1_000;
+const countMax = 1_000;
+const secondsMax = 86_400;
+
+export interface StoresOptions {
+  readonly parts: readonly Part[];
+  readonly workloads: readonly Workload[];
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly sustainedSeconds: number;
+}
 
 export interface AgainstOptions {
   /** A revision or a directory. */
@@ -29,54 +43,65 @@ export interface AgainstOptions {
   readonly atLeast: number | undefined;
 }
 
-export interface ClosedOptions {
-  readonly closed: true;
-  readonly pairs: number;
-}
+const text = { type: "string" } as const;
+const ofStores = { parts: text, workloads: text, rounds: text, seconds: text, "sustained-seconds": text };
+const ofAgainst = { against: text, all: { type: "boolean" }, pairs: text, "at-least": text } as const;
 
 /** Throws an Error that says what is wrong. */
-export function parseOptions(args: readonly string[]): AgainstOptions | ClosedOptions | "beside" | "growth" {
-  const { values } = parseArgs({
-    args: [...args],
-    options: {
-      against: { type: "string" },
-      all: { type: "boolean" },
-      pairs: { type: "string" },
-      "at-least": { type: "string" },
-      closed: { type: "boolean" },
-      growth: { type: "boolean" },
-    },
-  });
-  const { against, all = false, pairs, "at-least": atLeast, closed = false, growth = false } = values;
-  if (growth && Object.keys(values).length > 1) throw new Error("--growth stands alone");
-  if (growth) return "growth";
-  if (closed) {
-    const other = Object.keys(values).find((name) => name !== "closed" && name !== "pairs");
-    if (other !== undefined) throw new Error(`--${other} does not belong to --closed`);
-    return { closed, pairs: pairs === undefined ? closedPairsDefault : pairsIn(pairs) };
-  }
-  if (against === undefined) {
-    const [lone] = Object.keys(values);
-    if (lone !== undefined) throw new Error(`--${lone} belongs to --against`);
-    return "beside";
+export function parseOptions(args: readonly string[]): StoresOptions | AgainstOptions {
+  const { values } = parseArgs({ args: [...args], options: { ...ofStores, ...ofAgainst } });
+  const { against, all = false, pairs = "24", "at-least": atLeast } = values;
+  const misplaced = Object.keys(values).find((name) => name in (against === undefined ? ofAgainst : ofStores));
+  if (misplaced !== undefined) {
+    throw new Error(`--${misplaced} ${against === undefined ? "belongs" : "does not belong"} to --against`);
   }
   if (against === "") throw new Error("--against wants a revision or a directory");
+  if (against !== undefined) {
+    return {
+      against,
+      all,
+      pairs: countIn("pairs", pairs),
+      atLeast: atLeast === undefined ? undefined : ratioIn(atLeast),
+    };
+  }
+  const chosen = namesIn("workloads", values.workloads, workloadNames);
   return {
-    against,
-    all,
-    pairs: pairs === undefined ? pairsDefault : pairsIn(pairs),
-    atLeast: atLeast === undefined ? undefined : ratioIn(atLeast),
+    parts: namesIn("parts", values.parts, parts),
+    workloads: workloads.filter(({ name }) => chosen.includes(name)),
+    rounds: countIn("rounds", values.rounds ?? "3"),
+    seconds: secondsIn("seconds", values.seconds ?? "1"),
+    sustainedSeconds: secondsIn("sustained-seconds", values["sustained-seconds"] ?? "300"),
   };
 }
 
-function pairsIn(text: string): number {
-  const pairs = Number(text);
-  if (/^\d+$/.test(text) && pairs >= 1 && pairs <= pairsMax) return pairs;
-  throw new Error(`--pairs wants a whole number from 1 to ${pairsMax}, not ${JSON.stringify(text)}`);
+/** The names in a comma-separated list, in the order of `known`. All of them without a list. */
+function namesIn<Name extends string>(
+  option: string,
+  list: string | undefined,
+  known: readonly Name[],
+): readonly Name[] {
+  const names = list?.split(",") ?? known;
+  const unknown = names.find((name) => !known.some((each) => each === name));
+  if (unknown === undefined) return known.filter((name) => names.includes(name));
+  throw new Error(`--${option} wants some of ${known.join(", ")}, not ${JSON.stringify(unknown)}`);
 }
 
-function ratioIn(text: string): number {
-  const ratio = Number(text);
-  if (/^\d+(\.\d+)?$/.test(text) && ratio > 0) return ratio;
-  throw new Error(`--at-least wants a ratio such as 0.85, not ${JSON.stringify(text)}`);
+function countIn(option: string, value: string): number {
+  const count = Number(value);
+  if (/^\d+$/.test(value) && count >= 1 && count <= countMax) return count;
+  throw new Error(`--${option} wants a whole number from 1 to ${countMax}, not ${JSON.stringify(value)}`);
+}
+
+function secondsIn(option: string, value: string): number {
+  if (isPositive(value) && Number(value) <= secondsMax) return Number(value);
+  throw new Error(`--${option} wants seconds above 0 and up to ${secondsMax}, not ${JSON.stringify(value)}`);
+}
+
+function ratioIn(value: string): number {
+  if (isPositive(value)) return Number(value);
+  throw new Error(`--at-least wants a ratio such as 0.85, not ${JSON.stringify(value)}`);
+}
+
+function isPositive(value: string): boolean {
+  return /^\d+(\.\d+)?$/.test(value) && Number(value) > 0;
 }

@@ -1,47 +1,37 @@
 /**
  * @module
- * The scenarios that are measured on three nodes, and the keys that are loaded first.
+ * The HTTP scenarios of `--against`, and the keys that are loaded first.
  */
 
 import { cycleKeys, type Scenario } from "../stage/load/scenario.ts";
 import { formatCount } from "../stage/table.ts";
 
 export const valueBytes = 256;
-export const value: string = "v".repeat(valueBytes);
+const value: string = "v".repeat(valueBytes);
 /** Warm-up before a scenario's first measurement, so that the JIT has compiled its code. */
-export const warmUpSeconds = 3;
+const warmUpSeconds = 3;
 /** Longer, because a put runs through every thread of three nodes. */
-export const putWarmUpSeconds = 10;
+const putWarmUpSeconds = 10;
 const prefillBatch = 2_500;
 
 export interface Target {
   readonly name: string;
   readonly scenario: Scenario;
-  /**
-   * The expected fraction of a bare `node:http` server's throughput, on a quiet two-core machine. See
-   * docs/performance.md.
-   */
-  readonly good: number;
-}
-
-export function newKeyPuts(origin: string): Scenario {
-  return { origin, method: "PUT", path: "/key/new-", query: "", keys: "new", body: value };
 }
 
 /** `leader` and `follower` are `http://host:port`. */
 export function targetsAt({ leader, follower }: Readonly<Record<"leader" | "follower", string>>): readonly Target[] {
   const get = { method: "GET", path: "/key/cycle-", query: "", keys: "cycle", body: "" } as const;
-  const put = newKeyPuts(leader);
+  const put: Scenario = { origin: leader, method: "PUT", path: "/key/new-", query: "", keys: "new", body: value };
   return [
-    { name: "put, new keys", scenario: put, good: 0.15 },
+    { name: "put, new keys", scenario: put },
     {
       name: `put over ${formatCount(cycleKeys)} keys`,
       scenario: { ...put, path: "/key/cycle-", keys: "cycle" },
-      good: 0.15,
     },
-    { name: "get, linearizable, leader", scenario: { ...get, origin: leader }, good: 0.5 },
-    { name: "get, linearizable, follower", scenario: { ...get, origin: follower }, good: 0.5 },
-    { name: "get, stale", scenario: { ...get, origin: follower, query: "?level=stale" }, good: 0.75 },
+    { name: "get, linearizable, leader", scenario: { ...get, origin: leader } },
+    { name: "get, linearizable, follower", scenario: { ...get, origin: follower } },
+    { name: "get, stale", scenario: { ...get, origin: follower, query: "?level=stale" } },
   ];
 }
 
@@ -54,11 +44,11 @@ export function warmUpOf(scenario: Scenario): number {
   return isPut(scenario) && scenario.keys === "new" ? putWarmUpSeconds : warmUpSeconds;
 }
 
-/** Puts the first `count` keys of the `cycle` pattern. */
-export async function prefill(url: string, count: number = cycleKeys): Promise<void> {
-  for (let from = 0; from < count; from += prefillBatch) {
+/** Puts the keys of the `cycle` pattern. */
+export async function prefill(url: string): Promise<void> {
+  for (let from = 0; from < cycleKeys; from += prefillBatch) {
     const keys = Array.from(
-      { length: Math.min(prefillBatch, count - from) },
+      { length: Math.min(prefillBatch, cycleKeys - from) },
       (_, at) => [`cycle-${from + at}`, value] as const,
     );
     const headers = { "content-type": "application/json" };

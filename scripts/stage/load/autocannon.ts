@@ -28,7 +28,6 @@ interface LoadRun {
 
 interface RequestShape {
   readonly method: string;
-  readonly headers: Readonly<Record<string, string>>;
   path?: string;
   body?: string;
 }
@@ -55,14 +54,10 @@ async function generateLoad({ scenario, at, seconds }: LoadRun): Promise<Measure
   const setupRequest = (request: RequestShape): RequestShape => {
     next += 1;
     const id = scenario.keys === "cycle" ? next % cycleKeys : next;
-    const inBody = scenario.body.includes("@");
-    const path = `${scenario.path}${scenario.keys === "none" || inBody ? "" : id}${scenario.query}`;
-    const body = scenario.body.replace("@", String(id).padStart(12, "0"));
-    return scenario.body === "" ? { ...request, path } : { ...request, path, body };
+    const path = `${scenario.path}${scenario.keys === "none" ? "" : id}${scenario.query}`;
+    return scenario.body === "" ? { ...request, path } : { ...request, path, body: scenario.body };
   };
-  const { method, token } = scenario;
-  const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
-  const requests = [{ method, headers, setupRequest }];
+  const requests = [{ method: scenario.method, setupRequest }];
   const result = await autocannon({
     url: scenario.origin,
     connections: scenario.connections ?? connections,

@@ -9,7 +9,7 @@ export type KeyPattern = "new" | "cycle" | "none";
 export interface Scenario {
   /** `http://host:port`. */
   readonly origin: string;
-  readonly method: "GET" | "PUT" | "POST";
+  readonly method: "GET" | "PUT";
   /** The part of the URL before the key's number. */
   readonly path: string;
   /** The part of the URL after the key's number. */
@@ -17,10 +17,8 @@ export interface Scenario {
   readonly keys: KeyPattern;
   /** Default `connections`. */
   readonly connections?: number;
-  /** `@` stands for the key's number in twelve digits; empty for none. */
+  /** Empty for none. */
   readonly body: string;
-  /** Sent with each request. */
-  readonly token?: string;
 }
 
 export const cycleKeys = 10_000;

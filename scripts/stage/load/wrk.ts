@@ -37,19 +37,15 @@ async function measure(directory: string, scenario: Scenario, at: number, second
   };
 }
 
-function luaOf({ method, path, query, keys, body, token }: Scenario, at: number): string {
+function luaOf({ method, path, query, keys, body }: Scenario, at: number): string {
   return `
 local n = ${firstKey(at)}
 local body = ${body === "" ? "nil" : JSON.stringify(body)}
-${token === undefined ? "" : `wrk.headers["Authorization"] = ${JSON.stringify(`Bearer ${token}`)}`}
-local numbered = ${body.includes("@")}
 request = function()
   n = n + 1
   local id = ${keys === "cycle" ? `n % ${cycleKeys}` : "n"}
-  local path = ${JSON.stringify(path)} .. ${keys === "none" || body.includes("@") ? '""' : 'string.format("%d", id)'} .. ${JSON.stringify(query)}
-  local sent = body
-  if numbered then sent = string.gsub(body, "@", string.format("%012d", id)) end
-  return wrk.format(${JSON.stringify(method)}, path, nil, sent)
+  local path = ${JSON.stringify(path)} .. ${keys === "none" ? '""' : 'string.format("%d", id)'} .. ${JSON.stringify(query)}
+  return wrk.format(${JSON.stringify(method)}, path, nil, body)
 end
 done = function(summary, latency)
   local e = summary.errors

@@ -1,12 +1,23 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { parseOptions } from "../../../scripts/bench/options.ts";
+import { workloads } from "../../../scripts/bench/workloads.ts";
 
 describe("the bench's command line", () => {
-  it("runs the standard benchmarks when no other build is named", () => {
-    expect(parseOptions([])).to.equal("beside");
-    expect(parseOptions(["--growth"])).to.equal("growth");
-    expect(parseOptions(["--closed", "--pairs", "3"])).to.deep.equal({ closed: true, pairs: 3 });
+  it("runs every part and workload by default", () => {
+    const parts = ["open", "tls", "sustained"];
+    expect(parseOptions([])).to.deep.equal({ parts, workloads, rounds: 3, seconds: 1, sustainedSeconds: 300 });
+  });
+
+  it("selects parts and workloads, each once and in the standard order", () => {
+    const args = "--parts tls,open --workloads put-1m,get,get --rounds 5 --seconds 0.5 --sustained-seconds 20";
+    expect(parseOptions(args.split(" "))).to.deep.equal({
+      parts: ["open", "tls"],
+      workloads: ["get", "put-1m"].map((name) => workloads.find((workload) => workload.name === name)),
+      rounds: 5,
+      seconds: 0.5,
+      sustainedSeconds: 20,
+    });
   });
 
   it("names another build, and the rest has defaults", () => {
@@ -30,6 +41,12 @@ describe("the bench's command line", () => {
     [["--against", "a", "--at-least", "-1"], /argument is ambiguous/],
     [["--against", "a", "--at-least", "0"], /a ratio such as/],
     [["--against", "a", "--at-least", "85%"], /a ratio such as/],
+    [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
+    [["--parts", "open,closed"], /some of open, tls, sustained, not "closed"/],
+    [["--workloads", ""], /some of get, /],
+    [["--rounds", "0"], /--rounds wants a whole number/],
+    [["--seconds", "0"], /--seconds wants seconds above 0/],
+    [["--sustained-seconds", "5m"], /--sustained-seconds wants seconds/],
     [["--agianst", "a"], /Unknown option/],
     [["HEAD"], /Unexpected argument/],
   ] as const) {

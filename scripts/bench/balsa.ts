@@ -1,0 +1,76 @@
+/**
+ * @module
+ * Three Balsa nodes with default settings, called through `balsa/client`.
+ */
+
+import { join } from "node:path";
+import { BalsaClient } from "../../src/client/balsa-client.ts";
+import { AuthCluster } from "../stage/auth-cluster.ts";
+import { type Stage, type StagedNode, until } from "../stage/stage.ts";
+import type { Client, Store } from "./store.ts";
+
+const timeoutMs = 30_000;
+
+interface Started {
+  readonly nodes: readonly StagedNode[];
+  readonly scheme: "http" | "https";
+  readonly credentials: { readonly tls?: { readonly ca: string }; readonly token?: string };
+}
+
+/** With `tls`, each request also has a token. */
+export async function startBalsa(stage: Stage, tls: boolean): Promise<Store> {
+  const { nodes, scheme, credentials } = tls ? await startSecured(stage) : await startOpen(stage);
+  const connect = (address: string): BalsaClient => {
+    const client = new BalsaClient({ endpoints: [`${scheme}://${address}`], timeoutMs, ...credentials });
+    stage.defer(() => client.close());
+    return client;
+  };
+  const observer = connect(new URL(nodes[0]?.url ?? "").host);
+  const roles = await until(timeoutMs, async () => {
+    const voters = (await observer.members.list()).filter(({ role }) => role === "voter");
+    const [leader, follower] = [true, false].map((leads) => voters.find((member) => member.leader === leads));
+    return voters.length === nodes.length && leader && follower ? { leader, follower } : undefined;
+  });
+  if (roles === undefined) throw new Error(`Balsa has no leader with two voters after ${timeoutMs / 1_000} s`);
+  return {
+    name: "Balsa",
+    nodes: nodes.map(({ id, process, data }) => ({ id, pid: process.pid, snapshotDirectory: join(data, "snapshots") })),
+    hasSameLeader: async () => (await observer.members.list()).find(({ leader }) => leader)?.id === roles.leader.id,
+    client: clientOf(connect(roles.leader.httpAddr), connect(roles.follower.httpAddr)),
+  };
+}
+
+async function startOpen(stage: Stage): Promise<Started> {
+  return { nodes: await stage.cluster(3), scheme: "http", credentials: {} };
+}
+
+async function startSecured(stage: Stage): Promise<Started> {
+  const cluster = await AuthCluster.create(stage, "balsa");
+  // A new cluster cannot require tokens before it has one. A token that is sent is checked in the same way.
+  await cluster.startAll("required", "accepted");
+  await cluster.createToken("root", ["--admin"]);
+  // Not the admin's token, so that each key is checked against its permissions.
+  await cluster.createToken("bench", ["--read", "", "--write", ""]);
+  const credentials = { tls: { ca: cluster.ca }, token: cluster.tokens.get("bench") ?? "" };
+  return { nodes: cluster.nodes, scheme: "https", credentials };
+}
+
+function clientOf(leader: BalsaClient, follower: BalsaClient): Client {
+  return {
+    put: (key, value) => leader.put(key, value),
+    get: async (key) => (await leader.get(key))?.value,
+    async lockAndRelease(name) {
+      await (await leader.lock(name)).release();
+    },
+    async watch(key, onPut) {
+      const watch = follower.watch({ key });
+      await watch.started;
+      const reading = (async () => {
+        for await (const _ of watch) onPut();
+      })();
+      // The function that ends the watch reports a failure.
+      reading.catch(() => undefined);
+      return () => Promise.all([watch.return(), reading]);
+    },
+  };
+}

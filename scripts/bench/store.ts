@@ -1,0 +1,38 @@
+/**
+ * @module
+ * What the benchmark needs of a store: a cluster of three nodes, and a client for it.
+ */
+
+import type { Stage } from "../stage/stage.ts";
+
+export interface StoreNode {
+  readonly id: string;
+  readonly pid: number;
+  /** Has a `.snap` file for each complete snapshot. */
+  readonly snapshotDirectory: string;
+}
+
+export interface Cluster {
+  readonly nodes: readonly StoreNode[];
+  /** Whether the node that the client calls is still the leader. */
+  hasSameLeader(): Promise<boolean>;
+}
+
+/** Calls go to the leader, and watches to a follower. */
+export interface Client {
+  put(key: string, value: Buffer): Promise<unknown>;
+  /** A linearizable read. Undefined if the key is missing. */
+  get(key: string): Promise<Uint8Array | undefined>;
+  /** Waits in the lock's queue, and releases the lock as soon as it is acquired. */
+  lockAndRelease(name: string): Promise<void>;
+  /** Resolves when the watch has started, with a function that ends it. */
+  watch(key: string, onPut: () => void): Promise<() => Promise<unknown>>;
+}
+
+export interface Store extends Cluster {
+  readonly name: string;
+  readonly client: Client;
+}
+
+/** Starts a store, which stops with the stage. With `tls`, its client and peer ports require TLS. */
+export type StartStore = (stage: Stage, tls: boolean) => Promise<Store>;

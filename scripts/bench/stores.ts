@@ -1,0 +1,88 @@
+/**
+ * @module
+ * `npm run bench`: measures Balsa beside etcd, each through its own Node.js client. Each part starts new clusters.
+ */
+
+import { availableParallelism } from "node:os";
+import type { LogProgress } from "../stage/progress-log.ts";
+import { Stage } from "../stage/stage.ts";
+import { startBalsa } from "./balsa.ts";
+import type { Comparison } from "./comparison.ts";
+import { findEtcd, startEtcd } from "./etcd.ts";
+import { measureSlice, measureWorkload, startRun } from "./measure.ts";
+import type { Part, StoresOptions } from "./options.ts";
+import { type Measured, renderSustained, renderWorkloads } from "./report.ts";
+import type { StartStore, Store } from "./store.ts";
+import { measureSustained } from "./sustained.ts";
+import { mixed, smallPuts } from "./workloads.ts";
+
+/** V8 needs some seconds of load to optimize the code of every thread. In slices. */
+const warmUps = [
+  { workload: smallPuts, slices: 4 },
+  { workload: mixed, slices: 2 },
+];
+const sustainedSliceSeconds = 10;
+
+const titles: Readonly<Record<Part, string>> = {
+  open: "Without TLS",
+  tls: "With TLS on client and peer ports, and a token for Balsa",
+  sustained: "Sustained puts, without TLS",
+};
+
+/** Writes each part as soon as it is measured. Returns false if a leader changed, or a node took no snapshot. */
+export async function benchStores(
+  options: StoresOptions,
+  log: LogProgress,
+  write: (text: string) => void,
+): Promise<boolean> {
+  const etcd = await findEtcd();
+  // The last one is the baseline.
+  const contenders: readonly StartStore[] = "version" in etcd ? [startBalsa, startEtcd] : [startBalsa];
+  write(
+    `${"version" in etcd ? `Balsa and etcd ${etcd.version}` : `Balsa alone, because ${etcd.problem}`}. ` +
+      `${availableParallelism()} cores, Node.js ${process.version}. ` +
+      `Rounds per workload: ${options.rounds}, in slices of ${options.seconds} s.\n`,
+  );
+  let allHold = true;
+  for (const part of options.parts) {
+    const stage = new Stage(undefined, (what) => log(`${part}: ${what}`));
+    try {
+      const stores: Store[] = [];
+      for (const start of contenders) stores.push(await start(stage, part === "tls"));
+      const { text, holds } = await measurePart(part, stores, options, stage.log);
+      write(`\n${titles[part]}:\n\n${text}`);
+      allHold &&= holds;
+      for (const store of stores) {
+        if (await store.hasSameLeader()) continue;
+        write(`\nThe leader of ${store.name} has changed, so its calls went to a follower. Measure again.\n`);
+        allHold = false;
+      }
+    } finally {
+      await stage.close();
+    }
+  }
+  return allHold;
+}
+
+async function measurePart(
+  part: Part,
+  stores: readonly Store[],
+  options: StoresOptions,
+  log: LogProgress,
+): Promise<Comparison> {
+  if (part === "sustained") {
+    const timing = { seconds: sustainedSliceSeconds, secondsMax: options.sustainedSeconds };
+    return renderSustained(await measureSustained(stores, timing, log));
+  }
+  log("warming up");
+  for (const { workload, slices } of warmUps) {
+    for (const store of stores) await measureSlice(await startRun(store, workload), slices * options.seconds);
+  }
+  const measured: Measured[] = [];
+  for (const workload of options.workloads) {
+    log(workload.name);
+    measured.push({ workload, slices: await measureWorkload(stores, workload, options) });
+  }
+  const names = stores.map(({ name }) => name);
+  return { text: renderWorkloads(names, measured), holds: true };
+}

@@ -1,0 +1,100 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { expect } from "chai";
+import { after, describe, it } from "mocha";
+import { measureWorkload, type Slice } from "../../../scripts/bench/measure.ts";
+import { renderSustained, renderWorkloads } from "../../../scripts/bench/report.ts";
+import type { Client, Store } from "../../../scripts/bench/store.ts";
+import { measureSustained } from "../../../scripts/bench/sustained.ts";
+import { mixed, smallPuts } from "../../../scripts/bench/workloads.ts";
+
+/** Each slice has exactly one operation per caller. */
+const seconds = 2 ** -40;
+
+/** A store without nodes, whose puts call `onPut`. */
+function fakeStore(name: string, onPut: () => void = () => undefined): Store {
+  const client: Client = {
+    put: () => setImmediate().then(onPut),
+    get: async () => undefined,
+    lockAndRelease: async () => undefined,
+    watch: async () => async () => undefined,
+  };
+  return { name, nodes: [], hasSameLeader: async () => true, client };
+}
+
+/** One second of operations, of which the last takes 50 ms and the others 2 ms. */
+function slice(operations: number): Slice {
+  const latenciesMs = Array.from({ length: operations }, (_, at) => (at === operations - 1 ? 50 : 2));
+  return { seconds: 1, latenciesMs, nodesMs: operations / 2, clientMs: operations / 10 };
+}
+
+describe("the benchmark of stores", () => {
+  const directory = mkdtempSync(join(tmpdir(), "balsa-bench-"));
+  after(() => rmSync(directory, { recursive: true }));
+
+  it("warms up each store, and swaps their order with each round", async () => {
+    const calls: string[] = [];
+    const stores = ["a", "b"].map((name) => fakeStore(name, () => calls.push(name)));
+    const slices = await measureWorkload(stores, { ...smallPuts, callers: 1 }, { rounds: 2, seconds });
+    expect(calls.join("")).to.equal("ababba");
+    expect(slices.map((each) => each.length)).to.deep.equal([2, 2]);
+  });
+
+  it("fails if a get returns no value, and names the workload and the store", async () => {
+    const failure = await measureWorkload([fakeStore("a")], mixed, { rounds: 1, seconds }).catch(String);
+    expect(failure).to.match(/mixed failed on a: a get did not return get\/\d+/);
+  });
+
+  it("sustains the load until every node has a new snapshot, and reports those without one", async () => {
+    const nodes = ["n1", "n2"].map((id) => ({ id, pid: -1, snapshotDirectory: mkdtempSync(join(directory, id)) }));
+    const write = (node: number, name: string): void =>
+      writeFileSync(join(nodes[node]?.snapshotDirectory ?? "", name), "");
+    write(1, "old.snap");
+    let puts = 0;
+    const onPut = (): void => {
+      puts += 1;
+      if (puts === 1) write(0, "new.snap");
+      if (puts === 2) write(1, "new.snap.partial");
+      if (puts === smallPuts.callers + 1) write(1, "new.snap");
+    };
+    const never = { ...fakeStore("b"), nodes: [{ id: "n3", pid: -1, snapshotDirectory: directory }] };
+    const timing = { seconds, secondsMax: 3 * seconds };
+    const results = await measureSustained([{ ...fakeStore("a", onPut), nodes }, never], timing, () => undefined);
+    expect(results.map(({ slices }) => slices.length)).to.deep.equal([2, 3]);
+    const { text, holds } = renderSustained(results);
+    expect(text).to.include("| snapshots per node | 1 | 0 |\n| bytes written per put and node | ? | ? |");
+    expect(text).to.include("No snapshot on b n3:");
+    expect(holds).to.equal(false);
+  });
+
+  it("reports bytes per put and memory as a range over the nodes", () => {
+    const node = { id: "n1", snapshots: 1, bytesWritten: 2e6, residentMiB: 300, anonymousMiB: 100 };
+    const nodes = [node, { ...node, bytesWritten: 3e6, residentMiB: 250 }];
+    const { text, holds } = renderSustained([{ name: "a", slices: [slice(400), slice(600)], nodes }]);
+    expect(text).to.include("| puts | 1 000 |\n| puts per second | 500 |");
+    expect(text).to.include("and node | 2 000 to 3 000 |\n| resident memory per node at the end, MiB | 250 to 300 |");
+    expect(text).to.include("Every node took a snapshot.");
+    expect(holds).to.equal(true);
+  });
+
+  it("compares each store with the last one, round by round", () => {
+    const slices = [
+      [200, 100, 900],
+      [50, 25, 50],
+      [100, 50, 100],
+    ].map((rates) => rates.map(slice));
+    const text = renderWorkloads(["a", "b", "etcd"], [{ workload: smallPuts, slices }]);
+    expect(text).to.include("| per second: a, etcd | × etcd |");
+    expect(text).to.include("| put | 64 | 200, 100 | 2.00 (2.00–9.00) | 2.0, 50 | 500, 500 | 100, 100 |");
+    expect(text).to.include("| put | 64 | 50, 100 | 0.50 (0.50–0.50) |");
+  });
+
+  it("reports a single store without ratios", () => {
+    expect(renderWorkloads(["a"], [{ workload: smallPuts, slices: [[slice(10)]] }])).to.equal(
+      "| workload | callers | per second: a | p99 in ms | node CPU in µs | client CPU in µs |\n" +
+        "|---|---|---|---|---|---|\n| put | 64 | 10 | 50 | 500 | 100 |\n",
+    );
+  });
+});
