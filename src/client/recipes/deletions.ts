@@ -86,7 +86,7 @@ class DeletionWatch {
     this.#timer = link.clock.setTimer(sharedMsMax, () => this.retire()).unref();
     this.#read().catch((cause: unknown) => {
       this.retire();
-      for (const { reject } of this.#pending) reject(cause);
+      for (const pending of this.#pending) pending.reject(cause);
     });
   }
 
