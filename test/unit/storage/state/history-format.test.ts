@@ -19,7 +19,7 @@ import { RowReadView } from "../../../../src/storage/state/read/row-read-view.ts
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { type OpenedGeneration, StateGenerations } from "../../../../src/storage/state-generations.ts";
 import { MemoryStateStorage } from "../../../support/memory-state-storage.ts";
-import { compact, Rows, runToCompletion } from "../../kv/support.ts";
+import { command, compact, Rows, runToCompletion } from "../../kv/support.ts";
 import { allChanges, changeOf, fill, modelOf, recordOf, wanted } from "./read-views.ts";
 import {
   apply,
@@ -82,6 +82,24 @@ describe("a large value in the state", () => {
       bytesMax: 3000,
     });
     expect([read.changes.length, read.more]).to.deep.equal([3, true]);
+  });
+
+  it("is found after commands that fill several chunks and a whole batch", async () => {
+    const storage = new MemoryStateStorage();
+    const keys = Array.from({ length: batchOptions.changesMax }, (_, at) => bytes(`k${String(at).padStart(4, "0")}`));
+    const putAll = (letter: string): MachineEntry =>
+      command({ kind: "putAll", pairs: keys.map((key) => ({ key, value: bytes(letter.repeat(150)) })) });
+    const deleteAll = command({ kind: "deleteRange", range: { from: bytes("k"), to: null } });
+    const meta = await fill(storage, indexed(putAll("p"), putAll("q"), deleteAll, putAll("r")), [1]);
+    const view = new RowReadView(storage.view());
+    const letters = async (after: number): Promise<string> => {
+      const changes = await allChanges(view, afterRevision(after), null);
+      return changes.map(({ record }) => (record === null ? "-" : String.fromCharCode(record.value[0] ?? 0))).join("");
+    };
+    expect(meta.revision).to.equal(4);
+    expect(await letters(0)).to.equal([..."pq-r"].map((letter) => letter.repeat(keys.length)).join(""));
+    // The first chunk of the newest command is short on disk, but more follow.
+    expect(await letters(3)).to.equal("r".repeat(keys.length));
   });
 
   for (const damage of ["is lost", "is cut off", "points to another version"] as const)
