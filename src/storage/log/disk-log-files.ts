@@ -9,6 +9,7 @@
 import { closeSync, fdatasyncSync, fstatSync, openSync, readSync, writeSync } from "node:fs";
 import { type FileHandle, open, readdir } from "node:fs/promises";
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
 import {
   errorCode,
@@ -22,11 +23,13 @@ import type { LogFiles } from "./log-files.ts";
 
 /** Zeros are written and synced in chunks of this size, so that a log write never waits behind a large sync. */
 const zerosPerSync = 1024 * 1024;
+/** How many zeros are written before the thread yields to log writes. */
+const zerosPerStep = 64 * 1024;
 /**
- * Kept small: Linux caches a file in units as large as the writes that created it, and a later small write processes
- * its whole unit.
+ * One page. Linux caches a file in units as large as the writes that created it. A later small write processes its whole
+ * unit, and the process's I/O statistics count all of it.
  */
-const zeros: Buffer = Buffer.alloc(64 * 1024);
+const zeros: Buffer = Buffer.alloc(4096);
 
 export class DiskLogFiles implements LogFiles {
   readonly location: string;
@@ -120,10 +123,12 @@ export class DiskLogFiles implements LogFiles {
   }
 }
 
+/** The writes are synchronous: they only fill the page cache, which costs less than a round trip to the thread pool. */
 async function writeZeros(file: FileHandle, bytes: number): Promise<void> {
-  for (let position = 0; position < bytes; position += zeros.length) {
+  for (let position = 0; position < bytes; ) {
+    if (position % zerosPerStep === 0) await setImmediate();
     if (position > 0 && position % zerosPerSync === 0) await file.datasync();
-    await file.writeFile(zeros.subarray(0, bytes - position));
+    position += writeSync(file.fd, zeros, 0, Math.min(zeros.length, bytes - position), position);
   }
 }
 
