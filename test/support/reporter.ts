@@ -2,10 +2,13 @@
  * @module
  * The reporter of `npm test`: mocha's dots and failures in full, then one last line for machines to read.
  *
+ * With `TEST_DURATIONS=FILE`, the milliseconds of each test and hook are appended to that file.
+ *
  * A run in which nothing ran is a failure: a wrong glob must not look like success.
  */
 
-import { type MochaOptions, type Runner, reporters, type Test } from "mocha";
+import { appendFileSync } from "node:fs";
+import { type MochaOptions, type Runnable, type Runner, reporters, type Test } from "mocha";
 
 /** Mocha loads a reporter by its default export; nothing else in the project has one. */
 class CountingReporter extends reporters.Dot {
@@ -23,6 +26,12 @@ class CountingReporter extends reporters.Dot {
     runner.on("pending", () => {
       this.#skipped += 1;
     });
+    const durations = process.env["TEST_DURATIONS"];
+    if (durations !== undefined) {
+      const record = ({ duration = 0, file, title }: Runnable): void =>
+        appendFileSync(durations, `${duration}\t${file}\t${title}\n`);
+      runner.on("test end", record).on("hook end", record);
+    }
     runner.once("end", () => {
       process.on("exit", () => this.#conclude());
     });
