@@ -50,7 +50,7 @@ async function startSecured(stage: Stage): Promise<Started> {
   await cluster.startAll("required", "accepted");
   await cluster.createToken("root", ["--admin"]);
   // Not the admin's token, so that each key is checked against its permissions.
-  await cluster.createToken("bench", ["--read", "", "--write", ""]);
+  await cluster.createToken("bench", ["--read", "", "--write", "", "--observe"]);
   const credentials = { tls: { ca: cluster.ca }, token: cluster.tokens.get("bench") ?? "" };
   return { nodes: cluster.nodes, scheme: "https", credentials };
 }

@@ -16,7 +16,7 @@ export const usage: string = `npm run bench                        Balsa beside 
     --workloads A,B          ${workloadNames.join(", ")} (default all)
     --rounds N               slices of each store, for each workload (default 3)
     --seconds X              length of such a slice (default 1)
-    --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 300)
+    --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone
     --pairs N                slices of each build, for each scenario (default 24)
@@ -70,7 +70,7 @@ export function parseOptions(args: readonly string[]): StoresOptions | AgainstOp
     workloads: workloads.filter(({ name }) => chosen.includes(name)),
     rounds: countIn("rounds", values.rounds ?? "3"),
     seconds: secondsIn("seconds", values.seconds ?? "1"),
-    sustainedSeconds: secondsIn("sustained-seconds", values["sustained-seconds"] ?? "300"),
+    sustainedSeconds: secondsIn("sustained-seconds", values["sustained-seconds"] ?? "600"),
   };
 }
 

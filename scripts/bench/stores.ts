@@ -16,10 +16,14 @@ import type { StartStore, Store } from "./store.ts";
 import { measureSustained } from "./sustained.ts";
 import { mixed, smallPuts } from "./workloads.ts";
 
-/** V8 needs some seconds of load to optimize the code of every thread. In slices. */
+/**
+ * V8 needs some seconds of load to optimize the code of every thread. Code that runs once per group commit needs a
+ * single writer for that. In slices.
+ */
 const warmUps = [
   { workload: smallPuts, slices: 4 },
   { workload: mixed, slices: 2 },
+  { workload: { ...smallPuts, callers: 1 }, slices: 15 },
 ];
 const sustainedSliceSeconds = 10;
 

@@ -6,7 +6,7 @@ import { workloads } from "../../../scripts/bench/workloads.ts";
 describe("the bench's command line", () => {
   it("runs every part and workload by default", () => {
     const parts = ["open", "tls", "sustained"];
-    expect(parseOptions([])).to.deep.equal({ parts, workloads, rounds: 3, seconds: 1, sustainedSeconds: 300 });
+    expect(parseOptions([])).to.deep.equal({ parts, workloads, rounds: 3, seconds: 1, sustainedSeconds: 600 });
   });
 
   it("selects parts and workloads, each once and in the standard order", () => {
