@@ -1,0 +1,69 @@
+/**
+ * @module
+ * Range transactions, since cluster version 8: every compare, read and deletion applies to a range of keys.
+ *
+ * Unlike in a `Transaction`, all compares see the state before the whole transaction, also nested ones. So the path
+ * through it is known before any operation runs. Deletions may overlap.
+ */
+
+import type { KeyRange } from "../rows/keys.ts";
+import type { KeyItem } from "../rows/record.ts";
+import type { RangeCompare } from "./compare.ts";
+import type { Selected, Selection } from "./selection.ts";
+
+export interface RangePut {
+  readonly kind: "put";
+  readonly key: Uint8Array;
+  /** Null: the key keeps its value, and must exist. */
+  readonly value: Uint8Array | null;
+  /** 0: no lease. Null: the key keeps its lease and expiry, and must exist. */
+  readonly leaseId: KeyItem["leaseId"] | null;
+  /** Whether to return the key as it was. */
+  readonly previous: boolean;
+}
+
+export interface RangeRead extends Selection {
+  readonly kind: "range";
+  readonly range: KeyRange;
+  /** 0: the current state, with the changes of earlier operations. */
+  readonly revision: number;
+}
+
+export interface RangeDelete {
+  readonly kind: "delete";
+  readonly range: KeyRange;
+  /** Whether to return the deleted keys. */
+  readonly previous: boolean;
+}
+
+export type RangeOperation =
+  | RangePut
+  | RangeRead
+  | RangeDelete
+  | { readonly kind: "txn"; readonly transaction: RangeTransaction };
+
+/** Atomic, in one revision. Each operation sees the effects of the earlier ones. */
+export interface RangeTransaction {
+  readonly compares: readonly RangeCompare[];
+  /** Runs if all compares hold. */
+  readonly success: readonly RangeOperation[];
+  /** Runs if any compare fails. */
+  readonly failure: readonly RangeOperation[];
+}
+
+/** The result of one operation, at the same position. `previous` is null or empty unless it was requested. */
+export type RangeOperationResult =
+  | { readonly kind: "put"; readonly previous: KeyItem | null }
+  | ({ readonly kind: "range" } & Selected)
+  | { readonly kind: "delete"; readonly deleted: number; readonly previous: readonly KeyItem[] }
+  | ({ readonly kind: "txn" } & BranchResults);
+
+export interface BranchResults {
+  readonly succeeded: boolean;
+  readonly results: readonly RangeOperationResult[];
+}
+
+/** The puts, reads and deletions of both branches and of nested transactions, in order. */
+export function operationsIn({ success, failure }: RangeTransaction): readonly (RangePut | RangeRead | RangeDelete)[] {
+  return [...success, ...failure].flatMap((each) => (each.kind === "txn" ? operationsIn(each.transaction) : each));
+}
