@@ -11,6 +11,7 @@ import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
 import { metadataSpaceCodes, metadataSpaces } from "../../kv/rows/keys.ts";
 import { isNonNegativeInteger } from "../snapshot/format.ts";
+import { etcdDatabaseAdvice, isEtcdDatabase } from "./etcd-database.ts";
 import {
   type BackupHeader,
   type BackupKey,
@@ -25,6 +26,7 @@ import {
   payloadBytesMax,
 } from "./format.ts";
 import { type BackupFormatError, type BackupInput, type BackupStream, Source } from "./source.ts";
+import { readTrailer } from "./trailer.ts";
 
 export { BackupFormatError } from "./source.ts";
 
@@ -100,8 +102,7 @@ export class BackupFile {
           );
         if (!isBytes(expectedDigest) || !digest.equals(expectedDigest))
           throw blockError("has a checksum that does not match the file");
-        if ((await source.peek(1)).byteLength > 0)
-          throw source.formatError(`is damaged: bytes follow its end at byte ${source.offset}`);
+        await readTrailer(source);
         return { keys, leases };
       }
     }
@@ -156,10 +157,8 @@ async function readHeader(source: Source): Promise<BackupHeader> {
   const first = await source.peek(lineBytesMax);
   if (first.byteLength === 0) throw source.formatError("is empty");
   const magic = Buffer.from(magicPrefix);
-  if (!first.subarray(0, magic.byteLength).equals(magic.subarray(0, first.byteLength))) {
-    const isCompressed = first[0] === 0x1f && first[1] === 0x8b;
-    throw source.formatError(`is not a backup${isCompressed ? ", but compressed: unpack it first, with gunzip" : ""}`);
-  }
+  if (!first.subarray(0, magic.byteLength).equals(magic.subarray(0, first.byteLength)))
+    throw source.formatError(`is not a backup${otherFormatOf(first)}`);
   const version = (await takeLine(source)).slice(magicPrefix.length);
   if (!/^[1-9]\d{0,8}$/.test(version)) throw source.formatError("is damaged: its first line names no version");
   if (!versions.includes(Number(version))) {
@@ -170,6 +169,12 @@ async function readHeader(source: Source): Promise<BackupHeader> {
   const header = headerOf(await takeLine(source));
   if (header === undefined) throw source.formatError("is damaged: its second line is not the header of a backup");
   return header;
+}
+
+/** Names the format of a file that is often mistaken for a backup; empty for any other. */
+function otherFormatOf(first: Buffer): string {
+  if (first[0] === 0x1f && first[1] === 0x8b) return ", but compressed: unpack it first, with gunzip";
+  return isEtcdDatabase(first) ? `, but ${etcdDatabaseAdvice}` : "";
 }
 
 /** Consumes a line, and returns it without the newline. */

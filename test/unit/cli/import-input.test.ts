@@ -113,6 +113,8 @@ describe("the formats of an import", () => {
       expect(keys, text).to.deep.equal({});
     }
     expect((await read([gzipSync("A=1")])).error).to.match(/gunzip/);
+    const etcdSnapshot = Buffer.from("00000000000000000400000000000000edda0ced02000000", "hex");
+    expect((await read([etcdSnapshot])).error).to.match(/a snapshot of etcd/);
     expect((await read([Buffer.from("A=1\nB=ü", "latin1")])).error).to.match(/line 2 is not UTF-8/);
     expect((await read([Buffer.from("A=12", "utf16le").subarray(0, -1)])).error).to.match(/half a character/);
   });

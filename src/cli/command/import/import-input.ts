@@ -4,6 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { etcdDatabaseAdvice, isEtcdDatabase } from "../../../storage/backup/etcd-database.ts";
 import { magicPrefix } from "../../../storage/backup/format.ts";
 import { itemsOfEnv } from "./import-env.ts";
 import { itemsOfJson, type Warn } from "./import-json.ts";
@@ -49,6 +50,7 @@ export async function* readImport(
 /** Undefined for an empty line. */
 function formatOf(line: Buffer): "lines" | "whole" | undefined {
   if (line[0] === 0x1f && line[1] === 0x8b) throw new ImportError("it is compressed: unpack it first, with gunzip");
+  if (isEtcdDatabase(line)) throw new ImportError(`it is ${etcdDatabaseAdvice}`);
   const text = line.toString().trim();
   if (text.startsWith(magicPrefix)) throw new ImportError("it is a backup: use balsa snapshot restore --into");
   if (text === "") return undefined;

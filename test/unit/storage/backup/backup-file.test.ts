@@ -1,17 +1,31 @@
+import { createHash } from "node:crypto";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { Readable } from "node:stream";
 import { gzipSync } from "node:zlib";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { type BackupBlock, BackupFormatError, readBackup } from "../../../../src/storage/backup/backup-file.ts";
 import { BackupEncoder } from "../../../../src/storage/backup/encoder.ts";
 import type { BackupKey } from "../../../../src/storage/backup/format.ts";
+import { withTrailer } from "../../../../src/storage/backup/trailer.ts";
 
 const header = { clusterId: "c1", revision: 2 ** 40, time: "2026-01-02T03:04:05.678Z", appliedIndex: 2 ** 41 };
 
 function keyOf(name: string, value: Uint8Array, leaseId = 0): BackupKey {
   return { key: Buffer.from(name), value, createRevision: 3, modRevision: 2 ** 40, version: 7, leaseId };
+}
+
+function backupOfValue(valueBytes: number): Buffer {
+  const encoder = new BackupEncoder();
+  return Buffer.concat([encoder.head(header), encoder.keys([keyOf("a", Buffer.alloc(valueBytes))]), encoder.end()]);
+}
+
+async function trailed(backup: Buffer): Promise<Buffer> {
+  const chunks: Buffer[] = [];
+  for await (const chunk of withTrailer(Readable.from([backup]))) chunks.push(chunk);
+  return Buffer.concat(chunks);
 }
 
 describe("a backup file", () => {
@@ -90,6 +104,31 @@ describe("a backup file", () => {
     expect(await errorOf(Buffer.concat([whole, whole]))).to.equal(
       `is damaged: bytes follow its end at byte ${whole.length}`,
     );
+  });
+
+  it("is read with a trailer, whatever padding that needs", async () => {
+    const unpadded = backupOfValue(256).length;
+    const exact = 256 + 512 - (unpadded % 512);
+    for (const valueBytes of [exact - 1, exact, exact + 1]) {
+      const saved = await trailed(backupOfValue(valueBytes));
+      expect(saved.length % 512).to.equal(32);
+      expect(createHash("sha256").update(saved.subarray(0, -32)).digest()).to.deep.equal(saved.subarray(-32));
+      writeFileSync(path, saved);
+      expect(await readBackup(path, () => undefined)).to.include({ keys: 1, bytes: saved.length });
+    }
+  });
+
+  it("is rejected if its trailer is changed, cut off or followed by more", async () => {
+    const saved = await trailed(whole);
+    const flippedAt = (at: number): Uint8Array => saved.map((byte, index) => (index === at ? byte ^ 1 : byte));
+    for (const bytes of [flippedAt(whole.length), saved.subarray(0, -1), Buffer.concat([saved, Buffer.alloc(1)])])
+      expect(await errorOf(bytes)).to.equal(`is damaged: bytes follow its end at byte ${whole.length}`);
+    expect(await errorOf(flippedAt(saved.length - 1))).to.match(/^is damaged: the checksum in its last 32 bytes/);
+  });
+
+  it("names a snapshot that etcd made, and how to move its keys", async () => {
+    const metaPage = Buffer.from("00000000000000000400000000000000edda0ced0200000000100000", "hex");
+    expect(await errorOf(metaPage)).to.match(/^is not a backup, but a snapshot of etcd \(a bbolt.* \| balsa import$/);
   });
 
   it("reports what a file is when it is not a backup", async () => {
