@@ -164,7 +164,7 @@ export class Dispatcher {
   /** Sends a BalsaError to the client. Any other error is a failure of this node, and stops it. */
   fail(request: ServiceRequest, error: unknown): void {
     if (error instanceof StateError) return request.sendError(error.code, error.message, error.revision);
-    if (error instanceof BalsaError) return request.sendError(error.code, error.message);
+    if (error instanceof BalsaError) return request.sendError(error.code, error.message, undefined, error);
     request.closing = true;
     request.sendError("INTERNAL", "the node failed; its log says why");
     this.backend.fail(error);

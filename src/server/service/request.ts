@@ -30,8 +30,8 @@ export interface ServiceRequest {
   timeoutMs(defaultMs: number): number;
   /** The lowest revision that a read must reflect; 0 for any. May throw BAD_REQUEST. */
   minRevision(): number;
-  /** `revision` is the store's, if its state caused the error. */
-  sendError(code: ErrorCode, detail: string, revision?: number): void;
+  /** `revision` is the store's, if its state caused the error. `thrown` lets a protocol recognize its own errors. */
+  sendError(code: ErrorCode, detail: string, revision?: number, thrown?: Error): void;
   /** Sends the client to the leader. Called only for an operation with the option `redirect`. */
   redirect(httpAddr: string): void;
   /** Ends a streaming response at once, because its credentials are no longer valid. */
