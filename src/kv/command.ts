@@ -7,6 +7,7 @@
 
 import type { MetadataChange } from "./metadata.ts";
 import type { KeyRange } from "./rows/keys.ts";
+import type { LeaseId } from "./rows/lease-id.ts";
 import type { Transaction } from "./transaction.ts";
 
 /** The condition that the key must meet for the command to change anything. */
@@ -26,7 +27,7 @@ export interface KeyValue {
 
 /** A lease to expire, unless it has been renewed since. */
 export interface DueLease {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly renewal: number;
 }
 
@@ -42,7 +43,7 @@ export type Operation =
       readonly kind: "put";
       readonly key: Uint8Array;
       readonly value: Uint8Array;
-      readonly leaseId: number;
+      readonly leaseId: LeaseId;
       readonly ttlMs?: number;
       /** In milliseconds since 1970. Excludes `leaseId` and `ttlMs`. Since cluster version 7. */
       readonly expiresAt?: number | undefined;
@@ -58,7 +59,7 @@ export type Operation =
       readonly kind: "increment";
       readonly key: Uint8Array;
       readonly by: number;
-      readonly leaseId: number;
+      readonly leaseId: LeaseId;
       readonly ttlMs?: number;
       readonly expiresAt?: number | undefined;
       readonly condition: Condition;
@@ -69,12 +70,16 @@ export type Operation =
   /** All keys in the range, in one revision. */
   | { readonly kind: "deleteRange"; readonly range: KeyRange }
   | { readonly kind: "txn"; readonly transaction: Transaction }
-  | { readonly kind: "leaseGrant"; readonly ttlMs: number }
-  | { readonly kind: "leaseKeepAlive"; readonly leaseIds: readonly number[] }
+  /**
+   * With `leaseId`, since cluster version 8, the lease gets that id, or a generated one for 0, and `ttlMs` may reach
+   * `longLeaseTtlMsMax`.
+   */
+  | { readonly kind: "leaseGrant"; readonly ttlMs: number; readonly leaseId?: LeaseId }
+  | { readonly kind: "leaseKeepAlive"; readonly leaseIds: readonly LeaseId[] }
   /** Revokes the lease and deletes its keys. */
-  | { readonly kind: "leaseRevoke"; readonly leaseId: number }
+  | { readonly kind: "leaseRevoke"; readonly leaseId: LeaseId }
   /** Like `leaseRevoke`, but proposed by the leader's store on expiry. Does nothing if `renewal` has changed. */
-  | { readonly kind: "leaseExpire"; readonly leaseId: number; readonly renewal: number }
+  | { readonly kind: "leaseExpire"; readonly leaseId: LeaseId; readonly renewal: number }
   /**
    * Like `leaseExpire` for each lease, in one revision. Leases beyond the limits of one command (`expiredKeysMax`)
    * remain. Since cluster version 3.

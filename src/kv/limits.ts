@@ -17,6 +17,8 @@ export const rangeLimitMax = 10_000;
 export const leaseTtlMsMin = 1000;
 /** A year. */
 export const leaseTtlMsMax: number = 365 * 24 * 60 * 60 * 1000;
+/** For a grant that names its id: 9 billion seconds. */
+export const longLeaseTtlMsMax = 9e12;
 /** Leases in one keep-alive. */
 export const keepAliveLeasesMax = 1000;
 /** Leases that one command expires. */

@@ -10,6 +10,7 @@
 
 import type { Operation } from "./command.ts";
 import { compareBytes, type KeyRange, successorOf } from "./rows/keys.ts";
+import type { LeaseId } from "./rows/lease-id.ts";
 import {
   type Compare,
   isEmptyRange,
@@ -57,7 +58,7 @@ export function isAllowed(request: AccessRequest, permissions: Permissions): boo
 
 /** One use of a lease by an operation. */
 export interface LeaseUse {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   /** The key that is attached; absent when the lease is kept alive or revoked. */
   readonly key?: Uint8Array;
 }

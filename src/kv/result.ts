@@ -4,12 +4,13 @@
  */
 
 import { isBytes } from "./rows/bytes.ts";
+import { type LeaseId, leaseIdFromWire, leaseIdToWire } from "./rows/lease-id.ts";
 import type { KeyItem } from "./rows/record.ts";
 
 /** The result of one operation in a transaction, at the same position. */
 export type TransactionResult =
   /** `leaseId` is the lease that the put granted, or 0. */
-  | { readonly kind: "put"; readonly modRevision: number; readonly leaseId: number }
+  | { readonly kind: "put"; readonly modRevision: number; readonly leaseId: LeaseId }
   | { readonly kind: "get"; readonly item: KeyItem | null }
   | { readonly kind: "range"; readonly items: readonly KeyItem[] }
   | { readonly kind: "delete"; readonly deleted: number }
@@ -17,20 +18,20 @@ export type TransactionResult =
 
 /** `ttlMs` 0: there is no such lease. */
 export interface RenewedLease {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly ttlMs: number;
 }
 
 export type Result =
   /** `leaseId` is the lease that the put granted. */
-  | { readonly kind: "put"; readonly modRevision: number; readonly leaseId?: number }
+  | { readonly kind: "put"; readonly modRevision: number; readonly leaseId?: LeaseId }
   | { readonly kind: "incremented"; readonly value: number }
   /** The result of `delete` and `deleteRange`. */
   | { readonly kind: "deleted"; readonly deleted: number }
   | { readonly kind: "putAll" }
   /** `results` is null for a retry whose results were too large to save. */
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly TransactionResult[] | null }
-  | { readonly kind: "leaseGranted"; readonly leaseId: number; readonly ttlMs: number }
+  | { readonly kind: "leaseGranted"; readonly leaseId: LeaseId; readonly ttlMs: number }
   /** In request order. */
   | { readonly kind: "leasesRenewed"; readonly leases: readonly RenewedLease[] }
   /** The lease was revoked or expired. `deleted` is the number of its keys. */
@@ -47,9 +48,11 @@ export type Rejection =
   | { readonly kind: "conditionFailed"; readonly modRevision: number }
   /** The key's value, or the sum, is not a safe integer. */
   | { readonly kind: "notAnInteger"; readonly what: "value" | "sum" }
-  | { readonly kind: "leaseNotFound"; readonly leaseId: number }
+  | { readonly kind: "leaseNotFound"; readonly leaseId: LeaseId }
   /** The lease has reached its limit of keys or bytes. */
-  | { readonly kind: "leaseFull"; readonly leaseId: number }
+  | { readonly kind: "leaseFull"; readonly leaseId: LeaseId }
+  /** A grant chose the id of an existing lease. */
+  | { readonly kind: "leaseExists"; readonly leaseId: LeaseId }
   | { readonly kind: "alreadyCompacted"; readonly compactedRevision: number }
   /** `compact` named revision 0 or a future one. `revision` is the store's current revision. */
   | { readonly kind: "wrongRevision"; readonly revision: number }
@@ -93,12 +96,12 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
   put: {
     code: 1,
     toWire: (code, { modRevision, leaseId }) =>
-      leaseId === undefined ? [code, modRevision] : [code, modRevision, leaseId],
+      leaseId === undefined ? [code, modRevision] : [code, modRevision, leaseIdToWire(leaseId)],
     fromWire(wire) {
       const modRevision = numberAt(wire, 1);
       return wire.length === 2
         ? { kind: "put", modRevision }
-        : { kind: "put", modRevision, leaseId: numberAt(wire, 2) };
+        : { kind: "put", modRevision, leaseId: leaseIdIn(wire, 2) };
     },
   },
   deleted: {
@@ -123,12 +126,12 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
   },
   leaseGranted: {
     code: 6,
-    toWire: (code, { leaseId, ttlMs }) => [code, leaseId, ttlMs],
-    fromWire: (wire) => ({ kind: "leaseGranted", leaseId: numberAt(wire, 1), ttlMs: numberAt(wire, 2) }),
+    toWire: (code, { leaseId, ttlMs }) => [code, leaseIdToWire(leaseId), ttlMs],
+    fromWire: (wire) => ({ kind: "leaseGranted", leaseId: leaseIdIn(wire, 1), ttlMs: numberAt(wire, 2) }),
   },
   leasesRenewed: {
     code: 7,
-    toWire: (code, { leases }) => [code, leases.flatMap(({ leaseId, ttlMs }) => [leaseId, ttlMs])],
+    toWire: (code, { leases }) => [code, leases.flatMap(({ leaseId, ttlMs }) => [leaseIdToWire(leaseId), ttlMs])],
     fromWire: (wire) => ({ kind: "leasesRenewed", leases: renewedLeasesFromWire(listAt(wire, 1)) }),
   },
   leaseEnded: {
@@ -143,13 +146,13 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
   },
   leaseNotFound: {
     code: 10,
-    toWire: (code, { leaseId }) => [code, leaseId],
-    fromWire: (wire) => ({ kind: "leaseNotFound", leaseId: numberAt(wire, 1) }),
+    toWire: (code, { leaseId }) => [code, leaseIdToWire(leaseId)],
+    fromWire: (wire) => ({ kind: "leaseNotFound", leaseId: leaseIdIn(wire, 1) }),
   },
   leaseFull: {
     code: 11,
-    toWire: (code, { leaseId }) => [code, leaseId],
-    fromWire: (wire) => ({ kind: "leaseFull", leaseId: numberAt(wire, 1) }),
+    toWire: (code, { leaseId }) => [code, leaseIdToWire(leaseId)],
+    fromWire: (wire) => ({ kind: "leaseFull", leaseId: leaseIdIn(wire, 1) }),
   },
   alreadyCompacted: {
     code: 12,
@@ -197,6 +200,11 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
     toWire: (code, { what }) => [code, what],
     fromWire: (wire) => ({ kind: "notAnInteger", what: wire[1] === "sum" ? "sum" : "value" }),
   },
+  leaseExists: {
+    code: 26,
+    toWire: (code, { leaseId }) => [code, leaseIdToWire(leaseId)],
+    fromWire: (wire) => ({ kind: "leaseExists", leaseId: leaseIdIn(wire, 1) }),
+  },
 };
 
 const byCode = new Map<unknown, ResultFormat>(Object.values(formats).map((format) => [format.code, format]));
@@ -221,7 +229,7 @@ function transactionResultToWire(result: TransactionResult): unknown[] {
   const code = transactionCodes[result.kind];
   switch (result.kind) {
     case "put":
-      return [code, result.modRevision, result.leaseId];
+      return [code, result.modRevision, leaseIdToWire(result.leaseId)];
     case "get":
       return [code, result.item === null ? null : itemToWire(result.item)];
     case "range":
@@ -238,7 +246,7 @@ function transactionResultFromWire(wire: unknown): TransactionResult {
   const code = items[0] as (typeof transactionCodes)[TransactionResult["kind"]];
   switch (code) {
     case transactionCodes.put:
-      return { kind: "put", modRevision: numberAt(items, 1), leaseId: numberAt(items, 2) };
+      return { kind: "put", modRevision: numberAt(items, 1), leaseId: leaseIdIn(items, 2) };
     case transactionCodes.get:
       return { kind: "get", item: items[1] === null ? null : itemFromWire(items[1]) };
     case transactionCodes.range:
@@ -253,7 +261,7 @@ function transactionResultFromWire(wire: unknown): TransactionResult {
 }
 
 function itemToWire({ key, value, createRevision, modRevision, version, leaseId, expiresAt }: KeyItem): unknown[] {
-  const wire = [key, value, createRevision, modRevision, version, leaseId];
+  const wire = [key, value, createRevision, modRevision, version, leaseIdToWire(leaseId)];
   return expiresAt === undefined ? wire : [...wire, expiresAt];
 }
 
@@ -267,7 +275,7 @@ function itemFromWire(wire: unknown): KeyItem {
     createRevision: numberAt(items, 2),
     modRevision: numberAt(items, 3),
     version: numberAt(items, 4),
-    leaseId: numberAt(items, 5),
+    leaseId: leaseIdIn(items, 5),
     ...(items.length > 6 ? { expiresAt: numberAt(items, 6) } : null),
   };
 }
@@ -275,7 +283,7 @@ function itemFromWire(wire: unknown): KeyItem {
 function renewedLeasesFromWire(flat: readonly unknown[]): readonly RenewedLease[] {
   const leases: RenewedLease[] = [];
   for (let at = 0; at < flat.length; at += 2)
-    leases.push({ leaseId: numberAt(flat, at), ttlMs: numberAt(flat, at + 1) });
+    leases.push({ leaseId: leaseIdIn(flat, at), ttlMs: numberAt(flat, at + 1) });
   return leases;
 }
 
@@ -283,6 +291,12 @@ function numberAt(wire: readonly unknown[], at: number): number {
   const value = wire[at];
   if (typeof value !== "number") throw new RangeError("not the wire form of a result");
   return value;
+}
+
+function leaseIdIn(wire: readonly unknown[], at: number): LeaseId {
+  const leaseId = leaseIdFromWire(wire[at]);
+  if (leaseId === undefined) throw new RangeError("not the wire form of a result");
+  return leaseId;
 }
 
 function bytesAt(wire: readonly unknown[], at: number): Uint8Array {

@@ -6,6 +6,7 @@
 import type { MetadataItem } from "./metadata.ts";
 import type { Result } from "./result.ts";
 import type { ChangePosition, KeyRange } from "./rows/keys.ts";
+import type { LeaseId } from "./rows/lease-id.ts";
 import type { KeyItem, KeyRecord } from "./rows/record.ts";
 import type { Order } from "./rows/row.ts";
 import type { Transaction } from "./transaction.ts";
@@ -66,9 +67,9 @@ export interface ReadView {
   changes(query: ChangesQuery): Promise<ChangesRead>;
   /** Runs a read-only transaction (`isReadOnly`). The result is `txn` or `tooLarge`. */
   transact(transaction: Transaction): Promise<Result>;
-  lease(leaseId: number): Lease | undefined;
+  lease(leaseId: LeaseId): Lease | undefined;
   /** At most `limit` leases with ids above `after`, ascending. */
-  leases(query: { readonly after: number; readonly limit: number }): Promise<readonly Lease[]>;
+  leases(query: { readonly after: LeaseId; readonly limit: number }): Promise<readonly Lease[]>;
   /** At most `limit` keys of the lease above `after` (null: from the first), in order. */
   leaseKeys(query: LeaseKeysQuery): Promise<readonly Uint8Array[]>;
   /** Whether any key has an `expiresAt`. */
@@ -138,7 +139,7 @@ export interface ChangesRead {
 }
 
 export interface Lease {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly ttlMs: number;
   /**
    * The lease cannot expire before this cluster time. Time left = this − the view's `time` − the time since that was
@@ -154,7 +155,7 @@ export interface Lease {
 }
 
 export interface LeaseKeysQuery {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly after: Uint8Array | null;
   readonly limit: number;
 }

@@ -4,6 +4,7 @@
  */
 
 import { compareBytes, type KeyRange, successorOf } from "./rows/keys.ts";
+import type { LeaseId } from "./rows/lease-id.ts";
 import type { Order } from "./rows/row.ts";
 
 export const compareOperators = ["=", "!=", "<", ">"] as const;
@@ -36,7 +37,7 @@ export type TransactionOperation =
       readonly kind: "put";
       readonly key: Uint8Array;
       readonly value: Uint8Array;
-      readonly leaseId: number;
+      readonly leaseId: LeaseId;
       readonly ttlMs: number;
       /** Excludes a lease and `ttlMs`. Since cluster version 7. */
       readonly expiresAt?: number | undefined;

@@ -6,6 +6,7 @@
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { Idempotency, Operation, Principal } from "../../kv/command.ts";
 import type { Result } from "../../kv/result.ts";
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
 
 export interface JoiningMember {
   readonly nodeId: string;
@@ -52,7 +53,7 @@ export type IngressRequest =
       readonly redirect: boolean;
     }
   /** All keep-alives of one step are combined into one command. */
-  | { readonly kind: "keepAlive"; readonly leaseId: number; readonly redirect: boolean }
+  | { readonly kind: "keepAlive"; readonly leaseId: LeaseId; readonly redirect: boolean }
   | {
       readonly kind: "read";
       /** Whether a stale state is acceptable, as long as it has reached `minRevision`. */

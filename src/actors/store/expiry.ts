@@ -11,7 +11,8 @@ import { crc32 } from "node:zlib";
 import type { DueLease, Operation } from "../../kv/command.ts";
 import { expiredLeasesMax, machineLimits } from "../../kv/limits.ts";
 import { decodeLease, dueTimeOf, type LeaseRecord } from "../../kv/machine/lease.ts";
-import { dueOfKey, numberOfKey, successorOf } from "../../kv/rows/keys.ts";
+import { dueOfKey, leaseIdOfKey, successorOf } from "../../kv/rows/keys.ts";
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import type { Row } from "../../kv/rows/row.ts";
 import { operationClusterVersions } from "../../storage/format/cluster-version.ts";
 import type { Leading, StoreProposalResponse, Time } from "../protocol/raft-store.ts";
@@ -80,7 +81,7 @@ export function onDueRead(state: StoreState, rows: readonly Row[], leases: reado
   expiry.readingTo = null;
   if (expiry.term === null || expiry.term !== state.meta.appliedTerm || isInstalling(state)) return restartScan(expiry);
   const proposal = new ExpiryProposal();
-  const leaseRows = new Map(leases.map((row) => [numberOfKey(row.key), row]));
+  const leaseRows = new Map(leases.map((row) => [leaseIdOfKey(row.key), row]));
   scanDueRows(state, { rows, leaseRows, time, proposal });
   if (proposal.leases.length === 0) return;
   propose(state, proposal.operations(state.clusterVersion), true);
@@ -89,7 +90,7 @@ export function onDueRead(state: StoreState, rows: readonly Row[], leases: reado
 
 interface ScanPiece {
   readonly rows: readonly Row[];
-  readonly leaseRows: ReadonlyMap<number, Row>;
+  readonly leaseRows: ReadonlyMap<LeaseId, Row>;
   readonly time: number;
   readonly proposal: ExpiryProposal;
 }
@@ -127,7 +128,7 @@ class ExpiryProposal {
   #bytes = 0;
 
   /** Returns false if the proposal is full. */
-  add(leaseId: number, { renewal, keys, bytes }: LeaseRecord): boolean {
+  add(leaseId: LeaseId, { renewal, keys, bytes }: LeaseRecord): boolean {
     const { expiredKeysMax, expiredBytesMax } = machineLimits;
     const isFull = this.#keys + keys > expiredKeysMax || this.#bytes + bytes > expiredBytesMax;
     if ((isFull && this.leases.length > 0) || this.leases.length === expiredLeasesMax) return false;

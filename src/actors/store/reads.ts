@@ -72,7 +72,8 @@ async function readDue(
   const due = rangeOf(rowPrefixes.due);
   const rows = await storage.read({ from: from ?? due.from, to: due.to, rowsMax, bytesMax: scanBytesMax });
   const ids = rows.map(({ key }) => dueOfKey(key)).flatMap((each) => (each.time <= time ? [each.leaseId] : []));
-  const scans = ids.sort((one, other) => one - other).map((id) => ({ scan: leaseScan(id), rowsMax: 1 }));
+  const scans = ids.map((id) => ({ scan: leaseScan(id), rowsMax: 1 }));
+  scans.sort((one, other) => compareBytes(one.scan.from, other.scan.from));
   const leases = await storage.readScattered(scans, scanBytesMax);
   return { kind: "dueRead", rows, leases: leases.flatMap((each) => each.rows) };
 }

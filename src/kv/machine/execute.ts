@@ -11,6 +11,7 @@ import { decodeCount, encodeCount } from "../count.ts";
 import { operationsMax } from "../limits.ts";
 import type { Rejection, Result } from "../result.ts";
 import { attachmentScan, currentScan } from "../rows/keys.ts";
+import type { LeaseId } from "../rows/lease-id.ts";
 import type { ValueRecord } from "../rows/record.ts";
 import type { Scan } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
@@ -85,7 +86,7 @@ export function executeSmall(execution: Execution, operation: SmallOperation): E
     case "delete":
       return executeDelete(execution, operation);
     case "leaseGrant":
-      return grantLease(execution, operation.ttlMs);
+      return grantLease(execution, operation.ttlMs, operation.leaseId ?? 0);
     case "leaseKeepAlive":
       return renewLeases(execution, operation.leaseIds);
     case "sessionOpen":
@@ -148,7 +149,7 @@ function executePut(execution: Execution, operation: Extract<Operation, { kind: 
   if (operation.keepsExpiry === true) return putKeepingExpiry(execution, key, value);
   const position = { revision, ordinal: 0 };
   if (ttlMs !== undefined) {
-    const granted = firstLeaseId(execution);
+    const granted = newLeaseId(execution, 0);
     batch.leases.grant(granted, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
     batch.put(key, value, { leaseId: granted }, position, time);
     return { result: { kind: "put", modRevision: revision, leaseId: granted }, changed: true };
@@ -195,13 +196,15 @@ function executeDelete(execution: Execution, operation: Extract<Operation, { kin
   return { result: { kind: "deleted", deleted: 1 }, changed: true };
 }
 
-function grantLease(execution: Execution, ttlMs: number): ExecutionOutcome {
-  const leaseId = firstLeaseId(execution);
+function grantLease(execution: Execution, ttlMs: number, chosenId: LeaseId): ExecutionOutcome {
+  if (chosenId !== 0 && execution.batch.leases.get(chosenId) !== undefined)
+    return { result: { kind: "leaseExists", leaseId: chosenId }, changed: false };
+  const leaseId = chosenId === 0 ? newLeaseId(execution, 0) : chosenId;
   execution.batch.leases.grant(leaseId, { ttlMs, implicit: false, owner: ownerOfNewLeases(execution) }, execution.time);
   return { result: { kind: "leaseGranted", leaseId, ttlMs }, changed: false };
 }
 
-function renewLeases({ batch, time }: Execution, leaseIds: readonly number[]): ExecutionOutcome {
+function renewLeases({ batch, time }: Execution, leaseIds: readonly LeaseId[]): ExecutionOutcome {
   const leases = leaseIds.map((leaseId) => {
     const lease = batch.leases.get(leaseId);
     if (lease !== undefined) batch.leases.renew(leaseId, lease, time);
@@ -219,15 +222,15 @@ function compact(execution: Execution, compactedRevision: number): Result {
   return { kind: "compacted", compactedRevision };
 }
 
-/** A lease id combines its command's log index with its position in the command. It is never reused and never 0. */
-function firstLeaseId({ index }: Execution): number {
-  return index * operationsMax;
+/** A generated id combines its command's log index with its position in the command. It is unique, and never 0. */
+function newLeaseId({ batch, index }: Execution, position: number): LeaseId {
+  return batch.leases.unusedId(index * operationsMax + position);
 }
 
 function* prepareTransaction(execution: Execution, transaction: Transaction): Steps<Staging> {
   const { batch, limits, itemsPerStep, revision } = execution;
   if (changesKeyTwice(transaction)) return unchanged({ kind: "keyChangedTwice" });
-  const options = { limits, revision, firstLeaseId: firstLeaseId(execution), itemsPerStep };
+  const options = { limits, revision, newLeaseId: (position: number) => newLeaseId(execution, position), itemsPerStep };
   const draft = yield* draftTransaction(transaction, batch, options);
   if (draft.kind !== "draft") return unchanged(draft);
   const puts: LeasedPut[] = [];
@@ -262,12 +265,12 @@ function* stageDraft(execution: Execution, draft: Draft): Steps<ExecutionOutcome
 interface LeasedPut {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
 }
 
 /** Returns why these keys cannot all be attached to their leases; null if they can. */
 function validateLeasedPuts({ batch, limits }: Execution, puts: readonly LeasedPut[]): Rejection | null {
-  const added = new Map<number, { keys: number; bytes: number }>();
+  const added = new Map<LeaseId, { keys: number; bytes: number }>();
   for (const { key, value, leaseId } of puts) {
     const lease = batch.leases.get(leaseId);
     if (lease === undefined) return { kind: "leaseNotFound", leaseId };

@@ -4,13 +4,14 @@
  */
 
 import type { DueLease, Operation } from "../command.ts";
+import type { LeaseId } from "../rows/lease-id.ts";
 import { RecordFormatError } from "../rows/record.ts";
 import type { Steps } from "../rows/steps.ts";
 import { type Execution, type Staging, shouldYield, unchanged } from "./execution.ts";
 import { dueTimeOf, type LeaseRecord } from "./lease.ts";
 
 interface EndedLease {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly lease: LeaseRecord;
   readonly keys: readonly Uint8Array[];
 }
@@ -31,7 +32,7 @@ export function* prepareLeaseEnd(
 /** Expires the leases that are due, in order, up to the limits of one command. */
 export function* prepareLeaseEnds(execution: Execution, due: readonly DueLease[]): Steps<Staging> {
   const { batch, limits, itemsPerStep } = execution;
-  const endedLeases = new Map<number, EndedLease>();
+  const endedLeases = new Map<LeaseId, EndedLease>();
   let keys = 0;
   let bytes = 0;
   for (const [ordinal, each] of due.entries()) {
@@ -48,6 +49,7 @@ export function* prepareLeaseEnds(execution: Execution, due: readonly DueLease[]
   return stagingOf(execution, [...endedLeases.values()]);
 }
 
+/** `renewal` may be that of an earlier lease with the same id. The time alone keeps the new lease from ending early. */
 function isDue({ time, termStartTime }: Execution, { renewal }: DueLease, lease: LeaseRecord): boolean {
   return lease.renewal === renewal && time >= dueTimeOf(lease, termStartTime);
 }
@@ -68,7 +70,7 @@ function stagingOf(execution: Execution, endedLeases: readonly EndedLease[]): St
   };
 }
 
-function deleteKey({ batch, revision, time }: Execution, leaseId: number, key: Uint8Array, ordinal: number): void {
+function deleteKey({ batch, revision, time }: Execution, leaseId: LeaseId, key: Uint8Array, ordinal: number): void {
   const record = batch.present(key);
   if (record?.leaseId !== leaseId)
     throw new RecordFormatError(`a key that is not of lease ${leaseId} is attached to it`);

@@ -26,6 +26,7 @@ import {
   uint32At,
   uint64At,
 } from "../rows/keys.ts";
+import { type LeaseId, leaseIdOf } from "../rows/lease-id.ts";
 import { isBefore, overlaid, RowsMissingError } from "../rows/read-ahead.ts";
 import { type Crc32, RecordFormatError } from "../rows/record.ts";
 import type { Row, RowChange, Scan } from "../rows/row.ts";
@@ -48,6 +49,8 @@ export interface LeaseRecord {
 
 const formatVersions = { plain: 1, owned: 2 } as const;
 const rowBytes = 46;
+/** Odd, so that the steps reach every id, and too long to reach the ids of later commands. */
+const collisionStep = 2n ** 53n + 1n;
 const attached = new Uint8Array(0);
 
 export function encodeLease(rowKey: Uint8Array, lease: LeaseRecord, crc32: Crc32): Uint8Array {
@@ -89,7 +92,7 @@ export function dueTimeOf({ renewedTime, ttlMs }: LeaseRecord, termStartTime: nu
 }
 
 /** Converts a lease record to the form that readers get. */
-export function leaseOf(leaseId: number, lease: LeaseRecord, termStartTime: number): Lease {
+export function leaseOf(leaseId: LeaseId, lease: LeaseRecord, termStartTime: number): Lease {
   const { ttlMs, renewal, keys, implicit } = lease;
   return { leaseId, ttlMs, dueTime: dueTimeOf(lease, termStartTime), renewal, keys, implicit };
 }
@@ -99,9 +102,11 @@ export class LeaseTable {
   readonly #rows: StagedRows;
   readonly #crc32: Crc32;
   /** Implicit leases whose last key the current command has detached. */
-  readonly #emptied: number[] = [];
+  readonly #emptied: LeaseId[] = [];
   /** The attachment rows that the batch has changed, by lease id and row key. */
-  readonly #changed = new Map<number, Map<string, RowChange>>();
+  readonly #changed = new Map<LeaseId, Map<string, RowChange>>();
+  /** The leases that the batch has removed. If one is granted again, its rows from before the batch do not count. */
+  readonly #removed = new Set<LeaseId>();
   /** The number of leases. */
   count: number;
   /** The earliest time at which a lease that the batch has granted or renewed can expire. */
@@ -113,14 +118,21 @@ export class LeaseTable {
     this.count = count;
   }
 
-  get(leaseId: number): LeaseRecord | undefined {
+  get(leaseId: LeaseId): LeaseRecord | undefined {
     const rowKey = leaseKey(leaseId);
     const row = this.#rows.get(rowKey);
     return row === undefined ? undefined : decodeLease(rowKey, row, this.#crc32);
   }
 
+  /** The id for a new lease: `generated`, unless a client has chosen that for a lease that still exists. */
+  unusedId(generated: number): LeaseId {
+    let leaseId: LeaseId = generated;
+    while (this.#rows.get(leaseKey(leaseId)) !== undefined) leaseId = leaseIdOf(BigInt(leaseId) + collisionStep);
+    return leaseId;
+  }
+
   grant(
-    leaseId: number,
+    leaseId: LeaseId,
     { ttlMs, implicit, owner }: Pick<LeaseRecord, "ttlMs" | "implicit" | "owner">,
     time: number,
   ): void {
@@ -129,26 +141,26 @@ export class LeaseTable {
     this.#setDue(leaseId, time + ttlMs);
   }
 
-  renew(leaseId: number, lease: LeaseRecord, time: number): void {
+  renew(leaseId: LeaseId, lease: LeaseRecord, time: number): void {
     this.#rows.set(dueKey(lease.renewedTime + lease.ttlMs, leaseId), null);
     this.#set(leaseId, { ...lease, renewedTime: time, renewal: lease.renewal + 1 });
     this.#setDue(leaseId, time + lease.ttlMs);
   }
 
   /** The lease must exist. */
-  attach(leaseId: number, key: Uint8Array, bytes: number): void {
+  attach(leaseId: LeaseId, key: Uint8Array, bytes: number): void {
     const lease = this.#existing(leaseId);
     this.#change(leaseId, { key: attachmentKey(leaseId, key), value: attached });
     this.#set(leaseId, { ...lease, keys: lease.keys + 1, bytes: lease.bytes + bytes });
   }
 
   /** Adds `bytes` to the lease's size after one of its keys was overwritten. */
-  resize(leaseId: number, bytes: number): void {
+  resize(leaseId: LeaseId, bytes: number): void {
     const lease = this.#existing(leaseId);
     this.#set(leaseId, { ...lease, bytes: lease.bytes + bytes });
   }
 
-  detach(leaseId: number, key: Uint8Array, bytes: number): void {
+  detach(leaseId: LeaseId, key: Uint8Array, bytes: number): void {
     const lease = this.#existing(leaseId);
     this.#change(leaseId, { key: attachmentKey(leaseId, key), value: null });
     this.#set(leaseId, { ...lease, keys: lease.keys - 1, bytes: lease.bytes - bytes });
@@ -156,7 +168,7 @@ export class LeaseTable {
   }
 
   /** Deletes only the attachment row, for a lease that this command removes. */
-  dropAttachment(leaseId: number, key: Uint8Array): void {
+  dropAttachment(leaseId: LeaseId, key: Uint8Array): void {
     this.#rows.set(attachmentKey(leaseId, key), null);
   }
 
@@ -169,14 +181,16 @@ export class LeaseTable {
   }
 
   /** The lease must have no attached keys left. */
-  remove(leaseId: number, lease: LeaseRecord): void {
+  remove(leaseId: LeaseId, lease: LeaseRecord): void {
     this.count--;
+    this.#removed.add(leaseId);
+    this.#changed.delete(leaseId);
     this.#rows.set(leaseKey(leaseId), null);
     this.#rows.set(dueKey(lease.renewedTime + lease.ttlMs, leaseId), null);
   }
 
   /** All keys of the lease, in order. Throws `RecordFormatError` if some are missing. */
-  *keysOf(leaseId: number, lease: LeaseRecord): Steps<Uint8Array[]> {
+  *keysOf(leaseId: LeaseId, lease: LeaseRecord): Steps<Uint8Array[]> {
     const keys = yield* whenRead(() =>
       Array.from(this.#attachments(leaseId, attachmentScan(leaseId)), ({ key }) => keyOfAttachment(key)),
     );
@@ -186,7 +200,7 @@ export class LeaseTable {
   }
 
   /** Whether the lease has a key in one of the ranges. The cost does not depend on its other keys. */
-  *holdsKeyIn(leaseId: number, ranges: readonly KeyRange[]): Steps<boolean> {
+  *holdsKeyIn(leaseId: LeaseId, ranges: readonly KeyRange[]): Steps<boolean> {
     for (const { from, to } of ranges) {
       const scan = attachmentScanWithin(leaseId, from, to);
       const isHeld = yield* whenRead(() => this.#attachments(leaseId, scan)[Symbol.iterator]().next().done !== true);
@@ -196,30 +210,30 @@ export class LeaseTable {
   }
 
   /** Throws `RowsMissingError` on reaching rows that are not loaded. */
-  #attachments(leaseId: number, scan: Scan): Iterable<Row> {
-    const rows = this.#rows.unchangedRows(scan);
+  #attachments(leaseId: LeaseId, scan: Scan): Iterable<Row> {
+    const rows = this.#removed.has(leaseId) ? [] : this.#rows.unchangedRows(scan);
     const changes = this.#changed.get(leaseId);
     return changes === undefined ? rows : overlaid(rows, changesWithin(scan, changes.values()), isBefore("asc"));
   }
 
-  #change(leaseId: number, change: RowChange): void {
+  #change(leaseId: LeaseId, change: RowChange): void {
     const changes = this.#changed.get(leaseId) ?? new Map<string, RowChange>();
     this.#changed.set(leaseId, changes.set(keyName(change.key), change));
     this.#rows.set(change.key, change.value);
   }
 
-  #existing(leaseId: number): LeaseRecord {
+  #existing(leaseId: LeaseId): LeaseRecord {
     const lease = this.get(leaseId);
     if (lease === undefined) throw new RecordFormatError(`a key is attached to lease ${leaseId}, which is not there`);
     return lease;
   }
 
-  #set(leaseId: number, lease: LeaseRecord): void {
+  #set(leaseId: LeaseId, lease: LeaseRecord): void {
     const rowKey = leaseKey(leaseId);
     this.#rows.set(rowKey, encodeLease(rowKey, lease, this.#crc32));
   }
 
-  #setDue(leaseId: number, time: number): void {
+  #setDue(leaseId: LeaseId, time: number): void {
     this.#rows.set(dueKey(time, leaseId), attached);
     this.earliestDue = Math.min(this.earliestDue, time);
   }

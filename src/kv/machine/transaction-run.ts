@@ -7,6 +7,7 @@
 import type { MachineLimits } from "../limits.ts";
 import type { Rejection, TransactionResult } from "../result.ts";
 import { compareBytes, type KeyRange, keyName, keyOfCurrent } from "../rows/keys.ts";
+import type { LeaseId } from "../rows/lease-id.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
 import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
@@ -46,8 +47,8 @@ export interface DraftOptions {
   readonly limits: MachineLimits;
   /** The revision that its changes get. */
   readonly revision: number;
-  /** The first id for leases that its puts grant. */
-  readonly firstLeaseId: number;
+  /** The ids for the leases that its puts grant, by position from 0. */
+  readonly newLeaseId: (position: number) => LeaseId;
   /** The number of keys read between two yields. */
   readonly itemsPerStep: number;
 }
@@ -85,7 +86,7 @@ class DraftBuilder {
   readonly #drafted = new Map<string, Keyed<KeyRecord | null>>();
   /** Ranges deleted so far. A transaction never puts a key that it deletes, so the order does not matter. */
   readonly #deletedRanges: KeyRange[] = [];
-  #nextLeaseId: number;
+  #grantedLeases = 0;
   #resultBytes = 0;
   #resultKeys = 0;
   #deletedKeys = 0;
@@ -94,7 +95,6 @@ class DraftBuilder {
   constructor(source: RecordSource, options: DraftOptions) {
     this.#source = source;
     this.#options = options;
-    this.#nextLeaseId = options.firstLeaseId;
   }
 
   *run({ compares, success, failure }: Transaction): Steps<{ succeeded: boolean; results: TransactionResult[] }> {
@@ -129,7 +129,7 @@ class DraftBuilder {
   #put({ key, value, leaseId, ttlMs, expiresAt }: Extract<TransactionOperation, { kind: "put" }>): TransactionResult {
     const { revision } = this.#options;
     const old = this.#present(key);
-    const granted = ttlMs > 0 ? this.#nextLeaseId++ : 0;
+    const granted = ttlMs > 0 ? this.#options.newLeaseId(this.#grantedLeases++) : 0;
     const record: KeyRecord = {
       value,
       createRevision: old?.createRevision ?? revision,

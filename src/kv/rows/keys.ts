@@ -27,6 +27,7 @@
  */
 
 import { allocate } from "./bytes.ts";
+import { isWideLeaseId, type LeaseId } from "./lease-id.ts";
 import type { Order, Scan } from "./row.ts";
 
 export const rowPrefixes = {
@@ -93,8 +94,16 @@ export function batchKey(batch: number): Uint8Array {
   return numberedKey(rowPrefixes.batch, batch);
 }
 
-export function leaseKey(leaseId: number): Uint8Array {
-  return numberedKey(rowPrefixes.lease, leaseId);
+export function leaseKey(leaseId: LeaseId): Uint8Array {
+  const row = allocate(9);
+  row[0] = rowPrefixes.lease;
+  putLeaseId(row, 1, leaseId);
+  return row;
+}
+
+/** The id in a `leaseKey`. */
+export function leaseIdOfKey(row: Uint8Array): LeaseId {
+  return leaseIdAt(row, 1);
 }
 
 export function idempotencyQueueKey(number: number): Uint8Array {
@@ -164,24 +173,24 @@ export function metadataKey({ space, name }: MetadataId): Uint8Array {
   return row;
 }
 
-export function dueKey(time: number, leaseId: number): Uint8Array {
+export function dueKey(time: number, leaseId: LeaseId): Uint8Array {
   const row = allocate(17);
   row[0] = rowPrefixes.due;
   putUint64(row, 1, time);
-  putUint64(row, 9, leaseId);
+  putLeaseId(row, 9, leaseId);
   return row;
 }
 
 /** The parts of a `dueKey`. */
-export function dueOfKey(row: Uint8Array): { readonly time: number; readonly leaseId: number } {
-  return { time: uint64At(row, 1), leaseId: uint64At(row, 9) };
+export function dueOfKey(row: Uint8Array): { readonly time: number; readonly leaseId: LeaseId } {
+  return { time: uint64At(row, 1), leaseId: leaseIdAt(row, 9) };
 }
 
 /** `key` may be empty, which sorts before the lease's first key. */
-export function attachmentKey(leaseId: number, key: Uint8Array): Uint8Array {
+export function attachmentKey(leaseId: LeaseId, key: Uint8Array): Uint8Array {
   const row = allocate(9 + key.length);
   row[0] = rowPrefixes.attachment;
-  putUint64(row, 1, leaseId);
+  putLeaseId(row, 1, leaseId);
   row.set(key, 9);
   return row;
 }
@@ -197,20 +206,28 @@ export function currentScan({ from, to }: KeyRange, order: Order): Scan {
 }
 
 /** The rows of all keys attached to the lease. */
-export function attachmentScan(leaseId: number): Scan {
-  const nothing = new Uint8Array(0);
-  return { from: attachmentKey(leaseId, nothing), to: attachmentKey(leaseId + 1, nothing), order: "asc" };
+export function attachmentScan(leaseId: LeaseId): Scan {
+  return scanOfPrefix(attachmentKey(leaseId, new Uint8Array(0)));
 }
 
 /** The rows of the lease's keys in [from, to). A null `to` means no upper bound. */
-export function attachmentScanWithin(leaseId: number, from: Uint8Array, to: Uint8Array | null): Scan {
+export function attachmentScanWithin(leaseId: LeaseId, from: Uint8Array, to: Uint8Array | null): Scan {
   const end = to === null ? attachmentScan(leaseId).to : attachmentKey(leaseId, to);
   return { from: attachmentKey(leaseId, from), to: end, order: "asc" };
 }
 
 /** The scan of just the lease's own row. */
-export function leaseScan(leaseId: number): Scan {
-  return { from: leaseKey(leaseId), to: leaseKey(leaseId + 1), order: "asc" };
+export function leaseScan(leaseId: LeaseId): Scan {
+  return scanOfPrefix(leaseKey(leaseId));
+}
+
+/** The rows whose keys start with `from`, whose first byte is below 255. */
+function scanOfPrefix(from: Uint8Array): Scan {
+  const last = from.findLastIndex((byte) => byte !== 0xff);
+  const to = allocate(last + 1);
+  to.set(from.subarray(0, last));
+  to[last] = (from[last] ?? 0) + 1;
+  return { from, to, order: "asc" };
 }
 
 /** All rows of a kind: [from, to). */
@@ -263,6 +280,17 @@ export function putUint64(bytes: Uint8Array, offset: number, value: number): voi
 export function uint64At(bytes: Uint8Array, offset: number): number {
   const value = uint32At(bytes, offset) * 2 ** 32 + uint32At(bytes, offset + 4);
   return Number.isSafeInteger(value) ? value : Number.NaN;
+}
+
+/** Writes 8 bytes, big-endian, in two's complement. Negative ids sort after all others. */
+export function putLeaseId(bytes: Uint8Array, offset: number, leaseId: LeaseId): void {
+  if (isWideLeaseId(leaseId)) viewOf(bytes).setBigInt64(offset, leaseId);
+  else putUint64(bytes, offset, leaseId);
+}
+
+export function leaseIdAt(bytes: Uint8Array, offset: number): LeaseId {
+  const narrow = uint64At(bytes, offset);
+  return Number.isNaN(narrow) ? viewOf(bytes).getBigInt64(offset) : narrow;
 }
 
 export function viewOf(bytes: Uint8Array): DataView {

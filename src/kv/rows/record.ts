@@ -15,7 +15,8 @@
  */
 
 import { allocate } from "./bytes.ts";
-import { putUint32, putUint64, uint32At, uint64At } from "./keys.ts";
+import { leaseIdAt, putLeaseId, putUint32, putUint64, uint32At, uint64At } from "./keys.ts";
+import type { LeaseId } from "./lease-id.ts";
 
 /** The CRC-32 of `bytes`, continuing from `before`. In Node.js, `zlib.crc32`. */
 export type Crc32 = (bytes: Uint8Array, before?: number) => number;
@@ -27,7 +28,7 @@ export interface KeyRecord {
   /** Puts since the key was created, from 1. */
   readonly version: number;
   /** 0: none. */
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   /** When the key is due for deletion, in milliseconds since 1970. A key with a lease has none. */
   readonly expiresAt?: number | undefined;
 }
@@ -40,7 +41,7 @@ export interface KeyItem {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly expiresAt?: number | undefined;
 }
 
@@ -85,7 +86,8 @@ export function encodeValue(key: Uint8Array, record: KeyRecord, crc32: Crc32): E
   putUint64(row, 6, record.createRevision);
   putUint64(row, 14, record.modRevision);
   putUint64(row, 22, record.version);
-  putUint64(row, 30, record.expiresAt ?? record.leaseId);
+  if (record.expiresAt === undefined) putLeaseId(row, 30, record.leaseId);
+  else putUint64(row, 30, record.expiresAt);
   row.set(record.value, headerBytes);
   return withChecksum(key, row, crc32);
 }
@@ -143,8 +145,8 @@ export function hashOfRow(row: Uint8Array): number {
 }
 
 /** The row must be verified or encoded by this process. */
-export function leaseIdOfRow(row: Uint8Array): number {
-  return row[4] === formatVersions.plain ? uint64At(row, 30) : 0;
+export function leaseIdOfRow(row: Uint8Array): LeaseId {
+  return row[4] === formatVersions.plain ? leaseIdAt(row, 30) : 0;
 }
 
 /** The row must be verified or encoded by this process. */

@@ -7,6 +7,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import { machineLimits } from "../../kv/limits.ts";
 import type { Result } from "../../kv/result.ts";
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
 
 /** An error caused by the state. Like every response about data, it reports the revision that it refers to. */
 export class StateError extends BalsaError {
@@ -31,6 +32,8 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
       return ["BAD_REQUEST", notAnIntegerDetails[result.what]];
     case "leaseNotFound":
       return ["LEASE_NOT_FOUND", `there is no lease ${result.leaseId}`];
+    case "leaseExists":
+      return ["PRECONDITION_FAILED", `lease ${result.leaseId} exists already`];
     case "leaseFull":
       return ["BAD_REQUEST", `lease ${result.leaseId} holds as many keys, or bytes, as one may`];
     case "alreadyCompacted":
@@ -69,7 +72,7 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
   }
 }
 
-export function leaseNotFound(leaseId: number, revision: number): StateError {
+export function leaseNotFound(leaseId: LeaseId, revision: number): StateError {
   return new StateError("LEASE_NOT_FOUND", `there is no lease ${leaseId}`, revision);
 }
 

@@ -4,6 +4,7 @@
  */
 
 import type { AccessRequest } from "../../kv/permission.ts";
+import { isWideLeaseId, type LeaseId } from "../../kv/rows/lease-id.ts";
 import type { Lease, ReadView } from "../../kv/state-view.ts";
 import type { Call } from "./auth/access.ts";
 import { type Dispatcher, deliverApplied, type OnApplied, type WriteOptions } from "./dispatcher.ts";
@@ -17,7 +18,7 @@ const leasesPerBatch = 256;
 const noKeys: AccessRequest = { kind: "readKeys", keys: [] };
 
 export interface LeaseInfo {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly ttlMs: number;
   readonly remainingMs: number;
   readonly keys: readonly Uint8Array[];
@@ -26,7 +27,7 @@ export interface LeaseInfo {
 /** Valid until the callback that received it settles. */
 export interface LeaseReader extends ReadHeader {
   /** Adds the leases with ids above `after` until the page is full. Returns the last id if more follow. */
-  fill(page: PageSink<LeaseInfo>, after: number): Promise<number | undefined>;
+  fill(page: PageSink<LeaseInfo>, after: LeaseId): Promise<LeaseId | undefined>;
 }
 
 export class LeaseService {
@@ -38,23 +39,26 @@ export class LeaseService {
     this.#reads = reads;
   }
 
-  /** Keep-alives without a token or an idempotency key share one command. */
+  /**
+   * Keep-alives without a token or an idempotency key share one command. A wide id gets its own, which an older cluster
+   * can reject without failing the others.
+   */
   keepAlive<Request extends ServiceRequest>(
     call: Call<Request>,
-    leaseId: number,
+    leaseId: LeaseId,
     options: WriteOptions,
     onApplied: OnApplied<Request>,
   ): void {
     const dispatcher = this.#dispatcher;
     const operation = { kind: "leaseKeepAlive", leaseIds: [leaseId] } as const;
-    if (options.idempotency !== undefined || call.grant !== undefined)
+    if (options.idempotency !== undefined || call.grant !== undefined || isWideLeaseId(leaseId))
       return dispatcher.write(call, operation, options, onApplied);
     call.authorize({ kind: "operation", operation });
     const keepAlive = { kind: "keepAlive", leaseId, redirect: options.redirect } as const;
     dispatcher.submit(call, keepAlive, dispatcher.timeoutMsOf(call), deliverApplied, onApplied);
   }
 
-  get(call: Call, leaseId: number, level: ReadLevel, onLease: (header: ReadHeader, lease: LeaseInfo) => void): void {
+  get(call: Call, leaseId: LeaseId, level: ReadLevel, onLease: (header: ReadHeader, lease: LeaseInfo) => void): void {
     this.#reads.submit(call, { level, accessRequest: noKeys }, async (view, ageMs) => {
       const lease = view.lease(leaseId);
       if (lease === undefined) throw leaseNotFound(leaseId, view.revision);
@@ -69,7 +73,7 @@ export class LeaseService {
     );
   }
 
-  async #fill(call: Call, view: ReadView, page: PageSink<LeaseInfo>, start: number): Promise<number | undefined> {
+  async #fill(call: Call, view: ReadView, page: PageSink<LeaseInfo>, start: LeaseId): Promise<LeaseId | undefined> {
     let after = start;
     let more = true;
     while (more && !page.isFull && call.request.isOpen) {

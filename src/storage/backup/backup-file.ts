@@ -10,6 +10,7 @@ import { expiresAtMax, metadataNameBytesMax } from "../../kv/limits.ts";
 import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { isBytes } from "../../kv/rows/bytes.ts";
 import { metadataSpaceCodes, metadataSpaces } from "../../kv/rows/keys.ts";
+import { leaseIdFromWire } from "../../kv/rows/lease-id.ts";
 import { isNonNegativeInteger } from "../snapshot/format.ts";
 import { etcdDatabaseAdvice, isEtcdDatabase } from "./etcd-database.ts";
 import {
@@ -163,7 +164,7 @@ async function readHeader(source: Source): Promise<BackupHeader> {
   if (!/^[1-9]\d{0,8}$/.test(version)) throw source.formatError("is damaged: its first line names no version");
   if (!versions.includes(Number(version))) {
     throw source.formatError(
-      `is a backup of format ${version}, and this version of Balsa reads formats up to ${formatVersions.withExpiry}: use the version that made it, or a later one`,
+      `is a backup of format ${version}, and this version of Balsa reads formats up to ${Math.max(...versions)}: use the version that made it, or a later one`,
     );
   }
   const header = headerOf(await takeLine(source));
@@ -231,11 +232,11 @@ function listIn(payload: Uint8Array, blockError: (what: string) => BackupFormatE
 
 function keyOf(item: unknown): BackupKey | undefined {
   if (!Array.isArray(item) || (item.length !== 6 && item.length !== 7)) return undefined;
-  const [key, value, ...numbers]: unknown[] = item;
-  const [createRevision = 0, modRevision = 0, version = 0, leaseId = 0, expiresAt] =
-    numbers.filter(isNonNegativeInteger);
+  const [key, value, ...numbers]: unknown[] = item.toSpliced(5, 1);
+  const leaseId = leaseIdFromWire(item[5]);
+  const [createRevision = 0, modRevision = 0, version = 0, expiresAt] = numbers.filter(isNonNegativeInteger);
   const isKey = isBytes(key) && key.byteLength > 0 && isBytes(value) && numbers.every(isNonNegativeInteger);
-  if (!isKey) return undefined;
+  if (!isKey || leaseId === undefined) return undefined;
   const found = { key, value, createRevision, modRevision, version, leaseId };
   if (expiresAt === undefined) return found;
   return leaseId === 0 && expiresAt <= expiresAtMax ? { ...found, expiresAt } : undefined;
@@ -243,8 +244,9 @@ function keyOf(item: unknown): BackupKey | undefined {
 
 function leaseOf(item: unknown): BackupLease | undefined {
   if (!Array.isArray(item) || item.length !== 3) return undefined;
-  const [leaseId, ttlMs, implicit]: unknown[] = item;
-  return isNonNegativeInteger(leaseId) && isNonNegativeInteger(ttlMs) && typeof implicit === "boolean"
+  const [id, ttlMs, implicit]: unknown[] = item;
+  const leaseId = leaseIdFromWire(id);
+  return leaseId !== undefined && isNonNegativeInteger(ttlMs) && typeof implicit === "boolean"
     ? { leaseId, ttlMs, implicit }
     : undefined;
 }

@@ -3,6 +3,7 @@
  * Encodes a read view of the state as a backup.
  */
 
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
 import type { ReadView } from "../../kv/state-view.ts";
 import { BackupEncoder } from "./encoder.ts";
@@ -30,8 +31,7 @@ export async function* backupChunks(
   const metadataItems = view.metadata().filter(({ space }) => withTokens || space !== "tokens");
   const encoder = new BackupEncoder();
   const { revision, appliedIndex } = view;
-  const withoutExpiry = metadataItems.length > 0 ? formatVersions.withMetadata : formatVersions.plain;
-  const version = (await view.hasExpiringKeys()) ? formatVersions.withExpiry : withoutExpiry;
+  const version = await formatVersionOf(view, metadataItems.length > 0);
   yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, version);
   const cursor = view.range({ range: everything, order: "asc", revision, values: true });
   try {
@@ -43,7 +43,7 @@ export async function* backupChunks(
   } finally {
     await cursor.close();
   }
-  for (let after = 0; ; ) {
+  for (let after: LeaseId = 0; ; ) {
     const leases = await view.leases({ after, limit: leasesPerBlock });
     const last = leases.at(-1);
     if (last === undefined) break;
@@ -53,6 +53,13 @@ export async function* backupChunks(
   for (let at = 0; at < metadataItems.length; at += metadataItemsPerBlock)
     yield encoder.metadata(metadataItems.slice(at, at + metadataItemsPerBlock));
   yield encoder.end();
+}
+
+async function formatVersionOf(view: ReadView, hasMetadata: boolean): Promise<number> {
+  const wideLeases = await view.leases({ after: Number.MAX_SAFE_INTEGER, limit: 1 });
+  if (wideLeases.length > 0) return formatVersions.withWideLeaseIds;
+  if (await view.hasExpiringKeys()) return formatVersions.withExpiry;
+  return hasMetadata ? formatVersions.withMetadata : formatVersions.plain;
 }
 
 /** Narrows the type: every item has a value, since the query requests values. */

@@ -7,6 +7,7 @@ import { createHash } from "node:crypto";
 import { encode } from "../../base/cbor/codec.ts";
 import type { PlainMetadataItem } from "../../kv/metadata.ts";
 import { metadataSpaceCodes } from "../../kv/rows/keys.ts";
+import { leaseIdToWire } from "../../kv/rows/lease-id.ts";
 import {
   type BackupHeader,
   type BackupKey,
@@ -36,7 +37,7 @@ export class BackupEncoder {
     return this.#block(
       blockKinds.keys,
       keys.map(({ key, value, createRevision, modRevision, version, leaseId, expiresAt }) => {
-        const item = [key, value, createRevision, modRevision, version, leaseId];
+        const item = [key, value, createRevision, modRevision, version, leaseIdToWire(leaseId)];
         return expiresAt === undefined ? item : [...item, expiresAt];
       }),
     );
@@ -46,7 +47,7 @@ export class BackupEncoder {
     this.#leases += leases.length;
     return this.#block(
       blockKinds.leases,
-      leases.map(({ leaseId, ttlMs, implicit }) => [leaseId, ttlMs, implicit]),
+      leases.map(({ leaseId, ttlMs, implicit }) => [leaseIdToWire(leaseId), ttlMs, implicit]),
     );
   }
 

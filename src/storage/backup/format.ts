@@ -17,10 +17,13 @@
  * | `s` | cluster metadata, after all leases: `[kind, name, document]`; kind 1: tokens, 2: cache groups |
  * | `e` | the end: `[keys, leases, sha-256 of all bytes before this block]` |
  *
+ * A lease id outside 0 to 2^53 - 1 is 8 bytes (`leaseIdToWire`), and sorts by them.
+ *
  * It is independent of the data directory's formats, so that backups stay readable when those change.
  */
 
 import { crc32 } from "node:zlib";
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import type { KeyRecord } from "../../kv/rows/record.ts";
 
 export interface BackupHeader {
@@ -38,7 +41,7 @@ export interface BackupKey extends KeyRecord {
 }
 
 export interface BackupLease {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly ttlMs: number;
   /** Granted with a put, for its key alone. */
   readonly implicit: boolean;
@@ -50,7 +53,7 @@ export interface BackupTotals {
 }
 
 /** A backup has the lowest version that can hold its content, so that earlier builds can read as many as possible. */
-export const formatVersions = { plain: 1, withMetadata: 2, withExpiry: 3 } as const;
+export const formatVersions = { plain: 1, withMetadata: 2, withExpiry: 3, withWideLeaseIds: 4 } as const;
 export const magicPrefix = "balsa backup ";
 export const blockKinds = { keys: 0x6b, leases: 0x6c, metadata: 0x73, end: 0x65 } as const;
 export const blockHeadBytes = 9;

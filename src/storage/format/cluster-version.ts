@@ -4,7 +4,9 @@
  */
 
 import type { Command, Operation } from "../../kv/command.ts";
+import { leasesUsed } from "../../kv/permission.ts";
 import type { MetadataSpace } from "../../kv/rows/keys.ts";
+import { isWideLeaseId } from "../../kv/rows/lease-id.ts";
 import type { TransactionOperation } from "../../kv/transaction.ts";
 
 /**
@@ -39,6 +41,9 @@ export const operationClusterVersions: Readonly<Record<Operation["kind"], number
 /** Cache groups with `followCacheControl` or `passContentType`. An earlier release would silently ignore both. */
 export const groupOptionsClusterVersion = 5;
 
+/** Grants that name their lease id, and wide ids in any command. */
+const chosenLeaseIdsClusterVersion = 8;
+
 /** The cluster version that a metadata change needs. A null value is a deletion. */
 export function metadataClusterVersion({
   space,
@@ -57,9 +62,15 @@ export function metadataClusterVersion({
 
 /** The cluster version that an operation needs, given its content. */
 export function operationClusterVersion(operation: Operation): number {
+  if (usesChosenLeaseId(operation)) return chosenLeaseIdsClusterVersion;
   if (operation.kind === "put" && operation.keepsExpiry === true) return operationClusterVersions.increment;
   if (setsExpiry(operation)) return operationClusterVersions.keysExpire;
   return operation.kind === "metadata" ? metadataClusterVersion(operation) : operationClusterVersions[operation.kind];
+}
+
+function usesChosenLeaseId(operation: Operation): boolean {
+  if (operation.kind === "leaseGrant") return operation.leaseId !== undefined;
+  return leasesUsed(operation).some(({ leaseId }) => isWideLeaseId(leaseId));
 }
 
 function setsExpiry(operation: Operation | TransactionOperation): boolean {

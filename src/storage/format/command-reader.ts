@@ -4,7 +4,9 @@
  */
 
 import { CborReader, majorTypes, simpleValues } from "../../base/cbor/cbor-reader.ts";
+import type { CborWriter } from "../../base/cbor/cbor-writer.ts";
 import { expiresAtMax } from "../../kv/limits.ts";
+import { type LeaseId, leaseIdFromWire, leaseIdToWire } from "../../kv/rows/lease-id.ts";
 
 /** Thrown for bytes that are not a command of a version that this node knows. The log must never contain one. */
 export class CommandFormatError extends Error {
@@ -87,6 +89,15 @@ export class CommandReader extends CborReader {
     return key;
   }
 
+  leaseId(): LeaseId {
+    const isWide = (this.bytes[this.offset] ?? 0) >> 5 === majorTypes.bytes;
+    if (!isWide) return this.uint();
+    const leaseId = leaseIdFromWire(this.tryBytes());
+    if (leaseId === undefined) throw this.#typeError("a whole number");
+    this.#at += 1;
+    return leaseId;
+  }
+
   expiresAt(): number {
     const expiresAt = this.uint();
     this.checkLimit("the time of an expiry in ms", expiresAt, expiresAtMax);
@@ -104,6 +115,13 @@ export class CommandReader extends CborReader {
   #typeError(expected: string): CommandFormatError {
     return new CommandFormatError(`item ${this.#at} is not ${expected}`);
   }
+}
+
+/** The inverse of `CommandReader.leaseId`. */
+export function writeLeaseId(writer: CborWriter, leaseId: LeaseId): void {
+  const wire = leaseIdToWire(leaseId);
+  if (typeof wire === "number") writer.writeUint(wire);
+  else writer.writeBytes(wire);
 }
 
 /** Checks the list's length against the length that its first items imply. */

@@ -12,10 +12,12 @@ import {
   keepAliveLeasesMax,
   leaseTtlMsMax,
   leaseTtlMsMin,
+  longLeaseTtlMsMax,
   sessionIdBytes,
 } from "../../kv/limits.ts";
 import { keyName } from "../../kv/rows/keys.ts";
-import { CommandFormatError, type CommandReader } from "./command-reader.ts";
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
+import { CommandFormatError, type CommandReader, writeLeaseId } from "./command-reader.ts";
 import { readMetadataChange, writeMetadataChange } from "./metadata.ts";
 import { readRange, readTransaction, writeRange, writeTransaction } from "./transaction.ts";
 
@@ -43,7 +45,7 @@ const formats: { readonly [Kind in Operation["kind"]]: OperationFormat<Operation
       kind: "put",
       key: items.key(),
       value: items.content(),
-      leaseId: items.uint(),
+      leaseId: items.leaseId(),
       condition: readCondition(items),
     }),
   },
@@ -91,21 +93,21 @@ const formats: { readonly [Kind in Operation["kind"]]: OperationFormat<Operation
     length: 2,
     write(writer, { leaseIds }) {
       writer.writeArrayLength(leaseIds.length);
-      for (const leaseId of leaseIds) writer.writeUint(leaseId);
+      for (const leaseId of leaseIds) writeLeaseId(writer, leaseId);
     },
     read: (items) => ({ kind: "leaseKeepAlive", leaseIds: readLeaseIds(items) }),
   },
   leaseRevoke: {
     opcode: 9,
     length: 2,
-    write: (writer, { leaseId }) => writer.writeUint(leaseId),
-    read: (items) => ({ kind: "leaseRevoke", leaseId: items.uint() }),
+    write: (writer, { leaseId }) => writeLeaseId(writer, leaseId),
+    read: (items) => ({ kind: "leaseRevoke", leaseId: items.leaseId() }),
   },
   leaseExpire: {
     opcode: 10,
     length: 3,
     write: writeDueLease,
-    read: (items) => ({ kind: "leaseExpire", leaseId: items.uint(), renewal: items.uint() }),
+    read: (items) => ({ kind: "leaseExpire", leaseId: items.leaseId(), renewal: items.uint() }),
   },
   compact: {
     opcode: 11,
@@ -143,7 +145,7 @@ const formats: { readonly [Kind in Operation["kind"]]: OperationFormat<Operation
       writer.writeUint(Math.abs(by));
       if (expiresAt !== undefined) writer.writeUint(lifetimeCodes.expiresAt);
       else writer.writeUint(ttlMs === undefined ? lifetimeCodes.lease : lifetimeCodes.ttl);
-      writer.writeUint(expiresAt ?? ttlMs ?? leaseId);
+      writeLeaseId(writer, expiresAt ?? ttlMs ?? leaseId);
       writeCondition(writer, condition);
     },
     read: readIncrement,
@@ -211,8 +213,18 @@ const expiringPut: OperationFormat<OperationOf<"put">> = {
   }),
 };
 
+const grantWithId: OperationFormat<OperationOf<"leaseGrant">> = {
+  opcode: 19,
+  length: 3,
+  write(writer, { ttlMs, leaseId = 0 }) {
+    writer.writeUint(ttlMs);
+    writeLeaseId(writer, leaseId);
+  },
+  read: (items) => ({ kind: "leaseGrant", ttlMs: readTtl(items, longLeaseTtlMsMax), leaseId: items.leaseId() }),
+};
+
 const byOpcode = new Map<number, OperationFormat>();
-for (const format of [...Object.values(formats), putWithTtl, putKeepingExpiry, expiringPut]) {
+for (const format of [...Object.values(formats), putWithTtl, putKeepingExpiry, expiringPut, grantWithId]) {
   assert(format.opcode < 32 && !byOpcode.has(format.opcode), "an opcode has one meaning");
   byOpcode.set(format.opcode, format);
 }
@@ -220,6 +232,7 @@ for (const format of [...Object.values(formats), putWithTtl, putKeepingExpiry, e
 export function formatOf(operation: Operation): OperationFormat {
   if (operation.kind === "put" && operation.keepsExpiry === true) return putKeepingExpiry;
   if (operation.kind === "put" && operation.expiresAt !== undefined) return expiringPut;
+  if (operation.kind === "leaseGrant" && operation.leaseId !== undefined) return grantWithId;
   return operation.kind === "put" && operation.ttlMs !== undefined ? putWithTtl : formats[operation.kind];
 }
 
@@ -233,12 +246,12 @@ export function formatOfOpcode(opcode: number): OperationFormat {
 function writePut(writer: CborWriter, { key, value, expiresAt, ttlMs, leaseId, condition }: OperationOf<"put">): void {
   writer.writeBytes(key);
   writer.writeBytes(value);
-  writer.writeUint(expiresAt ?? ttlMs ?? leaseId);
+  writeLeaseId(writer, expiresAt ?? ttlMs ?? leaseId);
   writeCondition(writer, condition);
 }
 
 function writeDueLease(writer: CborWriter, { leaseId, renewal }: DueLease): void {
-  writer.writeUint(leaseId);
+  writeLeaseId(writer, leaseId);
   writer.writeUint(renewal);
 }
 
@@ -255,7 +268,7 @@ function readIncrement(items: CommandReader): OperationOf<"increment"> {
 }
 
 function readLifetime(items: CommandReader, code: number): Pick<OperationOf<"put">, "leaseId" | "ttlMs" | "expiresAt"> {
-  if (code === lifetimeCodes.lease) return { leaseId: items.uint() };
+  if (code === lifetimeCodes.lease) return { leaseId: items.leaseId() };
   if (code === lifetimeCodes.ttl) return { leaseId: 0, ttlMs: readTtl(items) };
   if (code === lifetimeCodes.expiresAt) return { leaseId: 0, expiresAt: items.expiresAt() };
   throw new CommandFormatError(`its kind of lifetime is ${code}`);
@@ -267,20 +280,20 @@ export function readSessionId(items: CommandReader): Uint8Array {
   return sessionId;
 }
 
-function readTtl(items: CommandReader): number {
+function readTtl(items: CommandReader, ttlMsMax = leaseTtlMsMax): number {
   const ttlMs = items.uint();
   if (ttlMs < leaseTtlMsMin)
     items.exceededLimit ??= `a time to live in ms: ${ttlMs}, and the minimum is ${leaseTtlMsMin}`;
-  items.checkLimit("a time to live in ms", ttlMs, leaseTtlMsMax);
+  items.checkLimit("a time to live in ms", ttlMs, ttlMsMax);
   return ttlMs;
 }
 
-function readLeaseIds(items: CommandReader): readonly number[] {
+function readLeaseIds(items: CommandReader): readonly LeaseId[] {
   const length = items.list("its list of leases is not an array");
   if (length === 0) throw new CommandFormatError("it keeps 0 leases alive");
   items.checkLimit("leases to keep alive", length, keepAliveLeasesMax);
-  const leaseIds: number[] = [];
-  for (let remaining = length; remaining > 0; remaining -= 1) leaseIds.push(items.uint());
+  const leaseIds: LeaseId[] = [];
+  for (let remaining = length; remaining > 0; remaining -= 1) leaseIds.push(items.leaseId());
   return leaseIds;
 }
 
@@ -290,7 +303,7 @@ function readDueLeases(items: CommandReader): readonly DueLease[] {
   items.checkLimit("leases to expire", length / 2, expiredLeasesMax);
   const leases: DueLease[] = [];
   for (let remaining = length; remaining > 0; remaining -= 2) {
-    const leaseId = items.uint();
+    const leaseId = items.leaseId();
     leases.push({ leaseId, renewal: items.uint() });
   }
   return leases;

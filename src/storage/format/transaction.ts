@@ -15,7 +15,7 @@ import {
   type Transaction,
   type TransactionOperation,
 } from "../../kv/transaction.ts";
-import { CommandFormatError, type CommandReader, expectLength } from "./command-reader.ts";
+import { CommandFormatError, type CommandReader, expectLength, writeLeaseId } from "./command-reader.ts";
 
 const opcodes = { put: 1, get: 2, range: 3, delete: 4, deleteRange: 5, txn: 6, expiringPut: 7 } as const;
 /** The length of each operation's list, including the opcode. Indexed by opcode. */
@@ -90,7 +90,7 @@ function writeOperation(writer: CborWriter, operation: TransactionOperation): vo
       writer.writeBytes(operation.key);
       writer.writeBytes(operation.value);
       if (operation.expiresAt !== undefined) return writer.writeUint(operation.expiresAt);
-      writer.writeUint(operation.leaseId);
+      writeLeaseId(writer, operation.leaseId);
       writer.writeUint(operation.ttlMs);
       return;
     case "get":
@@ -123,7 +123,7 @@ function readOperation(items: CommandReader, depth: number): TransactionOperatio
         kind: "put",
         key: items.key(),
         value: items.content(),
-        leaseId: items.uint(),
+        leaseId: items.leaseId(),
         ttlMs: items.uint(),
       };
     case opcodes.expiringPut:

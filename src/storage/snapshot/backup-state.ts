@@ -17,6 +17,7 @@ import { leaseBytesOf } from "../../kv/machine/staged-batch.ts";
 import { type PlainMetadataItem, rowsOfMetadata } from "../../kv/metadata.ts";
 import { encodeExpiryRow } from "../../kv/rows/expiry-row.ts";
 import { attachmentKey, currentKey, dueKey, leaseKey } from "../../kv/rows/keys.ts";
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import { emptyMeta, exchangeHash, type StateMeta } from "../../kv/rows/meta.ts";
 import { type EncodedRecord, encodeValue } from "../../kv/rows/record.ts";
 import type { Row } from "../../kv/rows/row.ts";
@@ -55,7 +56,7 @@ class Renumbering {
   readonly #start: StartPosition;
   readonly #revisionOffset: number;
   /** By old id. */
-  readonly #leases = new Map<number, RestoredLease>();
+  readonly #leases = new Map<LeaseId, RestoredLease>();
 
   constructor(header: BackupHeader, nowMs: number) {
     this.#start = startPositionAt(nowMs);
@@ -76,7 +77,7 @@ class Renumbering {
   }
 
   /** Ids are assigned on first use, from the start index up. An offset could give an id that an earlier cluster has used. */
-  lease(oldId: number): RestoredLease {
+  lease(oldId: LeaseId): RestoredLease {
     const lease = this.#leases.get(oldId) ?? {
       id: this.#start.index * operationsMax + this.#leases.size,
       keys: 0,

@@ -8,6 +8,7 @@ import type { IngressRequest } from "../../../src/actors/ingress/request.ts";
 import type { Condition, Operation } from "../../../src/kv/command.ts";
 import { leaseTtlMsMin } from "../../../src/kv/limits.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
+import type { LeaseId } from "../../../src/kv/rows/lease-id.ts";
 import {
   type Compare,
   rangeOfPrefix,
@@ -184,7 +185,7 @@ export class Workload {
   }
 
   /** Usually no lease; otherwise an existing or an expired one. */
-  #leaseId(random: Random): number {
+  #leaseId(random: Random): LeaseId {
     if (random.chance(0.8)) return 0;
     const { leases } = this.#cluster.ledger.model;
     return leases.size === 0 || random.chance(0.2) ? 128 : random.pick([...leases.keys()]);

@@ -7,6 +7,7 @@ import type { Command, Condition, Operation } from "../../../src/kv/command.ts";
 import { type MachineLimits, machineLimits } from "../../../src/kv/limits.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
+import type { LeaseId } from "../../../src/kv/rows/lease-id.ts";
 import type { Compare, Transaction, TransactionOperation } from "../../../src/kv/transaction.ts";
 import { changesTwice } from "./changes-twice-model.ts";
 import { WriteSessionModel } from "./write-session-model.ts";
@@ -16,7 +17,7 @@ export interface ModelRecord {
   readonly createRevision: number;
   readonly modRevision: number;
   readonly version: number;
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly expiresAt?: number;
 }
 
@@ -205,7 +206,7 @@ export class Model {
       case "leasesExpire": {
         // In tests, there are few enough for one command.
         const ended = operation.leases.map((due) => {
-          if (!work.leases.has(due.leaseId)) return 0;
+          if (!work.leases.has(Number(due.leaseId))) return 0;
           return this.#endLease(work, { kind: "leaseExpire", ...due })["deleted"] as number;
         });
         return { kind: "leaseEnded", deleted: ended.reduce((sum, deleted) => sum + deleted, 0) };
@@ -271,16 +272,16 @@ export class Model {
     return id;
   }
 
-  #keepAlive(work: WorkingState, leaseId: number): Plain {
-    const lease = work.leases.get(leaseId);
+  #keepAlive(work: WorkingState, leaseId: LeaseId): Plain {
+    const lease = work.leases.get(Number(leaseId));
     if (lease === undefined) return { leaseId, ttlMs: 0 };
-    work.leases.set(leaseId, { ...lease, renewedTime: this.time, renewal: lease.renewal + 1 });
+    work.leases.set(Number(leaseId), { ...lease, renewedTime: this.time, renewal: lease.renewal + 1 });
     return { leaseId, ttlMs: lease.ttlMs };
   }
 
   #endLease(work: WorkingState, operation: Extract<Operation, { kind: "leaseRevoke" | "leaseExpire" }>): Plain {
     const { leaseId } = operation;
-    const lease = work.leases.get(leaseId);
+    const lease = work.leases.get(Number(leaseId));
     if (lease === undefined) throw new RejectionError({ kind: "leaseNotFound", leaseId });
     if (operation.kind === "leaseExpire") {
       const dueTime = Math.max(lease.renewedTime, this.termStartTime) + lease.ttlMs;
@@ -288,7 +289,7 @@ export class Model {
     }
     const keys = [...work.records].filter(([, record]) => record.leaseId === leaseId).map(([key]) => key);
     for (const key of keys.sort()) this.#delete(work, key);
-    work.leases.delete(leaseId);
+    work.leases.delete(Number(leaseId));
     return { kind: "leaseEnded", deleted: keys.length };
   }
 
@@ -317,7 +318,7 @@ export class Model {
         const granted = operation.ttlMs > 0 ? this.#grant(work, operation.ttlMs, true) : 0;
         const leaseId = granted === 0 ? operation.leaseId : granted;
         // A lease counts as it was before the transaction, whatever happens to its keys in it.
-        if (granted === 0 && leaseId !== 0 && !this.leases.has(leaseId))
+        if (granted === 0 && leaseId !== 0 && !this.leases.has(Number(leaseId)))
           throw new RejectionError({ kind: "leaseNotFound", leaseId });
         this.#put(work, latin1Of(operation.key), latin1Of(operation.value), leaseId, operation.expiresAt);
         return { kind: "put", modRevision: this.revision + 1, leaseId: granted };
@@ -350,8 +351,9 @@ export class Model {
     return keys.length;
   }
 
-  #put(work: WorkingState, key: string, value: string, leaseId: number, expiresAt?: number): void {
-    if (leaseId !== 0 && !work.leases.has(leaseId)) throw new RejectionError({ kind: "leaseNotFound", leaseId });
+  #put(work: WorkingState, key: string, value: string, leaseId: LeaseId, expiresAt?: number): void {
+    if (leaseId !== 0 && !work.leases.has(Number(leaseId)))
+      throw new RejectionError({ kind: "leaseNotFound", leaseId });
     const previous = work.records.get(key) ?? null;
     const modRevision = this.revision + 1;
     const createRevision = previous?.createRevision ?? modRevision;

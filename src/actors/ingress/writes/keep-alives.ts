@@ -4,6 +4,7 @@
  */
 
 import { keepAliveLeasesMax } from "../../../kv/limits.ts";
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import type { IngressContext } from "../context.ts";
 import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
@@ -12,7 +13,7 @@ import { deadlineRejection } from "./outcome.ts";
 import type { Proposals } from "./proposals.ts";
 
 interface PendingKeepAlive extends Wait {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   /** The shared command; null until it is created. */
   write: PendingWrite | null;
 }
@@ -30,7 +31,7 @@ export class KeepAlives implements Holder {
     this.#writes = writes;
   }
 
-  onRequest(ticket: Ticket, leaseId: number, deadlineMs: number): void {
+  onRequest(ticket: Ticket, leaseId: LeaseId, deadlineMs: number): void {
     const keepAlive = { ticket, deadlineMs, holder: this, leaseId, write: null };
     this.#context.waits.add(keepAlive);
     this.#batched.push(keepAlive);
@@ -44,7 +45,7 @@ export class KeepAlives implements Holder {
     if (this.#batched.length === 0) return;
     const batched = this.#batched.filter(({ ticket }) => this.#context.waits.has(ticket));
     this.#batched = [];
-    let leases = new Map<number, PendingKeepAlive[]>();
+    let leases = new Map<LeaseId, PendingKeepAlive[]>();
     for (const keepAlive of batched) {
       const sharing = leases.get(keepAlive.leaseId);
       if (sharing !== undefined) sharing.push(keepAlive);
@@ -57,7 +58,7 @@ export class KeepAlives implements Holder {
   }
 
   /** The command gets the latest of their deadlines; each keep-alive still times out at its own. */
-  #submit(leases: ReadonlyMap<number, readonly PendingKeepAlive[]>): void {
+  #submit(leases: ReadonlyMap<LeaseId, readonly PendingKeepAlive[]>): void {
     const { out, waits } = this.#context;
     const sharing = [...leases.values()].flat();
     const deadlineMs = Math.max(...sharing.map((keepAlive) => keepAlive.deadlineMs));

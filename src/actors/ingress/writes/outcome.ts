@@ -35,6 +35,7 @@ const appliesToOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partia
   notAnInteger: false,
   leaseNotFound: false,
   leaseFull: false,
+  leaseExists: false,
   alreadyCompacted: false,
   wrongRevision: false,
   keyChangedTwice: false,

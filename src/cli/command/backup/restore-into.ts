@@ -4,6 +4,8 @@
  */
 
 import { textOf } from "../../../client/support/bytes.ts";
+import { leaseTtlMsMax } from "../../../kv/limits.ts";
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { BackupFormatError, readBackup } from "../../../storage/backup/backup-file.ts";
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import type { Flags } from "../args/resolve.ts";
@@ -18,7 +20,7 @@ import { printFields, updateReadProgress } from "./backup-print.ts";
 export async function restoreInto(input: BackupInput, flags: Flags, prefix: string): Promise<number> {
   return await withClient(flags, true, async (client, progress) => {
     const waiting = progress.text;
-    const ttls = new Map<number, number>();
+    const ttls = new Map<LeaseId, number>();
     const { revision, keys } = await readBackup(input, (block, file) => {
       updateReadProgress(progress, input, file);
       if (block.kind === "leases") for (const { leaseId, ttlMs } of block.leases) ttls.set(leaseId, ttlMs);
@@ -50,7 +52,13 @@ interface LoadOptions {
   /** The prefix for every key. */
   readonly start: Uint8Array;
   /** TTLs by lease id in the backup. */
-  readonly ttls: ReadonlyMap<number, number>;
+  readonly ttls: ReadonlyMap<LeaseId, number>;
+}
+
+/** A put's TTL is limited, so a longer one becomes an expiry time. */
+function lifetimeOf(ttlMs: number | undefined, expiresAt: number | undefined) {
+  if (ttlMs !== undefined && ttlMs > leaseTtlMsMax) return { ttlMs: undefined, expires: new Date(Date.now() + ttlMs) };
+  return { ttlMs, expires: expiresAt === undefined ? undefined : new Date(expiresAt) };
 }
 
 async function load(
@@ -62,10 +70,9 @@ async function load(
   await readBackup(input, async (block) => {
     if (block.kind !== "keys") return;
     for (const { key, value, leaseId, expiresAt } of block.keys) {
-      const expires = expiresAt === undefined ? undefined : new Date(expiresAt);
       const ttlMs = leaseId === 0 ? undefined : ttls.get(leaseId);
       if (leaseId !== 0 && ttlMs === undefined) throw new BackupFormatError(input, "is damaged: it lacks a lease");
-      await loader.add({ key: Buffer.concat([start, key]), value, ttlMs, expires });
+      await loader.add({ key: Buffer.concat([start, key]), value, ...lifetimeOf(ttlMs, expiresAt) });
     }
     onBlock();
   });

@@ -5,6 +5,7 @@
 
 import type { Operation } from "../../../kv/command.ts";
 import type { Result } from "../../../kv/result.ts";
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseEmptyBody, parseJsonObject } from "../../parse/json-text.ts";
@@ -20,7 +21,7 @@ import { Page } from "../keys/page.ts";
 import { writeBody } from "../writes/key-writes.ts";
 import { sendRejection } from "../writes/response.ts";
 import { parseWriteOptions, writeOptionsOf } from "../writes/write-options.ts";
-import { parseLeaseId } from "./lease-id.ts";
+import { parseLeaseId, tryParseLeaseId } from "./lease-id.ts";
 
 const listParameters: readonly string[] = [...levelParameters, "limit", "cursor"];
 
@@ -103,15 +104,15 @@ function sendLeaseResult(exchange: Exchange, revision: number, result: Result): 
 }
 
 /** The id of the previous page's last lease; 0 for the first page. */
-function afterCursor(cursor: string | undefined): number {
+function afterCursor(cursor: string | undefined): LeaseId {
   if (cursor === undefined) return 0;
-  const leaseId = /^[1-9]\d{0,15}$/.test(cursor) ? Number(cursor) : Number.NaN;
-  if (Number.isSafeInteger(leaseId)) return leaseId;
+  const leaseId = tryParseLeaseId(cursor);
+  if (leaseId !== undefined) return leaseId;
   throw badRequest("the cursor was not issued by this store");
 }
 
 /** Parses a lease id from a path segment. */
-function leaseIdIn(id: string): number {
+function leaseIdIn(id: string): LeaseId {
   const decoded = percentDecode(id);
   if (decoded === undefined) throw badRequest("a % in the path is not followed by two hexadecimal digits");
   return parseLeaseId(decoded.toString());

@@ -7,6 +7,7 @@
 import type { Condition, Operation } from "../../../kv/command.ts";
 import { parseCount } from "../../../kv/count.ts";
 import type { Result } from "../../../kv/result.ts";
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { badRequest, Fields } from "../../parse/fields.ts";
 import { parseJsonObject } from "../../parse/json-text.ts";
 import type { OnApplied } from "../../service/dispatcher.ts";
@@ -146,7 +147,7 @@ function singleCondition(condition: WriteCondition, what: string): Condition {
 
 /** A key's lease, time to live or expiry time. */
 interface Lifetime {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly ttlMs?: number;
   readonly expiresAt?: number;
 }

@@ -32,6 +32,7 @@ export function sendWriteResult(exchange: Exchange, revision: number, result: Re
     case "conditionFailed":
     case "notAnInteger":
     case "leaseNotFound":
+    case "leaseExists":
     case "leaseFull":
     case "alreadyCompacted":
     case "wrongRevision":

@@ -18,13 +18,14 @@ import {
   type KeyRange,
   keyOfAttachment,
   keyOfCurrent,
+  leaseIdOfKey,
   leaseKey,
   metaKey,
-  numberOfKey,
   rangeOf,
   rowPrefixes,
   successorOf,
 } from "../../../kv/rows/keys.ts";
+import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { decodeMeta, emptyMeta, type StateMeta } from "../../../kv/rows/meta.ts";
 import { ReadAhead } from "../../../kv/rows/read-ahead.ts";
 import { type CurrentRecord, decodeRecord, type KeyRecord, type ValueRecord } from "../../../kv/rows/record.ts";
@@ -123,7 +124,7 @@ export class RowReadView implements ReadView {
       present: (key: Uint8Array) => this.#value(key),
       records: (range: KeyRange, order: Order) => recordsOf(readAhead, range, order),
     };
-    const options = { limits: machineLimits, revision: this.revision, firstLeaseId: 0, itemsPerStep };
+    const options = { limits: machineLimits, revision: this.revision, newLeaseId: () => 0, itemsPerStep };
     const drafting = draftTransaction(transaction, source, options);
     for (;;) {
       const step = verifiedSync(() => drafting.next());
@@ -140,14 +141,14 @@ export class RowReadView implements ReadView {
     }
   }
 
-  lease(leaseId: number): Lease | undefined {
+  lease(leaseId: LeaseId): Lease | undefined {
     const row = this.#rows.get(leaseKey(leaseId));
     return row === undefined ? undefined : this.#leaseIn(leaseKey(leaseId), row);
   }
 
-  async leases({ after, limit }: { readonly after: number; readonly limit: number }): Promise<readonly Lease[]> {
+  async leases({ after, limit }: { readonly after: LeaseId; readonly limit: number }): Promise<readonly Lease[]> {
     const rows = await this.#read(
-      { from: leaseKey(after + 1), to: rangeOf(rowPrefixes.lease).to, order: "asc" },
+      { from: successorOf(leaseKey(after)), to: rangeOf(rowPrefixes.lease).to, order: "asc" },
       limit,
     );
     return rows.map(({ key, value }) => this.#leaseIn(key, value));
@@ -180,7 +181,7 @@ export class RowReadView implements ReadView {
 
   #leaseIn(rowKey: Uint8Array, row: Uint8Array): Lease {
     const lease = verifiedSync(() => decodeLease(rowKey, row, crc32));
-    return leaseOf(numberOfKey(rowKey), lease, this.#meta.termStartTime);
+    return leaseOf(leaseIdOfKey(rowKey), lease, this.#meta.termStartTime);
   }
 
   /** Reads up to `rowsMax` rows. */

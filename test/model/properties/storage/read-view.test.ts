@@ -121,7 +121,7 @@ for (const [name, open] of [
             const [next, ...others] = await view.leases({ after, limit: 1 });
             expect(others).to.deep.equal([]);
             if (next === undefined) break;
-            paged.push(next.leaseId);
+            paged.push(Number(next.leaseId));
           }
           expect(paged).to.deep.equal(leases.map(([id]) => id));
           for (const [id] of leases) {

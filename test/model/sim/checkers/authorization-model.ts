@@ -6,15 +6,16 @@
 import { decode } from "../../../../src/base/cbor/codec.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
 import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
+import type { LeaseId } from "../../../../src/kv/rows/lease-id.ts";
 import { decodeToken } from "../../../../src/kv/token.ts";
 import { rangeOfPrefix, type TransactionOperation } from "../../../../src/kv/transaction.ts";
 import { latin1Of, type ModelLease, type ModelRecord } from "../../../unit/kv/model.ts";
 
 export interface AuthorizationState {
   readonly records: ReadonlyMap<string, ModelRecord>;
-  readonly leases: ReadonlyMap<number, ModelLease>;
+  readonly leases: ReadonlyMap<LeaseId, ModelLease>;
   /** The write prefixes of the token that created a lease, by the lease's id. */
-  readonly owners: ReadonlyMap<number, readonly Uint8Array[]>;
+  readonly owners: ReadonlyMap<LeaseId, readonly Uint8Array[]>;
 }
 
 /** Everything that an operation touches, in any branch. */
@@ -23,8 +24,8 @@ interface Touched {
   readonly read: KeyRange[];
   /** Keys whose existence and revisions it reveals. */
   readonly seen: KeyRange[];
-  readonly leaseIds: number[];
-  readonly attached: { readonly leaseId: number; readonly key: Uint8Array }[];
+  readonly leaseIds: LeaseId[];
+  readonly attached: { readonly leaseId: LeaseId; readonly key: Uint8Array }[];
 }
 
 /** `document` is the encoded token; empty if no token has that name and index. */
@@ -42,9 +43,9 @@ export function authorizeInModel(
   if (touched === "nothing") return null;
   const ofLeases = [...records].filter(([, { leaseId }]) => leases.has(leaseId) && touched.leaseIds.includes(leaseId));
   const written = [...touched.written, ...ofLeases.map(([key]) => rangeOfKey(Buffer.from(key, "latin1")))];
-  const ownerOf = (leaseId: number): readonly Uint8Array[] =>
+  const ownerOf = (leaseId: LeaseId): readonly Uint8Array[] =>
     (leases.has(leaseId) && owners.get(leaseId)) || [new Uint8Array(0)];
-  const overlaps = (leaseId: number): boolean =>
+  const overlaps = (leaseId: LeaseId): boolean =>
     ownerOf(leaseId).some((own) => isWithin(rangeOfKey(own), write)) ||
     write.some((prefix) => isWithin(rangeOfKey(prefix), ownerOf(leaseId)));
   const isAllowed =

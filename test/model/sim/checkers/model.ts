@@ -7,6 +7,7 @@
 import { decode } from "../../../../src/base/cbor/codec.ts";
 import type { Command, Idempotency, Operation } from "../../../../src/kv/command.ts";
 import type { Result } from "../../../../src/kv/result.ts";
+import type { LeaseId } from "../../../../src/kv/rows/lease-id.ts";
 import { decodeToken } from "../../../../src/kv/token.ts";
 import type { Transaction } from "../../../../src/kv/transaction.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
@@ -65,13 +66,13 @@ export class Model {
   readonly #records = new Map<string, ExpectedRecord>();
   /** When the leader appended the first entry of the current term, and the last renewal of each lease. */
   #termStartUs = 0;
-  readonly #renewedUs = new Map<number, { readonly renewal: number; readonly us: number }>();
+  readonly #renewedUs = new Map<LeaseId, { readonly renewal: number; readonly us: number }>();
   /** Values whose writes were reported as not applied. */
   readonly #notApplied = new Set<string>();
   readonly #values = new Set<string>();
   #changesSeen = 0;
   #clusterVersion = 1;
-  readonly #owners = new Map<number, readonly Uint8Array[]>();
+  readonly #owners = new Map<LeaseId, readonly Uint8Array[]>();
 
   constructor(world: World) {
     this.#world = world;
@@ -95,7 +96,7 @@ export class Model {
     return this.#machine.termStartTime;
   }
 
-  get leases(): ReadonlyMap<number, ModelLease> {
+  get leases(): ReadonlyMap<LeaseId, ModelLease> {
     return this.#machine.leases;
   }
 
@@ -157,7 +158,7 @@ export class Model {
   }
 
   /** From cluster version 5 on, a lease granted with a token belongs to that token's write prefixes. */
-  #noteOwners({ principal }: Command, before: ReadonlyMap<number, ModelLease>): void {
+  #noteOwners({ principal }: Command, before: ReadonlyMap<LeaseId, ModelLease>): void {
     if (principal === undefined || this.#clusterVersion < 5) return;
     const document = this.metadata.get(`tokens ${latin1Of(principal.token)}`)?.value ?? "";
     const rights = decodeToken(Buffer.from(document, "latin1"), { decode })?.permissions;
@@ -247,7 +248,7 @@ export class Model {
   }
 
   /** No lease expires before its TTL has passed on the fastest possible clock. */
-  #checkExpiry(leaseId: number, before: ReadonlyMap<number, ModelLease>, appendedUs: number): void {
+  #checkExpiry(leaseId: LeaseId, before: ReadonlyMap<LeaseId, ModelLease>, appendedUs: number): void {
     const { coverage } = this.#world;
     const lease = before.get(leaseId);
     if (lease === undefined) return;

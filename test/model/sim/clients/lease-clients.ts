@@ -6,6 +6,7 @@
 
 import type { IngressRequest, Outcome } from "../../../../src/actors/ingress/request.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
+import type { LeaseId } from "../../../../src/kv/rows/lease-id.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { Random } from "../random.ts";
 import type { Workload } from "../workload.ts";
@@ -19,7 +20,7 @@ export type SendRequest = (
 ) => void;
 
 interface HeldLease {
-  readonly leaseId: number;
+  readonly leaseId: LeaseId;
   readonly ttlMs: number;
 }
 

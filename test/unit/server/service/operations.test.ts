@@ -113,7 +113,7 @@ describe("service", () => {
   describe("leases", () => {
     function grant(): number {
       const { result } = node.apply({ kind: "leaseGrant", ttlMs: 60_000 });
-      return result.kind === "leaseGranted" ? result.leaseId : 0;
+      return result.kind === "leaseGranted" ? Number(result.leaseId) : 0;
     }
 
     it("are shown with their keys until they are revoked", async () => {

@@ -128,7 +128,7 @@ describe("service: permissions", () => {
       expected: "any",
     });
     const { result } = node.apply({ kind: "leaseGrant", ttlMs: 60_000 });
-    leaseId = result.kind === "leaseGranted" ? result.leaseId : 0;
+    leaseId = result.kind === "leaseGranted" ? Number(result.leaseId) : 0;
     node.apply(putOperation("a/1", "v", leaseId));
   });
 
