@@ -6,6 +6,7 @@
  */
 
 import type { MetadataChange } from "./metadata.ts";
+import type { RangeTransaction } from "./ranges/transaction.ts";
 import type { KeyRange } from "./rows/keys.ts";
 import type { LeaseId } from "./rows/lease-id.ts";
 import type { Transaction } from "./transaction.ts";
@@ -70,6 +71,8 @@ export type Operation =
   /** All keys in the range, in one revision. */
   | { readonly kind: "deleteRange"; readonly range: KeyRange }
   | { readonly kind: "txn"; readonly transaction: Transaction }
+  /** Its result is never saved, so its command has no `idempotency`. Since cluster version 8. */
+  | { readonly kind: "rangeTxn"; readonly transaction: RangeTransaction }
   /**
    * With `leaseId`, since cluster version 8, the lease gets that id, or a generated one for 0, and `ttlMs` may reach
    * `longLeaseTtlMsMax`.

@@ -8,10 +8,15 @@
  * Those apply as no-ops, so a higher value would change what such a log means.
  */
 
-/** Operations in a transaction, counting all branches, nested transactions and their contents. */
+/**
+ * Operations in a transaction, counting all branches, nested transactions and their contents. For a range transaction,
+ * its width (`widthOf`).
+ */
 export const operationsMax = 128;
 /** Compares in a transaction, including nested ones. */
 export const comparesMax = 128;
+/** Operations and compares in a range transaction, including nested ones. */
+export const rangeTransactionPartsMax = 8192;
 /** Items of one `range` in a transaction. */
 export const rangeLimitMax = 10_000;
 export const leaseTtlMsMin = 1000;
@@ -46,6 +51,13 @@ export interface MachineLimits {
   /** The size and number of the keys in one transaction's results, which are read and returned at once. */
   readonly resultBytesMax: number;
   readonly resultKeysMax: number;
+  /** The size of one range transaction's results. The largest deletion fits, with its previous values. */
+  readonly rangeResultBytesMax: number;
+  /** The number and size of the keys that one range transaction reads. Later commands wait for it on every node. */
+  readonly scannedKeysMax: number;
+  readonly scannedBytesMax: number;
+  /** The size of the values that the puts of one range transaction keep. Each is written again. */
+  readonly keptBytesMax: number;
   /** The number and size of the keys attached to one lease, which one command must be able to delete. */
   readonly leaseKeysMax: number;
   readonly leaseBytesMax: number;
@@ -76,6 +88,10 @@ export const machineLimits: MachineLimits = {
   deletedBytesMax: 64 * 1024 * 1024,
   resultBytesMax: 16 * 1024 * 1024,
   resultKeysMax: rangeLimitMax,
+  rangeResultBytesMax: 72 * 1024 * 1024,
+  scannedKeysMax: 1_000_000,
+  scannedBytesMax: 1024 * 1024 * 1024,
+  keptBytesMax: 16 * 1024 * 1024,
   leaseKeysMax: 10_000,
   leaseBytesMax: 64 * 1024 * 1024,
   expiredKeysMax: 4096,

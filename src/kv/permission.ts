@@ -9,6 +9,8 @@
  */
 
 import type { Operation } from "./command.ts";
+import type { RangeCompare } from "./ranges/compare.ts";
+import { isSingleKey, operationsIn, type RangeOperation, type RangeTransaction } from "./ranges/transaction.ts";
 import { compareBytes, type KeyRange, successorOf } from "./rows/keys.ts";
 import type { LeaseId } from "./rows/lease-id.ts";
 import {
@@ -74,6 +76,12 @@ export function leasesUsed(operation: Operation): readonly LeaseUse[] {
       return operation.leaseId === 0 ? [] : [operation];
     case "txn":
       return leasesIn(operation.transaction);
+    case "rangeTxn":
+      return operationsIn(operation.transaction).flatMap((each) =>
+        each.kind === "put" && each.leaseId !== null && each.leaseId !== 0
+          ? { leaseId: each.leaseId, key: each.key }
+          : [],
+      );
     case "leaseKeepAlive":
       return operation.leaseIds.map((leaseId) => ({ leaseId }));
     case "leaseRevoke":
@@ -125,6 +133,8 @@ function mayOperate(operation: Operation, permissions: Permissions): boolean {
       return covers(write, operation.range);
     case "txn":
       return mayTransact(operation.transaction, permissions);
+    case "rangeTxn":
+      return mayTransactRanges(operation.transaction, permissions);
     case "leaseGrant":
     case "leaseKeepAlive":
     case "leaseRevoke":
@@ -172,8 +182,35 @@ function isConditionRead(
   { range, values }: Extract<TransactionOperation, { kind: "range" }>,
   { write }: Permissions,
 ): boolean {
-  const { from, to } = rangeOfKey(range.from);
-  return !values && range.to !== null && to !== null && compareBytes(range.to, to) === 0 && isCovered(write, from);
+  return !values && isSingleKey(range) && isCovered(write, range.from);
+}
+
+/** Checks both branches, whichever is taken. */
+function mayTransactRanges({ compares, success, failure }: RangeTransaction, permissions: Permissions): boolean {
+  return (
+    compares.every((compare) => mayCompareRange(compare, permissions)) &&
+    [...success, ...failure].every((operation) => mayRunRangePart(operation, permissions))
+  );
+}
+
+/** Write permission is enough only for one key, and not for its value. */
+export function mayCompareRange({ range, target }: RangeCompare, { read, write }: Permissions): boolean {
+  return covers(read, range) || (target !== "value" && isSingleKey(range) && isCovered(write, range.from));
+}
+
+/** A write that returns the previous values also needs read permission. */
+export function mayRunRangePart(operation: RangeOperation, permissions: Permissions): boolean {
+  const { read, write } = permissions;
+  switch (operation.kind) {
+    case "put":
+      return isCovered(write, operation.key) && (!operation.previous || isCovered(read, operation.key));
+    case "delete":
+      return covers(write, operation.range) && (!operation.previous || covers(read, operation.range));
+    case "range":
+      return covers(read, operation.range);
+    case "txn":
+      return mayTransactRanges(operation.transaction, permissions);
+  }
 }
 
 /** The range of one key. */

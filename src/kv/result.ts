@@ -3,8 +3,10 @@
  * The result of a command, as the node that proposed it receives it.
  */
 
-import { isBytes } from "./rows/bytes.ts";
-import { type LeaseId, leaseIdFromWire, leaseIdToWire } from "./rows/lease-id.ts";
+import { branchFromWire, branchToWire } from "./ranges/result-wire.ts";
+import type { BranchResults } from "./ranges/transaction.ts";
+import { bytesAt, itemFromWire, itemToWire, leaseIdIn, listAt, listOf, numberAt } from "./result-fields.ts";
+import { type LeaseId, leaseIdToWire } from "./rows/lease-id.ts";
 import type { KeyItem } from "./rows/record.ts";
 
 /** The result of one operation in a transaction, at the same position. */
@@ -31,6 +33,7 @@ export type Result =
   | { readonly kind: "putAll" }
   /** `results` is null for a retry whose results were too large to save. */
   | { readonly kind: "txn"; readonly succeeded: boolean; readonly results: readonly TransactionResult[] | null }
+  | ({ readonly kind: "rangeTxn" } & BranchResults)
   | { readonly kind: "leaseGranted"; readonly leaseId: LeaseId; readonly ttlMs: number }
   /** In request order. */
   | { readonly kind: "leasesRenewed"; readonly leases: readonly RenewedLease[] }
@@ -54,12 +57,14 @@ export type Rejection =
   /** A grant chose the id of an existing lease. */
   | { readonly kind: "leaseExists"; readonly leaseId: LeaseId }
   | { readonly kind: "alreadyCompacted"; readonly compactedRevision: number }
-  /** `compact` named revision 0 or a future one. `revision` is the store's current revision. */
+  /** `compact` named revision 0 or a future one, or a range transaction a future one. `revision` is the store's current revision. */
   | { readonly kind: "wrongRevision"; readonly revision: number }
+  /** A put was to keep the value or the lease of a key that does not exist. */
+  | { readonly kind: "keyNotFound" }
   /** Some path through the transaction changes a key twice. */
   | { readonly kind: "keyChangedTwice" }
-  /** The command would delete or return more keys or bytes than the limits allow. The values of `what` are stored. */
-  | { readonly kind: "tooLarge"; readonly what: "deletion" | "answer" }
+  /** The command would process more keys or bytes than the limits allow. */
+  | { readonly kind: "tooLarge"; readonly what: (typeof exceededLimits)[number] }
   /** The idempotency key belongs to another request. This result is not saved. */
   | { readonly kind: "idempotencyMismatch" }
   /** No capacity for another idempotency record or write session; retry later. This result is not saved. */
@@ -72,6 +77,9 @@ export type Rejection =
   | { readonly kind: "tokenRevoked" }
   /** The token lacks permission for part of the command. This result is not saved. */
   | { readonly kind: "forbidden" };
+
+/** These values are stored. Only range transactions exceed the last three. */
+const exceededLimits = ["deletion", "answer", "rangeResults", "scan", "keptValues"] as const;
 
 export type MetadataRejection = "present" | "absent" | "full";
 
@@ -168,7 +176,7 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
   tooLarge: {
     code: 15,
     toWire: (code, { what }) => [code, what],
-    fromWire: (wire) => ({ kind: "tooLarge", what: wire[1] === "deletion" ? "deletion" : "answer" }),
+    fromWire: (wire) => ({ kind: "tooLarge", what: exceededLimits.find((each) => each === wire[1]) ?? "answer" }),
   },
   idempotencyMismatch: formatWithoutFields("idempotencyMismatch", 16),
   sessionsFull: formatWithoutFields("sessionsFull", 17),
@@ -205,6 +213,12 @@ const formats: { readonly [Kind in Result["kind"]]: ResultFormat<Extract<Result,
     toWire: (code, { leaseId }) => [code, leaseIdToWire(leaseId)],
     fromWire: (wire) => ({ kind: "leaseExists", leaseId: leaseIdIn(wire, 1) }),
   },
+  rangeTxn: {
+    code: 27,
+    toWire: (code, branch) => branchToWire(code, branch),
+    fromWire: (wire) => ({ kind: "rangeTxn", ...branchFromWire(wire) }),
+  },
+  keyNotFound: formatWithoutFields("keyNotFound", 28),
 };
 
 const byCode = new Map<unknown, ResultFormat>(Object.values(formats).map((format) => [format.code, format]));
@@ -260,56 +274,9 @@ function transactionResultFromWire(wire: unknown): TransactionResult {
   }
 }
 
-function itemToWire({ key, value, createRevision, modRevision, version, leaseId, expiresAt }: KeyItem): unknown[] {
-  const wire = [key, value, createRevision, modRevision, version, leaseIdToWire(leaseId)];
-  return expiresAt === undefined ? wire : [...wire, expiresAt];
-}
-
-function itemFromWire(wire: unknown): KeyItem {
-  const items = listOf(wire);
-  const [key, value] = items;
-  if (!isBytes(key) || (value !== null && !isBytes(value))) throw new RangeError("not the wire form of an item");
-  return {
-    key,
-    value,
-    createRevision: numberAt(items, 2),
-    modRevision: numberAt(items, 3),
-    version: numberAt(items, 4),
-    leaseId: leaseIdIn(items, 5),
-    ...(items.length > 6 ? { expiresAt: numberAt(items, 6) } : null),
-  };
-}
-
 function renewedLeasesFromWire(flat: readonly unknown[]): readonly RenewedLease[] {
   const leases: RenewedLease[] = [];
   for (let at = 0; at < flat.length; at += 2)
     leases.push({ leaseId: leaseIdIn(flat, at), ttlMs: numberAt(flat, at + 1) });
   return leases;
-}
-
-function numberAt(wire: readonly unknown[], at: number): number {
-  const value = wire[at];
-  if (typeof value !== "number") throw new RangeError("not the wire form of a result");
-  return value;
-}
-
-function leaseIdIn(wire: readonly unknown[], at: number): LeaseId {
-  const leaseId = leaseIdFromWire(wire[at]);
-  if (leaseId === undefined) throw new RangeError("not the wire form of a result");
-  return leaseId;
-}
-
-function bytesAt(wire: readonly unknown[], at: number): Uint8Array {
-  const value = wire[at];
-  if (!isBytes(value)) throw new RangeError("not the wire form of a result");
-  return value;
-}
-
-function listAt(wire: readonly unknown[], at: number): readonly unknown[] {
-  return listOf(wire[at]);
-}
-
-function listOf(value: unknown): readonly unknown[] {
-  if (!Array.isArray(value)) throw new RangeError("not the wire form of a result");
-  return value;
 }

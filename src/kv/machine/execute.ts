@@ -9,6 +9,7 @@
 import type { Condition, KeyValue, Operation } from "../command.ts";
 import { decodeCount, encodeCount } from "../count.ts";
 import { operationsMax } from "../limits.ts";
+import { draftRangeTransaction } from "../ranges/draft.ts";
 import type { Rejection, Result } from "../result.ts";
 import { attachmentScan, currentScan } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
@@ -46,6 +47,7 @@ export function scansOf(operation: Operation): readonly Scan[] {
     case "keysExpire":
     case "putAll":
     case "txn":
+    case "rangeTxn":
       return [];
   }
 }
@@ -58,6 +60,7 @@ const small = {
   delete: true,
   deleteRange: false,
   txn: false,
+  rangeTxn: false,
   leaseGrant: true,
   leaseKeepAlive: true,
   leaseRevoke: false,
@@ -118,6 +121,11 @@ export function* prepare(execution: Execution, operation: Operation): Steps<Stag
     }
     case "txn":
       return yield* prepareTransaction(execution, operation.transaction);
+    case "rangeTxn": {
+      const draft = yield* draftRangeTransaction(execution, operation.transaction);
+      if (draft.kind !== "draft") return unchanged(draft);
+      return stagingOf(execution, draft, { kind: "rangeTxn", succeeded: draft.succeeded, results: draft.results });
+    }
     case "leaseRevoke":
     case "leaseExpire":
       return yield* prepareLeaseEnd(execution, operation);
@@ -233,15 +241,21 @@ function* prepareTransaction(execution: Execution, transaction: Transaction): St
   const options = { limits, revision, newLeaseId: (position: number) => newLeaseId(execution, position), itemsPerStep };
   const draft = yield* draftTransaction(transaction, batch, options);
   if (draft.kind !== "draft") return unchanged(draft);
+  return stagingOf(execution, draft, { kind: "txn", succeeded: draft.succeeded, results: draft.results });
+}
+
+type DraftedChanges = Pick<Draft, "changes" | "changedKeys">;
+
+function stagingOf(execution: Execution, draft: DraftedChanges, result: Result): Staging {
   const puts: LeasedPut[] = [];
   for (const change of draft.changes)
     if (change.kind === "put" && change.ttlMs === 0 && change.record.leaseId !== 0)
       puts.push({ key: change.key, value: change.record.value, leaseId: change.record.leaseId });
   const rejection = validateLeasedPuts(execution, puts);
-  return rejection === null ? () => stageDraft(execution, draft) : unchanged(rejection);
+  return rejection === null ? () => stageDraft(execution, draft, result) : unchanged(rejection);
 }
 
-function* stageDraft(execution: Execution, draft: Draft): Steps<ExecutionOutcome> {
+function* stageDraft(execution: Execution, draft: DraftedChanges, result: Result): Steps<ExecutionOutcome> {
   const { batch, itemsPerStep, revision, time } = execution;
   batch.expectChanges(draft.changedKeys);
   let ordinal = 0;
@@ -258,8 +272,7 @@ function* stageDraft(execution: Execution, draft: Draft): Steps<ExecutionOutcome
       batch.leases.grant(record.leaseId, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
     batch.put(key, record.value, record, { revision, ordinal: ordinal++ }, time);
   }
-  const { succeeded, results } = draft;
-  return { result: { kind: "txn", succeeded, results }, changed: draft.changes.length > 0 };
+  return { result, changed: draft.changes.length > 0 };
 }
 
 interface LeasedPut {

@@ -5,6 +5,7 @@
  */
 
 import type { MachineLimits } from "../limits.ts";
+import { holdsFor } from "../ranges/compare.ts";
 import type { Rejection, TransactionResult } from "../result.ts";
 import { compareBytes, type KeyRange, keyName, keyOfCurrent } from "../rows/keys.ts";
 import type { LeaseId } from "../rows/lease-id.ts";
@@ -13,7 +14,7 @@ import { isBefore, RowsMissingError } from "../rows/read-ahead.ts";
 import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
 import type { Order, Row } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
-import { type Compare, isInRange, type Transaction, type TransactionOperation } from "../transaction.ts";
+import { isInRange, type Transaction, type TransactionOperation } from "../transaction.ts";
 
 export interface Keyed<Value> {
   readonly key: Uint8Array;
@@ -98,7 +99,7 @@ class DraftBuilder {
   }
 
   *run({ compares, success, failure }: Transaction): Steps<{ succeeded: boolean; results: TransactionResult[] }> {
-    const succeeded = compares.every((compare) => holds(compare, this.#present(compare.key)));
+    const succeeded = compares.every((compare) => holdsFor(compare, this.#present(compare.key)));
     const results: TransactionResult[] = [];
     for (const operation of succeeded ? success : failure) {
       results.push(yield* this.#execute(operation));
@@ -232,7 +233,7 @@ interface RecordScan<Value> {
 }
 
 /** Visits records until `visit` returns false. If rows are missing, it resumes after the ones already visited. */
-function* forEachRecord<Value>(
+export function* forEachRecord<Value>(
   { itemsPerStep, range, order, records }: RecordScan<Value>,
   visit: (found: Keyed<Value>) => boolean,
 ): Steps<void> {
@@ -251,27 +252,5 @@ function* forEachRecord<Value>(
       else if (order === "asc") remaining = { ...remaining, from: keyOfCurrent(rest.from) };
       else remaining = { ...remaining, to: keyOfCurrent(rest.to) };
     }
-  }
-}
-
-function holds(compare: Compare, record: KeyRecord | undefined): boolean {
-  if (compare.target === "value") {
-    if (record === undefined) return false;
-    return isOrdered(compareBytes(record.value, compare.operand), compare.operator);
-  }
-  return isOrdered((record?.[compare.target] ?? 0) - compare.operand, compare.operator);
-}
-
-/** `difference` is negative, 0 or positive if the stored value is below, equal to or above the operand. */
-function isOrdered(difference: number, operator: Compare["operator"]): boolean {
-  switch (operator) {
-    case "=":
-      return difference === 0;
-    case "!=":
-      return difference !== 0;
-    case "<":
-      return difference < 0;
-    case ">":
-      return difference > 0;
   }
 }

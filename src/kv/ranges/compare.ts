@@ -4,6 +4,7 @@
  */
 
 import { compareBytes, type KeyRange } from "../rows/keys.ts";
+import type { LeaseId } from "../rows/lease-id.ts";
 import type { KeyItem } from "../rows/record.ts";
 import type { CompareOperator, NumberTarget } from "../transaction.ts";
 
@@ -15,7 +16,7 @@ export type RangeCompare = { readonly range: KeyRange; readonly operator: Compar
   | { readonly target: "value"; readonly operand: Uint8Array }
   /** A safe integer of either sign. */
   | { readonly target: NumberTarget; readonly operand: number }
-  | { readonly target: "leaseId"; readonly operand: KeyItem["leaseId"] }
+  | { readonly target: "leaseId"; readonly operand: LeaseId }
 );
 
 type Comparison = RangeCompare extends infer Each ? (Each extends RangeCompare ? Omit<Each, "range"> : never) : never;

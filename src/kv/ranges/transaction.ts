@@ -6,7 +6,8 @@
  * through it is known before any operation runs. Deletions may overlap.
  */
 
-import type { KeyRange } from "../rows/keys.ts";
+import { compareBytes, type KeyRange } from "../rows/keys.ts";
+import type { LeaseId } from "../rows/lease-id.ts";
 import type { KeyItem } from "../rows/record.ts";
 import type { RangeCompare } from "./compare.ts";
 import type { Selected, Selection } from "./selection.ts";
@@ -17,7 +18,7 @@ export interface RangePut {
   /** Null: the key keeps its value, and must exist. */
   readonly value: Uint8Array | null;
   /** 0: no lease. Null: the key keeps its lease and expiry, and must exist. */
-  readonly leaseId: KeyItem["leaseId"] | null;
+  readonly leaseId: LeaseId | null;
   /** Whether to return the key as it was. */
   readonly previous: boolean;
 }
@@ -66,4 +67,25 @@ export interface BranchResults {
 /** The puts, reads and deletions of both branches and of nested transactions, in order. */
 export function operationsIn({ success, failure }: RangeTransaction): readonly (RangePut | RangeRead | RangeDelete)[] {
   return [...success, ...failure].flatMap((each) => (each.kind === "txn" ? operationsIn(each.transaction) : each));
+}
+
+/** The longest of its three lists, plus the greatest width of a nested transaction. */
+export function widthOf({ compares, success, failure }: RangeTransaction): number {
+  let nested = 0;
+  for (const operation of [...success, ...failure])
+    if (operation.kind === "txn") nested = Math.max(nested, widthOf(operation.transaction));
+  return Math.max(compares.length, success.length, failure.length) + nested;
+}
+
+/** Counts compares and operations in both branches and in nested transactions. A nested one is an operation too. */
+export function partsOf({ compares, success, failure }: RangeTransaction): number {
+  let parts = compares.length;
+  for (const operation of [...success, ...failure])
+    parts += operation.kind === "txn" ? 1 + partsOf(operation.transaction) : 1;
+  return parts;
+}
+
+/** Whether `from` is the only possible key in the range. */
+export function isSingleKey({ from, to }: KeyRange): boolean {
+  return to?.length === from.length + 1 && to.at(-1) === 0 && compareBytes(to.subarray(0, -1), from) === 0;
 }

@@ -35,11 +35,13 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "leaseExists":
       return ["PRECONDITION_FAILED", `lease ${result.leaseId} exists already`];
     case "leaseFull":
-      return ["BAD_REQUEST", `lease ${result.leaseId} holds as many keys, or bytes, as one may`];
+      return ["BAD_REQUEST", leaseFullDetail(result)];
     case "alreadyCompacted":
       return ["COMPACTED", compactedDetail(result.compactedRevision)];
     case "wrongRevision":
       return ["BAD_REQUEST", wrongRevisionDetail(result)];
+    case "keyNotFound":
+      return ["BAD_REQUEST", "a put can keep the value or the lease only of a key that exists"];
     case "keyChangedTwice":
       return ["BAD_REQUEST", "one path through the transaction changes a key twice"];
     case "tooLarge":
@@ -62,6 +64,7 @@ export function errorOfResult(result: Result, isInSession: boolean): ResultError
     case "putAll":
     case "deleted":
     case "txn":
+    case "rangeTxn":
     case "compacted":
     case "leaseGranted":
     case "leasesRenewed":
@@ -107,9 +110,24 @@ function wrongRevisionDetail({ revision }: Extract<Result, { kind: "wrongRevisio
   return `a store can be compacted from revision 1 to its current revision, ${revision}`;
 }
 
+function leaseFullDetail({ leaseId }: Extract<Result, { kind: "leaseFull" }>): string {
+  const { leaseKeysMax, leaseBytesMax } = machineLimits;
+  return `lease ${leaseId} holds as many keys, or bytes, as one may: ${leaseKeysMax} keys or ${leaseBytesMax} bytes`;
+}
+
 function tooLargeDetail({ what }: Extract<Result, { kind: "tooLarge" }>): string {
   const { deletedKeysMax, deletedBytesMax, resultBytesMax, resultKeysMax } = machineLimits;
-  return what === "deletion"
-    ? `it would delete more than ${deletedKeysMax} keys or ${deletedBytesMax} bytes in one command: delete smaller ranges`
-    : `its response would be larger than ${resultBytesMax} bytes or ${resultKeysMax} keys: ask for fewer keys, or without their values`;
+  const { rangeResultBytesMax, scannedKeysMax, scannedBytesMax, keptBytesMax } = machineLimits;
+  switch (what) {
+    case "deletion":
+      return `it would delete more than ${deletedKeysMax} keys or ${deletedBytesMax} bytes in one command: delete smaller ranges`;
+    case "answer":
+      return `its response would be larger than ${resultBytesMax} bytes or ${resultKeysMax} keys: ask for fewer keys, or without their values`;
+    case "rangeResults":
+      return `its response would be larger than ${rangeResultBytesMax} bytes: ask for fewer keys, or without their values`;
+    case "scan":
+      return `it would read more than ${scannedKeysMax} keys or ${scannedBytesMax} bytes in one command: use smaller ranges`;
+    case "keptValues":
+      return `its puts would keep more than ${keptBytesMax} bytes of values in one command: put fewer keys`;
+  }
 }

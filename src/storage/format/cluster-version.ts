@@ -36,6 +36,7 @@ export const operationClusterVersions: Readonly<Record<Operation["kind"], number
   metadata: 4,
   increment: 7,
   keysExpire: 7,
+  rangeTxn: 8,
 };
 
 /** Cache groups with `followCacheControl` or `passContentType`. An earlier release would silently ignore both. */

@@ -132,7 +132,9 @@ function readIdempotentOperation(
     return { operation: readOperation(items, opcode, length, itemsBefore) };
   }
   const idempotency = readIdempotency(items, opcode === opcodes.numbered);
-  return { idempotency, operation: readOperation(items, items.uint(), length, itemsBefore + itemsOf(idempotency)) };
+  const operation = readOperation(items, items.uint(), length, itemsBefore + itemsOf(idempotency));
+  if (operation.kind === "rangeTxn") throw new CommandFormatError("it is a range transaction with a request id");
+  return { idempotency, operation };
 }
 
 function readIdempotency(items: CommandReader, isNumbered: boolean): Idempotency {

@@ -19,6 +19,7 @@ import { keyName } from "../../kv/rows/keys.ts";
 import type { LeaseId } from "../../kv/rows/lease-id.ts";
 import { CommandFormatError, type CommandReader, writeLeaseId } from "./command-reader.ts";
 import { readMetadataChange, writeMetadataChange } from "./metadata.ts";
+import { readRangeTransaction, writeRangeTransaction } from "./range-transaction.ts";
 import { readRange, readTransaction, writeRange, writeTransaction } from "./transaction.ts";
 
 type OperationOf<Kind> = Extract<Operation, { readonly kind: Kind }>;
@@ -81,6 +82,12 @@ const formats: { readonly [Kind in Operation["kind"]]: OperationFormat<Operation
     length: 2,
     write: (writer, { transaction }) => writeTransaction(writer, transaction),
     read: (items) => ({ kind: "txn", transaction: readTransaction(items) }),
+  },
+  rangeTxn: {
+    opcode: 20,
+    length: 2,
+    write: (writer, { transaction }) => writeRangeTransaction(writer, transaction),
+    read: (items) => ({ kind: "rangeTxn", transaction: readRangeTransaction(items) }),
   },
   leaseGrant: {
     opcode: 7,

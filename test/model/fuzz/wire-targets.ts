@@ -32,6 +32,7 @@ import {
   sampleMessages,
   sampleServices,
 } from "../../unit/actors/transport/sample.ts";
+import { always, deleteKeys, keys, nested, putKey, readKeys } from "../../unit/kv/range-commands.ts";
 import { orRejected, rejected, type Target } from "./target.ts";
 
 const malformed = ["CodecError", "PeerProtocolError"];
@@ -51,6 +52,18 @@ const operations: readonly Operation[] = [
       compares: [{ key, target: "value", operator: "=", operand: value }],
       success: [{ kind: "get", key }],
       failure: [{ kind: "range", range: { from: key, to: value }, order: "desc", limit: 3, values: true }],
+    },
+  },
+  {
+    kind: "rangeTxn",
+    transaction: {
+      compares: [
+        { range: keys("a*"), target: "value", operator: "!=", operand: value },
+        { range: keys("a"), target: "leaseId", operator: "<", operand: -3n },
+        { range: keys("*"), target: "modRevision", operator: ">", operand: -1 },
+      ],
+      success: [putKey("a", { leaseId: 2n ** 60n }), putKey("b", { value: null, leaseId: null, previous: true })],
+      failure: [nested(always(deleteKeys("a*", true), readKeys("*", { revision: 4, sortBy: "value", limit: 2 })))],
     },
   },
   { kind: "leaseGrant", ttlMs: 5_000 },

@@ -14,6 +14,7 @@ import type {
   SessionPosition,
 } from "../../../src/kv/command.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
+import type { RangeTransaction } from "../../../src/kv/ranges/transaction.ts";
 import { indexedHistoryClusterVersion } from "../../../src/kv/rows/history.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import { tokenToWire } from "../../../src/kv/token.ts";
@@ -25,6 +26,7 @@ import {
   type TransactionOperation,
 } from "../../../src/kv/transaction.ts";
 import { latin1Of } from "./model.ts";
+import { rangeTransactions } from "./range-commands.ts";
 import { bytes, origin } from "./support.ts";
 
 const key: fc.Arbitrary<Uint8Array> = fc.constantFrom("a", "ab", "b", "ba", "c", "ÿ").map(bytes);
@@ -235,8 +237,15 @@ const idempotency: fc.Arbitrary<Idempotency> = fc.oneof(
   fc.record({ key: sessionId, requestHash, position }),
 );
 
+const rangeTxn: fc.Arbitrary<Operation> = fc.record({
+  kind: fc.constant("rangeTxn" as const),
+  transaction: rangeTransactions({ key, value, range, leaseId }),
+});
+
 const command: fc.Arbitrary<Omit<Command, "origin" | "sequence">> = fc.oneof(
   { weight: 4, arbitrary: fc.record({ operation }) },
+  { weight: 3, arbitrary: fc.record({ operation: rangeTxn }) },
+  { weight: 1, arbitrary: fc.record({ operation: rangeTxn, principal }) },
   { weight: 2, arbitrary: fc.record({ operation, idempotency }) },
   {
     weight: 1,
@@ -291,10 +300,13 @@ export function authorizeNaively(operation: Operation, token: string): "tokenRev
       ? "forbidden"
       : null;
   if (token !== latin1Of(uselessToken)) return "tokenRevoked";
-  return operation.kind === "txn" && isNothing(operation.transaction) ? null : "forbidden";
+  return (operation.kind === "txn" || operation.kind === "rangeTxn") && isNothing(operation.transaction)
+    ? null
+    : "forbidden";
 }
 
-function isNothing({ compares, success, failure }: Transaction): boolean {
-  const isEmpty = (one: TransactionOperation): boolean => one.kind === "txn" && isNothing(one.transaction);
-  return compares.length === 0 && [...success, ...failure].every(isEmpty);
+function isNothing({ compares, success, failure }: Transaction | RangeTransaction): boolean {
+  return (
+    compares.length === 0 && [...success, ...failure].every((one) => one.kind === "txn" && isNothing(one.transaction))
+  );
 }

@@ -6,10 +6,13 @@
 import type { Command, Condition, Operation } from "../../../src/kv/command.ts";
 import { type MachineLimits, machineLimits } from "../../../src/kv/limits.ts";
 import type { MachineEntry } from "../../../src/kv/machine/machine.ts";
+import { rangeOfKey } from "../../../src/kv/permission.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import type { LeaseId } from "../../../src/kv/rows/lease-id.ts";
-import type { Compare, Transaction, TransactionOperation } from "../../../src/kv/transaction.ts";
+import type { Transaction, TransactionOperation } from "../../../src/kv/transaction.ts";
 import { changesTwice } from "./changes-twice-model.ts";
+import { changeMetadata, type ModelMetadataItem } from "./metadata-model.ts";
+import { holds, runRangeTransaction } from "./range-model.ts";
 import { WriteSessionModel } from "./write-session-model.ts";
 
 export interface ModelRecord {
@@ -44,11 +47,6 @@ interface ModelIdempotencyRecord {
   readonly time: number;
   readonly result: Plain;
   readonly revision: number;
-}
-
-export interface ModelMetadataItem {
-  readonly value: string;
-  readonly index: number;
 }
 
 /** The working copy of the state for one command, which may be discarded. */
@@ -194,6 +192,10 @@ export class Model {
       case "txn":
         if (changesTwice(operation.transaction)) throw new RejectionError({ kind: "keyChangedTwice" });
         return { kind: "txn", ...this.#transact(work, operation.transaction, { keys: 0 }) };
+      case "rangeTxn": {
+        const [put, remove] = [this.#put.bind(this, work), this.#delete.bind(this, work)];
+        return runRangeTransaction({ before: this, records: work.records, put, delete: remove }, operation.transaction);
+      }
       case "leaseGrant": {
         const leaseId = this.#grant(work, operation.ttlMs, false);
         return { kind: "leaseGranted", leaseId, ttlMs: operation.ttlMs };
@@ -216,7 +218,7 @@ export class Model {
       case "compact":
         return this.#compact(operation.revision);
       case "metadata":
-        return this.#changeSetting(operation);
+        return changeMetadata(this.metadata, operation, this.index);
       case "sessionOpen":
         this.writeSessions.open(latin1Of(operation.sessionId), this.time);
         return { kind: "sessionOpened", sessionId: latin1Of(operation.sessionId) };
@@ -245,25 +247,14 @@ export class Model {
     return work.changes.length;
   }
 
-  #changeSetting({ space, name, value, expected }: Extract<Operation, { kind: "metadata" }>): Plain {
-    const id = `${space} ${latin1Of(name)}`;
-    const existed = this.metadata.has(id);
-    if (expected === "absent" && existed) return { kind: "metadataRejected", reason: "present" };
-    const isOther = typeof expected === "number" && this.metadata.get(id)?.index !== expected;
-    if ((expected === "present" && !existed) || isOther) return { kind: "metadataRejected", reason: "absent" };
-    if (value === null) this.metadata.delete(id);
-    else this.metadata.set(id, { value: latin1Of(value), index: this.index });
-    return { kind: "metadataItemChanged", existed };
-  }
-
   #expect(condition: Condition, present: ModelRecord | undefined): void {
-    const holds =
+    const isMet =
       condition.kind === "present"
         ? present !== undefined
         : condition.kind === "absent"
           ? present === undefined
           : condition.kind === "none" || present?.modRevision === condition.revision;
-    if (!holds) throw new RejectionError({ kind: "conditionFailed", modRevision: present?.modRevision ?? 0 });
+    if (!isMet) throw new RejectionError({ kind: "conditionFailed", modRevision: present?.modRevision ?? 0 });
   }
 
   #grant(work: WorkingState, ttlMs: number, implicit: boolean): number {
@@ -307,7 +298,9 @@ export class Model {
     transaction: Transaction,
     deleted: { keys: number },
   ): { succeeded: boolean; results: Plain[] } {
-    const succeeded = transaction.compares.every((compare) => holds(compare, work.records.get(latin1Of(compare.key))));
+    const succeeded = transaction.compares.every((compare) =>
+      holds(work.records, { ...compare, range: rangeOfKey(compare.key) }),
+    );
     const branch = succeeded ? transaction.success : transaction.failure;
     return { succeeded, results: branch.map((operation) => this.#inTransaction(work, operation, deleted)) };
   }
@@ -389,14 +382,4 @@ export function within(records: ReadonlyMap<string, ModelRecord>, { from, to }: 
   return [...records]
     .filter(([key]) => key >= latin1Of(from) && (to === null || key < latin1Of(to)))
     .sort(([one], [other]) => (one < other ? -1 : 1));
-}
-
-function holds(compare: Compare, record: ModelRecord | undefined): boolean {
-  const isValue = compare.target === "value";
-  if (isValue && record === undefined) return false;
-  const found = isValue ? (record?.value ?? "") : (record?.[compare.target] ?? 0);
-  const operand = isValue ? latin1Of(compare.operand) : compare.operand;
-  if (compare.operator === "=") return found === operand;
-  if (compare.operator === "!=") return found !== operand;
-  return compare.operator === "<" ? found < operand : found > operand;
 }

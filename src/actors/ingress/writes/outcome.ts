@@ -38,6 +38,7 @@ const appliesToOneCopy: Readonly<Record<ResultRefusal["kind"], boolean> & Partia
   leaseExists: false,
   alreadyCompacted: false,
   wrongRevision: false,
+  keyNotFound: false,
   keyChangedTwice: false,
   tooLarge: false,
   metadataRejected: false,

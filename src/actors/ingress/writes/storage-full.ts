@@ -5,6 +5,7 @@
 
 import { unreachable } from "../../../base/errors/assert.ts";
 import type { Operation } from "../../../kv/command.ts";
+import { operationsIn } from "../../../kv/ranges/transaction.ts";
 import type { TransactionOperation } from "../../../kv/transaction.ts";
 import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
 
@@ -23,6 +24,8 @@ export function addsData(operation: Operation | TransactionOperation): boolean {
     case "txn":
       // The branch is only known when the transaction is applied.
       return operation.transaction.success.some(addsData) || operation.transaction.failure.some(addsData);
+    case "rangeTxn":
+      return operationsIn(operation.transaction).some(({ kind }) => kind === "put");
     case "get":
     case "range":
     case "delete":

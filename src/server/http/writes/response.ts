@@ -36,6 +36,7 @@ export function sendWriteResult(exchange: Exchange, revision: number, result: Re
     case "leaseFull":
     case "alreadyCompacted":
     case "wrongRevision":
+    case "keyNotFound":
     case "keyChangedTwice":
     case "tooLarge":
     case "idempotencyMismatch":
@@ -44,6 +45,7 @@ export function sendWriteResult(exchange: Exchange, revision: number, result: Re
     case "metadataRejected":
     case "tokenRevoked":
     case "forbidden":
+    case "rangeTxn":
     case "leaseGranted":
     case "leasesRenewed":
     case "leaseEnded":

@@ -7,7 +7,15 @@
 import { isUtf8 } from "node:buffer";
 import { quoted } from "../../../base/errors/secret.ts";
 import type { Operation } from "../../../kv/command.ts";
-import { type AccessRequest, isAllowed, type Permissions, rangeOfKey } from "../../../kv/permission.ts";
+import {
+  type AccessRequest,
+  isAllowed,
+  mayCompareRange,
+  mayRunRangePart,
+  type Permissions,
+  rangeOfKey,
+} from "../../../kv/permission.ts";
+import type { RangeTransaction } from "../../../kv/ranges/transaction.ts";
 import { compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
 import { rangeOfPrefix, type Transaction, type TransactionOperation } from "../../../kv/transaction.ts";
 import type { Grant } from "./token-table.ts";
@@ -48,6 +56,8 @@ function missingForOperation(operation: Operation, permissions: Permissions): st
     }
     case "txn":
       return missingIn(operation.transaction, permissions);
+    case "rangeTxn":
+      return missingInRanges(operation.transaction, permissions);
     case "leaseGrant":
     case "leaseKeepAlive":
     case "leaseRevoke":
@@ -87,6 +97,19 @@ function neededBy(operation: Exclude<TransactionOperation, { kind: "txn" }>): st
     case "range":
       return on("read", operation.range);
   }
+}
+
+function missingInRanges({ compares, success, failure }: RangeTransaction, permissions: Permissions): string {
+  const compare = compares.find((each) => !mayCompareRange(each, permissions));
+  if (compare !== undefined) return on("read", compare.range);
+  const denied = [...success, ...failure].find((each) => !mayRunRangePart(each, permissions));
+  if (denied === undefined) return "a permission for this transaction";
+  if (denied.kind === "txn") return missingInRanges(denied.transaction, permissions);
+  if (denied.kind === "range") return on("read", denied.range);
+  return on(
+    denied.previous ? "read and write" : "write",
+    denied.kind === "put" ? rangeOfKey(denied.key) : denied.range,
+  );
 }
 
 function on(permission: string, range: KeyRange): string {

@@ -80,6 +80,8 @@ function touchedBy(operation: Operation): Touched | "nothing" | "cluster" {
     case "txn":
       touch(touched, operation);
       return touched;
+    case "rangeTxn":
+      throw new RangeError("the simulated clients send no range transactions");
     case "leaseKeepAlive":
       touched.leaseIds.push(...operation.leaseIds);
       return touched;

@@ -12,11 +12,11 @@ import { decodeToken } from "../../../../src/kv/token.ts";
 import type { Transaction } from "../../../../src/kv/transaction.ts";
 import type { Entry } from "../../../../src/raft/types.ts";
 import { decodeCommand, encodeCommand } from "../../../../src/storage/format/command.ts";
+import type { ModelMetadataItem } from "../../../unit/kv/metadata-model.ts";
 import {
   latin1Of,
   type ModelChange,
   type ModelLease,
-  type ModelMetadataItem,
   type ModelRecord,
   Model as NaiveMachine,
 } from "../../../unit/kv/model.ts";

@@ -4,6 +4,7 @@
  */
 
 import type { Operation } from "../../../../src/kv/command.ts";
+import { operationsIn } from "../../../../src/kv/ranges/transaction.ts";
 import type { TransactionOperation } from "../../../../src/kv/transaction.ts";
 
 export function putsOf(operation: Operation): Uint8Array[] {
@@ -14,6 +15,8 @@ export function putsOf(operation: Operation): Uint8Array[] {
       return operation.pairs.map(({ value }) => value);
     case "txn":
       return putsIn([operation]);
+    case "rangeTxn":
+      return operationsIn(operation.transaction).flatMap((each) => (each.kind === "put" ? (each.value ?? []) : []));
     case "increment":
     case "compact":
     case "delete":

@@ -7,7 +7,10 @@
 import fc from "fast-check";
 import type { Command, Condition, Idempotency, Operation, SessionPosition } from "../../../../src/kv/command.ts";
 import { comparesMax, operationsMax, sessionNumberMax } from "../../../../src/kv/limits.ts";
+import type { RangeCompare } from "../../../../src/kv/ranges/compare.ts";
+import type { RangeOperation, RangeTransaction } from "../../../../src/kv/ranges/transaction.ts";
 import type { KeyRange } from "../../../../src/kv/rows/keys.ts";
+import { leaseIdToWire } from "../../../../src/kv/rows/lease-id.ts";
 import {
   type Compare,
   compareOperators,
@@ -16,6 +19,7 @@ import {
   type Transaction,
   type TransactionOperation,
 } from "../../../../src/kv/transaction.ts";
+import { rangeTransactions } from "../../kv/range-commands.ts";
 
 export function wireOf({ origin, sequence, principal, idempotency, operation }: Command): unknown[] {
   const sent = principal === undefined ? [] : [34, principal.token, principal.index];
@@ -54,6 +58,8 @@ function wireOfOperation(operation: Operation): unknown[] {
       return [5, operation.range.from, operation.range.to];
     case "txn":
       return [6, wireOfTransaction(operation.transaction)];
+    case "rangeTxn":
+      return [20, wireOfRangeTransaction(operation.transaction)];
     case "leaseGrant":
       return [7, operation.ttlMs];
     case "leaseKeepAlive":
@@ -115,6 +121,37 @@ function wireOfStep(operation: TransactionOperation): unknown[] {
       return [5, operation.range.from, operation.range.to];
     case "txn":
       return [6, wireOfTransaction(operation.transaction)];
+  }
+}
+
+function wireOfRangeTransaction({ compares, success, failure }: RangeTransaction): unknown[] {
+  return [compares.map(wireOfRangeCompare), success.map(wireOfRangeStep), failure.map(wireOfRangeStep)];
+}
+
+function wireOfRangeCompare({ range, target, operator, operand }: RangeCompare): unknown[] {
+  const targetCode = ["value", "leaseId", "version", "createRevision", "modRevision"].indexOf(target);
+  const start = [range.from, range.to, targetCode, ["=", "!=", "<", ">"].indexOf(operator)];
+  if (target === "value") return [...start, operand];
+  return target === "leaseId" ? [...start, leaseIdToWire(operand)] : [...start, operand < 0, Math.abs(operand)];
+}
+
+function wireOfRangeStep(operation: RangeOperation): unknown[] {
+  switch (operation.kind) {
+    case "put": {
+      const { key, value, previous, leaseId } = operation;
+      return leaseId === null ? [5, key, value, previous] : [1, key, value, previous, leaseIdToWire(leaseId)];
+    }
+    case "range": {
+      const { range, revision, order, limit, createRevision, modRevision } = operation;
+      const sortBy = ["key", "version", "createRevision", "modRevision", "value"].indexOf(operation.sortBy);
+      const returns = ["count", "keys", "values"].indexOf(operation.returns);
+      const bounds = [createRevision.min, createRevision.max, modRevision.min, modRevision.max];
+      return [2, range.from, range.to, revision, sortBy, order === "desc", limit, returns, ...bounds];
+    }
+    case "delete":
+      return [3, operation.range.from, operation.range.to, operation.previous];
+    case "txn":
+      return [4, wireOfRangeTransaction(operation.transaction)];
   }
 }
 
@@ -245,7 +282,13 @@ const idempotency: fc.Arbitrary<Idempotency> = fc.oneof(
 
 const principal = fc.record({ token: fc.uint8Array({ minLength: 1, maxLength: 256 }), index: wholeNumber });
 
+const rangeTxn: fc.Arbitrary<Operation> = fc.record({
+  kind: fc.constant("rangeTxn" as const),
+  transaction: rangeTransactions({ key, value: content, range, leaseId: wholeNumber }),
+});
+
 export const anyCommand: fc.Arbitrary<Command> = fc.oneof(
+  fc.record({ ...head, operation: rangeTxn }),
   fc.record(head),
   fc.record({ ...head, idempotency }),
   fc.record({ ...head, principal }),

@@ -1,0 +1,243 @@
+/**
+ * @module
+ * Evaluates a range transaction without modifying the state, in three passes: the compares choose the path, the path is
+ * validated, and its operations run. The state machine then applies the changes atomically.
+ */
+
+import type { Execution } from "../machine/execution.ts";
+import { type DraftedChange, forEachRecord, itemOf, type Keyed } from "../machine/transaction-run.ts";
+import type { Rejection } from "../result.ts";
+import { type KeyRange, keyName } from "../rows/keys.ts";
+import { PackedRows } from "../rows/packed-rows.ts";
+import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
+import type { Steps } from "../rows/steps.ts";
+import { isEmptyRange, isInRange } from "../transaction.ts";
+import { holdsFor, type RangeCompare } from "./compare.ts";
+import { hasConflictingWrites } from "./conflicts.ts";
+import { itemBytes, needsValues, type Selected, Selector } from "./selection.ts";
+import {
+  type BranchResults,
+  isSingleKey,
+  type RangeDelete,
+  type RangeOperationResult,
+  type RangePut,
+  type RangeRead,
+  type RangeTransaction,
+} from "./transaction.ts";
+
+export interface RangeDraft extends BranchResults {
+  readonly kind: "draft";
+  /** In order. No key appears twice, and no change is empty. */
+  readonly changes: readonly DraftedChange[];
+  readonly changedKeys: number;
+}
+
+/** The branches that the compares chose. */
+interface Path {
+  readonly kind: "txn";
+  readonly succeeded: boolean;
+  readonly operations: readonly (RangePut | RangeRead | RangeDelete | Path)[];
+}
+
+type Exceeded = Extract<Rejection, { kind: "tooLarge" }>["what"];
+
+/**
+ * Nodes keep different amounts of history, so the machine only validates the revision of a read of the past. The node
+ * that received the request replaces this result.
+ */
+const unread: Selected = { items: [], count: 0, more: false };
+
+export function* draftRangeTransaction(
+  execution: Execution,
+  transaction: RangeTransaction,
+): Steps<RangeDraft | Rejection> {
+  if (hasConflictingWrites(transaction)) return { kind: "keyChangedTwice" };
+  const builder = new RangeDraftBuilder(execution);
+  const path = yield* builder.choosePath(transaction);
+  const rejection = builder.rejection() ?? validate(execution, path);
+  if (rejection !== null) return rejection;
+  const done = yield* builder.run(path);
+  return builder.rejection() ?? { kind: "draft", ...done, changes: builder.changes, changedKeys: builder.changedKeys };
+}
+
+/** Checks all puts before any read, because etcd's clients expect their errors in that order. */
+function validate({ batch, revision: next, compactedRevision }: Execution, path: Path): Rejection | null {
+  const operations = operationsOn(path);
+  for (const operation of operations) {
+    if (operation.kind !== "put") continue;
+    const { key, value, leaseId } = operation;
+    if ((value === null || leaseId === null) && batch.present(key) === undefined) return { kind: "keyNotFound" };
+    if (leaseId !== null && leaseId !== 0 && batch.leases.get(leaseId) === undefined)
+      return { kind: "leaseNotFound", leaseId };
+  }
+  for (const operation of operations) {
+    if (operation.kind !== "range" || operation.revision === 0) continue;
+    if (operation.revision >= next) return { kind: "wrongRevision", revision: next - 1 };
+    if (operation.revision < compactedRevision) return { kind: "alreadyCompacted", compactedRevision };
+  }
+  return null;
+}
+
+function operationsOn({ operations }: Path): readonly (RangePut | RangeRead | RangeDelete)[] {
+  return operations.flatMap((each) => (each.kind === "txn" ? operationsOn(each) : each));
+}
+
+class RangeDraftBuilder {
+  readonly changes: DraftedChange[] = [];
+  readonly #execution: Execution;
+  /** The names of the keys that were put or deleted. */
+  readonly #changed = new Set<string>();
+  readonly #puts: Keyed<KeyRecord>[] = [];
+  /** The first limit that was exceeded. Nothing is read after that. */
+  #exceeded: Exceeded | null = null;
+  #resultBytes = 0;
+  #keptBytes = 0;
+  readonly #scanned = { keys: 0, bytes: 0 };
+  readonly #deleted = { keys: 0, bytes: 0 };
+
+  constructor(execution: Execution) {
+    this.#execution = execution;
+  }
+
+  get changedKeys(): number {
+    return this.#changed.size;
+  }
+
+  rejection(): Rejection | null {
+    return this.#exceeded === null ? null : { kind: "tooLarge", what: this.#exceeded };
+  }
+
+  *choosePath({ compares, success, failure }: RangeTransaction): Steps<Path> {
+    let succeeded = true;
+    for (const compare of compares) succeeded &&= yield* this.#holds(compare);
+    const operations: Path["operations"][number][] = [];
+    for (const operation of succeeded ? success : failure)
+      operations.push(operation.kind === "txn" ? yield* this.choosePath(operation.transaction) : operation);
+    return { kind: "txn", succeeded, operations };
+  }
+
+  *run({ succeeded, operations }: Path): Steps<BranchResults> {
+    const results: RangeOperationResult[] = [];
+    for (const operation of operations) {
+      if (this.#exceeded !== null) break;
+      results.push(yield* this.#execute(operation));
+    }
+    return { succeeded, results };
+  }
+
+  *#execute(operation: Path["operations"][number]): Steps<RangeOperationResult> {
+    switch (operation.kind) {
+      case "put":
+        return { kind: "put", previous: this.#put(operation) };
+      case "range":
+        return { kind: "range", ...(operation.revision === 0 ? yield* this.#select(operation) : unread) };
+      case "delete":
+        return yield* this.#delete(operation);
+      case "txn":
+        return { kind: "txn", ...(yield* this.run(operation)) };
+    }
+  }
+
+  *#holds(compare: RangeCompare): Steps<boolean> {
+    let holds: boolean | undefined;
+    yield* this.#scan(compare.range, ({ value: record }) => {
+      holds = holdsFor(compare, record);
+      return holds;
+    });
+    return holds ?? holdsFor(compare, undefined);
+  }
+
+  /** No other operation changes the key, so the state before the transaction has its record. */
+  #put({ key, value, leaseId, previous }: RangePut): KeyItem | null {
+    const { batch, revision, limits } = this.#execution;
+    const old = batch.present(key);
+    const record: KeyRecord = {
+      value: value ?? old?.value ?? new Uint8Array(0),
+      createRevision: old?.createRevision ?? revision,
+      modRevision: revision,
+      version: (old?.version ?? 0) + 1,
+      leaseId: leaseId ?? old?.leaseId ?? 0,
+      expiresAt: leaseId === null ? old?.expiresAt : undefined,
+    };
+    this.#changed.add(keyName(key));
+    this.#puts.push({ key, value: record });
+    this.changes.push({ kind: "put", key, record, ttlMs: 0 });
+    // A short request could otherwise write thousands of large values again, in one batch.
+    if (value === null) this.#keptBytes += record.value.length;
+    if (this.#keptBytes > limits.keptBytesMax) this.#exceeded ??= "keptValues";
+    return previous && old !== undefined ? this.#returned(itemOf(key, old, true)) : null;
+  }
+
+  *#select(read: RangeRead): Steps<Selected> {
+    const selector = new Selector(read);
+    const values = needsValues(read);
+    const visit = ({ key, value: record }: Keyed<KeyRecord>): boolean => {
+      selector.add(itemOf(key, record, values));
+      return this.#fitsResult(selector.bytes);
+    };
+    yield* this.#scan(read.range, visit);
+    for (const put of this.#puts) if (isInRange(put.key, read.range) && this.#countScanned(put)) visit(put);
+    if (this.#puts.length > 0) yield null;
+    const selected = selector.finish();
+    for (const item of selected.items) this.#returned(item);
+    return selected;
+  }
+
+  *#delete({ range, previous }: RangeDelete): Steps<RangeOperationResult> {
+    const { deletedKeysMax, deletedBytesMax } = this.#execution.limits;
+    const deleted = this.#deleted;
+    const rows = new PackedRows();
+    const items: KeyItem[] = [];
+    yield* this.#scan(range, ({ key, value: record }) => {
+      deleted.keys++;
+      deleted.bytes += key.length + record.value.length;
+      if (deleted.keys > deletedKeysMax || deleted.bytes > deletedBytesMax) this.#exceeded ??= "deletion";
+      this.#changed.add(keyName(key));
+      rows.add(key, record.row);
+      if (previous) items.push(this.#returned(itemOf(key, record, true)));
+      return true;
+    });
+    if (rows.length > 0) this.changes.push({ kind: "delete", rows });
+    return { kind: "delete", deleted: rows.length, previous: items };
+  }
+
+  /** Visits the keys that the transaction has not changed, ascending, until `visit` returns false. */
+  *#scan(range: KeyRange, visit: (found: Keyed<ValueRecord>) => boolean): Steps<void> {
+    if (this.#exceeded !== null || isEmptyRange(range)) return;
+    const { batch, itemsPerStep } = this.#execution;
+    const visitUnchanged = (found: Keyed<ValueRecord>): boolean => {
+      const isChanged = this.#changed.size > 0 && this.#changed.has(keyName(found.key));
+      return this.#countScanned(found) && (isChanged || visit(found));
+    };
+    if (isSingleKey(range)) {
+      const record = batch.present(range.from);
+      if (record !== undefined) visitUnchanged({ key: range.from, value: record });
+      return;
+    }
+    const records = (remaining: KeyRange): Iterable<Keyed<ValueRecord>> => batch.records(remaining, "asc");
+    yield* forEachRecord({ itemsPerStep, range, order: "asc", records }, visitUnchanged);
+    yield null;
+  }
+
+  /** Returns false once any limit is exceeded. */
+  #countScanned({ key, value: record }: Keyed<KeyRecord>): boolean {
+    const { scannedKeysMax, scannedBytesMax } = this.#execution.limits;
+    const scanned = this.#scanned;
+    scanned.keys++;
+    scanned.bytes += key.length + record.value.length;
+    if (scanned.keys > scannedKeysMax || scanned.bytes > scannedBytesMax) this.#exceeded ??= "scan";
+    return this.#exceeded === null;
+  }
+
+  #returned(item: KeyItem): KeyItem {
+    this.#resultBytes += itemBytes(item);
+    this.#fitsResult(0);
+    return item;
+  }
+
+  #fitsResult(furtherBytes: number): boolean {
+    if (this.#resultBytes + furtherBytes > this.#execution.limits.rangeResultBytesMax)
+      this.#exceeded ??= "rangeResults";
+    return this.#exceeded === null;
+  }
+}

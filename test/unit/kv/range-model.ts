@@ -1,0 +1,131 @@
+/**
+ * @module
+ * A naive model of range transactions: it copies, sorts and compares everything.
+ */
+
+import type { RangeCompare } from "../../../src/kv/ranges/compare.ts";
+import type { RangeOperation, RangeRead, RangeTransaction } from "../../../src/kv/ranges/transaction.ts";
+import type { KeyRange } from "../../../src/kv/rows/keys.ts";
+import type { LeaseId } from "../../../src/kv/rows/lease-id.ts";
+import type { ModelRecord } from "./model.ts";
+
+type Plain = Readonly<Record<string, unknown>>;
+type Records = ReadonlyMap<string, ModelRecord>;
+type Item = ModelRecord & { readonly key: string };
+
+/** The state before the transaction, and a working copy of its records that `put` and `delete` change. */
+export interface ModelStore {
+  readonly before: {
+    readonly records: Records;
+    readonly leases: ReadonlyMap<LeaseId, unknown>;
+    readonly revision: number;
+    readonly compactedRevision: number;
+  };
+  readonly records: Records;
+  put(key: string, value: string, leaseId: LeaseId, expiresAt: number | undefined): void;
+  delete(key: string): void;
+}
+
+export function runRangeTransaction(store: ModelStore, transaction: RangeTransaction): Plain {
+  if (pathsThrough(transaction).some(conflicts)) return { kind: "keyChangedTwice" };
+  const { records, leases, revision, compactedRevision } = store.before;
+  const path = pathTaken(records, transaction);
+  for (const put of path.filter((each) => each.kind === "put")) {
+    if ((put.value === null || put.leaseId === null) && !records.has(text(put.key))) return { kind: "keyNotFound" };
+    if (put.leaseId && !leases.has(put.leaseId)) return { kind: "leaseNotFound", leaseId: put.leaseId };
+  }
+  for (const read of path.filter((each) => each.kind === "range")) {
+    if (read.revision > revision) return { kind: "wrongRevision", revision };
+    if (read.revision > 0 && read.revision < compactedRevision) return { kind: "alreadyCompacted", compactedRevision };
+  }
+  return { ...run(store, { kind: "txn", transaction }), kind: "rangeTxn" };
+}
+
+function pathsThrough({ success, failure }: RangeTransaction): RangeOperation[][] {
+  return [success, failure].flatMap((branch) => {
+    let paths: RangeOperation[][] = [[]];
+    for (const operation of branch) {
+      const further = operation.kind === "txn" ? pathsThrough(operation.transaction) : [[operation]];
+      paths = paths.flatMap((path) => further.map((more) => [...path, ...more]));
+    }
+    return paths;
+  });
+}
+
+function conflicts(path: readonly RangeOperation[]): boolean {
+  const puts = path.flatMap((each) => (each.kind === "put" ? text(each.key) : []));
+  const deletesPut = path.some((each) => each.kind === "delete" && puts.some((key) => contains(each.range, key)));
+  return deletesPut || new Set(puts).size < puts.length;
+}
+
+function pathTaken(records: Records, { compares, success, failure }: RangeTransaction): RangeOperation[] {
+  const branch = compares.every((compare) => holds(records, compare)) ? success : failure;
+  return branch.flatMap((each) => (each.kind === "txn" ? pathTaken(records, each.transaction) : each));
+}
+
+function run(store: ModelStore, operation: RangeOperation): Plain {
+  switch (operation.kind) {
+    case "put": {
+      const key = text(operation.key);
+      const old = store.records.get(key);
+      const value = operation.value === null ? (old?.value ?? "") : text(operation.value);
+      if (operation.leaseId === null) store.put(key, value, old?.leaseId ?? 0, old?.expiresAt);
+      else store.put(key, value, operation.leaseId, undefined);
+      return { kind: "put", previous: operation.previous && old !== undefined ? { key, ...old } : null };
+    }
+    case "delete": {
+      const items = itemsIn(store.records, operation.range);
+      for (const { key } of items) store.delete(key);
+      return { kind: "delete", deleted: items.length, previous: operation.previous ? items : [] };
+    }
+    case "range":
+      return select(operation.revision === 0 ? store.records : new Map(), operation);
+    case "txn": {
+      const { compares, success, failure } = operation.transaction;
+      const succeeded = compares.every((compare) => holds(store.before.records, compare));
+      return { kind: "txn", succeeded, results: (succeeded ? success : failure).map((each) => run(store, each)) };
+    }
+  }
+}
+
+function select(records: Records, read: RangeRead): Plain {
+  const all = itemsIn(records, read.range);
+  const matching = all.filter((item) =>
+    (["createRevision", "modRevision"] as const).every(
+      (field) => item[field] >= read[field].min && item[field] <= (read[field].max || Number.POSITIVE_INFINITY),
+    ),
+  );
+  const sign = read.order === "asc" ? 1 : -1;
+  matching.sort(
+    (one, other) => sign * (+(one[read.sortBy] > other[read.sortBy]) - +(one[read.sortBy] < other[read.sortBy])),
+  );
+  if (read.returns === "count") return { kind: "range", items: [], count: all.length, more: false };
+  const kept = matching.slice(0, read.limit || matching.length);
+  const items = kept.map((item) => (read.returns === "keys" ? { ...item, value: null } : item));
+  return { kind: "range", items, count: all.length, more: items.length < matching.length };
+}
+
+export function holds(records: Records, compare: RangeCompare): boolean {
+  const items = itemsIn(records, compare.range);
+  if (items.length === 0 && compare.target === "value") return false;
+  const operand = compare.target === "value" ? text(compare.operand) : compare.operand;
+  return (items.length === 0 ? [0] : items.map((item) => item[compare.target])).every(
+    (found) =>
+      ({ "=": found === operand, "!=": found !== operand, "<": found < operand, ">": found > operand })[
+        compare.operator
+      ],
+  );
+}
+
+function itemsIn(records: Records, range: KeyRange): Item[] {
+  const items = [...records].filter(([key]) => contains(range, key)).map(([key, record]) => ({ key, ...record }));
+  return items.sort((one, other) => (one.key < other.key ? -1 : 1));
+}
+
+function contains({ from, to }: KeyRange, key: string): boolean {
+  return key >= text(from) && (to === null || key < text(to));
+}
+
+function text(bytes: Uint8Array): string {
+  return Buffer.from(bytes).toString("latin1");
+}
