@@ -11,12 +11,14 @@ import type { ClusterTime, LogIndex, Term } from "../../raft/types.ts";
 import type { Command, Idempotency } from "../command.ts";
 import type { MachineLimits } from "../limits.ts";
 import { type ChangedMetadataItem, MetadataTable } from "../metadata.ts";
-import type { Result } from "../result.ts";
+import { itemBytes } from "../ranges/selection.ts";
+import type { RangeOperationResult } from "../ranges/transaction.ts";
+import type { Result, TransactionResult } from "../result.ts";
 import { chunkFormats, indexedHistoryClusterVersion } from "../rows/history.ts";
 import { configurationKey } from "../rows/keys.ts";
 import type { StateMeta } from "../rows/meta.ts";
 import type { ReadAhead } from "../rows/read-ahead.ts";
-import { type Crc32, RecordFormatError } from "../rows/record.ts";
+import { type Crc32, type KeyItem, RecordFormatError } from "../rows/record.ts";
 import type { RowChange, RowChanges, RowReader } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import type { WriteSessionCounters } from "../rows/write-session-row.ts";
@@ -102,6 +104,12 @@ export interface BatchOptions {
 }
 
 /**
+ * A batch ends after the entry that brings its changed rows and its results to this size. The size of the entries does
+ * not bound it: a short transaction may return large values, or keep them and so write them again.
+ */
+const batchBytesMax = 16 * 1024 * 1024;
+
+/**
  * Executes `entries`, the first of which has index `before.appliedIndex + 1`. It always executes the first, and
  * continues while the batch has capacity and the needed rows are loaded. `meta.appliedIndex` is the last entry
  * executed.
@@ -123,8 +131,9 @@ export function* applyBatch(
   const results: OwnResult[] = [];
   const checkpoints: StateHashCheckpoint[] = [];
   let configuration: Uint8Array | null = null;
+  let resultBytes = 0;
   for (const entry of entries) {
-    if (batch.changes >= options.changesMax) break;
+    if (batch.changes >= options.changesMax || batch.changedBytes + resultBytes >= batchBytesMax) break;
     execution.index = appliedIndex + 1;
     execution.time = entry.time;
     execution.termStartTime = entry.term === appliedTerm ? termStartTime : entry.time;
@@ -139,7 +148,10 @@ export function* applyBatch(
           ? yield* executeCommand(execution, idempotencyTable, entry.command)
           : yield* tryExecute(execution, idempotencyTable, entry.command));
       if (executed === null) break;
-      if (origin === options.origin) results.push({ sequence, revision: executed.revision, result: executed.result });
+      if (origin === options.origin) {
+        results.push({ sequence, revision: executed.revision, result: executed.result });
+        resultBytes += returnedBytes(executed.result);
+      }
     }
     appliedIndex = execution.index;
     appliedTerm = entry.term;
@@ -154,15 +166,8 @@ export function* applyBatch(
   if (options.trim !== null) batch.trim(options.trim);
   const revision = execution.revision - 1;
   const { compactedRevision } = execution;
-  const after = {
-    appliedIndex,
-    appliedTerm,
-    time,
-    termStartTime,
-    revision,
-    compactedRevision,
-    ...idempotencyTable.counters,
-  };
+  const { counters } = idempotencyTable;
+  const after = { appliedIndex, appliedTerm, time, termStartTime, revision, compactedRevision, ...counters };
   const { rows, meta } = batch.finish(after, before.batch + 1);
   const { earliestDue } = batch.leases;
   return {
@@ -175,6 +180,26 @@ export function* applyBatch(
     writeSessions: writeSessionCounters,
     metadata: execution.metadata.changes,
   };
+}
+
+/** Only transactions return stored data. */
+function returnedBytes(result: Result): number {
+  return result.kind === "txn" || result.kind === "rangeTxn" ? bytesOfOperations(result.results ?? []) : 0;
+}
+
+function bytesOfOperations(results: readonly (TransactionResult | RangeOperationResult)[]): number {
+  let bytes = 0;
+  for (const result of results) {
+    if (result.kind === "txn") bytes += bytesOfOperations(result.results);
+    else for (const item of itemsOf(result)) bytes += itemBytes(item);
+  }
+  return bytes;
+}
+
+function itemsOf(result: TransactionResult | RangeOperationResult): readonly KeyItem[] {
+  if (result.kind === "range") return result.items;
+  if (result.kind === "get") return result.item === null ? [] : [result.item];
+  return "previous" in result && result.previous !== null ? [result.previous].flat() : [];
 }
 
 function createExecution(before: StateMeta, batch: StagedBatch, options: BatchOptions): Execution {

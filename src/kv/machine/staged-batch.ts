@@ -65,6 +65,8 @@ export class StagedBatch {
   readonly rows: StagedRows;
   /** The earliest `expiresAt` that the batch has put. */
   earliestExpiry: number = Number.POSITIVE_INFINITY;
+  /** The size of the rows that the key changes so far have made. */
+  changedBytes = 0;
   /** The format of the chunks that are closed from now on. */
   chunkFormat: ChunkFormat = chunkFormats.complete;
   readonly #reader: RowReader;
@@ -284,6 +286,7 @@ export class StagedBatch {
     time: number,
   ): void {
     this.#changes++;
+    this.changedBytes += change.after.length;
     if (this.#chunk.length === 0) this.#chunkFirst = position;
     this.#chunk.push(change);
     this.#chunkBytes += changeBytes(change);

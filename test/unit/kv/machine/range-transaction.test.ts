@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { addsData } from "../../../../src/actors/ingress/writes/storage-full.ts";
+import type { Operation } from "../../../../src/kv/command.ts";
 import { type MachineLimits, machineLimits } from "../../../../src/kv/limits.ts";
 import type { RangeCompare } from "../../../../src/kv/ranges/compare.ts";
 import type { RangeTransaction } from "../../../../src/kv/ranges/transaction.ts";
@@ -147,6 +148,21 @@ describe("range transactions", () => {
     const puts = ["x", "y"].map((key) => putKey(key, { leaseId: 5 }));
     expect(run(rows, always(...puts))).to.deep.equal({ kind: "leaseFull", leaseId: 5 });
   });
+});
+
+describe("a batch of short transactions on a large value", () => {
+  const get = { kind: "get", key: bytes("large") } as const;
+  for (const [what, operation] of [
+    ["return it", { kind: "txn", transaction: { compares: [], success: [get], failure: [] } }],
+    ["return it from a nested range", { kind: "rangeTxn", transaction: always(nested(always(readKeys("large")))) }],
+    ["keep it", { kind: "rangeTxn", transaction: always(putKey("large", { value: null })) }],
+  ] as const satisfies readonly (readonly [string, Operation])[])
+    it(`ends at 16 MiB if they ${what}`, () => {
+      const rows = new Rows();
+      rows.apply([put("large", "x".repeat(1024 * 1024))]);
+      const { results } = rows.apply(Array.from({ length: 17 }, () => command(operation)));
+      expect([results.length, rows.meta.batch]).to.deep.equal([17, 3]);
+    });
 });
 
 describe("range transactions as commands", () => {
