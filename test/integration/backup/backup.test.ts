@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -107,6 +108,30 @@ describe("a cluster that is restored from a backup", function () {
     expect(await codeOf(client.get("k/1", { revision: saved.revision }))).to.equal("COMPACTED");
     expect(await codeOf(client.watch({ prefix: "" }, { since: saved.revision }).next())).to.equal("COMPACTED");
     expect(await codeOf(client.leases.keepAlive(lease))).to.equal("LEASE_NOT_FOUND");
+  });
+
+  it("stores, replicates and sends in snapshots a value above its own limit for requests", async () => {
+    const value = randomBytes(1.5 * 1024 * 1024);
+    const holdsValue = async ({ httpUrl }: BalsaNode): Promise<boolean> =>
+      value.equals(new Uint8Array(await (await fetch(`${httpUrl}/key/large`)).arrayBuffer()));
+    const writer = await startNode({
+      id: "w",
+      begin: { kind: "bootstrap" },
+      data: join(directory, "w"),
+      valueBytesMax: value.length,
+      tickMs: 50,
+    });
+    nodes.push(writer);
+    await writer.ready();
+    await writer.client.put("large", value);
+    const follower = await start("f", writer.httpUrl);
+    expect(await holdsValue(follower)).to.equal(true);
+    await saveBackup(backup, () => writer.client.snapshot());
+    await restore(join(directory, "n1"));
+    // A restored log starts after a snapshot, so a new member is sent one.
+    const joined = await start("n2", (await start("n1")).httpUrl);
+    expect(await holdsValue(joined)).to.equal(true);
+    expect(joined.standing.snapshotIndex).to.be.above(0);
   });
 
   it("starts above a cluster that was restored from the same backup before", async () => {
