@@ -15,16 +15,22 @@ import { isInstalling, propose, type StoreState } from "./state.ts";
 const retryMs = 1000;
 
 export function startTrim(state: StoreState): void {
-  const { meta, oldest } = state;
+  const { meta } = state;
   if (state.readingHistory || state.trim !== null || state.writing !== null || isInstalling(state)) return;
   if (state.batchRun !== null) return;
   if (meta.historyBytes === 0) return;
-  // Includes equality: a large deletion is one revision in many chunks, some of which may remain.
-  const mayDrop = meta.compactedRevision > 0 && meta.compactedRevision >= meta.historyFrom;
-  const mayTrim = mayDrop && (oldest === null || oldest.lastRevision <= meta.compactedRevision);
-  if (!mayTrim && !mayCompact(state)) return;
+  if (!mayTrim(state) && !mayCompact(state)) return;
   state.readingHistory = true;
   state.outbox.tasks.push({ kind: "readHistory", fromRevision: meta.historyFrom });
+}
+
+/** Whether the oldest chunk may be one to drop. */
+function mayTrim(state: StoreState): boolean {
+  const { meta, oldest, options } = state;
+  if (meta.compactedRevision === 0) return false;
+  if (oldest === null) return true;
+  if (oldest.lastRevision !== meta.compactedRevision) return oldest.lastRevision < meta.compactedRevision;
+  return oldest.isRetained !== true || isHistoryTooLong(metaNow(state), oldest, options.limits);
 }
 
 /** Whether this store must check the history against its limits. */
@@ -40,7 +46,7 @@ export function onHistoryRead(state: StoreState, chunks: readonly Row[]): void {
   state.readingHistory = false;
   if (isInstalling(state)) return;
   if (chunks.length === 0) throw new StorageError("the history has lost the chunks that its size counts");
-  const { trim, oldest } = planTrim(state.meta, chunks, crc32);
+  const { trim, oldest } = planTrim(metaNow(state), chunks, state.options.limits, crc32);
   state.trim = trim;
   state.oldest = oldest;
   if (trim !== null || !mayCompact(state)) return;

@@ -2,7 +2,7 @@
  * @module
  * Limits the history. The log decides which revisions are readable: the leader's store proposes `compact` when the
  * history exceeds its limits, so `compactedRevision` is the same everywhere. Each node then deletes the chunks below it
- * at its own pace.
+ * at its own pace. It keeps the changes of that revision itself if it can, because a watch may start with them.
  */
 
 import { summarizeChunk } from "../rows/history.ts";
@@ -20,6 +20,12 @@ export interface HistoryLimits {
 
 /** An oversized history is compacted by this extra fraction, so that compaction is rare. */
 const slackFraction = 1 / 32;
+
+/**
+ * The compacted revision's changes are dropped from this size on, so that compacting after a large deletion frees its
+ * space. The store reads at least this much of the history at a time.
+ */
+export const retainedBytesMax: number = 4 * 1024 * 1024;
 
 export const historyAgeMax: number = 60 * 60 * 1000;
 export const historyRevisionsMin: number = 10_000;
@@ -43,6 +49,8 @@ export interface OldestChunk {
   /** Cluster time of the batch that wrote it, in milliseconds. */
   readonly time: number;
   readonly lastRevision: number;
+  /** Set if it remains only for the changes of the compacted revision. */
+  readonly isRetained?: true;
 }
 
 /** Each field is null if there is nothing to drop or no chunk remains, respectively. */
@@ -53,9 +61,9 @@ export interface TrimPlan {
 }
 
 /**
- * Selects those of `chunks`, the oldest stored, that are fully compacted. Throws `RecordFormatError` on a damaged one.
+ * Selects those of `chunks`, the oldest stored, that are no longer needed. Throws `RecordFormatError` on a damaged one.
  */
-export function planTrim(meta: StateMeta, chunks: readonly Row[], crc32: Crc32): TrimPlan {
+export function planTrim(meta: StateMeta, chunks: readonly Row[], limits: HistoryLimits, crc32: Crc32): TrimPlan {
   const chunkKeys: Uint8Array[] = [];
   const indexKeys: Uint8Array[] = [];
   const deletions: { key: Uint8Array; revision: number }[] = [];
@@ -65,8 +73,15 @@ export function planTrim(meta: StateMeta, chunks: readonly Row[], crc32: Crc32):
   let oldest: OldestChunk | null = null;
   for (const { key, value } of chunks) {
     const chunk = summarizeChunk(key, value, crc32);
-    if (chunk.lastRevision > meta.compactedRevision) {
-      oldest = { time: chunk.time, lastRevision: chunk.lastRevision };
+    const { time, lastRevision } = chunk;
+    const startsCompacted = lastRevision === meta.compactedRevision && historyFrom < lastRevision;
+    // The compacted revision is left to the next plan, whose chunks begin with it.
+    if (lastRevision > meta.compactedRevision || (startsCompacted && chunkKeys.length > 0)) {
+      oldest = { time, lastRevision };
+      break;
+    }
+    if (startsCompacted && !isHistoryTooLong(meta, chunk, limits) && isSmallRevision(lastRevision, chunks, crc32)) {
+      oldest = { time, lastRevision, isRetained: true };
       break;
     }
     chunkKeys.push(key);
@@ -78,6 +93,17 @@ export function planTrim(meta: StateMeta, chunks: readonly Row[], crc32: Crc32):
   }
   const trim = { chunkKeys, indexKeys, bytes, historyFrom, deletions, deletedBytes };
   return { trim: chunkKeys.length === 0 ? null : trim, oldest };
+}
+
+/** `chunks` begin with the revision. */
+function isSmallRevision(revision: number, chunks: readonly Row[], crc32: Crc32): boolean {
+  let bytes = 0;
+  for (const { key, value } of chunks) {
+    const chunk = summarizeChunk(key, value, crc32);
+    if (chunk.lastRevision > revision) break;
+    bytes += chunk.bytes;
+  }
+  return bytes < retainedBytesMax;
 }
 
 /** Whether the history exceeds its limits, given its oldest chunk. */

@@ -44,7 +44,7 @@ const gaugeCells: readonly (readonly [name: string, cell: CounterCell, help: str
   ["balsa_snapshot_index", "snapshotIndex", "The last index that the newest snapshot includes"],
   ["balsa_revision", "revisionApplied", "The store revision applied here"],
   ["balsa_compacted_revision", "compactedRevision", "The oldest revision that can still be read"],
-  ["balsa_history_bytes", "historyBytes", "Bytes of superseded versions that this node holds"],
+  ["balsa_history_bytes", "historyBytes", "Bytes that count against the history's limit: up to twice what is stored"],
   ["balsa_leases", "leases", "Leases, those of a single key among them"],
   ["balsa_idempotency_keys", "sessions", "Idempotency keys that are remembered"],
   ["balsa_idempotency_bytes", "idempotencyBytes", "Bytes that these keys and their outcomes take"],

@@ -32,7 +32,7 @@ export class WatchFeed {
   /** The read in flight, which returns changes of the keys that are watched as it scans them. Never rejects. */
   #reading: Promise<unknown> | null = null;
 
-  /** `onOutpaced` receives a watcher that cannot keep up within a large revision; it continues at its own pace. */
+  /** `onOutpaced` receives a watcher that cannot keep up, and continues from the history at its own pace. */
   constructor(backend: Backend, onOutpaced: (watcher: Watcher) => void, clock: ServerClock = systemServerClock) {
     this.#clock = clock;
     this.#backend = backend;
@@ -141,12 +141,16 @@ export class WatchFeed {
   #offer(watcher: Watcher, event: ChangeEvent): void {
     if (this.#touched.has(watcher)) return void watcher.push(event);
     if (!isAbove(event.change, watcher.position) || !this.#live.has(watcher)) return;
-    if (watcher.isBehind) {
-      this.leave(watcher);
-      watcher.endLagged(afterRevision(event.change.revision - 1));
-    } else if (watcher.push(event)) {
-      this.#touched.add(watcher);
-    }
+    if (watcher.isBehind) this.#drop(watcher, afterRevision(event.change.revision - 1));
+    else if (watcher.push(event)) this.#touched.add(watcher);
+  }
+
+  /** Removes a watcher that the feed cannot serve. It has received everything up to `delivered`. */
+  #drop(watcher: Watcher, delivered: ChangePosition): void {
+    this.leave(watcher);
+    if (watcher.options.waitsForClient !== true) return watcher.endLagged(delivered);
+    watcher.advanceTo(delivered);
+    this.#onOutpaced(watcher);
   }
 
   /** Tells the touched watchers that all changes up to `through` were delivered. */
@@ -173,8 +177,7 @@ export class WatchFeed {
     for (const watcher of [...this.#live]) {
       // A watcher that is at or beyond the current revision misses nothing.
       if (!isAbove(now, watcher.position)) continue;
-      this.leave(watcher);
-      watcher.endLagged(delivered);
+      this.#drop(watcher, delivered);
       if (slice.isExpired) await slice.next();
     }
   }

@@ -13,7 +13,7 @@ import type { Backend } from "../backend.ts";
 import type { CatchUpBudget } from "./catch-up-budget.ts";
 import type { WatchFeed } from "./feed.ts";
 import { RangeTree } from "./range-tree.ts";
-import { readAfter } from "./read-changes.ts";
+import { historyStartOf, readAfter } from "./read-changes.ts";
 import { ChangeEvent } from "./sink.ts";
 import type { Watcher } from "./watcher.ts";
 
@@ -60,7 +60,9 @@ export class WatchHistory {
     let caughtUp = false;
     for (;;) {
       while (this.#feed.reading !== null) await this.#feed.reading;
-      if (watcher.ended || this.#feed.join(watcher, caughtUp)) return;
+      // The feed would drop a watcher that is behind with its next event.
+      const mustWait = watcher.options.waitsForClient === true && watcher.isBehind;
+      if (watcher.ended || (!mustWait && this.#feed.join(watcher, caughtUp))) return;
       await watcher.drained();
       await this.#readers.acquire();
       let result: ReadResult;
@@ -80,7 +82,7 @@ export class WatchHistory {
 
   async #readNext(watcher: Watcher): Promise<ReadResult> {
     const query = { after: watcher.position, ...filterOf(watcher), bytesMax: readBytesMax };
-    const read = await readAfter(this.#backend, query, "compacted");
+    const read = await readAfter(this.#backend, query, historyStartOf(watcher.options));
     if (read.kind === "compacted") watcher.endLagged(null);
     if (read.kind !== "changes") return { kind: "delivered", caughtUp: false };
     return this.#deliver(watcher, read);

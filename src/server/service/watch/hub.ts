@@ -6,7 +6,7 @@
 import { TimeSlice } from "../../../base/async/time-slice.ts";
 import { assert } from "../../../base/errors/assert.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { afterRevision } from "../../../kv/rows/keys.ts";
+import { afterRevision, type ChangePosition } from "../../../kv/rows/keys.ts";
 import { isInRange } from "../../../kv/transaction.ts";
 import type { Call } from "../auth/access.ts";
 import type { Dispatcher } from "../dispatcher.ts";
@@ -18,7 +18,7 @@ import { CatchUpBudget } from "./catch-up-budget.ts";
 import { WatchFeed } from "./feed.ts";
 import { HalfClosed } from "./half-closed.ts";
 import { WatchHistory } from "./history.ts";
-import { isBelow } from "./read-changes.ts";
+import { type HistoryStart, historyFloor, historyStartOf, isBelow } from "./read-changes.ts";
 import type { WatchSink } from "./sink.ts";
 import { type WatchCounters, Watcher, type WatchOptions } from "./watcher.ts";
 
@@ -43,6 +43,15 @@ export interface WatchHandle {
   readonly onClosed: () => void;
   /** The client has closed its half of the connection. It may be gone, or may still read. */
   readonly onHalfClosed: () => void;
+  /** The revision up to which the sink has received all events; null in the middle of a revision. */
+  readonly progress: () => number | null;
+}
+
+/** The revisions of this node's state. */
+export interface WatchableRevisions {
+  /** The oldest at which a watch with `includesCompacted` can start. */
+  readonly first: number;
+  readonly current: number;
 }
 
 /** Called when the watch is accepted, with the store's revision. It calls `start` before it returns, or not at all. */
@@ -82,6 +91,25 @@ export class WatchHub {
     return this.#watchers.size > 0;
   }
 
+  /** Throws TOO_STALE if the state is not open. */
+  get revisions(): WatchableRevisions {
+    const { revision, floor } = this.#bounds("atCompacted");
+    return { first: floor + 1, current: revision };
+  }
+
+  /** Whether this node has heard from a leader so recently that a read barrier can be expected to pass. */
+  get hasLeader(): boolean {
+    return !isOlder(this.#dispatcher.backend, this.#dispatcher.options.stateAgeMsMax);
+  }
+
+  #bounds(start: HistoryStart): { readonly revision: number; readonly floor: number } {
+    const { backend } = this.#dispatcher;
+    const view = openView(backend.view()).readView();
+    const bounds = { revision: view.revision, floor: historyFloor(view, start) };
+    view.close().catch((error: unknown) => backend.fail(error));
+    return bounds;
+  }
+
   /** Notifies the feed that the state may have changed. */
   wake(): void {
     this.#feed.wake();
@@ -110,7 +138,7 @@ export class WatchHub {
     const minRevision = call.request.minRevision();
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
     this.#check(call, request);
-    const barrier = { kind: "read", stale: request.after !== null, minRevision, redirect: false } as const;
+    const barrier = { kind: "read", stale: isStale(request), minRevision, redirect: false } as const;
     this.#dispatcher.wait(call, barrier, timeoutMs, () => this.#accept(call, request, onWatch));
   }
 
@@ -119,12 +147,10 @@ export class WatchHub {
     this.#dispatcher.assertOpen();
     this.#check(call, request);
     ageOf(backend, request.maxAgeMs);
-    const view = openView(backend.view()).readView();
-    const { revision, compactedRevision } = view;
-    view.close().catch((error: unknown) => backend.fail(error));
+    const { revision, floor } = this.#bounds(historyStartOf(request));
     const after = request.after ?? afterRevision(revision);
-    if (isBelow(after, compactedRevision)) {
-      const detail = `changes are kept from revision ${compactedRevision} on; list the keys again, then watch from there`;
+    if (isBelow(after, floor)) {
+      const detail = `changes are kept from revision ${floor} on; list the keys again, then watch from there`;
       throw new StateError("COMPACTED", detail, revision);
     }
     onWatch(revision, (sink) =>
@@ -133,9 +159,10 @@ export class WatchHub {
   }
 
   /** Checks the permission, then the capacity. */
-  #check(call: Call, { ranges, after }: WatchOptions): void {
+  #check(call: Call, request: WatchOptions): void {
+    const { ranges } = request;
     for (const { range } of ranges) call.authorize({ kind: "read", range });
-    if (after !== null) call.requireCurrent();
+    if (isStale(request)) call.requireCurrent();
     if (this.#rangeBytes + rangeBytesOf(ranges) > rangeBytesMax)
       throw new BalsaError("OVERLOADED", "the watches of this node have as many ranges as it can hold");
     const { watchesMax } = this.#dispatcher.options;
@@ -169,6 +196,7 @@ export class WatchHub {
     this.#history.catchUp(watcher);
     return {
       onHalfClosed: () => this.#halfClosed.add(watcher),
+      progress: () => watcher.progress(this.#livePosition(watcher)),
       onClosed: () => {
         onStreamEnd();
         this.#forget(watcher);
@@ -197,8 +225,16 @@ export class WatchHub {
   }
 
   #keepAlive(watcher: Watcher): void {
-    watcher.keepAlive(this.#feed.has(watcher) ? this.#feed.position : null);
+    watcher.keepAlive(this.#livePosition(watcher));
   }
+
+  #livePosition(watcher: Watcher): ChangePosition | null {
+    return this.#feed.has(watcher) ? this.#feed.position : null;
+  }
+}
+
+function isStale({ stale, after }: WatchOptions): boolean {
+  return stale ?? after !== null;
 }
 
 /** A single range is free, since the number of watches limits those. */

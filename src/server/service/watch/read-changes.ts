@@ -5,7 +5,7 @@
 
 import { type ChangesQuery, type ChangesRead, type ReadView, ReadViewClosedError } from "../../../kv/state-view.ts";
 import type { Backend } from "../backend.ts";
-import { isRevisionEnd } from "./watcher.ts";
+import { isRevisionEnd, type WatchOptions } from "./watcher.ts";
 
 /** `compacted`: some of the requested changes are gone. `replaced`: a snapshot replaced the state, so read again. */
 export type WatchRead =
@@ -14,20 +14,32 @@ export type WatchRead =
   | { readonly kind: "replaced" };
 
 /**
- * `from` is the lower bound. With `stored`, a live watch may read whatever this node still stores, even if it was just
- * compacted. With `compacted`, nothing below the compacted revision is returned. Rejects with a StorageError.
+ * Where the readable history begins. `stored`: with whatever this node still stores, even if it was just compacted; for
+ * live watches. `atCompacted`: with the compacted revision, if it is stored. `afterCompacted`: with the next one.
  */
+export type HistoryStart = "stored" | "atCompacted" | "afterCompacted";
+
+export function historyStartOf({ includesCompacted }: WatchOptions): HistoryStart {
+  return includesCompacted === true ? "atCompacted" : "afterCompacted";
+}
+
+/** The changes above this revision can be read. */
+export function historyFloor({ historyFrom, compactedRevision }: ReadView, start: HistoryStart): number {
+  if (start === "stored") return historyFrom;
+  return start === "atCompacted" ? Math.max(historyFrom, compactedRevision - 1) : compactedRevision;
+}
+
+/** Rejects with a StorageError. */
 export async function readAfter(
   backend: Pick<Backend, "view">,
   query: ChangesQuery,
-  from: "stored" | "compacted",
+  start: HistoryStart,
 ): Promise<WatchRead> {
   let readView: ReadView | undefined;
   try {
     readView = backend.view()?.readView();
     if (readView === undefined) return { kind: "replaced" };
-    if (isBelow(query.after, from === "stored" ? readView.historyFrom : readView.compactedRevision))
-      return { kind: "compacted" };
+    if (isBelow(query.after, historyFloor(readView, start))) return { kind: "compacted" };
     return { kind: "changes", ...(await readView.changes(query)) };
   } catch (error) {
     if (error instanceof ReadViewClosedError) return { kind: "replaced" };

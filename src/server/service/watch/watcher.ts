@@ -21,6 +21,12 @@ export interface WatchOptions {
   readonly after: ChangePosition | null;
   /** The watch ends when this node's state is older than this; infinite for no limit. */
   readonly maxAgeMs: number;
+  /** Whether the watch starts without a read barrier. Default: only if it has a start position. */
+  readonly stale?: boolean;
+  /** Whether the watch may start with the changes of the compacted revision itself. Default: false. */
+  readonly includesCompacted?: boolean;
+  /** Whether a slow client continues from the history at its own pace, instead of getting `lagged`. Default: false. */
+  readonly waitsForClient?: boolean;
 }
 
 /** Totals over all watches since the node started. */
@@ -130,6 +136,12 @@ export class Watcher {
     this.#flush();
   }
 
+  /** The revision up to which all events are written; null within a revision. `through` is as in `keepAlive`. */
+  progress(through: ChangePosition | null): number | null {
+    const position = through !== null && isAbove(through, this.#position) ? through : this.#position;
+    return this.#held === null && isRevisionEnd(position) ? position.revision : null;
+  }
+
   /** Sends a progress notification. `through` is the feed's position if the watcher is live, and otherwise null. */
   keepAlive(through: ChangePosition | null): void {
     if (this.#ended) return;
@@ -141,7 +153,7 @@ export class Watcher {
   /** Resolves when everything written is sent, or the client is gone. Nothing is written meanwhile. */
   async drained(): Promise<void> {
     if (this.#ended || this.backlog === 0) return;
-    this.#sink.setStallTimeout(stallMsMax);
+    if (this.options.waitsForClient !== true) this.#sink.setStallTimeout(stallMsMax);
     await new Promise<void>((resolve) => {
       this.#onDrained = resolve;
     });

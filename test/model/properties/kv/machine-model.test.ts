@@ -149,12 +149,13 @@ describe("determinism", () => {
   });
 
   it("does not depend on batch limits or on trimmed history", () => {
+    const limits = { bytesMax: 500, ageMax: Number.MAX_SAFE_INTEGER, revisionsMin: 0 };
     fc.assert(
       fc.property(entries, batchSizes, (log, sizes) => {
         const [one, other] = [new Rows(), new Rows()];
         const outcomes = applyInBatches(one, log, sizes);
         const trimmed = log.flatMap((entry) => {
-          const { trim } = planTrim(other.meta, other.historyRows(), crc32);
+          const { trim } = planTrim(other.meta, other.historyRows(), limits, crc32);
           return other.apply([entry], trim).results.map((each) => ({ ...each, result: plain(each.result) }));
         });
         expect(trimmed).to.deep.equal(outcomes);

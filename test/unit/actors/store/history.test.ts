@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
+import { retainedBytesMax } from "../../../../src/kv/machine/trim.ts";
 import { applyMessage, command, put, SteppedStore } from "./support.ts";
 
 describe("the store's history", () => {
@@ -17,7 +18,7 @@ describe("the store's history", () => {
     const { historyBytes, historyFrom, compactedRevision, revision, batch } = store.state.meta;
     expect(historyBytes).to.be.within(1, bound);
     expect(compactedRevision).to.be.within(15, 29);
-    expect(historyFrom).to.equal(compactedRevision);
+    expect(historyFrom).to.be.within(compactedRevision - 1, compactedRevision);
     expect(revision).to.equal(30);
     expect(batch).to.be.above(30);
   });
@@ -35,7 +36,7 @@ describe("the store's history", () => {
   });
 
   it("is dropped only after the compacting batch was published, and no further than the compaction", async () => {
-    const store = new SteppedStore();
+    const store = new SteppedStore(1);
     const first = store.raft(applyMessage([put(1, "a", "1"), command({ kind: "compact", revision: 1 }, 2)]));
     expect(first.write?.meta).to.include({ compactedRevision: 1, historyFrom: 0 });
     expect(first.applied).to.equal(null);
@@ -43,6 +44,38 @@ describe("the store's history", () => {
     const { write } = await store.readHistory();
     expect(write?.meta).to.include({ compactedRevision: 1, historyFrom: 1 });
     expect([...(write?.rows ?? [])].filter(({ value }) => value === null)).to.have.length(1);
+  });
+
+  async function compactedAfter(store: SteppedStore, value: string): Promise<void> {
+    const compact = command({ kind: "compact", revision: 3 }, 4);
+    for (const entry of [put(1, "a", "1"), put(2, "a", value), put(3, "a", value), compact]) {
+      store.raft(applyMessage([entry]));
+      await store.settle();
+    }
+  }
+
+  it("keeps the changes of the compacted revision until the next compaction", async () => {
+    const store = new SteppedStore(1e9);
+    await compactedAfter(store, "2");
+    expect(store.state.meta).to.include({ compactedRevision: 3, historyFrom: 2 });
+    store.raft(applyMessage([put(5, "a", "3"), command({ kind: "compact", revision: 4 }, 6)]));
+    await store.settle();
+    expect(store.state.meta).to.include({ compactedRevision: 4, historyFrom: 3 });
+  });
+
+  it("drops the changes of the compacted revision if they are large", async () => {
+    const store = new SteppedStore(1e9);
+    await compactedAfter(store, "x".repeat(retainedBytesMax / 2));
+    expect(store.state.meta).to.include({ compactedRevision: 3, historyFrom: 3, historyBytes: 0 });
+  });
+
+  it("drops the changes of the compacted revision once it exceeds its limit", async () => {
+    const store = new SteppedStore(2000);
+    await compactedAfter(store, "2");
+    expect(store.state.meta.historyFrom).to.equal(2);
+    store.raft(applyMessage([put(5, "b", "x".repeat(2000))]));
+    await store.settle();
+    expect(store.state.meta).to.include({ compactedRevision: 3, historyFrom: 3 });
   });
 
   it("is cut by age also when nothing is written", async () => {

@@ -202,6 +202,8 @@ describe("the history limits", () => {
 });
 
 describe("compaction", () => {
+  const limits = { bytesMax: Number.MAX_SAFE_INTEGER, ageMax: Number.MAX_SAFE_INTEGER, revisionsMin: 0 };
+
   it("drops the chunks below it, and the tombstones of keys deleted in them", () => {
     const rows = new Rows();
     for (const entry of [put("a", "1"), put("b", "1"), del("a"), del("b"), put("b", "2")]) rows.apply([entry]);
@@ -209,26 +211,27 @@ describe("compaction", () => {
       .historyRows()
       .slice(3)
       .reduce((total, { value }) => total + value.byteLength, 0);
-    rows.apply([compact(3)]);
-    const { trim, oldest } = planTrim(rows.meta, rows.historyRows(), crc32);
+    rows.apply([compact(4)]);
+    const { trim, oldest } = planTrim(rows.meta, rows.historyRows(), limits, crc32);
     expect(trim?.historyFrom).to.equal(3);
     expect(trim?.deletions.map(({ revision }) => revision)).to.deep.equal([3]);
     expect(oldest?.lastRevision).to.equal(4);
     const { stateHash } = rows.meta;
     rows.apply([], trim);
     expect(rows.meta.historyBytes).to.equal(kept);
-    expect(rows.meta).to.include({ historyFrom: 3, compactedRevision: 3, stateHash });
+    expect(rows.meta).to.include({ historyFrom: 3, compactedRevision: 4, stateHash });
     expect([...rows.current().keys()]).to.deep.equal(["b"]);
     expect(rows.history().flatMap(({ changes }) => changes.map(({ revision }) => revision))).to.deep.equal([4, 5]);
-    expect(planTrim(rows.meta, rows.historyRows(), crc32).trim).to.equal(null);
+    expect(planTrim(rows.meta, rows.historyRows(), limits, crc32).trim).to.equal(null);
   });
 
   it("keeps a deleted key that was put again, even in the batch that trims", () => {
     const rows = new Rows();
-    for (const entry of [put("a", "1"), del("a"), compact(2)]) rows.apply([entry]);
-    const { trim } = planTrim(rows.meta, rows.historyRows(), crc32);
+    for (const entry of [put("a", "1"), del("a"), put("b", "1"), compact(3)]) rows.apply([entry]);
+    const { trim } = planTrim(rows.meta, rows.historyRows(), limits, crc32);
+    expect(trim?.deletions).to.have.length(1);
     rows.apply([put("a", "2")], trim);
-    expect(record(rows, "a")).to.include({ createRevision: 3, value: "2" });
+    expect(record(rows, "a")).to.include({ createRevision: 4, value: "2" });
   });
 
   it("uses no revision, and rejects a revision that is compacted, 0, or in the future", () => {

@@ -51,6 +51,8 @@ function copiesOf(value: string, { rows }: Rows): number {
   );
 }
 
+const noHistory = { bytesMax: 0, ageMax: 0, revisionsMin: 0 };
+
 describe("a large value in the state", () => {
   const puts = [put("a", large("p")), put("a", large("q")), put("b", large("r")), del("b")];
 
@@ -67,7 +69,8 @@ describe("a large value in the state", () => {
   it("leaves no row in the history or its index after compaction", () => {
     const rows = new Rows();
     for (const entry of indexed(...puts, compact(4))) rows.apply([entry]);
-    rows.apply([], planTrim(rows.meta, rows.historyRows(), crc32).trim);
+    for (const _ of ["below the compacted revision", "that revision"])
+      rows.apply([], planTrim(rows.meta, rows.historyRows(), noHistory, crc32).trim);
     const { from } = rangeOf(rowPrefixes.history);
     expect(rows.scan({ from, to: rangeOf(rowPrefixes.historyIndex).to, order: "asc" })).to.deep.equal([]);
     expect(rows.meta.historyBytes).to.equal(0);
@@ -164,7 +167,11 @@ describe("a history that changes its format", () => {
     for (const end of [3, 5, 7, 9, 12, 14]) {
       const { meta, storage, path } = opened;
       const chunks = await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 100, bytesMax: 1e9 });
-      const options = { ...batchOptions, readAhead: new ReadAhead(), trim: planTrim(meta, chunks, crc32).trim };
+      const options = {
+        ...batchOptions,
+        readAhead: new ReadAhead(),
+        trim: planTrim(meta, chunks, noHistory, crc32).trim,
+      };
       const batch = runToCompletion(applyBatch(meta, storage, log.slice(meta.appliedIndex, end), options));
       const redo = new RedoFile(path);
       redo.save({ number: batch.meta.batch, afterIndex: meta.appliedIndex, rows: batch.rows });
