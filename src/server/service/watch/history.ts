@@ -92,7 +92,7 @@ export class WatchHistory {
     const slice = new TimeSlice(this.#clock);
     let revision = watcher.position.revision;
     for (const change of changes) {
-      if (change.revision !== revision) watcher.advanceTo(afterRevision(revision));
+      if (change.revision !== revision) watcher.advanceBuffered(afterRevision(revision));
       revision = change.revision;
       const event = new ChangeEvent(change);
       const length = watcher.sizeOf(event);

@@ -115,6 +115,8 @@ export class Watcher {
     if (this.#ended || !isAbove(event.change, this.#position)) return false;
     const held = this.#held;
     if (held !== null) this.#buffer(held, held.change.revision !== event.change.revision);
+    // The sink may have closed the watch.
+    if (this.#ended) return false;
     this.#held = event;
     this.#position = { revision: event.change.revision, ordinal: event.change.ordinal };
     return true;
@@ -122,6 +124,12 @@ export class Watcher {
 
   /** Records that everything up to `through` was delivered, and writes what it can. */
   advanceTo(through: ChangePosition): void {
+    this.advanceBuffered(through);
+    this.#flush();
+  }
+
+  /** Like `advanceTo`, but the events may stay buffered, to be written with those that follow. */
+  advanceBuffered(through: ChangePosition): void {
     if (this.#ended) return;
     if (isAbove(through, this.#position)) this.#position = through;
     const held = this.#held;
@@ -133,7 +141,6 @@ export class Watcher {
       this.#buffer(held, true);
       this.#held = null;
     }
-    this.#flush();
   }
 
   /** The revision up to which all events are written; null within a revision. `through` is as in `keepAlive`. */
@@ -220,14 +227,14 @@ export class Watcher {
   }
 
   #flush(): void {
-    if (this.#sink.buffered === 0) return;
+    if (this.#ended || this.#sink.buffered === 0) return;
     this.#sink.flush();
     this.#onSent();
   }
 
   #onSent(): void {
     this.wroteAtMs = this.#clock.monotonic();
-    this.#backlogs.measure(this, this.backlog);
+    if (!this.#ended) this.#backlogs.measure(this, this.backlog);
   }
 
   sizeOf(event: ChangeEvent): number {

@@ -106,7 +106,7 @@ export class Watch {
     const { world } = this.#dependencies.cluster;
     world.requestDrain();
     const query = { after: position, ranges: [this.#range], bytesMax: readBytesMax };
-    readAfter({ view: () => process.view ?? undefined }, query, "compacted").then(
+    readAfter({ view: () => process.view ?? undefined }, query, "afterCompacted").then(
       (read) => {
         if (!process.isAlive) return this.#connect(null);
         if (read.kind === "compacted") return this.#onCompacted(process, position);

@@ -1,0 +1,30 @@
+/**
+ * @module
+ * Limits the memory of large revisions. A revision's events are sent together, so flow control cannot divide them: a
+ * watch holds them from the first one until its client has read them all.
+ */
+
+/** Up to this size, a revision counts only against the service's limits on backlogs. */
+export const smallRevisionBytesMax: number = 256 * 1024;
+/** For all watches of a node together, and so for one revision. */
+export const largeRevisionBytesMax: number = 256 * 1024 * 1024;
+
+export class LargeRevisions {
+  readonly bytesMax: number;
+  #bytes = 0;
+
+  constructor(bytesMax: number = largeRevisionBytesMax) {
+    this.bytesMax = bytesMax;
+  }
+
+  /** Returns false if the bytes do not fit. */
+  reserve(bytes: number): boolean {
+    if (this.#bytes + bytes > this.bytesMax) return false;
+    this.#bytes += bytes;
+    return true;
+  }
+
+  release(bytes: number): void {
+    this.#bytes -= bytes;
+  }
+}
