@@ -4,5 +4,8 @@
  */
 
 import type { Handlers } from "./methods.ts";
+import { watchHandlers } from "./watch/handlers.ts";
 
-export const handlers: Handlers = {};
+export const handlers: Handlers = {
+  ...watchHandlers,
+};

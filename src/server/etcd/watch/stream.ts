@@ -4,8 +4,8 @@
  * responses to requests by their order.
  */
 
-import { afterRevision, compareBytes } from "../../../kv/rows/keys.ts";
 import { rangeOfKey } from "../../../kv/permission.ts";
+import { afterRevision, compareBytes } from "../../../kv/rows/keys.ts";
 import type { Call } from "../../service/auth/access.ts";
 import type { WatchableRevisions } from "../../service/watch/hub.ts";
 import type { WatchedRange } from "../../service/watch/watcher.ts";
@@ -87,7 +87,14 @@ export class WatchStream {
 
   #watch(call: Call, request: CreateRequest, watched: WatchedRange, stale: boolean): void {
     const after = request.startRevision === 0 ? null : afterRevision(request.startRevision - 1);
-    const options = { ranges: [watched], after, maxAgeMs: Infinity, stale, includesCompacted: true, waitsForClient: true };
+    const options = {
+      ranges: [watched],
+      after,
+      maxAgeMs: Infinity,
+      stale,
+      includesCompacted: true,
+      waitsForClient: true,
+    };
     this.#context.service.watches.watch(call, options, (revision, start) => {
       const watchId = this.#takeId(request);
       const sink = new ResponseSink(this.#output, {
@@ -147,7 +154,11 @@ export class WatchStream {
   /** An unknown id gets no response. */
   #cancel(watchId: bigint, cancelReason?: string): void {
     if (!this.#remove(watchId) && !this.#compacted.delete(watchId)) return;
-    this.#output.send(cancelReason === undefined ? this.#revisions.current : 0, { watchId, canceled: true, cancelReason });
+    this.#output.send(cancelReason === undefined ? this.#revisions.current : 0, {
+      watchId,
+      canceled: true,
+      cancelReason,
+    });
   }
 
   #remove(watchId: bigint): boolean {

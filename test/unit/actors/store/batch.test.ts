@@ -172,7 +172,7 @@ describe("a large command", () => {
   });
 
   it("postpones history drops that were planned meanwhile to the next batch", async () => {
-    const store = new SteppedStore();
+    const store = new SteppedStore(1);
     store.raft(applyMessage([put(1, "a", "1"), put(2, "a", "2")]));
     await store.finishWrite();
     store.raft(applyMessage([command({ kind: "compact", revision: 2 }, 3)]));

@@ -71,14 +71,14 @@ describe("a batch of the store", () => {
     const { board: counters, store } = started();
     store.raft(applyMessage([put(1, "a", "1")]));
     await store.finishWrite();
-    store.raft(applyMessage([command({ kind: "compact", revision: 1 }, 2)]));
+    store.raft(applyMessage([put(2, "a", "2"), command({ kind: "compact", revision: 2 }, 3)]));
     await store.finishWrite();
     const chunks = store.storage.rows(Uint8Array.of(0x68), Uint8Array.of(0x69));
     const both = store.step(
       { kind: "historyRead", chunks },
-      { kind: "raft", message: applyMessage([put(3, "b", "1")]) },
+      { kind: "raft", message: applyMessage([put(4, "b", "1")]) },
     );
-    expect(both.write?.meta).to.include({ appliedIndex: 3, historyFrom: 1 });
+    expect(both.write?.meta).to.include({ appliedIndex: 4, historyFrom: 1 });
     expect(executed(counters, both)).to.deep.equal(["write 0/0"]);
   });
 

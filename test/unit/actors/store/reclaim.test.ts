@@ -86,7 +86,7 @@ describe("the disk space of dropped rows", () => {
   });
 
   it("is scheduled for reclaiming by the batch that drops, with the size of the deleted keys", async () => {
-    const store = new SteppedStore();
+    const store = new SteppedStore(1);
     const key = new TextEncoder().encode("a");
     const removal = command({ kind: "delete", key, condition: { kind: "none" } }, 2);
     store.raft(applyMessage([put(1, "a", "x".repeat(1000)), removal, command({ kind: "compact", revision: 2 }, 3)]));

@@ -47,7 +47,10 @@ describe("a Watch stream of etcd's API", () => {
   });
 
   it("filters events, and sends no empty response", async () => {
-    const stream = start().create("a", { filters: [0] }).create("a", { filters: [1] }).create("a", { filters: [0, 1] });
+    const stream = start()
+      .create("a", { filters: [0] })
+      .create("a", { filters: [1] })
+      .create("a", { filters: [0, 1] });
     await stream.take(3);
     put("a");
     deleteAll("a");
@@ -56,8 +59,14 @@ describe("a Watch stream of etcd's API", () => {
 
   it("responds to requests in their order, and counts ids past the chosen ones", async () => {
     const stream = start().create("a", { watchId: 1n }).create("a").create("b", { end: "a" }).create("a");
-    stream.create("a", { watchId: 2n }).request({ cancelRequest: { watchId: 9n } }).request({});
-    stream.request({ cancelRequest: { watchId: 1n } }).create("", { watchId: 1n, end: "\0" }).create("x".repeat(17));
+    stream
+      .create("a", { watchId: 2n })
+      .request({ cancelRequest: { watchId: 9n } })
+      .request({});
+    stream
+      .request({ cancelRequest: { watchId: 1n } })
+      .create("", { watchId: 1n, end: "\0" })
+      .create("x".repeat(17));
     expect(await stream.take(8)).to.deep.equal([
       "1@0 created",
       "0@0 created",
@@ -86,7 +95,10 @@ describe("a Watch stream of etcd's API", () => {
     const stream = start();
     for (const key of ["a", "a", "a"]) put(key);
     node.apply({ kind: "compact", revision: 2 });
-    stream.create("a", { startRevision: 1 }).request({ cancelRequest: { watchId: 0n } }).create("a", { startRevision: 2 });
+    stream
+      .create("a", { startRevision: 1 })
+      .request({ cancelRequest: { watchId: 0n } })
+      .create("a", { startRevision: 2 });
     const canceled = ["0@3 created", "0@0 canceled compacted 2", "0@3 canceled"];
     expect(await stream.take(5)).to.deep.equal([...canceled, "1@3 created", "1@3 a2 a3"]);
     expect(await node.run(watch("a", new RecordingSink(), 1))).to.include({ error: "COMPACTED" });
@@ -170,7 +182,9 @@ describe("a Watch stream of etcd's API", () => {
     expect(rejected.endedWith).to.equal("balsa: too many watches receive large revisions");
     slow.drain();
     putAll(30, 50_000);
-    expect(await slow.take(1)).to.deep.equal(["0@0 canceled balsa: the events of revision 2 have more than 1000000 bytes"]);
+    expect(await slow.take(1)).to.deep.equal([
+      "0@0 canceled balsa: the events of revision 2 have more than 1000000 bytes",
+    ]);
     expect([largeRevisions.reserve(1_000_000), largeRevisions.reserve(1)]).to.deep.equal([true, false]);
     expect(node.service.watches.counts).to.include({ watchers: 0, backlogBytes: 0 });
   });

@@ -3,8 +3,8 @@
  * A Watch stream without a socket, whose client can stop reading.
  */
 
-import { EtcdError, fromServiceError } from "../../../../../src/server/etcd/errors.ts";
 import type { EtcdContext } from "../../../../../src/server/etcd/context.ts";
+import { EtcdError, fromServiceError } from "../../../../../src/server/etcd/errors.ts";
 import type { RequestOf } from "../../../../../src/server/etcd/methods.ts";
 import type { Decoded } from "../../../../../src/server/etcd/schema/types.ts";
 import { eventBytes } from "../../../../../src/server/etcd/watch/events.ts";
@@ -45,8 +45,17 @@ export class TestStream {
   }
 
   create(key: string, { end = "", ...options }: CreateOptions = {}): this {
-    const defaults = { startRevision: 0, progressNotify: false, filters: [], prevKv: false, watchId: 0n, fragment: false };
-    return this.request({ createRequest: { ...defaults, ...options, key: Buffer.from(key), rangeEnd: Buffer.from(end) } });
+    const defaults = {
+      startRevision: 0,
+      progressNotify: false,
+      filters: [],
+      prevKv: false,
+      watchId: 0n,
+      fragment: false,
+    };
+    return this.request({
+      createRequest: { ...defaults, ...options, key: Buffer.from(key), rangeEnd: Buffer.from(end) },
+    });
   }
 
   request(request: Partial<RequestOf<"Watch">>): this {
