@@ -13,9 +13,9 @@ import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import type { PortTls } from "../../base/tls/mode.ts";
 import { onFirstByte, SecureServer } from "../../base/tls/secure-server.ts";
-import { interceptConnections } from "../../server/http/connection/serve-http.ts";
 import { problemBody, problemType, rawProblem } from "../../server/http/exchange/problem.ts";
-import { Guard } from "../../server/http/guard/guard.ts";
+import { Guard } from "../../server/listener/guard.ts";
+import { interceptConnections } from "../../server/listener/serve-http.ts";
 import { addressesOf } from "../options/addresses.ts";
 import type { NodeOptions } from "../options/options.ts";
 

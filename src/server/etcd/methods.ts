@@ -30,6 +30,7 @@ export const services = {
   auth: "etcdserverpb.Auth",
   lock: "v3lockpb.Lock",
   election: "v3electionpb.Election",
+  health: "grpc.health.v1.Health",
 } as const;
 
 export const methods = {
@@ -70,6 +71,7 @@ export const methods = {
   Leader: ["election", "unary", "LeaderRequest", "LeaderResponse", "election/leader"],
   Observe: ["election", "serverStream", "LeaderRequest", "LeaderResponse", "election/observe"],
   Resign: ["election", "unary", "ResignRequest", "HeaderResponse", "election/resign"],
+  Check: ["health", "anonymous", "HealthCheckRequest", "HealthCheckResponse"],
 } as const;
 
 export type MethodName = keyof typeof methods;

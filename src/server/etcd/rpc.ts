@@ -21,8 +21,8 @@ export interface RpcBase extends ServiceRequest {
   fail(error: unknown): void;
   /**
    * Authenticates one of several operations of this call. It has its own ticket, and its timeout counts from now. Its errors,
-   * including those that `onCall` throws, go to `onError`, which by default ends the call. It is cancelled when the call
-   * ends. `authorization` replaces the call's own.
+   * including those that `onCall` throws, go to `onError`, which by default ends the call. Once the call has ended, its
+   * errors are dropped. `authorization` replaces the call's own.
    */
   operation(onCall: (call: Call) => void, onError?: (error: EtcdError) => void, authorization?: string): void;
 }

@@ -5,13 +5,14 @@
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
+import { Guard } from "../listener/guard.ts";
 import type { Service } from "../service/service.ts";
 import { Context, type ExchangeCall, type Target } from "./context.ts";
 import { AuditLog, abandoned } from "./exchange/audit.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import type { HttpOptions } from "./exchange/options.ts";
 import { type CurrentClusterId, identifyCluster } from "./guard/cluster-id.ts";
-import { Guard, isPreflight, respondToPreflight } from "./guard/guard.ts";
+import { isPreflight, respondToPreflight } from "./guard/preflight.ts";
 import { type Scheme, Schemes } from "./guard/schemes.ts";
 import { findRoute, type GuardedEndpoint } from "./routes.ts";
 

@@ -7,15 +7,15 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type Socket, Server as TcpServer } from "node:net";
 import { sleep } from "../../base/async/timer.ts";
-import { StartError } from "../../base/errors/balsa-error.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
+import { bind } from "../listener/bind.ts";
+import { interceptConnections } from "../listener/serve-http.ts";
 import type { Service } from "../service/service.ts";
 import { Meter } from "../status/meter.ts";
 import { Acceptor } from "./connection/acceptor.ts";
 import { type Arrival, Connection } from "./connection/connection.ts";
 import { Connections, tooManyConnections } from "./connection/connections.ts";
 import { describeParseError, requestTimeoutDetail } from "./connection/parse-error.ts";
-import { interceptConnections } from "./connection/serve-http.ts";
 import { normalizeAbsoluteForm } from "./connection/target.ts";
 import { Exchange, type Recorders } from "./exchange/exchange.ts";
 import { isStreamed } from "./exchange/message.ts";
@@ -26,8 +26,6 @@ import { type FastPathOptions, openFastPath } from "./fast-path/fast-path.ts";
 import { Router } from "./router.ts";
 import { isObservation } from "./routes.ts";
 
-/** The listen backlog, if the kernel allows this much. A client that finds it full retries only after 1 s. */
-const backlogMax = 4_096;
 const drainPollMs = 20;
 const slash = 0x2f;
 
@@ -81,13 +79,13 @@ export class HttpServer {
 
   /** Updates the HTTP port's TLS credentials, for new connections. */
   setCredentials(credentials: Credentials): void {
-    this.#acceptor?.setCredentials(credentials);
+    this.#acceptor?.tls.setCredentials(credentials);
     this.#router.setCredentials(credentials);
   }
 
   /** Sets the CA certificates of the other nodes (PEM). */
   setPeerCas(caCertificates: string): void {
-    this.#acceptor?.setPeerCas(caCertificates);
+    this.#acceptor?.tls.setPeerCas(caCertificates);
   }
 
   get connections(): number {
@@ -96,17 +94,9 @@ export class HttpServer {
 
   /** Resolves with the port that is bound; rejects with a StartError. */
   listen(host: string, port: number): Promise<number> {
-    return new Promise((resolve, reject) => {
-      const onError = (error: NodeJS.ErrnoException): void => {
-        clearInterval(this.#sweeper);
-        reject(new StartError(`http ${host}:${port} ${bindFailure(error)}`, { cause: error }));
-      };
-      this.#server.once("error", onError);
-      this.#server.listen({ host, port, backlog: backlogMax }, () => {
-        this.#server.off("error", onError);
-        const address = this.#server.address();
-        resolve(typeof address === "object" && address !== null ? address.port : port);
-      });
+    return bind(this.#server, "http", host, port).catch((error: unknown) => {
+      clearInterval(this.#sweeper);
+      throw error;
     });
   }
 
@@ -116,7 +106,7 @@ export class HttpServer {
    */
   async stop(graceMs: number): Promise<void> {
     clearInterval(this.#sweeper);
-    this.#acceptor?.close();
+    this.#acceptor?.tls.close();
     // node:http's own `close` would cut off responses that are written but not yet sent: it counts their connections as
     // idle.
     const closed = new Promise<void>((resolve) => {
@@ -254,18 +244,4 @@ export class HttpServer {
 /** Whether a response is pending, or not fully sent. */
 function isBusy(socket: Socket, connection: Connection): boolean {
   return connection.isBusy || socket.writableLength > 0;
-}
-
-function bindFailure(error: NodeJS.ErrnoException): string {
-  switch (error.code) {
-    case "EADDRINUSE":
-      return "is in use";
-    case "EADDRNOTAVAIL":
-      return "is not an address of this machine";
-    case "EACCES":
-      return "needs more privileges than this process has";
-    case undefined:
-    default:
-      return `cannot be listened on: ${error.message}`;
-  }
 }

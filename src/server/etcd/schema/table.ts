@@ -19,6 +19,7 @@ export const enums = {
   FilterType: { NOPUT: 0, NODELETE: 1 },
   AlarmAction: { GET: 0, ACTIVATE: 1, DEACTIVATE: 2 },
   AlarmType: { NONE: 0, NOSPACE: 1, CORRUPT: 2 },
+  ServingStatus: { UNKNOWN: 0, SERVING: 1, NOT_SERVING: 2 },
 } as const;
 
 export const messages = {
@@ -185,6 +186,9 @@ export const messages = {
   AuthStatusResponse: { header: [1, "ResponseHeader"], enabled: [2, "bool"], authRevision: [3, "int", "authRevision"] },
   AuthUserListResponse: { header: [1, "ResponseHeader"], users: [2, "string[]"] },
   AuthRoleListResponse: { header: [1, "ResponseHeader"], roles: [2, "string[]"] },
+
+  HealthCheckRequest: { service: [1, "string"] },
+  HealthCheckResponse: { status: [1, "ServingStatus"] },
 } as const;
 
 export type MessageName = keyof typeof messages;

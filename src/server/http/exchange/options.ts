@@ -4,7 +4,7 @@
  */
 
 import type { TokenMode } from "../../../actors/protocol/config.ts";
-import type { GuardOptions } from "../guard/guard.ts";
+import type { GuardOptions } from "../../listener/guard.ts";
 
 export interface HttpOptions extends GuardOptions, FixedOptions {
   readonly tokens: TokenMode;

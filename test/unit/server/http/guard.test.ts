@@ -1,7 +1,7 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
-import { Guard } from "../../../../src/server/http/guard/guard.ts";
+import { Guard } from "../../../../src/server/listener/guard.ts";
 import { makeCertificate } from "../../../support/certificates.ts";
 
 const hosts = ["Secure.Example", "*.wild.example"];

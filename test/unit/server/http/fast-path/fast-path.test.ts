@@ -3,9 +3,9 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo, Socket } from "node:net";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { interceptConnections } from "../../../../../src/server/http/connection/serve-http.ts";
 import { openFastPath } from "../../../../../src/server/http/fast-path/fast-path.ts";
 import type { FastPathResponse } from "../../../../../src/server/http/fast-path/response.ts";
+import { interceptConnections } from "../../../../../src/server/listener/serve-http.ts";
 import { exchangeRaw, RawConnection } from "../../../../support/server/client.ts";
 import { untilTrue } from "../../../../support/until.ts";
 

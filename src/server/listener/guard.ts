@@ -9,12 +9,10 @@
 
 import type { IncomingHttpHeaders, IncomingMessage } from "node:http";
 import { isIP } from "node:net";
-import { isLoopback } from "../../../base/address/address.ts";
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { type Credentials, dnsNamesOf } from "../../../base/tls/credentials.ts";
-import type { PortTls } from "../../../base/tls/mode.ts";
-import type { Exchange } from "../exchange/exchange.ts";
-import type { HttpRequest } from "../exchange/message.ts";
+import { isLoopback } from "../../base/address/address.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { type Credentials, dnsNamesOf } from "../../base/tls/credentials.ts";
+import type { PortTls } from "../../base/tls/mode.ts";
 
 /** Captures the name without a trailing dot, and the port with its colon. */
 const hostPattern = /^(\[[0-9a-f:.]+\]|[^:/?#@[\]\s]+?)\.?(:\d{1,5})?$/;
@@ -119,23 +117,4 @@ function normalizeHost(host: string): string {
   const lower = host.toLowerCase();
   const [, name, port = ""] = hostPattern.exec(lower) ?? [];
   return name === undefined ? lower : name + port;
-}
-
-const allowedFields =
-  "Authorization, Content-Type, Accept, If-Match, If-None-Match, Balsa-Timeout, Balsa-Min-Revision, Idempotency-Key, Balsa-Session, Balsa-Cluster-Id, Last-Event-ID, Range, If-Range";
-
-/** Whether this is a browser's CORS preflight request (Fetch standard). */
-export function isPreflight(request: HttpRequest): boolean {
-  return request.method === "OPTIONS" && request.headers["access-control-request-method"] !== undefined;
-}
-
-/** The guard has already accepted the origin. Without an origin there is nothing to allow. */
-export function respondToPreflight(exchange: Exchange): void {
-  if (exchange.origin === "") {
-    exchange.reject("FORBIDDEN", "no origin is named that --cors-origin allows");
-    return;
-  }
-  const headers = ["Access-Control-Allow-Methods", "GET, HEAD, PUT, POST, PATCH, DELETE"];
-  headers.push("Access-Control-Allow-Headers", allowedFields, "Access-Control-Max-Age", "600");
-  exchange.send(204, headers, "");
 }

@@ -1,0 +1,107 @@
+/**
+ * @module
+ * The table of messages, resolved once into the form that the codecs walk.
+ */
+
+import { enums, type MessageName, messages, oneofs } from "./table.ts";
+
+type Scalar = "int" | "id" | "uid" | "uint32" | "bool" | "string" | "bytes";
+export type Fields = Record<string, unknown>;
+
+export interface Field {
+  readonly name: string;
+  readonly jsonName: string;
+  readonly number: number;
+  /** The number with the wire type. */
+  readonly tag: number;
+  readonly kind: Scalar | "enum" | "message";
+  readonly isRepeated: boolean;
+  /** Empty unless the kind is `message`. */
+  readonly message: Layout;
+  /** Empty unless the kind is `enum`. An enum's numbers are the indexes of its names. */
+  readonly enumNames: readonly string[];
+  /** The other fields of its oneof. */
+  readonly excludes: readonly string[];
+}
+
+export interface Layout {
+  readonly fields: Field[];
+  readonly byNumber: (Field | undefined)[];
+  /** The message without any field. */
+  defaults: Readonly<Fields>;
+}
+
+export const varintType = 0;
+export const delimitedType = 2;
+
+const scalarDefaults: Readonly<Record<Scalar, unknown>> = {
+  int: 0,
+  id: 0n,
+  uid: 0n,
+  uint32: 0,
+  bool: false,
+  string: "",
+  bytes: Buffer.alloc(0),
+};
+const emptyList: readonly never[] = Object.freeze([]);
+const enumNames = new Map(Object.entries(enums).map(([name, values]) => [name, Object.keys(values)]));
+const layouts = new Map<MessageName, Layout>();
+
+type Row = readonly [number: number, type: string, jsonName?: string];
+
+export function layoutOf(name: MessageName): Layout {
+  const known = layouts.get(name);
+  if (known !== undefined) return known;
+  const layout: Layout = { fields: [], byNumber: [], defaults: {} };
+  // Registered first, because a transaction contains transactions.
+  layouts.set(name, layout);
+  const rows: Readonly<Record<string, Row>> = messages[name];
+  for (const [fieldName, row] of Object.entries(rows)) {
+    const field = fieldOf(fieldName, row, oneofs[name] ?? []);
+    layout.fields.push(field);
+    layout.byNumber[field.number] = field;
+  }
+  layout.defaults = Object.fromEntries(layout.fields.map((field) => [field.name, defaultOf(field)]));
+  return layout;
+}
+
+function fieldOf(name: string, [number, declared, jsonName]: Row, oneof: readonly string[]): Field {
+  const type = declared.replace("[]", "");
+  const kind = isScalar(type) ? type : isMessage(type) ? "message" : "enum";
+  const isDelimited = kind === "message" || kind === "bytes" || kind === "string";
+  return {
+    name,
+    jsonName: jsonName ?? name.replace(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`),
+    number,
+    tag: (number << 3) | (isDelimited ? delimitedType : varintType),
+    kind,
+    isRepeated: type !== declared,
+    message: layoutOf(isMessage(type) ? type : "Empty"),
+    enumNames: enumNames.get(type) ?? emptyList,
+    excludes: oneof.includes(name) ? oneof.filter((other) => other !== name) : emptyList,
+  };
+}
+
+function defaultOf({ kind, isRepeated }: Field): unknown {
+  if (isRepeated) return emptyList;
+  if (kind === "message") return undefined;
+  return kind === "enum" ? 0 : scalarDefaults[kind];
+}
+
+/** Neither protobuf nor the JSON mapping writes a field that has its default. */
+export function isDefault(value: unknown): boolean {
+  if (typeof value !== "object" || value === null) return !value;
+  return (value instanceof Uint8Array || Array.isArray(value)) && value.length === 0;
+}
+
+export function isFields(value: unknown): value is Fields {
+  return typeof value === "object" && value !== null && !Array.isArray(value);
+}
+
+function isScalar(type: string): type is Scalar {
+  return Object.hasOwn(scalarDefaults, type);
+}
+
+function isMessage(type: string): type is MessageName {
+  return Object.hasOwn(messages, type);
+}

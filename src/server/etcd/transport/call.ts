@@ -1,0 +1,279 @@
+/**
+ * @module
+ * One call, from its headers to its final status: it passes request messages to the handler, writes the responses, and
+ * applies flow control and timeouts in both directions.
+ */
+
+import type { IncomingHttpHeaders } from "node:http";
+import type { Call } from "../../service/auth/access.ts";
+import type { Service } from "../../service/service.ts";
+import { EtcdError, etcdError } from "../errors.ts";
+import type { Rpc, RpcStream } from "../rpc.ts";
+import { type Fields, type Layout, layoutOf } from "../schema/layout.ts";
+import { decodeMessage } from "../schema/protobuf.ts";
+import type { TransportLimits } from "./limits.ts";
+import type { OpenCall, OpenCalls } from "./open-calls.ts";
+import { deadlineExceeded, EtcdRequest, Operation } from "./operation.ts";
+import type { Wire } from "./wire.ts";
+
+/** What all calls of a port share. */
+export interface Port {
+  readonly service: Service;
+  readonly limits: TransportLimits;
+  readonly calls: OpenCalls;
+}
+
+/** The messages of a method. */
+export interface Signature {
+  readonly request: Layout;
+  readonly response: Layout;
+  readonly hasManyRequests: boolean;
+  readonly hasManyResponses: boolean;
+}
+
+const noMessages: Signature = {
+  request: layoutOf("Empty"),
+  response: layoutOf("Empty"),
+  hasManyRequests: false,
+  hasManyResponses: false,
+};
+
+/** A call that takes no messages stops reading once it holds this much. */
+const readAheadBytes = 16 * 1024;
+/** What Node.js may hold for an input that is paused: HTTP/2's window, and the stream's own buffer. */
+const pausedInputBytes = 128 * 1024;
+/** A stream handles this many messages in one event-loop iteration. */
+const messagesPerTurn = 256;
+/** How long a client may go on sending after it has received the final status. */
+const restOfRequestMs = 5_000;
+
+export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fields, object>, OpenCall {
+  readonly wire: Wire;
+  signature: Signature = noMessages;
+  /** The metadata `hasleader`. */
+  needsLeader = false;
+  isOpen = true;
+  requestBytes = 0;
+  backlog = 0;
+  audit: Readonly<Record<string, string | number>> | undefined = undefined;
+  onClosed: (() => void) | undefined = undefined;
+  onDrained: (() => void) | undefined = undefined;
+  onMessage: ((request: Fields) => void) | undefined = undefined;
+  onRequestEnd: (() => void) | undefined = undefined;
+  /** Ends `abortOnRevocation`. */
+  stopWatchingCredentials: (() => void) | undefined = undefined;
+  readonly #port: Port;
+  #hasBegun = false;
+  #isPaused = false;
+  #isReading = false;
+  #isInputPaused = false;
+  #hasInputEnded = false;
+  #expectsMessages = true;
+  #heldBytes = 0;
+  /** When the message that is being received began, or when the call ended. */
+  #waitingSinceMs: number | undefined;
+
+  constructor(port: Port, wire: Wire) {
+    super(port.service, wire.socket, authorizationOf(wire.headers));
+    this.wire = wire;
+    this.#port = port;
+    port.calls.all.add(this);
+    wire.onClose(() => this.#release());
+    wire.input.on("data", (chunk: Buffer) => {
+      if (!this.#expectsMessages) return;
+      wire.splitter.push(chunk);
+      this.#read();
+    });
+    wire.input.on("end", () => {
+      this.#hasInputEnded = true;
+      this.#read();
+    });
+  }
+
+  /** Starts to pass on messages. */
+  begin(): void {
+    this.#hasBegun = true;
+    this.#read();
+  }
+
+  operation(onCall: (call: Call) => void, onError?: (error: EtcdError) => void, authorization?: string): void {
+    const onFailed = onError ?? ((error: EtcdError): void => this.onError(error));
+    new Operation(this.service, this, authorization ?? this.authorization, onFailed).authenticate(onCall);
+  }
+
+  respond(response: object): void {
+    if (this.isOpen) this.endWith(this.wire.encode(this.signature.response, response, false));
+  }
+
+  send(response: object): boolean {
+    if (!this.isOpen) return false;
+    const bytes = this.wire.encode(this.signature.response, response, true);
+    this.wire.write(bytes, () => this.#onSent(bytes.length));
+    this.#addUnsent(bytes.length);
+    return this.isOpen && this.backlog <= this.#port.limits.backlogBytesMax;
+  }
+
+  end(): void {
+    this.endWith(undefined);
+  }
+
+  /** Ends the call successfully, after these last bytes. */
+  endWith(last: Buffer | undefined): void {
+    if (!this.isOpen) return;
+    this.wire.end(last);
+    this.#finish(undefined);
+    if (last !== undefined) this.#addUnsent(last.length);
+  }
+
+  protected onError(error: EtcdError): void {
+    if (!this.isOpen) return;
+    this.wire.fail(error, this.signature.hasManyResponses);
+    this.#finish(error);
+  }
+
+  pause(): void {
+    this.#isPaused = true;
+  }
+
+  resume(): void {
+    this.#isPaused = false;
+    this.#read();
+  }
+
+  reset(): void {
+    this.wire.reset();
+    this.#release();
+  }
+
+  onStopping(): void {
+    if (this.signature.hasManyResponses) this.onError(etcdError("stopped", "SHUTTING_DOWN"));
+  }
+
+  sweep(nowMs: number, leaderlessMs: number): void {
+    const { limits } = this.#port;
+    const waitedMs = nowMs - (this.#waitingSinceMs ?? nowMs);
+    // A response that is pipelined behind another has no `close` event.
+    if (this.connection.destroyed) this.#release();
+    else if (!this.isOpen) {
+      if (waitedMs >= (this.backlog > 0 ? limits.lingerMs : restOfRequestMs)) this.reset();
+    } else if (nowMs >= this.deadlineMs) this.onError(deadlineExceeded());
+    else if (waitedMs >= limits.messageTimeoutMs)
+      this.onError(new EtcdError("deadlineExceeded", "balsa: the request took too long to arrive", "REQUEST_TIMEOUT"));
+    else if (this.needsLeader && this.signature.hasManyResponses && leaderlessMs >= limits.leaderlessMsMax)
+      this.onError(etcdError("noLeader", "NO_LEADER"));
+  }
+
+  get #takesMessages(): boolean {
+    return (
+      this.#hasBegun && this.#expectsMessages && !this.#isPaused && this.backlog <= this.#port.limits.backlogBytesMax
+    );
+  }
+
+  /** Passes on the complete messages, as far as the handler and the client keep up. */
+  #read(): void {
+    if (this.#isReading || !this.#expectsMessages) return;
+    this.#isReading = true;
+    let count = 0;
+    try {
+      while (count < messagesPerTurn && this.#takesMessages && this.#readMessage()) count++;
+    } catch (error) {
+      this.fail(error);
+    }
+    this.#isReading = count === messagesPerTurn;
+    if (this.#isReading)
+      this.service.clock.defer(() => {
+        this.#isReading = false;
+        this.#read();
+      });
+    this.#controlInput();
+  }
+
+  /** Returns false if there is no complete message. */
+  #readMessage(): boolean {
+    const { wire, signature } = this;
+    let message = wire.splitter.next();
+    if (message === undefined) {
+      if (!this.#hasInputEnded) return false;
+      if (wire.splitter.size === 0 && signature.hasManyRequests) {
+        this.#expectsMessages = false;
+        this.onRequestEnd?.();
+        return false;
+      }
+      if (wire.splitter.size === 0) message = wire.emptyRequest;
+      if (message === undefined)
+        throw new EtcdError("invalidArgument", "balsa: the request ends before its message does");
+    }
+    this.#waitingSinceMs = undefined;
+    this.#expectsMessages = signature.hasManyRequests;
+    const bytes = wire.toProtobuf(signature.request, message);
+    this.requestBytes = bytes.length;
+    this.onMessage?.(decodeMessage(signature.request, bytes));
+    return true;
+  }
+
+  /** Pauses or resumes the input, and counts what it holds. */
+  #controlInput(): void {
+    const { input, splitter } = this.wire;
+    if (!this.#expectsMessages && splitter.size > 0) splitter.clear();
+    const isWaitingForClient = this.#takesMessages && !this.#isReading;
+    const mustPause = !isWaitingForClient && splitter.size >= readAheadBytes;
+    if (mustPause !== this.#isInputPaused) {
+      this.#isInputPaused = mustPause;
+      if (mustPause) input.pause();
+      else input.resume();
+    }
+    if (this.isOpen) {
+      const isIncomplete = isWaitingForClient && (splitter.size > 0 || !this.signature.hasManyRequests);
+      this.#waitingSinceMs = isIncomplete ? (this.#waitingSinceMs ?? this.service.clock.monotonic()) : undefined;
+    }
+    const change = splitter.size + (mustPause ? pausedInputBytes : 0) - this.#heldBytes;
+    this.#heldBytes += change;
+    if (!this.#port.calls.addReceived(change)) this.onError(etcdError("tooManyRequests", "OVERLOADED"));
+  }
+
+  #addUnsent(bytes: number): void {
+    if (!this.#port.calls.all.has(this)) return;
+    this.backlog += bytes;
+    this.#port.calls.addUnsent(this, bytes);
+  }
+
+  #onSent(bytes: number): void {
+    this.#addUnsent(-bytes);
+    if (this.backlog > 0 || !this.isOpen) return;
+    // Requests come first, so that a busy watch can still be cancelled.
+    this.#read();
+    if (this.isOpen) this.#notify(this.onDrained);
+  }
+
+  /** Every call ends here once. `error` is undefined if it succeeded. */
+  #finish(_error: EtcdError | undefined): void {
+    this.isOpen = false;
+    this.#expectsMessages = false;
+    this.#waitingSinceMs = this.service.clock.monotonic();
+    this.#controlInput();
+    this.service.cancel(this);
+    this.stopWatchingCredentials?.();
+    this.#notify(this.onClosed);
+  }
+
+  #release(): void {
+    this.#addUnsent(-this.backlog);
+    this.#port.calls.all.delete(this);
+    if (this.isOpen) this.#finish(new EtcdError("canceled", "context canceled", "CONNECTION_LOST"));
+  }
+
+  #notify(callback: (() => void) | undefined): void {
+    try {
+      callback?.();
+    } catch (error) {
+      this.fail(error);
+    }
+  }
+}
+
+/** etcd's clients send the bare token, as the metadata `token` or as `Authorization`. */
+function authorizationOf(headers: IncomingHttpHeaders): string | undefined {
+  const value = headers["token"] ?? headers["grpc-metadata-token"] ?? headers.authorization;
+  if (typeof value !== "string" || value === "") return undefined;
+  return value.includes(" ") ? value : `Bearer ${value}`;
+}

@@ -1,0 +1,46 @@
+/**
+ * @module
+ * The limits of the port for etcd's clients.
+ */
+
+const kib = 1024;
+const mib = 1024 * kib;
+
+export interface TransportLimits {
+  /** How much larger than `requestBytesMax` a message that only reads may be. It is etcd's number. */
+  readonly messageSlackBytes: number;
+  /** Open calls of one HTTP/2 connection. A client queues further ones. */
+  readonly streamsMax: number;
+  /** Open calls of all connections together. */
+  readonly callsMax: number;
+  /** Received bytes of all calls that no handler has got yet. The call that exceeds it is rejected. */
+  readonly receivedBytesMax: number;
+  /** Unsent bytes of all calls. Above it, the calls that have waited longest for their clients are reset. */
+  readonly unsentBytesMax: number;
+  /** Above this backlog, a stream reads no more requests, and `send` returns false. */
+  readonly backlogBytesMax: number;
+  /** The timeout for receiving one message. */
+  readonly messageTimeoutMs: number;
+  /** How long a client may take to read the rest of a call that has ended. */
+  readonly lingerMs: number;
+  /** A stream with the metadata `hasleader` ends after this long without a leader. */
+  readonly leaderlessMsMax: number;
+  /** TCP keepalive probes start after this long without traffic, and close the connections of vanished clients. */
+  readonly keepAliveDelayMs: number;
+  /** How often the timeouts are checked. */
+  readonly sweepMs: number;
+}
+
+export const transportLimits: TransportLimits = {
+  messageSlackBytes: 512 * kib,
+  streamsMax: 4_096,
+  callsMax: 32_768,
+  receivedBytesMax: 128 * mib,
+  unsentBytesMax: 256 * mib,
+  backlogBytesMax: 256 * kib,
+  messageTimeoutMs: 30_000,
+  lingerMs: 120_000,
+  leaderlessMsMax: 3_000,
+  keepAliveDelayMs: 30_000,
+  sweepMs: 250,
+};

@@ -1,0 +1,38 @@
+/**
+ * @module
+ * Makes a server listen, and explains why it cannot.
+ */
+
+import type { Server } from "node:net";
+import { StartError } from "../../base/errors/balsa-error.ts";
+
+/** The listen backlog, if the kernel allows this much. A client that finds it full retries only after 1 s. */
+const backlogMax = 4_096;
+
+/** Resolves with the port that is bound; rejects with a StartError that starts with `name`. */
+export function bind(server: Server, name: string, host: string, port: number): Promise<number> {
+  return new Promise((resolve, reject) => {
+    const onError = (error: NodeJS.ErrnoException): void =>
+      reject(new StartError(`${name} ${host}:${port} ${bindFailure(error)}`, { cause: error }));
+    server.once("error", onError);
+    server.listen({ host, port, backlog: backlogMax }, () => {
+      server.off("error", onError);
+      const address = server.address();
+      resolve(typeof address === "object" && address !== null ? address.port : port);
+    });
+  });
+}
+
+function bindFailure(error: NodeJS.ErrnoException): string {
+  switch (error.code) {
+    case "EADDRINUSE":
+      return "is in use";
+    case "EADDRNOTAVAIL":
+      return "is not an address of this machine";
+    case "EACCES":
+      return "needs more privileges than this process has";
+    case undefined:
+    default:
+      return `cannot be listened on: ${error.message}`;
+  }
+}

@@ -1,0 +1,81 @@
+/**
+ * @module
+ * The TLS handshakes of a port for clients.
+ */
+
+import { constants } from "node:crypto";
+import type { Socket } from "node:net";
+import type { TLSSocket, TlsOptions } from "node:tls";
+import type { Credentials } from "../../base/tls/credentials.ts";
+import { handshakeFaultOf } from "../../base/tls/fault.ts";
+import { SecureServer } from "../../base/tls/secure-server.ts";
+
+export interface HandshakeLog {
+  warn(message: string, fields: { readonly client: string }): void;
+}
+
+/** Failed handshakes are logged at most this often, since any client can cause them. */
+const warningMs = 10_000;
+
+export class TlsPort {
+  readonly #secure: SecureServer;
+  readonly #protocols: string[];
+  readonly #log: HandshakeLog;
+  #credentials: Credentials;
+  #peerCas: string;
+  #warnedAtMs = Number.NEGATIVE_INFINITY;
+  #isClosing = false;
+
+  /** `protocols` are for ALPN, the preferred one first. */
+  constructor(credentials: Credentials, peerCas: string, protocols: string[], log: HandshakeLog) {
+    this.#credentials = credentials;
+    this.#peerCas = peerCas;
+    this.#protocols = protocols;
+    this.#log = log;
+    this.#secure = new SecureServer(this.#tlsOptions(), (error, client) => this.#onFailed(error, client));
+  }
+
+  /** See `SecureServer.accept`. */
+  accept(socket: Socket, onSecure: (socket: TLSSocket) => void): void {
+    this.#secure.accept(socket, onSecure);
+  }
+
+  /** Applies to new connections. */
+  setCredentials(credentials: Credentials): void {
+    this.#credentials = credentials;
+    this.#secure.setOptions(this.#tlsOptions());
+  }
+
+  setPeerCas(peerCas: string): void {
+    this.#peerCas = peerCas;
+    this.#secure.setOptions(this.#tlsOptions());
+  }
+
+  /** Stops logging failed handshakes: from now on, this node aborts them itself. */
+  close(): void {
+    this.#isClosing = true;
+  }
+
+  #onFailed(error: Error, client: string): void {
+    const nowMs = performance.now();
+    if (this.#isClosing || nowMs - this.#warnedAtMs < warningMs) return;
+    this.#warnedAtMs = nowMs;
+    this.#log.warn(`a TLS handshake with ${client} failed: ${handshakeFaultOf(error)}`, { client });
+  }
+
+  /** Requests a client certificate only if one could be accepted, because browsers then prompt their users. */
+  #tlsOptions(): TlsOptions {
+    const { cert, key, ca = "" } = this.#credentials;
+    const caCertificates = ca + this.#peerCas;
+    return {
+      cert,
+      key,
+      ca: caCertificates === "" ? [] : caCertificates,
+      requestCert: caCertificates !== "",
+      rejectUnauthorized: false,
+      minVersion: "TLSv1.2",
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+      ALPNProtocols: this.#protocols,
+    };
+  }
+}
