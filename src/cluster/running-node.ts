@@ -6,7 +6,7 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { Addresses, Identity } from "../actors/protocol/config.ts";
 import type { IngressToMain, MainToIngress } from "../actors/protocol/main-ingress.ts";
-import type { ActorName, InstanceReport, LinkCuts } from "../actors/runtime/context.ts";
+import type { ActorName, InstanceReport, LinkCuts, ListenerName } from "../actors/runtime/context.ts";
 import { watchEventLoop } from "../actors/runtime/loop-delay.ts";
 import { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { ActorEndedError, Threads } from "../actors/runtime/threads.ts";
@@ -55,8 +55,8 @@ export class RunningNode implements BalsaNode {
   readonly #isTemporary: boolean;
   readonly #options: NodeOptions;
   #addresses: Addresses;
-  /** The ports that the OS assigned, by actor. */
-  readonly #ports = new Map<ActorName, number>();
+  /** The ports that the OS assigned. */
+  readonly #ports = new Map<ListenerName, number>();
   readonly #begin: NodeOrigin;
   readonly #directory: DataDirectory;
   readonly #identity: Identity;
@@ -104,7 +104,7 @@ export class RunningNode implements BalsaNode {
       handlers: {
         keep: (realPath) => this.#levelHandles.acquire(realPath),
         release: (realPath) => this.#levelHandles.release(realPath),
-        listening: (actor, port) => void this.#ports.set(actor, port),
+        listening: (listener, port) => void this.#ports.set(listener, port),
         log: (level, actor, message, fields) => options.log({ level, actor, message, fields }),
       },
     });
@@ -116,6 +116,11 @@ export class RunningNode implements BalsaNode {
 
   get httpUrl(): string {
     return localUrl(this.#addresses.httpListen, this.#credentials.of("http").mode);
+  }
+
+  get etcdUrl(): string | undefined {
+    const { etcdListen } = this.#addresses;
+    return etcdListen === undefined ? undefined : localUrl(etcdListen, this.#credentials.of("http").mode);
   }
 
   get raftAddr(): string {

@@ -26,7 +26,8 @@ export function limitsOf(config: IngressConfig): IngressLimits {
 
 export function serviceOptionsOf(config: IngressConfig): ServiceOptions {
   const { clusterId, nodeId } = config.identity;
-  const isExposed = !isLoopback(parseAddress(config.addresses.httpListen)?.host ?? "localhost");
+  const { httpListen, etcdListen = httpListen } = config.addresses;
+  const isExposed = [httpListen, etcdListen].some((text) => !isLoopback(parseAddress(text)?.host ?? "localhost"));
   return { ...serviceDefaults, ...config, clusterId, nodeId, isExposed };
 }
 

@@ -27,8 +27,6 @@ import type {
 import { Mailbox } from "../actors/runtime/mailbox.ts";
 import type { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { type HangLimits, Watchdog, type WatchedActor } from "../actors/runtime/watchdog.ts";
-import { type Address, parseAddress } from "../base/address/address.ts";
-import { StartError } from "../base/errors/balsa-error.ts";
 import type { Credentials } from "../base/tls/credentials.ts";
 import { hasSecret, type PortTls, type TlsPort } from "../base/tls/mode.ts";
 import { NodeCallers } from "../base/tls/node-callers.ts";
@@ -36,11 +34,12 @@ import type { StateView } from "../kv/state-view.ts";
 import { LevelStateView } from "../storage/state/level-state-view.ts";
 import type { CacheMember } from "./cache/group.ts";
 import { ProgramLoads } from "./cache/program-loads.ts";
-import { caCertificatesOf, hostOf, httpOptionsOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
-import { HttpServer } from "./http/server.ts";
+import { ClientPorts, type CreateListener } from "./client-ports.ts";
+import { caCertificatesOf, hostOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
 import type { Backend } from "./service/backend.ts";
 import { Service } from "./service/service.ts";
 import { certificateFamily, describeTls } from "./status/certificates.ts";
+import { DirectorySize } from "./status/directory-size.ts";
 import { createMetrics } from "./status/metrics.ts";
 import { checkReadiness, describeStatus, hangDetail } from "./status/status.ts";
 import { Timers } from "./timers.ts";
@@ -51,15 +50,15 @@ const livenessLimits: HangLimits = { blockedSeconds: 10, waitingSeconds: 30 };
 /** Opens the state of one generation for reading on this thread. */
 export type OpenStateView = (path: string, counters: SharedCounters) => Promise<StateView>;
 
-/** The production actor, which reads the state's LevelDB through its own handle. */
-export const startIngress: StartActor<IngressConfig> = startIngressWith((path, counters) =>
-  LevelStateView.open(path, counters),
-);
+/** Reads the state's LevelDB through this thread's own handle. */
+export const openLevelView: OpenStateView = (path, counters) => LevelStateView.open(path, counters);
 
-/** Resolves once the listener is bound; rejects with a StartError when it cannot be. */
-export function startIngressWith(openStateView: OpenStateView): StartActor<IngressConfig> {
+export const startIngress: StartActor<IngressConfig> = startIngressWith(openLevelView);
+
+/** Resolves once the listeners are bound; rejects with a StartError when one cannot be. */
+export function startIngressWith(openStateView: OpenStateView, createEtcd?: CreateListener): StartActor<IngressConfig> {
   return async (context) => {
-    const thread = new IngressThread(context, openStateView);
+    const thread = new IngressThread(context, openStateView, createEtcd);
     await thread.listen();
     return thread;
   };
@@ -73,7 +72,7 @@ class IngressThread implements RunningActor, Backend {
   readonly #timers: Timers;
   readonly #watchdog: Watchdog;
   readonly #service: Service;
-  readonly #http: HttpServer;
+  readonly #ports: ClientPorts;
   readonly #raft: Channel<RaftToIngress, IngressToRaft>;
   readonly #store: Channel<StoreToIngress, IngressToStore>;
   readonly #tls: Record<TlsPort, PortTls>;
@@ -85,13 +84,14 @@ class IngressThread implements RunningActor, Backend {
   #advertised: AdvertisedAddresses;
   readonly #nodes: NodeCallers;
   #view: StateView | undefined;
+  #stateSize: DirectorySize | undefined;
   #instance: InstanceReport | undefined;
   /** The value last published in the shared counters. */
   #awaitsState = false;
   /** Views are opened and closed one after the other. */
   #views: Promise<void> = Promise.resolve();
 
-  constructor(context: ActorContext<IngressConfig>, openStateView: OpenStateView) {
+  constructor(context: ActorContext<IngressConfig>, openStateView: OpenStateView, createEtcd?: CreateListener) {
     const { config } = context;
     this.#context = context;
     this.#openStateView = openStateView;
@@ -107,7 +107,7 @@ class IngressThread implements RunningActor, Backend {
     });
     this.#nodes = new NodeCallers(caCertificatesOf(config.peerTls));
     this.#service = new Service(this, serviceOptionsOf(config));
-    this.#http = new HttpServer(this.#service, httpOptionsOf(config));
+    this.#ports = new ClientPorts(this, this.#service, config, createEtcd);
     this.#raft = context.channel<RaftToIngress, IngressToRaft>("raft");
     this.#store = context.channel<StoreToIngress, IngressToStore>("store");
     this.#raft.onMessages((messages) => {
@@ -119,10 +119,8 @@ class IngressThread implements RunningActor, Backend {
   }
 
   async listen(): Promise<void> {
-    const { config, supervisor } = this.#context;
-    const { host, port } = listenAddress(config.addresses.httpListen);
     try {
-      supervisor.listening(await this.#http.listen(host, port));
+      await this.#ports.listen(this.#context.supervisor);
     } catch (cause) {
       this.#close();
       throw cause;
@@ -134,7 +132,7 @@ class IngressThread implements RunningActor, Backend {
     const deadlineMs = performance.now() + ingressDefaults.stopGraceMs;
     this.#mailbox.push({ kind: "stop", deadlineMs });
     this.#service.stop();
-    await this.#http.stop(ingressDefaults.stopGraceMs + 10 * ingressDefaults.tickMs);
+    await this.#ports.stop(ingressDefaults.stopGraceMs + 10 * ingressDefaults.tickMs);
     this.#close();
     await this.#views;
     await this.#view?.close();
@@ -153,11 +151,11 @@ class IngressThread implements RunningActor, Backend {
     const { mode } = this.#tls[port];
     if (mode !== "off") this.#tls[port] = { mode, credentials };
     if (port === "http") {
-      this.#http.setCredentials(credentials);
+      this.#ports.setCredentials(credentials);
       return;
     }
     const { ca = "" } = credentials;
-    this.#http.setPeerCas(ca);
+    this.#ports.setPeerCas(ca);
     this.#nodes.setCas(ca);
   }
 
@@ -224,6 +222,7 @@ class IngressThread implements RunningActor, Backend {
         const opened = await this.#openStateView(path, this.#context.counters);
         const before = this.#view;
         this.#view = opened;
+        this.#stateSize = new DirectorySize(path);
         await before?.close();
         this.#mailbox.push({ kind: "viewOpened", generation });
       } catch (cause) {
@@ -238,6 +237,18 @@ class IngressThread implements RunningActor, Backend {
 
   get metadata(): MetadataView {
     return this.#ingress.metadata;
+  }
+
+  get node(): Backend["node"] {
+    return this.#ingress.node;
+  }
+
+  counter(name: Parameters<Backend["counter"]>[0]): number {
+    return this.#context.counters.get(name);
+  }
+
+  async stateBytes(): Promise<number> {
+    return (await this.#stateSize?.bytes()) ?? 0;
   }
 
   nodeAt(connection: object): string | undefined {
@@ -319,7 +330,7 @@ class IngressThread implements RunningActor, Backend {
 
   readiness(): readonly ReadinessCheck[] {
     const { config, counters } = this.#context;
-    const checks = checkReadiness(config, counters, this.#ingress.node, monotonicMs());
+    const checks = [...checkReadiness(config, counters, this.#ingress.node, monotonicMs()), ...this.#ports.readiness()];
     if (this.#instance === undefined) return checks;
     const { waitsFor } = this.#instance;
     return [...checks, { name: "instance", ok: waitsFor === null, detail: waitsFor ?? "auto has resolved" }];
@@ -335,12 +346,12 @@ class IngressThread implements RunningActor, Backend {
     return createMetrics({
       certificates: certificateFamily(() => this.#tls),
       counters: this.#context.counters,
-      meter: this.#http.meter,
+      meter: this.#ports.http.meter,
       isLeader: () => this.#ingress.node.leadership.role === "leader",
       members: () => this.#ingress.node.health,
       pendingRequests: () => this.#ingress.pending,
       commandsInFlight: () => this.#ingress.inFlight,
-      connections: () => this.#http.connections,
+      connections: () => this.#ports.connections,
       watches: () => this.#service.watches.counts,
       caches: () => this.#service.caches.counts,
     });
@@ -357,10 +368,4 @@ class IngressThread implements RunningActor, Backend {
   fail(cause: unknown): void {
     this.#context.fail(cause);
   }
-}
-
-function listenAddress(text: string): Address {
-  const address = parseAddress(text);
-  if (address === null) throw new StartError(`http ${text} is not host:port`);
-  return address;
 }

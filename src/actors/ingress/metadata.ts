@@ -1,6 +1,6 @@
 /**
  * @module
- * This node's in-memory copy of the cluster metadata: tokens and cache groups.
+ * This node's in-memory copy of the cluster metadata: tokens, cache groups and the members' client URLs.
  *
  * It is current for every entry whose result has arrived here. So once a node has acknowledged a change, its clients
  * see that change there.
@@ -32,8 +32,13 @@ export class ClusterMetadata implements MetadataView {
   readonly #spaces: Readonly<Record<MetadataSpace, Map<string, MetadataItem>>> = {
     tokens: new Map(),
     caches: new Map(),
+    clientUrls: new Map(),
   };
-  readonly #listeners: Readonly<Record<MetadataSpace, Set<() => void>>> = { tokens: new Set(), caches: new Set() };
+  readonly #listeners: Readonly<Record<MetadataSpace, Set<() => void>>> = {
+    tokens: new Set(),
+    caches: new Set(),
+    clientUrls: new Set(),
+  };
 
   get(space: MetadataSpace, name: string): MetadataItem | undefined {
     return this.#spaces[space].get(name);

@@ -25,6 +25,9 @@ export interface Addresses {
   /** The addresses advertised to other nodes and clients. */
   readonly httpAdvertise: string;
   readonly raftAdvertise: string;
+  /** The port for etcd's clients. Both are omitted unless the node has one. */
+  readonly etcdListen?: string;
+  readonly etcdAdvertise?: string;
 }
 
 export interface LogConfig {

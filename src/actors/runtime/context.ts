@@ -10,6 +10,9 @@ import type { SharedCounters } from "./shared-counters.ts";
 
 export type ActorName = "ingress" | "raft" | "log" | "store";
 
+/** A listener is named after its actor, except the second one of ingress. */
+export type ListenerName = ActorName | "etcd";
+
 export const actorNames: readonly ActorName[] = ["log", "store", "raft", "ingress"];
 
 /** The pairs of actors that exchange messages, each over its own channel. */
@@ -64,8 +67,8 @@ export interface Supervisor {
   /** Opens main's handle on a LevelDB directory, before this thread does, so that it outlives this thread's. */
   acquire(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
-  /** Reports the port that this actor's listener is bound to. */
-  listening(port: number): void;
+  /** Reports the port that this actor's listener is bound to. Ingress names its second listener. */
+  listening(port: number, listener?: "etcd"): void;
   log(level: "debug" | "info" | "warn" | "error", message: string, fields?: LogFields): void;
 }
 

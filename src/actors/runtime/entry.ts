@@ -61,7 +61,7 @@ function supervisorOf(
   return {
     acquire: (realPath) => main.keep(realPath),
     release: (realPath) => main.release(realPath),
-    listening: (port) => void main.listening(port).catch(fail),
+    listening: (port, listener) => void main.listening(port, listener).catch(fail),
     log: (level, message, fields: LogFields = {}) =>
       void main.log(level, message, { ...termAndIndexOf(counters), ...fields }).catch(fail),
   };

@@ -50,7 +50,7 @@ export interface SupervisorControl {
   started(): void;
   keep(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
-  listening(port: number): void;
+  listening(port: number, listener?: "etcd"): void;
   log(level: "debug" | "info" | "warn" | "error", message: string, fields: LogFields): void;
 }
 

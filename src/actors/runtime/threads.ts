@@ -18,6 +18,7 @@ import {
   actorNames,
   type InstanceReport,
   type LinkCuts,
+  type ListenerName,
   type LogFields,
   type PeerAddress,
 } from "./context.ts";
@@ -40,7 +41,7 @@ import {
 export interface ThreadHandlers {
   keep(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
-  listening(actor: ActorName, port: number): void;
+  listening(listener: ListenerName, port: number): void;
   log(level: "debug" | "info" | "warn" | "error", actor: ActorName, message: string, fields: LogFields): void;
 }
 
@@ -309,7 +310,7 @@ function supervisorFor(name: ActorName, handlers: ThreadHandlers, started: () =>
     started,
     keep: (realPath) => handlers.keep(realPath),
     release: (realPath) => handlers.release(realPath),
-    listening: (port) => handlers.listening(name, port),
+    listening: (port, listener) => handlers.listening(listener ?? name, port),
     log: (level, message, fields) => handlers.log(level, name, message, fields),
   };
 }

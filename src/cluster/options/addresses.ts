@@ -4,7 +4,7 @@
  */
 
 import type { Addresses } from "../../actors/protocol/config.ts";
-import type { ActorName } from "../../actors/runtime/context.ts";
+import type { ListenerName } from "../../actors/runtime/context.ts";
 import {
   type Address,
   formatAddress,
@@ -30,7 +30,38 @@ export function addressesOf(options: NodeOptions): Addresses {
     raftListen: formatAddress(raft),
     httpAdvertise: advertisedAddress("advertiseHttp", options.advertiseHttp, http),
     raftAdvertise: advertisedAddress("advertiseRaft", options.advertiseRaft, raft),
+    ...etcdAddressesOf(options, http),
   };
+}
+
+/** The port for etcd's clients shares the TLS and tokens of the HTTP port, and so its rules. */
+function etcdAddressesOf(options: NodeOptions, http: Address): Pick<Addresses, "etcdListen" | "etcdAdvertise"> {
+  const text = etcdListenOf(options);
+  if (text === undefined) {
+    if (options.advertiseEtcd !== undefined) throw new StartError("advertiseEtcd can only be used with etcd");
+    return {};
+  }
+  const etcd = listenAddress("etcd", text, options.insecure || securedPorts(options).http);
+  // If both ports listen on every address, they are reachable at the same host.
+  const shared =
+    isUnspecified(etcd.host) && isUnspecified(http.host) ? parseAddress(options.advertiseHttp ?? "") : null;
+  const reachable = { host: shared?.host ?? etcd.host, port: etcd.port };
+  return {
+    etcdListen: formatAddress(etcd),
+    etcdAdvertise: advertisedAddress("advertiseEtcd", options.advertiseEtcd, reachable),
+  };
+}
+
+/** The listen address that the option `etcd` stands for; undefined if it opens no port. */
+export function etcdListenOf({ etcd = false }: Pick<NodeOptions, "etcd">): string | undefined {
+  if (typeof etcd === "string") return etcd;
+  return etcd ? "127.0.0.1:0" : undefined;
+}
+
+/** The address `offset` ports after `first`. Port 0 stays 0. */
+export function followingAddress(first: string, offset: number): string {
+  const address = parseAddress(first);
+  return address === null || address.port === 0 ? first : formatAddress({ ...address, port: address.port + offset });
 }
 
 /** Returns which ports require both TLS and authentication. */
@@ -49,17 +80,19 @@ export function securedPorts({
   return { http: isRequired(tls) && tokens === "required", raft: isRequired(peerTls) };
 }
 
-/** Replaces port 0 by the port that the actor's listener was assigned. */
-export function withPorts(addresses: Addresses, ports: ReadonlyMap<ActorName, number>): Addresses {
-  const withPort = (text: string, actor: ActorName): string => {
+/** Replaces port 0 by the port that the listener was assigned. */
+export function withPorts(addresses: Addresses, ports: ReadonlyMap<ListenerName, number>): Addresses {
+  const withPort = (text: string, listener: ListenerName): string => {
     const address = parseAddress(text);
-    return address?.port === 0 ? formatAddress({ ...address, port: ports.get(actor) ?? 0 }) : text;
+    return address?.port === 0 ? formatAddress({ ...address, port: ports.get(listener) ?? 0 }) : text;
   };
   return {
     httpListen: withPort(addresses.httpListen, "ingress"),
     raftListen: withPort(addresses.raftListen, "raft"),
     httpAdvertise: withPort(addresses.httpAdvertise, "ingress"),
     raftAdvertise: withPort(addresses.raftAdvertise, "raft"),
+    ...(addresses.etcdListen !== undefined && { etcdListen: withPort(addresses.etcdListen, "etcd") }),
+    ...(addresses.etcdAdvertise !== undefined && { etcdAdvertise: withPort(addresses.etcdAdvertise, "etcd") }),
   };
 }
 
@@ -83,11 +116,11 @@ export function localAddress(listenAt: string): string {
 }
 
 /** `allowsNonLoopback` permits an address outside loopback. */
-function listenAddress(option: "http" | "raft", text: string, allowsNonLoopback: boolean): Address {
+function listenAddress(option: "http" | "raft" | "etcd", text: string, allowsNonLoopback: boolean): Address {
   const address = parseAddress(text);
   if (address === null) throw new StartError(`${option} is "${text}", and has to be host:port, as "127.0.0.1:8091"`);
   if (!isLoopback(address.host) && !allowsNonLoopback) {
-    const needed = option === "http" ? 'tls and tokens: "required"' : "peerTls";
+    const needed = option === "raft" ? "peerTls" : 'tls and tokens: "required"';
     throw new StartError(
       `${option} is "${text}", which is not a loopback address, and needs ${needed}, or a secret; ` +
         "listen on 127.0.0.1, or set insecure: true if everyone who can reach the node may read and change everything",

@@ -43,11 +43,16 @@ const nodeExpectations: Expectations<StartOptions> = {
   id: oneOf("1 to 64 of A-Z a-z 0-9 . _ -, and not a name that every object has", isNodeId),
   http: anAddress,
   raft: anAddress,
+  etcd: oneOf(
+    'host:port, as "127.0.0.1:2379", or true for a free port',
+    (value) => typeof value === "boolean" || anAddress(value) === null,
+  ),
   data: oneOf('the path of a directory, as "./data"', (value) => typeof value === "string" && value !== ""),
   begin: oneOf(beginExamples, (value) => ["bootstrap", "join", "continue"].includes(String(fieldOf(value, "kind")))),
   peers: urls,
   advertiseHttp: anAddress,
   advertiseRaft: anAddress,
+  advertiseEtcd: anAddress,
   heal: aBoolean,
   insecure: aBoolean,
   secret: () => null, // See `checkSecret`, whose errors omit the value.
@@ -97,6 +102,7 @@ const perNodeOptions: readonly Exclude<OfEachNode, "data" | "peerTls" | "log">[]
   "begin",
   "advertiseHttp",
   "advertiseRaft",
+  "advertiseEtcd",
   "nodeToken",
 ];
 

@@ -15,6 +15,7 @@ export type OfEachNode =
   | "begin"
   | "advertiseHttp"
   | "advertiseRaft"
+  | "advertiseEtcd"
   | "peerTls"
   | "nodeToken"
   | "log";
@@ -23,6 +24,11 @@ export type OfEachNode =
 export interface ClusterOptions extends Partial<Omit<NodeOptions, OfEachNode>> {
   /** The number of nodes, 1 to 9. They are named `n1`, `n2`, … Default: 3. */
   readonly nodes?: number;
+  /**
+   * Opens a port for etcd's clients on each node (`etcdUrl`). `true` selects free ports. An address is that of `n1`, and
+   * the other nodes take the following ports. Default: none.
+   */
+  readonly etcd?: string | boolean;
   /** Receives the log lines of all nodes. Default: nothing is logged. */
   readonly log?: (nodeId: string, line: LogLine) => void;
   /**

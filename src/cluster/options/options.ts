@@ -93,6 +93,11 @@ export interface NodeOptions {
   readonly http: string;
   /** The listen address for other nodes. */
   readonly raft: string;
+  /**
+   * The listen address for etcd's clients: gRPC and the JSON gateway, with the TLS and tokens of `http`. `true` selects
+   * a free port of 127.0.0.1. Default: none.
+   */
+  readonly etcd?: string | boolean;
   /** The node's data directory. Created if missing. */
   readonly data: string;
   readonly begin: Begin;
@@ -107,6 +112,8 @@ export interface NodeOptions {
   readonly advertiseHttp?: string;
   /** The address that other nodes use for Raft, if it differs from `raft`. */
   readonly advertiseRaft?: string;
+  /** The address that etcd's clients find in the member list, if it differs from `etcd`. */
+  readonly advertiseEtcd?: string;
   /** Allows addresses outside loopback, without encryption or authentication. */
   readonly insecure: boolean;
   /**
@@ -187,6 +194,8 @@ export interface BalsaNode extends AsyncDisposable {
   readonly id: string;
   /** The URL at which this machine reaches the node, regardless of the advertised address. */
   readonly httpUrl: string;
+  /** The URL at which this machine reaches the port for etcd's clients. Undefined without the option `etcd`. */
+  readonly etcdUrl?: string | undefined;
   /** `host:port` at which it listens for other nodes. */
   readonly raftAddr: string;
   /** The node's directory. */

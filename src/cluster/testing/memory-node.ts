@@ -103,6 +103,14 @@ export class MemoryNode implements Backend {
     return this.#actors.ingress.metadata;
   }
 
+  get node(): Backend["node"] {
+    return this.#actors.ingress.node;
+  }
+
+  counter(name: Parameters<Backend["counter"]>[0]): number {
+    return this.#actors.counters.get(name);
+  }
+
   nowMs(): number {
     return this.#clock.monotonic();
   }
@@ -144,7 +152,8 @@ export class MemoryNode implements Backend {
     return this.#config.httpTls;
   }
 
-  // The node has no certificates, no watchdog and no log output.
+  // The node has no disk, no certificates, no watchdog and no log output.
+  readonly stateBytes = (): Promise<number> => Promise.resolve(0);
   readonly nodeAt = (): undefined => undefined;
   readonly revokedNodes = (): undefined => undefined;
   readonly instanceStatus = (): undefined => undefined;

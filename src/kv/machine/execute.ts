@@ -9,6 +9,7 @@
 import type { Condition, KeyValue, Operation } from "../command.ts";
 import { decodeCount, encodeCount } from "../count.ts";
 import { operationsMax } from "../limits.ts";
+import type { MetadataChange } from "../metadata.ts";
 import { draftRangeTransaction } from "../ranges/draft.ts";
 import type { Rejection, Result } from "../result.ts";
 import { attachmentScan, currentScan } from "../rows/keys.ts";
@@ -95,7 +96,7 @@ export function executeSmall(execution: Execution, operation: SmallOperation): E
     case "sessionOpen":
       return { result: execution.writeSessions.open(operation.sessionId, execution.time), changed: false };
     case "metadata":
-      return { result: execution.metadata.change(operation, execution.index), changed: false };
+      return changeMetadata(execution, operation);
     case "compact":
       return { result: compact(execution, operation.revision), changed: false };
   }
@@ -202,6 +203,13 @@ function executeDelete(execution: Execution, operation: Extract<Operation, { kin
   if (current === undefined) return { result: { kind: "deleted", deleted: 0 }, changed: false };
   batch.delete(operation.key, current.row, { revision, ordinal: 0 }, time);
   return { result: { kind: "deleted", deleted: 1 }, changed: true };
+}
+
+/** Takes no revision, except that a client URL moves an empty store to revision 1: etcd's clients take 0 for "now". */
+function changeMetadata({ metadata, index, revision }: Execution, change: MetadataChange): ExecutionOutcome {
+  const result = metadata.change(change, index);
+  const isUrlPut = change.space === "clientUrls" && change.value !== null && result.kind === "metadataItemChanged";
+  return { result, changed: isUrlPut && revision === 1 };
 }
 
 function grantLease(execution: Execution, ttlMs: number, chosenId: LeaseId): ExecutionOutcome {

@@ -149,7 +149,7 @@ export function writeOutcomeKey(sessionId: Uint8Array, number: number): Uint8Arr
 }
 
 /** The kinds of metadata. Each has its own limits, so that one cannot use up another's capacity. */
-export const metadataSpaces = ["tokens", "caches"] as const;
+export const metadataSpaces = ["tokens", "caches", "clientUrls"] as const;
 export type MetadataSpace = (typeof metadataSpaces)[number];
 
 export interface MetadataId {
@@ -159,7 +159,7 @@ export interface MetadataId {
 }
 
 /** The codes of the metadata spaces in rows and commands. 0 is unused. */
-export const metadataSpaceCodes: Readonly<Record<MetadataSpace, number>> = { tokens: 1, caches: 2 };
+export const metadataSpaceCodes: Readonly<Record<MetadataSpace, number>> = { tokens: 1, caches: 2, clientUrls: 3 };
 
 export function metadataNamesKey(space: MetadataSpace): Uint8Array {
   return Uint8Array.of(rowPrefixes.metadataNames, metadataSpaceCodes[space]);

@@ -3,6 +3,7 @@
  * What all handlers of etcd's API share.
  */
 
+import { createHash } from "node:crypto";
 import type { Service } from "../service/service.ts";
 import type { Encodable } from "./schema/types.ts";
 
@@ -16,4 +17,26 @@ export interface EtcdContext {
   readonly service: Service;
   readonly options: EtcdOptions;
   header(revision: number): Encodable<"ResponseHeader">;
+  /** The number by which etcd's clients know a member. */
+  memberId(nodeId: string): bigint;
+}
+
+export function createContext(
+  service: Service,
+  { clusterId, nodeId }: { readonly clusterId: string; readonly nodeId: string },
+  options: EtcdOptions,
+): EtcdContext {
+  const memberId = (id: string): bigint => numberOf(`${clusterId}/${id}`);
+  const [cluster, member] = [numberOf(clusterId), memberId(nodeId)];
+  return {
+    service,
+    options,
+    memberId,
+    header: (revision) => ({ clusterId: cluster, memberId: member, revision, raftTerm: service.term }),
+  };
+}
+
+/** etcd's ids are nonzero 64-bit numbers. These are hashes of Balsa's ids, so every node derives the same ones. */
+function numberOf(text: string): bigint {
+  return createHash("sha256").update(text).digest().readBigUInt64BE() || 1n;
 }

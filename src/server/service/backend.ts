@@ -3,6 +3,7 @@
  * What the service needs from the node. The ingress actor implements it; tests have a double.
  */
 
+import type { NodeView } from "../../actors/ingress/context.ts";
 import type { MetadataView } from "../../actors/ingress/metadata.ts";
 import type { IngressRequest, ReadinessCheck, Ticket } from "../../actors/ingress/request.ts";
 import type { LogFields } from "../../actors/runtime/context.ts";
@@ -20,6 +21,11 @@ export interface Backend {
   isAdminAt?(connection: object): boolean;
   /** The removed nodes whose certificates grant nothing; undefined when there are none. */
   revokedNodes(): readonly string[] | undefined;
+  /** Leadership, members and alarms, as of the actor's last step. */
+  readonly node: Readonly<Pick<NodeView, "leadership" | "alarms" | "space">>;
+  counter(name: "commitIndex" | "appliedIndex" | "revisionApplied"): number;
+  /** The size of the state on disk. Never rejects. */
+  stateBytes(): Promise<number>;
   /** The state of this node; undefined until it is open. */
   view(): StateView | undefined;
   /** Tokens and cache groups of the cluster. */

@@ -10,9 +10,10 @@ import type { ReadView } from "../../kv/state-view.ts";
 import { backupChunks } from "../../storage/backup/chunks.ts";
 import type { Access, Call } from "./auth/access.ts";
 import type { Dispatcher } from "./dispatcher.ts";
+import { hashKeys } from "./key-hash.ts";
 import { type ReadHeader, type ReadLevel, type ViewReads, yieldToOthers } from "./reads.ts";
 
-/** Maximum concurrent backups. Each holds a read view, which pins disk space, until it ends. */
+/** Maximum concurrent backups and hashes. Each holds a read view, which pins disk space, until it ends. */
 const backupsMax = 4;
 
 export interface BackupOptions {
@@ -25,6 +26,34 @@ export interface BackupReader extends ReadHeader {
   /** The bytes of the backup file. Throws ReadViewClosedError if the state is replaced meanwhile. */
   readonly pieces: AsyncIterable<Buffer>;
 }
+
+/** This node's position in its cluster. */
+export interface NodeSummary {
+  readonly leaderId: string | null;
+  readonly isLeader: boolean;
+  readonly isLearner: boolean;
+  readonly voters: readonly string[];
+  readonly commitIndex: number;
+  readonly appliedIndex: number;
+  readonly revision: number;
+  /** The size of the state on disk. */
+  readonly stateBytes: number;
+}
+
+export interface MemberAlarm {
+  readonly kind: "storage-full" | "state-mismatch";
+  readonly nodeId: string;
+}
+
+export interface KeysHash {
+  /** Null if the requested revision is compacted, or not applied here yet. */
+  readonly hash: number | null;
+  /** The store's current revision. */
+  readonly revision: number;
+  readonly compactedRevision: number;
+}
+
+const localState: ReadLevel = { stale: true, byLease: false, maxAgeMs: Number.POSITIVE_INFINITY, redirect: false };
 
 export class MaintenanceService {
   readonly #dispatcher: Dispatcher;
@@ -50,6 +79,53 @@ export class MaintenanceService {
   /** The liveness probe, which needs no credentials. The node is live if no actor hangs. */
   hungActors(): readonly WatchedActor[] {
     return this.#dispatcher.backend.hungActors();
+  }
+
+  /** For probes, so it needs no credentials: the faults that make the cluster reject or misread data. */
+  alarms(): readonly MemberAlarm[] {
+    const { space, alarms } = this.#dispatcher.backend.node;
+    return [
+      ...(space.refusing ? space.short : []).map(({ id }) => ({ kind: "storage-full", nodeId: id }) as const),
+      ...alarms.map(({ nodes: [, member] }) => ({ kind: "state-mismatch", nodeId: member }) as const),
+    ];
+  }
+
+  /** Needs no leader. `onSummary` may throw a BalsaError. */
+  summary(call: Call, onSummary: (summary: NodeSummary) => void): void {
+    const { backend, options } = this.#dispatcher;
+    const respond = (stateBytes: number): void => {
+      if (!call.request.isOpen) return;
+      const { role, leaderId, configuration } = backend.node.leadership;
+      const appliedIndex = backend.counter("appliedIndex");
+      onSummary({
+        leaderId,
+        isLeader: role === "leader",
+        isLearner: configuration.learners.includes(options.nodeId),
+        voters: configuration.voters,
+        commitIndex: Math.max(appliedIndex, backend.counter("commitIndex")),
+        appliedIndex,
+        revision: backend.counter("revisionApplied"),
+        stateBytes,
+      });
+    };
+    this.#observe(call, () => {
+      backend
+        .stateBytes()
+        .then(respond)
+        .catch((error: unknown) => this.#dispatcher.fail(call.request, error));
+    });
+  }
+
+  /** A checksum of this node's keys at a revision, by default its current one. It reads them all, like a backup. */
+  hash(call: Call, at: number | undefined, onHash: (result: KeysHash) => void): void {
+    const proceed = (): Promise<boolean> => yieldToOthers(this.#dispatcher).then(() => call.request.isOpen);
+    const read = { level: localState, accessRequest: { kind: "admin" }, streams: this.#backups } as const;
+    this.#reads.submit(call, read, async (view) => {
+      const { revision, compactedRevision } = view;
+      const isReadable = at === undefined || view.availabilityOf(at) === "readable";
+      const hash = isReadable ? await hashKeys(view, at ?? revision, proceed) : null;
+      if (hash !== undefined) onHash({ hash, revision, compactedRevision });
+    });
   }
 
   status(call: Call, onStatus: (status: object) => void): void {

@@ -3,14 +3,23 @@
  * Listing and changing the members, and transferring leadership.
  */
 
+import { listMembers, type MemberDescription } from "../../actors/ingress/members/list.ts";
 import type { IngressRequest, MemberEdit, Outcome } from "../../actors/ingress/request.ts";
-import type { AccessRequest } from "../../kv/permission.ts";
+import { type AccessRequest, isAllowed } from "../../kv/permission.ts";
 import type { Call } from "./auth/access.ts";
 import { type Dispatcher, linearizableRead } from "./dispatcher.ts";
 import type { ServiceRequest } from "./request.ts";
 
 /** `created`: the change added a member. */
 type OnMembers = (body: object, created: boolean) => void;
+
+/** Where a member is reached. */
+export interface DirectoryEntry extends Pick<MemberDescription, "id" | "role"> {
+  /** Undefined unless the caller may observe the cluster. */
+  readonly peerUrl: string | undefined;
+  /** Where it serves etcd's API; undefined if it does not. */
+  readonly clientUrl: string | undefined;
+}
 
 /** Reading no key needs no permission. */
 const anyToken: AccessRequest = { kind: "readKeys", keys: [] };
@@ -34,6 +43,36 @@ export class MemberService {
       call.authorize(anyToken);
       onDone(this.#dispatcher.backend.members().map(({ httpAddr }) => httpAddr));
     });
+  }
+
+  /**
+   * The members and their URLs, for any valid token. This node catches up first. Unless `linearizable`, it responds with what
+   * it knows if it reaches no leader.
+   */
+  directory(
+    call: Call,
+    { linearizable }: { readonly linearizable: boolean },
+    onDone: (members: readonly DirectoryEntry[], revision: number) => void,
+  ): void {
+    const dispatcher = this.#dispatcher;
+    const { backend } = dispatcher;
+    call.authorize(anyToken);
+    const respond = (): void => {
+      call.authorize(anyToken);
+      const mayObserve = call.grant === undefined || isAllowed({ kind: "observe" }, call.grant.token.permissions);
+      const scheme = backend.credentialsOf("peer").mode === "required" ? "https" : "http";
+      const members = listMembers(backend.node.leadership).map(({ id, role, raftAddr }) => {
+        const item = backend.metadata.get("clientUrls", id);
+        const clientUrl = item === undefined ? undefined : Buffer.from(item.value).toString();
+        return { id, role, peerUrl: mayObserve ? `${scheme}://${raftAddr}` : undefined, clientUrl };
+      });
+      onDone(members, backend.counter("revisionApplied"));
+    };
+    const timeoutMs = dispatcher.timeoutMsOf(call);
+    const list = (): void => dispatcher.submit(call, { kind: "members" }, timeoutMs, deliverDone, respond);
+    if (linearizable) dispatcher.wait(call, linearizableRead, timeoutMs, list);
+    else if (backend.isStarted()) list();
+    else dispatcher.wait(call, { kind: "started" }, timeoutMs, list);
   }
 
   /** Unless the call has its own timeout, an unreachable member is reported sooner than the change would time out. */

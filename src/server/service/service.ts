@@ -72,6 +72,15 @@ export class Service {
     return backend.isBootstrapping() ? null : options.clusterId;
   }
 
+  /** The Raft term of this node. */
+  get term(): number {
+    return this.#dispatcher.backend.node.leadership.term;
+  }
+
+  get hasLeader(): boolean {
+    return this.#dispatcher.backend.node.leadership.leaderId !== null;
+  }
+
   get stopping(): boolean {
     return this.#dispatcher.stopping;
   }

@@ -28,7 +28,10 @@ export async function* backupChunks(
   view: ReadView,
   { clusterId, withTokens }: BackupSource,
 ): AsyncGenerator<Buffer, void, void> {
-  const metadataItems = view.metadata().filter(({ space }) => withTokens || space !== "tokens");
+  // A restored cluster has other members, so their URLs are left out.
+  const metadataItems = view
+    .metadata()
+    .filter(({ space }) => space !== "clientUrls" && (withTokens || space !== "tokens"));
   const encoder = new BackupEncoder();
   const { revision, appliedIndex } = view;
   const version = await formatVersionOf(view, metadataItems.length > 0);

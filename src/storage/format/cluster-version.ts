@@ -53,6 +53,7 @@ export function metadataClusterVersion({
   readonly space: MetadataSpace;
   readonly value: Uint8Array | null;
 }): number {
+  if (space === "clientUrls") return 8;
   // Nodes write these documents with `JSON.stringify`, which adds no spaces and escapes every quote within a string.
   const hasGroupOptions =
     space === "caches" &&

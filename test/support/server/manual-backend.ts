@@ -5,6 +5,7 @@
 
 import { ClusterMetadata } from "../../../src/actors/ingress/metadata.ts";
 import type { IngressRequest, Outcome, ReadinessCheck, Ticket } from "../../../src/actors/ingress/request.ts";
+import { emptyConfiguration } from "../../../src/raft/types.ts";
 import { type HttpOptions, httpDefaults } from "../../../src/server/http/exchange/options.ts";
 import { HttpServer } from "../../../src/server/http/server.ts";
 import type { Backend } from "../../../src/server/service/backend.ts";
@@ -22,6 +23,25 @@ export class ManualBackend implements Backend {
   onSubmit: () => void = () => undefined;
   onCancel: () => void = () => undefined;
 
+  node: Backend["node"] = {
+    leadership: {
+      kind: "leadershipChanged",
+      role: "leader",
+      term: 1,
+      leaderId: "n1",
+      configuration: emptyConfiguration,
+      removed: false,
+    },
+    alarms: [],
+    space: { kind: "spaceChanged", refusing: false, short: [] },
+  };
+
+  counter(): number {
+    return this.state.revision();
+  }
+  stateBytes(): Promise<number> {
+    return Promise.resolve(0);
+  }
   view(): MemoryView {
     return this.state;
   }

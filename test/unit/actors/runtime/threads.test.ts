@@ -5,7 +5,7 @@ import { ActorEndedError, Threads } from "../../../../src/actors/runtime/threads
 
 const entry = new URL("./support/echo-worker.js", import.meta.url);
 
-function threadsWith(failures: Partial<Record<ActorName, "start" | "message">>, received: ActorName[] = []): Threads {
+function threadsWith(failures: Partial<Record<ActorName, "start" | "message">>, received: string[] = []): Threads {
   const actor = (name: ActorName): { entry: URL; config: unknown } => ({
     entry,
     config: { failure: failures[name] ?? "none" },
@@ -23,7 +23,7 @@ function threadsWith(failures: Partial<Record<ActorName, "start" | "message">>, 
 
 describe("the actor threads of a node", () => {
   it("start, reach the main thread over the control plane, and stop in order", async () => {
-    const received: ActorName[] = [];
+    const received: string[] = [];
     const threads = threadsWith({}, received);
     await threads.started();
     expect([...received].sort()).to.deep.equal([...actorNames].sort());

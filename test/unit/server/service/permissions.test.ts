@@ -39,7 +39,13 @@ type Methods<Of> = {
 }[keyof Of & string];
 type MethodName = { [Name in Subsystem]: `${Name}.${Methods<Service[Name]>}` }[Subsystem];
 /** The probes, which are public, and what only the owner of the service calls. */
-type WithoutCall = "maintenance.readiness" | "maintenance.hungActors" | "watches.wake" | "watches.stop" | "caches.stop";
+type WithoutCall =
+  | "maintenance.readiness"
+  | "maintenance.hungActors"
+  | "maintenance.alarms"
+  | "watches.wake"
+  | "watches.stop"
+  | "caches.stop";
 type OperationName = Exclude<MethodName, WithoutCall>;
 
 const key = Buffer.from("a/1");
@@ -69,6 +75,10 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   "members.endpoints": [
     ["reader", "writer", "other", "observer"],
     ({ members }, call, send) => members.endpoints(call, () => send()),
+  ],
+  "members.directory": [
+    ["reader", "writer", "other", "observer"],
+    ({ members }, call, send) => members.directory(call, { linearizable: false }, () => send()),
   ],
   "members.change": [
     [],
@@ -106,6 +116,8 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   ],
   "caches.deleteGroup": [[], ({ caches }, call, send) => caches.deleteGroup(call, "store", plain, send)],
   "maintenance.status": [["observer"], ({ maintenance }, call, send) => maintenance.status(call, send)],
+  "maintenance.summary": [["observer"], ({ maintenance }, call, send) => maintenance.summary(call, send)],
+  "maintenance.hash": [[], ({ maintenance }, call, send) => maintenance.hash(call, undefined, send)],
   "maintenance.instance": [["observer"], ({ maintenance }, call, send) => maintenance.instance(call, send)],
   "maintenance.metrics": [["observer"], ({ maintenance }, call, send) => maintenance.metrics(call, send)],
   "maintenance.backup": [

@@ -76,7 +76,7 @@ function wireOfOperation(operation: Operation): unknown[] {
       const { space, name, value, expected } = operation;
       return [
         14,
-        { tokens: 1, caches: 2 }[space],
+        { tokens: 1, caches: 2, clientUrls: 3 }[space],
         name,
         value,
         typeof expected === "number" ? 3 + expected : { any: 0, absent: 1, present: 2 }[expected],
