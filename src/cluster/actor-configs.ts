@@ -39,11 +39,13 @@ export interface NodeConfig {
 }
 
 export function actorSpecsOf(config: NodeConfig): Record<ActorName, { readonly entry: URL; readonly config: unknown }> {
+  // Only the second entry has the code of etcd's API.
+  const ingress = config.addresses.etcdListen === undefined ? "ingress" : "ingress-etcd";
   return {
     log: { entry: threadEntry("log"), config: logConfig(config) },
     store: { entry: threadEntry("store"), config: storeConfig(config) },
     raft: { entry: threadEntry("raft"), config: raftConfig(config) },
-    ingress: { entry: threadEntry("ingress"), config: ingressConfig(config) },
+    ingress: { entry: threadEntry(ingress), config: ingressConfig(config) },
   };
 }
 

@@ -21,7 +21,7 @@ const extension = ownUrl?.endsWith(".ts") === true ? ".ts" : ".js";
  * The build bundles each thread's modules into one file. If the compiler has run since, the unbundled modules are used:
  * the main thread runs those too, and both must be the same version.
  */
-export function threadEntry(name: ActorName | "job"): URL {
+export function threadEntry(name: ActorName | "ingress-etcd" | "job"): URL {
   const bundle = fileAt(`../../threads/${name}.cjs`);
   const module = fileAt(`../../workers/${name}${extension}`);
   // The compiler rewrites this file whenever a thread's imports change. Published packages do not include it.

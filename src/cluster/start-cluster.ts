@@ -13,6 +13,7 @@ import type { BalsaClient } from "../client/balsa-client.ts";
 import { makeLocalClient, newLocalToken } from "./host/local-access.ts";
 import { removeDirectory, temporaryDirectory } from "./host/temporary-directory.ts";
 import { NodeLinks } from "./node-links.ts";
+import { etcdListenOf, followingAddress } from "./options/addresses.ts";
 import { checkGroups, checkId, checkLink } from "./options/check-arguments.ts";
 import { checkClusterOptions } from "./options/check-options.ts";
 import type { Cluster, ClusterOptions } from "./options/cluster-options.ts";
@@ -134,7 +135,9 @@ class RunningCluster implements Cluster {
     const member = this.#running.find((node) => node.standing.role === "leader") ?? this.#running[0] ?? this.nodes[0];
     const begin: StartOptions["begin"] =
       member === undefined ? { kind: "bootstrap" } : { kind: "join", url: member.httpUrl, learner: false };
-    const node = await this.#start(id, { begin });
+    const firstEtcd = etcdListenOf(this.#shared);
+    const etcd = firstEtcd !== undefined && followingAddress(firstEtcd, this.#added - 1);
+    const node = await this.#start(id, { begin, etcd });
     await node.ready();
     return node;
   }
@@ -154,8 +157,9 @@ class RunningCluster implements Cluster {
   async restart(id: string): Promise<BalsaNode> {
     const before = this.node(id);
     await before.close();
-    const { httpUrl, raftAddr } = before;
-    return await this.#start(id, { begin: { kind: "continue" }, http: new URL(httpUrl).host, raft: raftAddr });
+    const { httpUrl, raftAddr, etcdUrl } = before;
+    const etcd = etcdUrl?.replace(/^https?:\/\//, "") ?? false;
+    return await this.#start(id, { begin: { kind: "continue" }, http: new URL(httpUrl).host, raft: raftAddr, etcd });
   }
 
   async partition(...groups: readonly (readonly string[])[]): Promise<void> {

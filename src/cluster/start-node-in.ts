@@ -166,7 +166,9 @@ async function startActors(
   const { begin, ...identity } = await identify(directory, options, syntax, calls, managed?.identity);
   await renewVoteHold(directory.voteHoldFile, voteHoldMs(options));
   signal?.throwIfAborted();
-  const connections = chooseBounds(environment.nodesInProcess, options.log);
+  // Each port for clients may fill up, so a second one takes a node's share of the descriptors.
+  const ports = addresses.etcdListen === undefined ? 1 : 2;
+  const connections = chooseBounds(environment.nodesInProcess * ports, options.log);
   const { hasProgram, nodeTokenFile } = environment;
   const node = new RunningNode(
     { options, addresses, directory, identity, begin, connections, credentials, calls, hasProgram, nodeTokenFile },

@@ -84,6 +84,20 @@ describe("what a node loads at its start", () => {
     expect(files.length).to.be.above(100);
   });
 
+  it("has nothing of etcd's API, except on the ingress thread of a node that serves it", () => {
+    const hasEtcd = (entry: string): boolean => {
+      const { outside, later, files } = graphOf(entry);
+      const names = [...outside, ...later, ...files.map(({ href }) => href)];
+      return names.some((name) => /protobufjs|node:http2|\/server\/etcd\//.test(name));
+    };
+    const threads = ["log", "store", "raft", "job", "ingress", "ingress-etcd"];
+    expect(threads.filter((name) => hasEtcd(`../../workers/${name}.js`))).to.deep.equal(["ingress-etcd"]);
+    expect(hasEtcd("../cluster/index.js")).to.equal(false);
+    const bundleOf = (name: string): string => readFileSync(new URL(`../../threads/${name}.cjs`, client), "utf8");
+    const bundles = [...threads, "main"].filter((name) => /require\("(?:protobufjs|node:http2)/.test(bundleOf(name)));
+    expect(bundles).to.deep.equal(["ingress-etcd"]);
+  });
+
   it("on the store's thread does not include the pool", () => {
     const { outside } = graphOf("../../workers/store.js");
     expect([...outside])

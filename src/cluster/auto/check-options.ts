@@ -7,7 +7,7 @@ import { isLoopback, parseAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isObject } from "../../client/call/response.ts";
 import { parseDurationMs } from "../../server/parse/duration.ts";
-import { securedPorts } from "../options/addresses.ts";
+import { etcdListenOf, securedPorts } from "../options/addresses.ts";
 import { checkNodeOptions } from "../options/check-options.ts";
 import { describeValue } from "../options/expectation.ts";
 import type { StartOptions } from "../options/options.ts";
@@ -50,7 +50,7 @@ export function checkAutoOptions(options: AutoOptions): CheckedOptions {
       `peers lists ${listed.length} of the ${expect} instances that expect demands: list all, this one included, or lower expect`,
     );
   }
-  requireSecured(node, [node.http, node.raft, ...listed]);
+  requireSecured(node, [node.http, node.raft, etcdListenOf(node), ...listed]);
   if (node.tokens === "required" && secret === undefined && !(node.tls && node.peerTls)) {
     throw new StartError(
       'with tokens: "required", auto needs a secret, or tls and peerTls: a new cluster has no token that its instances could use',

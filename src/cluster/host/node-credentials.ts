@@ -14,11 +14,12 @@ import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { certificatesIn } from "../../base/tls/node-callers.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
 import { ReloadingCredentials, type ValidateCredentials } from "../../base/tls/reloading-credentials.ts";
+import { etcdListenOf } from "../options/addresses.ts";
 import type { NodeOptions } from "../options/options.ts";
 
 type CredentialOptions = Pick<
   NodeOptions,
-  "id" | "http" | "advertiseHttp" | "allowedHosts" | "secret" | "tls" | "peerTls" | "log"
+  "id" | "http" | "advertiseHttp" | "etcd" | "advertiseEtcd" | "allowedHosts" | "secret" | "tls" | "peerTls" | "log"
 >;
 
 interface CredentialSource {
@@ -111,18 +112,29 @@ function admittingAnyNode(source: CredentialSource): CredentialSource {
 }
 
 /** The hosts by which clients without the secret may reach this node. Skips those that no certificate can hold. */
-function certificateHostsOf({ http, advertiseHttp = http, allowedHosts }: CredentialOptions): readonly string[] {
-  const interfaces = isUnspecified(parseAddress(http)?.host ?? "") ? Object.values(networkInterfaces()).flat() : [];
+function certificateHostsOf(options: CredentialOptions): readonly string[] {
+  const { http, advertiseHttp = http, allowedHosts } = options;
+  const etcd = [options.advertiseEtcd, etcdListenOf(options)].filter((text) => text !== undefined);
+  const isWildcard = [http, ...etcd].some((text) => isUnspecified(parseAddress(text)?.host ?? ""));
+  const interfaces = isWildcard ? Object.values(networkInterfaces()).flat() : [];
   const addresses = interfaces.map((each) => each?.address ?? "");
-  return [advertiseHttp, http, ...allowedHosts, ...addresses, hostname(), "localhost", "127.0.0.1", "::1"].flatMap(
-    (text) => {
-      try {
-        return [parseCertificateHost(text).value];
-      } catch {
-        return [];
-      }
-    },
-  );
+  return [
+    advertiseHttp,
+    http,
+    ...etcd,
+    ...allowedHosts,
+    ...addresses,
+    hostname(),
+    "localhost",
+    "127.0.0.1",
+    "::1",
+  ].flatMap((text) => {
+    try {
+      return [parseCertificateHost(text).value];
+    } catch {
+      return [];
+    }
+  });
 }
 
 /** Returns why clients would reject the certificate at the advertised host, or undefined. */

@@ -6,6 +6,7 @@
 import { readdirSync } from "node:fs";
 import { createServer } from "node:net";
 import { join } from "node:path";
+import { type Address, formatAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import type { LauncherLog } from "./launcher-log.ts";
@@ -17,6 +18,8 @@ export interface LaunchOptions {
   readonly nodes: number;
   readonly httpPort: number;
   readonly raftPort: number;
+  /** The first node's address for etcd's clients. The others take the following ports. */
+  readonly etcd?: Address | undefined;
   /** The parent directory of the nodes' data directories, which are named after the nodes. */
   readonly data: string;
   readonly leaseReads: boolean;
@@ -38,6 +41,7 @@ interface Plan {
   readonly url: string;
   readonly httpPort: number;
   readonly raftPort: number;
+  readonly etcd: Address | undefined;
   readonly directory: string;
   /** Whether its directory is non-empty: the node has run before. */
   readonly used: boolean;
@@ -59,7 +63,7 @@ export async function launch(options: LaunchOptions): Promise<number> {
   try {
     const early = await Promise.race([startAll(plans, fleet), signalled]);
     if (early === undefined) {
-      announce(plans, options.curl);
+      announce(plans, options);
       await Promise.race([signalled, fleet.allEnded().then(() => Promise.reject(new StartError("no node is left")))]);
     }
     return 0;
@@ -78,6 +82,7 @@ function plan(options: LaunchOptions): readonly Plan[] {
       directory,
       httpPort: options.httpPort + at,
       raftPort: options.raftPort + at,
+      etcd: options.etcd && { ...options.etcd, port: options.etcd.port + at },
       used: isUsed(directory),
     };
   });
@@ -139,9 +144,10 @@ function readdirIfThere(directory: string): readonly string[] {
 }
 
 async function requireFreePorts(plans: readonly Plan[]): Promise<void> {
-  for (const { httpPort, raftPort } of plans) {
+  for (const { httpPort, raftPort, etcd } of plans) {
     await requireFreePort(httpPort, "--http-port");
     await requireFreePort(raftPort, "--raft-port");
+    if (etcd !== undefined) await requireFreePort(etcd.port, "--etcd-port");
   }
 }
 
@@ -182,10 +188,12 @@ function joinArgs(seed: Plan | undefined): readonly string[] {
   return seed === undefined ? [] : ["--join", seed.url];
 }
 
-function announce(plans: readonly Plan[], curl: string | undefined): void {
+function announce(plans: readonly Plan[], { curl, scheme }: LaunchOptions): void {
   const urls = plans.map(({ url }) => url);
   const [first = "", last = ""] = [urls[0], urls[urls.length - 1]];
   process.stdout.write(`cluster ready ${urls.join(" ")}\n`);
+  const etcdUrls = plans.flatMap(({ etcd }) => (etcd === undefined ? [] : `${scheme}://${formatAddress(etcd)}`));
+  if (etcdUrls.length > 0) process.stdout.write(`etcd endpoints ${etcdUrls.join(",")}\n`);
   const example =
     curl === undefined
       ? `balsa put a hello --endpoints ${first} && balsa get a --endpoints ${last}`
@@ -254,6 +262,7 @@ class Fleet {
       args: [
         ...["--id", node.id, "--data", node.directory],
         ...["--http", `127.0.0.1:${node.httpPort}`, "--raft", `127.0.0.1:${node.raftPort}`],
+        ...(node.etcd === undefined ? [] : ["--etcd", formatAddress(node.etcd)]),
         ...this.#common,
         ...startArgs,
       ],

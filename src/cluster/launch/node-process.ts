@@ -33,7 +33,7 @@ export interface ProcessExit {
   readonly signal: NodeJS.Signals | null;
 }
 
-const readyLine = /^ready id=(\S+) http=(\S+) raft=(\S+)$/;
+const readyLine = /^ready id=(\S+) http=(\S+) raft=(\S+)(?: etcd=\S+)?$/;
 
 /**
  * Starts a node in its own process group, so that Ctrl-C reaches only the parent, which then stops it cleanly. If the

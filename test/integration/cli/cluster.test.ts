@@ -131,8 +131,11 @@ describe("balsa cluster", function () {
   }
 
   it("starts, labels each node's lines, and stops all nodes on a signal with exit 0", async () => {
-    const cluster = await start(1);
+    const etcdPort = await freePortRange(1);
+    const cluster = await start(1, "--etcd-port", String(etcdPort));
     expect(cluster.stdout).to.include(`cluster ready http://127.0.0.1:${httpPort}\n`);
+    expect(cluster.stdout).to.include(`etcd endpoints http://127.0.0.1:${etcdPort}\n`);
+    expect((await fetch(`http://127.0.0.1:${etcdPort}/health`)).status).to.equal(200);
     expect((await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
     const [pid = 0] = cluster.pids;
     expect(await cluster.end()).to.equal(0);

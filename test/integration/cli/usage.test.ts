@@ -45,6 +45,11 @@ function addressRejections(data: readonly string[]): Readonly<Record<string, Rej
       code: 2,
       message: /^balsa: --http and --raft are the same address, 127\.0\.0\.1:8091\n$/,
     },
+    "etcd's clients outside loopback": {
+      args: serve(...data, "--bootstrap", "--etcd", "0.0.0.0:2379"),
+      code: 2,
+      message: /--etcd 0\.0\.0\.0:2379 is outside loopback, where it needs --tls-cert and --tokens required/,
+    },
     "an address that cannot be advertised": {
       args: serve(...data, "--bootstrap", "--insecure", "--http", "0.0.0.0:8091"),
       code: 2,

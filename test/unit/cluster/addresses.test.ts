@@ -9,7 +9,11 @@ const outside = ["10.0.0.1:0", "0.0.0.0:0", "[::]:0", "n1.example:0"];
 
 /** Whether a node may listen at these addresses. Advertised addresses are not checked. */
 function isAccepted(options: StartOptions): boolean {
-  const reported = { advertiseHttp: "n1.example:8091", advertiseRaft: "n1.example:9091" };
+  const reported = {
+    advertiseHttp: "n1.example:8091",
+    advertiseRaft: "n1.example:9091",
+    ...(options.etcd !== undefined && { advertiseEtcd: "n1.example:2379" }),
+  };
   const complete = {
     http: "127.0.0.1:0",
     raft: "127.0.0.1:0",
@@ -21,7 +25,7 @@ function isAccepted(options: StartOptions): boolean {
     addressesOf(complete);
     return true;
   } catch (cause) {
-    expect(String(cause)).match(/^StartError: (?:http|raft) is .* is not a loopback address/);
+    expect(String(cause)).match(/^StartError: (?:http|raft|etcd) is .* is not a loopback address/);
     return false;
   }
 }
@@ -47,9 +51,25 @@ describe("where a node may listen", () => {
       [{ peerTls: files, tokens: "required" }, false],
       [{ tls: files, tokens: "required" }, true],
     ];
-    for (const http of outside)
+    for (const address of outside)
       for (const [options, taken] of cases)
-        expect(isAccepted({ ...options, http }), JSON.stringify(options)).equal(taken);
+        for (const port of ["http", "etcd"])
+          expect(isAccepted({ ...options, [port]: address }), `${port} ${JSON.stringify(options)}`).equal(taken);
+  });
+
+  it("is on every address for etcd's clients only if they are told a host", () => {
+    const advertised = (options: StartOptions): string | undefined =>
+      addressesOf({
+        http: "127.0.0.1:1",
+        raft: "127.0.0.1:2",
+        etcd: "0.0.0.0:3",
+        insecure: true,
+        ...options,
+      } as NodeOptions).etcdAdvertise;
+    expect(() => advertised({})).to.throw("advertiseEtcd");
+    expect(advertised({ advertiseEtcd: "a:4" })).equal("a:4");
+    expect(advertised({ http: "0.0.0.0:1", advertiseHttp: "b:1" })).equal("b:3");
+    expect(() => advertised({ etcd: false, advertiseEtcd: "a:4" })).to.throw("can only be used with etcd");
   });
 
   it("is outside loopback for other nodes when they need certificates", () => {

@@ -34,6 +34,13 @@ const leaseReads: Setting = {
   help: "serve level=lease from the leader's clock; set it on all nodes of a cluster or on none",
 };
 
+const etcd: Setting = {
+  name: "etcd",
+  type: "string",
+  placeholder: "host:port",
+  help: "address for etcd's clients, with the TLS and tokens of --http",
+};
+
 export const secretSetting: Setting = {
   name: "secret-file",
   type: "path",
@@ -83,6 +90,7 @@ export const serveSettings: readonly Setting[] = [
     default: "127.0.0.1:9091",
     help: "address for other nodes",
   },
+  etcd,
   {
     name: "data",
     type: "path",
@@ -148,6 +156,12 @@ export const serveSettings: readonly Setting[] = [
     type: "string",
     placeholder: "host:port",
     help: "address for other nodes, if they cannot use that of --raft",
+  },
+  {
+    name: "advertise-etcd",
+    type: "string",
+    placeholder: "host:port",
+    help: "address for etcd's clients, if they cannot use that of --etcd",
   },
   {
     name: "insecure",
@@ -293,6 +307,13 @@ export const clusterSettings: readonly Setting[] = [
     default: 9091,
     help: "port for other nodes of the first node; the others follow",
   },
+  {
+    name: "etcd-port",
+    type: "count",
+    placeholder: "port",
+    help: "port for etcd's clients of the first node; the others follow",
+  },
+  { ...etcd, help: "like --etcd-port, with a host" },
   leaseReads,
   logLevel,
   logFormat,

@@ -6,12 +6,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
+import { type Address, parseAddress } from "../../../base/address/address.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { type LaunchOptions, launch } from "../../../cluster/launch/launcher.ts";
 import { JsonLog, type LauncherLog, PrefixedLog } from "../../../cluster/launch/launcher-log.ts";
 import { configPathOf, readSettings } from "../args/config-file.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
-import { type Flags, UsageError } from "../args/resolve.ts";
+import { type Flags, type Settings, UsageError } from "../args/resolve.ts";
 import { secretOf } from "../args/secret-flags.ts";
 import { clusterSettings, secretSetting, tlsSettings } from "../args/settings.ts";
 import { tlsOptionsOf } from "../args/tls-flags.ts";
@@ -27,8 +28,13 @@ export async function cluster(flags: Flags): Promise<number> {
   if (nodes < 1 || nodes > nodesMax) throw new UsageError(`--nodes: ${nodes} is not between 1 and ${nodesMax}`);
   requirePorts("--http-port", httpPort, nodes);
   requirePorts("--raft-port", raftPort, nodes);
-  if (Math.abs(httpPort - raftPort) < nodes) {
-    throw new UsageError(`--http-port ${httpPort} and --raft-port ${raftPort} are less than ${nodes} apart`);
+  requireApart(["--http-port", httpPort], ["--raft-port", raftPort], nodes);
+  const etcd = etcdAddressOf(settings);
+  if (etcd !== undefined) {
+    const flag = settings.has("etcd-port") ? "--etcd-port" : "--etcd";
+    requirePorts(flag, etcd.port, nodes);
+    requireApart(["--http-port", httpPort], [flag, etcd.port], nodes);
+    requireApart(["--raft-port", raftPort], [flag, etcd.port], nodes);
   }
   const log = logOf(settings.text("log-format"));
   // The nodes inherit the environment and the config file, so one certificate for the client port enables TLS on all of
@@ -45,6 +51,7 @@ export async function cluster(flags: Flags): Promise<number> {
     nodes,
     httpPort,
     raftPort,
+    etcd,
     // A remaining ~ names an existing directory. A node whose subdirectory is new must not expand it.
     data: data.startsWith("~") ? resolve(data) : data,
     leaseReads: settings.switch("lease-reads"),
@@ -55,6 +62,15 @@ export async function cluster(flags: Flags): Promise<number> {
     scheme: isSecure ? "https" : "http",
     curl: usesSecret ? undefined : curl,
   });
+}
+
+/** The first node's address for etcd's clients. `--etcd` counts too, because every node would inherit its variable. */
+function etcdAddressOf(settings: Settings): Address | undefined {
+  if (settings.has("etcd-port")) return { host: "127.0.0.1", port: settings.count("etcd-port") };
+  const text = settings.text("etcd");
+  const address = text === undefined ? undefined : parseAddress(text);
+  if (address === null) throw new UsageError(`--etcd: ${JSON.stringify(text)} is not host:port (as 127.0.0.1:2379)`);
+  return address;
 }
 
 /** Whether the nodes find a secret in the environment or the config file. */
@@ -92,6 +108,13 @@ async function launchOrExplain(options: LaunchOptions): Promise<number> {
     options.log.write("error", cause.message);
     return 1;
   }
+}
+
+type FirstPort = readonly [flag: string, port: number];
+
+function requireApart([flag, port]: FirstPort, [otherFlag, otherPort]: FirstPort, nodes: number): void {
+  if (Math.abs(port - otherPort) < nodes)
+    throw new UsageError(`${flag} ${port} and ${otherFlag} ${otherPort} are less than ${nodes} apart`);
 }
 
 function requirePorts(flag: string, first: number, count: number): void {

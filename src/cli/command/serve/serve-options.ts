@@ -20,6 +20,8 @@ import type { Setting } from "../args/setting.ts";
 import { serveSettings, tlsSettings } from "../args/settings.ts";
 import { tlsOptionsOf } from "../args/tls-flags.ts";
 
+type Port = "http" | "raft" | "etcd";
+
 /** Returns the node's complete options. Throws a UsageError that says what to fix. */
 export function nodeOptionsOf(
   settings: Settings,
@@ -42,6 +44,15 @@ export function nodeOptionsOf(
   requireReachable("http", http, advertiseHttp);
   requireReachable("raft", raft, advertiseRaft);
   requireDistinct("--advertise-http and --advertise-raft", advertiseHttp ?? http, advertiseRaft ?? raft);
+  if (settings.has("etcd")) {
+    const etcd = listenAddressOf(settings, "etcd", insecure || isSecured.http);
+    const advertiseEtcd = addressOf(settings, "advertise-etcd");
+    requireDistinct("--http and --etcd", http, etcd);
+    requireDistinct("--raft and --etcd", raft, etcd);
+    // If --http listens on every address too, the host of --advertise-http serves both.
+    if (advertiseEtcd !== undefined || !isUnspecified(parseAddress(http)?.host ?? ""))
+      requireReachable("etcd", etcd, advertiseEtcd);
+  }
   return {
     id,
     http,
@@ -103,6 +114,7 @@ function commonOptionsOf(
   return {
     ...(advertiseHttp === undefined ? {} : { advertiseHttp }),
     ...(advertiseRaft === undefined ? {} : { advertiseRaft }),
+    ...etcdOptionsOf(settings),
     heal: !settings.switch("no-heal"),
     allowedHosts: settings.list("allowed-host"),
     corsOrigins: settings.list("cors-origin"),
@@ -122,6 +134,13 @@ function commonOptionsOf(
     ...backupsOf(settings),
     log,
   };
+}
+
+function etcdOptionsOf(settings: Settings): Pick<NodeOptions, "etcd" | "advertiseEtcd"> {
+  const [etcd, advertiseEtcd] = [addressOf(settings, "etcd"), addressOf(settings, "advertise-etcd")];
+  if (etcd !== undefined) return { etcd, ...(advertiseEtcd === undefined ? {} : { advertiseEtcd }) };
+  if (advertiseEtcd !== undefined) throw new UsageError("--advertise-etcd can only be used with --etcd");
+  return {};
 }
 
 function securityOf(
@@ -161,12 +180,12 @@ function addressOf(settings: Settings, name: string): string | undefined {
 }
 
 /** `allowsNonLoopback` permits an address outside loopback. */
-function listenAddressOf(settings: Settings, name: "http" | "raft", allowsNonLoopback: boolean): string {
+function listenAddressOf(settings: Settings, name: Port, allowsNonLoopback: boolean): string {
   const text = addressOf(settings, name);
   const address = text === undefined ? null : parseAddress(text);
   if (text === undefined || address === null) throw new UsageError(`--${name} is required`);
   if (allowsNonLoopback || isLoopback(address.host)) return text;
-  const needed = name === "http" ? "--tls-cert and --tokens required" : "--peer-tls-cert";
+  const needed = name === "raft" ? "--peer-tls-cert" : "--tls-cert and --tokens required";
   throw new UsageError(
     `--${name} ${text} is outside loopback, where it needs ${needed}, or --secret-file; ` +
       "use an address of 127.0.0.0/8, ::1 or localhost, or allow this one with --insecure",
@@ -174,7 +193,7 @@ function listenAddressOf(settings: Settings, name: "http" | "raft", allowsNonLoo
 }
 
 /** The advertised address must be dialable, so it cannot be a wildcard. */
-function requireReachable(name: "http" | "raft", listen: string, advertised: string | undefined): void {
+function requireReachable(name: Port, listen: string, advertised: string | undefined): void {
   const address = parseAddress(advertised ?? listen);
   if (address === null || !isUnspecified(address.host)) return;
   const where = advertised === undefined ? `--${name} ${listen}` : `--advertise-${name} ${advertised}`;

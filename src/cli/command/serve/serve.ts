@@ -129,7 +129,8 @@ async function start(
 ): Promise<BalsaNode> {
   const created = requireWritable(options.data);
   try {
-    await Promise.all([requireFree("--http", options.http), requireFree("--raft", options.raft)]);
+    const etcd = typeof options.etcd === "string" ? [requireFree("--etcd", options.etcd)] : [];
+    await Promise.all([requireFree("--http", options.http), requireFree("--raft", options.raft), ...etcd]);
     const { startNodeOfFlags } = await module;
     return await startNodeOfFlags(options, tokenFile);
   } catch (cause) {
@@ -147,8 +148,9 @@ function loggerOf({ log }: Pick<NodeOptions, "log">, nodeFields: () => LogLine["
 }
 
 /** Logs the node's addresses and directory, and each setting at level `debug`. */
-function logStart(settings: Settings, { id, data, http, raft }: NodeOptions, logMessage: Logger): void {
-  logMessage("info", `node ${id} has started: clients at ${http}, nodes at ${raft}, data in ${data}`, {
+function logStart(settings: Settings, { id, data, http, raft, etcd }: NodeOptions, logMessage: Logger): void {
+  const clients = typeof etcd === "string" ? `${http}, etcd's clients at ${etcd}` : http;
+  logMessage("info", `node ${id} has started: clients at ${clients}, nodes at ${raft}, data in ${data}`, {
     pid: process.pid,
   });
   for (const [name, value] of settings.entries()) logMessage("debug", `setting ${name} is ${String(value)}`);
@@ -208,7 +210,8 @@ async function outcomeOf(
   );
   const ready = node.ready().then(
     () => {
-      process.stdout.write(`ready id=${node.id} http=${node.httpUrl} raft=${node.raftAddr}\n`);
+      const etcd = node.etcdUrl === undefined ? "" : ` etcd=${node.etcdUrl}`;
+      process.stdout.write(`ready id=${node.id} http=${node.httpUrl} raft=${node.raftAddr}${etcd}\n`);
       logMessage("info", "ready");
     },
     () => undefined, // The node stopped first. `closed` reports the cause.

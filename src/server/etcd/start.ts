@@ -1,0 +1,25 @@
+/**
+ * @module
+ * Puts etcd's API together: the listener, the handlers, and what they share.
+ */
+
+import type { IngressConfig } from "../../actors/protocol/config.ts";
+import type { Service } from "../service/service.ts";
+import { createContext } from "./context.ts";
+import { handlers } from "./handlers.ts";
+import { EtcdListener, type ListenerOptions } from "./transport/listener.ts";
+
+/** etcd's default. */
+const requestBytesMin = 1.5 * 1024 * 1024;
+/** The space in a request for a key and the other fields, beside the largest value. */
+const overheadBytes = 8 * 1024;
+
+export function createEtcdListener(
+  service: Service,
+  options: ListenerOptions,
+  { identity, keyBytesMax, valueBytesMax }: IngressConfig,
+): EtcdListener {
+  // Every value that the HTTP port accepts can also be written here.
+  const requestBytesMax = Math.max(requestBytesMin, valueBytesMax + overheadBytes);
+  return new EtcdListener(createContext(service, identity, { keyBytesMax, requestBytesMax }), handlers, options);
+}
