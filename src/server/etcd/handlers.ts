@@ -5,6 +5,7 @@
 
 import { maintenanceHandlers } from "./cluster/maintenance.ts";
 import { memberHandlers } from "./cluster/members.ts";
+import { leaseHandlers } from "./lease/handlers.ts";
 import type { Handlers } from "./methods.ts";
 import { watchHandlers } from "./watch/handlers.ts";
 
@@ -12,4 +13,5 @@ export const handlers: Handlers = {
   ...watchHandlers,
   ...memberHandlers,
   ...maintenanceHandlers,
+  ...leaseHandlers,
 };

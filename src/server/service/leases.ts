@@ -24,6 +24,20 @@ export interface LeaseInfo {
   readonly keys: readonly Uint8Array[];
 }
 
+export interface LeaseReadLevel extends ReadLevel {
+  /** Leaves `keys` empty. A token still needs read permission for them. */
+  readonly omitsKeys?: boolean;
+}
+
+/** One read of leases. All remaining times refer to the same moment. */
+interface LeaseRead {
+  readonly call: Call;
+  readonly view: ReadView;
+  readonly omitsKeys: boolean;
+  /** In cluster time. */
+  readonly now: number;
+}
+
 /** Valid until the callback that received it settles. */
 export interface LeaseReader extends ReadHeader {
   /** Adds the leases with ids above `after` until the page is full. Returns the last id if more follow. */
@@ -58,22 +72,40 @@ export class LeaseService {
     dispatcher.submit(call, keepAlive, dispatcher.timeoutMsOf(call), deliverApplied, onApplied);
   }
 
-  get(call: Call, leaseId: LeaseId, level: ReadLevel, onLease: (header: ReadHeader, lease: LeaseInfo) => void): void {
+  /** If there is no such lease, calls `onMissing`, or else fails with LEASE_NOT_FOUND. */
+  get(
+    call: Call,
+    leaseId: LeaseId,
+    level: LeaseReadLevel,
+    onLease: (header: ReadHeader, lease: LeaseInfo) => void,
+    onMissing?: (header: ReadHeader) => void,
+  ): void {
     this.#reads.submit(call, { level, accessRequest: noKeys }, async (view, ageMs) => {
+      const header = { revision: view.revision, ageMs };
       const lease = view.lease(leaseId);
-      if (lease === undefined) throw leaseNotFound(leaseId, view.revision);
-      onLease({ revision: view.revision, ageMs }, await this.#describe(call, view, lease));
+      if (lease !== undefined) return onLease(header, await describe(this.#startRead(call, view, level), lease));
+      if (onMissing === undefined) throw leaseNotFound(leaseId, view.revision);
+      onMissing(header);
     });
   }
 
   /** `onList` is called again if the state is replaced while it reads. */
-  list(call: Call, level: ReadLevel, onList: (reader: LeaseReader) => Promise<void>): void {
+  list(call: Call, level: LeaseReadLevel, onList: (reader: LeaseReader) => Promise<void>): void {
     this.#reads.submit(call, { level, accessRequest: noKeys }, (view, ageMs) =>
-      onList({ revision: view.revision, ageMs, fill: (page, after) => this.#fill(call, view, page, after) }),
+      onList({
+        revision: view.revision,
+        ageMs,
+        fill: (page, after) => this.#fill(this.#startRead(call, view, level), page, after),
+      }),
     );
   }
 
-  async #fill(call: Call, view: ReadView, page: PageSink<LeaseInfo>, start: LeaseId): Promise<LeaseId | undefined> {
+  #startRead(call: Call, view: ReadView, { omitsKeys = false }: LeaseReadLevel): LeaseRead {
+    return { call, view, omitsKeys, now: view.time + this.#dispatcher.backend.sinceAppliedMs() };
+  }
+
+  async #fill(read: LeaseRead, page: PageSink<LeaseInfo>, start: LeaseId): Promise<LeaseId | undefined> {
+    const { call, view } = read;
     let after = start;
     let more = true;
     while (more && !page.isFull && call.request.isOpen) {
@@ -81,7 +113,7 @@ export class LeaseService {
       more = leases.length > 0;
       for (const lease of leases) {
         if (page.isFull) break;
-        page.add(await this.#describe(call, view, lease));
+        page.add(await describe(read, lease));
         after = lease.leaseId;
       }
       await yieldToOthers(this.#dispatcher);
@@ -89,17 +121,21 @@ export class LeaseService {
     if (more) more = (await view.leases({ after, limit: 1 })).length > 0;
     return more ? after : undefined;
   }
+}
 
-  /** Throws FORBIDDEN unless the call may read every key of the lease. */
-  async #describe(call: Call, view: ReadView, { leaseId, ttlMs, dueTime }: Lease): Promise<LeaseInfo> {
-    const keys: Uint8Array[] = [];
-    for (;;) {
-      const batch = await view.leaseKeys({ leaseId, after: keys.at(-1) ?? null, limit: keysPerBatch });
-      call.authorize({ kind: "readKeys", keys: batch });
-      keys.push(...batch);
-      if (batch.length < keysPerBatch) break;
-    }
-    const remainingMs = Math.max(0, Math.round(dueTime - view.time - this.#dispatcher.backend.sinceAppliedMs()));
-    return { leaseId, ttlMs, remainingMs, keys };
+/** Throws FORBIDDEN unless the call may read every key of the lease. */
+async function describe(read: LeaseRead, { leaseId, ttlMs, dueTime }: Lease): Promise<LeaseInfo> {
+  const { call, omitsKeys, now } = read;
+  const keys = omitsKeys && call.isUnrestricted ? [] : await authorizedKeys(read, leaseId);
+  return { leaseId, ttlMs, remainingMs: Math.max(0, Math.round(dueTime - now)), keys: omitsKeys ? [] : keys };
+}
+
+async function authorizedKeys({ call, view }: LeaseRead, leaseId: LeaseId): Promise<readonly Uint8Array[]> {
+  const keys: Uint8Array[] = [];
+  for (;;) {
+    const batch = await view.leaseKeys({ leaseId, after: keys.at(-1) ?? null, limit: keysPerBatch });
+    call.authorize({ kind: "readKeys", keys: batch });
+    keys.push(...batch);
+    if (batch.length < keysPerBatch) return keys;
   }
 }
