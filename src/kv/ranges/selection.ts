@@ -59,6 +59,11 @@ export class Selector {
     this.#selection = selection;
   }
 
+  /** The number of items that it holds. */
+  get size(): number {
+    return this.#items.length;
+  }
+
   add(item: KeyItem): void {
     const { returns, limit, createRevision, modRevision } = this.#selection;
     this.#count++;

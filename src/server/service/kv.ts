@@ -6,15 +6,23 @@
 import type { Outcome } from "../../actors/ingress/request.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import type { Operation } from "../../kv/command.ts";
-import { rangeOfKey } from "../../kv/permission.ts";
+import { type AccessRequest, rangeOfKey } from "../../kv/permission.ts";
+import {
+  operationsIn,
+  type RangeOperationResult,
+  type RangeRead,
+  type RangeTransaction,
+} from "../../kv/ranges/transaction.ts";
 import type { Result } from "../../kv/result.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
-import type { KeyRead, RangeCursor, RangeQuery } from "../../kv/state-view.ts";
+import type { KeyRead, RangeCursor, RangeQuery, ReadView } from "../../kv/state-view.ts";
 import { isReadOnly, type Transaction } from "../../kv/transaction.ts";
 import { badRequest } from "../parse/fields.ts";
 import type { Call } from "./auth/access.ts";
 import { type Dispatcher, type OnApplied, type WriteOptions } from "./dispatcher.ts";
 import { ageOf } from "./freshness.ts";
+import { RangeCounts } from "./ranges/counts.ts";
+import { type BadRevision, Query, type QueryMemory, type TxnResults } from "./ranges/query.ts";
 import {
   barrierFor,
   openView,
@@ -32,6 +40,7 @@ const streamsMax = 16;
 /** How much is read and serialized without yielding. It blocks the thread for half a millisecond on an idle machine. */
 const pageStep = { rowsMax: 128, bytesMax: 128 * 1024 };
 const streamStep = { rowsMax: 128, bytesMax: 64 * 1024 };
+const notReadOnlyDetail = "a transaction that can change keys is not a read";
 
 export interface GetOptions {
   readonly key: Uint8Array;
@@ -66,16 +75,22 @@ export interface RangeReader extends ReadHeader {
 /** Called again if the state is replaced while it reads. */
 type OnRange = (reader: RangeReader) => Promise<void>;
 
+/** `store` has the current revisions, also for a read of the past. */
+type OnQuery<Found> = (store: Pick<ReadView, "revision" | "compactedRevision">, result: Found | BadRevision) => void;
+
 export class KvService {
   readonly #dispatcher: Dispatcher;
   readonly #reads: ViewReads;
   readonly #streams = new Semaphore(streamsMax, 0);
+  readonly #counts = new RangeCounts();
+  readonly #queryMemory: QueryMemory;
   /** The stale reads of this event-loop iteration. */
   #stale: PendingGet[] = [];
 
   constructor(dispatcher: Dispatcher, reads: ViewReads) {
     this.#dispatcher = dispatcher;
     this.#reads = reads;
+    this.#queryMemory = { queryBytesMax: dispatcher.options.queryBytesMax, heldBytes: 0 };
   }
 
   get<Request extends ServiceRequest, Options extends GetOptions>(
@@ -103,6 +118,28 @@ export class KvService {
     this.#range(call, options, this.#streams, onRange);
   }
 
+  /** Counts the keys of a range, and filters, sorts and limits them. */
+  query(
+    call: Call,
+    read: RangeRead,
+    level: ReadLevel,
+    onQuery: OnQuery<Extract<RangeOperationResult, { kind: "range" }>>,
+  ): void {
+    this.#query(call, { kind: "read", range: read.range }, this.#levelFor([read], level), async (query) => {
+      onQuery(query.view, query.checkRevision(read) ?? { kind: "range", ...(await query.select(read)) });
+    });
+  }
+
+  /** Executes a read-only range transaction on one read view. Throws BAD_REQUEST for any other. */
+  queryTxn(call: Call, transaction: RangeTransaction, level: ReadLevel, onQuery: OnQuery<TxnResults>): void {
+    const reads = operationsIn(transaction);
+    if (!reads.every((operation) => operation.kind === "range")) throw badRequest(notReadOnlyDetail);
+    const accessRequest = { kind: "operation", operation: { kind: "rangeTxn", transaction } } as const;
+    this.#query(call, accessRequest, this.#levelFor(reads, level), async (query) => {
+      onQuery(query.view, await query.transact(transaction));
+    });
+  }
+
   /** Executes any operation through the log: puts, deletions, transactions, lease grants and revocations, compaction. */
   write<Request extends ServiceRequest>(
     call: Call<Request>,
@@ -120,7 +157,7 @@ export class KvService {
     level: ReadLevel,
     onTxn: (header: ReadHeader, result: Result) => void,
   ): void {
-    if (!isReadOnly(transaction)) throw badRequest("a transaction that can change keys is not a read");
+    if (!isReadOnly(transaction)) throw badRequest(notReadOnlyDetail);
     const accessRequest = { kind: "operation", operation: { kind: "txn", transaction } } as const;
     this.#reads.submit(call, { level, accessRequest }, async (view, ageMs) => {
       onTxn({ revision: view.revision, ageMs }, await view.transact(transaction));
@@ -174,6 +211,28 @@ export class KvService {
         if (request.isOpen) pending.onGet(request, options, { revision, record }, ageMs);
       },
     );
+  }
+
+  /** Only the leader can tell a future revision from one that this node has not applied yet. */
+  #levelFor(reads: readonly RangeRead[], level: ReadLevel): ReadLevel {
+    const applied = this.#dispatcher.backend.view()?.revision() ?? 0;
+    return level.stale && reads.some(({ revision }) => revision > applied) ? { ...level, stale: false } : level;
+  }
+
+  #query(call: Call, accessRequest: AccessRequest, level: ReadLevel, run: (query: Query) => Promise<void>): void {
+    this.#reads.submit(call, { level, accessRequest }, async (view) => {
+      const query = new Query(view, {
+        counts: this.#counts,
+        memory: this.#queryMemory,
+        isWanted: () => call.request.isOpen,
+        yieldToOthers: () => yieldToOthers(this.#dispatcher),
+      });
+      try {
+        await run(query);
+      } finally {
+        query.release();
+      }
+    });
   }
 
   #range(call: Call, options: RangeOptions, streams: Semaphore | undefined, onRange: OnRange): void {

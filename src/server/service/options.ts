@@ -30,6 +30,8 @@ interface FixedOptions {
   readonly watchBytesMax: number;
   /** Maximum unsent bytes of all watches together. */
   readonly watchesBytesMax: number;
+  /** Maximum size of the keys and values that one query holds, counting 256 bytes more for each key. */
+  readonly queryBytesMax: number;
 }
 
 export interface ServiceOptions extends ConfiguredOptions, FixedOptions {
@@ -46,4 +48,5 @@ export const serviceDefaults: FixedOptions = {
   membershipTimeoutMs: 30_000,
   watchBytesMax: 1024 * 1024,
   watchesBytesMax: 64 * 1024 * 1024,
+  queryBytesMax: 256 * 1024 * 1024,
 };

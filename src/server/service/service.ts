@@ -20,6 +20,7 @@ import type { ServiceOptions } from "./options.ts";
 import { ViewReads } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
 import { TokenService } from "./tokens.ts";
+import { TransactionService } from "./transactions.ts";
 import { WatchHub } from "./watch/hub.ts";
 
 /**
@@ -35,6 +36,7 @@ import { WatchHub } from "./watch/hub.ts";
 export class Service {
   readonly auth: Pick<Access, "authenticate" | "authenticateLater">;
   readonly kv: KvService;
+  readonly transactions: TransactionService;
   readonly leases: LeaseService;
   readonly watches: WatchHub;
   readonly members: MemberService;
@@ -56,6 +58,7 @@ export class Service {
     );
     this.auth = this.#access;
     this.kv = new KvService(dispatcher, reads);
+    this.transactions = new TransactionService(dispatcher, reads);
     this.leases = new LeaseService(dispatcher, reads);
     this.watches = new WatchHub(dispatcher);
     this.members = new MemberService(dispatcher);

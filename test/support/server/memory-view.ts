@@ -39,6 +39,8 @@ export class MemoryView implements StateView {
   limits: typeof machineLimits = machineLimits;
   /** The number of open read views. */
   openViews = 0;
+  /** The rows that the cursors of read views have returned. */
+  scannedRows = 0;
 
   constructor() {
     this.#view = new RowStateView(
@@ -118,7 +120,9 @@ export class MemoryView implements StateView {
         return {
           next: async (rowsMax) => {
             if (generation !== this.#generation) throw new ReadViewClosedError();
-            return cursor.next(rowsMax);
+            const rows = await cursor.next(rowsMax);
+            this.scannedRows += rows.length;
+            return rows;
           },
           close: () => cursor.close(),
         };

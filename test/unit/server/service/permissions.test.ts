@@ -19,6 +19,7 @@ import {
   putOperation,
   RecordingSink,
   rangeOptions,
+  rangeRead,
   stale,
   TestNode,
   watch,
@@ -33,7 +34,7 @@ const tokens = {
   admin: { admin: true },
 } as const satisfies Record<string, TestPermissions>;
 
-type Subsystem = "kv" | "leases" | "watches" | "members" | "tokens" | "caches" | "maintenance";
+type Subsystem = "kv" | "transactions" | "leases" | "watches" | "members" | "tokens" | "caches" | "maintenance";
 type Methods<Of> = {
   [Name in keyof Of & string]: Of[Name] extends (...args: never) => unknown ? Name : never;
 }[keyof Of & string];
@@ -58,11 +59,24 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   "kv.get": [["reader"], get("a/1")],
   "kv.range": [["reader"], list(rangeOptions("a/"))],
   "kv.streamRange": [["reader"], ({ kv }, call, send) => kv.streamRange(call, rangeOptions("a/"), async () => send())],
+  "kv.query": [["reader"], ({ kv }, call, send) => kv.query(call, rangeRead("a/"), stale, () => send())],
+  "kv.queryTxn": [
+    ["reader"],
+    ({ kv }, call, send) =>
+      kv.queryTxn(call, { compares: [], success: [], failure: [rangeRead("a/")] }, stale, () => send()),
+  ],
   "kv.write": [["writer"], write(putOperation("a/2"))],
   "kv.readTxn": [
     ["reader"],
     ({ kv }, call, send) =>
       kv.readTxn(call, { compares: [], success: [{ kind: "get", key }], failure: [] }, stale, send),
+  ],
+  "transactions.write": [
+    ["writer"],
+    ({ transactions }, call, send) => {
+      const put = { kind: "put", key, value: key, leaseId: 0, previous: false } as const;
+      transactions.write(call, { compares: [], success: [put], failure: [] }, plain, () => send());
+    },
   ],
   "leases.keepAlive": [["writer"], ({ leases }, call, send) => leases.keepAlive(call, leaseId, plain, () => send())],
   "leases.get": [["reader"], ({ leases }, call, send) => leases.get(call, leaseId, stale, send)],

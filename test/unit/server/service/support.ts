@@ -8,6 +8,7 @@ import type { IngressRequest, Milestones, Outcome, Ticket } from "../../../../sr
 import { changedMetadataMessage } from "../../../../src/actors/store/state.ts";
 import { encode } from "../../../../src/base/cbor/codec.ts";
 import type { Command, Operation } from "../../../../src/kv/command.ts";
+import type { RangeRead } from "../../../../src/kv/ranges/transaction.ts";
 import { afterRevision } from "../../../../src/kv/rows/keys.ts";
 import type { KeyItem } from "../../../../src/kv/rows/record.ts";
 import { tokenToWire } from "../../../../src/kv/token.ts";
@@ -255,6 +256,22 @@ export function get(key: string, level: ReadLevel = linearizable, revision?: num
 export function rangeOptions(prefix: string, changes: Partial<RangeOptions> = {}): RangeOptions {
   const range = rangeOfPrefix(Buffer.from(prefix));
   return { range, order: "asc", values: true, level: linearizable, revision: undefined, ...changes };
+}
+
+export function rangeRead(prefix: string, changes: Partial<RangeRead> = {}): RangeRead {
+  const unbounded = { min: 0, max: 0 };
+  return {
+    kind: "range",
+    range: rangeOfPrefix(Buffer.from(prefix)),
+    revision: 0,
+    sortBy: "key",
+    order: "asc",
+    limit: 0,
+    returns: "values",
+    createRevision: unbounded,
+    modRevision: unbounded,
+    ...changes,
+  };
 }
 
 export function pageOf<Item>(itemsMax: number): PageSink<Item> & { readonly items: Item[] } {
