@@ -16,6 +16,8 @@ export interface EtcdOptions {
 export interface EtcdContext {
   readonly service: Service;
   readonly options: EtcdOptions;
+  /** Set while an empty store is about to move to revision 1. Calls wait for it, since clients take 0 for "now". */
+  opening?: Promise<void> | undefined;
   header(revision: number): Encodable<"ResponseHeader">;
   /** The number by which etcd's clients know a member. */
   memberId(nodeId: string): bigint;

@@ -16,10 +16,14 @@ const overheadBytes = 8 * 1024;
 
 export function createEtcdListener(
   service: Service,
-  options: ListenerOptions,
+  options: ListenerOptions & { readonly opened: Promise<void> },
   { identity, keyBytesMax, valueBytesMax }: IngressConfig,
 ): EtcdListener {
   // Every value that the HTTP port accepts can also be written here.
   const requestBytesMax = Math.max(requestBytesMin, valueBytesMax + overheadBytes);
-  return new EtcdListener(createContext(service, identity, { keyBytesMax, requestBytesMax }), handlers, options);
+  const context = createContext(service, identity, { keyBytesMax, requestBytesMax });
+  context.opening = options.opened.then(() => {
+    context.opening = undefined;
+  });
+  return new EtcdListener(context, handlers, options);
 }

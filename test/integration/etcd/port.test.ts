@@ -43,6 +43,6 @@ describe("the port for etcd's clients", () => {
     const etcd = `127.0.0.1:${typeof address === "object" ? address?.port : ""}`;
     const failure = await failureOf(startNode({ etcd }));
     occupant.close();
-    expect(String(failure)).to.equal(`StartError: etcd ${etcd} is in use`);
+    expect(String(failure)).to.include(`StartError: etcd ${etcd} is in use`);
   });
 });

@@ -145,6 +145,12 @@ export class Router {
   #start(call: EtcdCall, route: Route): void {
     call.signature = route;
     this.#admit(call);
+    const { opening } = this.#context;
+    if (opening === undefined) return this.#authenticate(call, route);
+    opening.then(() => call.isOpen && this.#authenticate(call, route)).catch((error: unknown) => call.fail(error));
+  }
+
+  #authenticate(call: EtcdCall, route: Route): void {
     if (route.isAnonymous) return this.#run(call, route, call);
     call.authenticate((authenticated) => {
       if (route.hasManyResponses) call.stopWatchingCredentials = authenticated.abortOnRevocation();
