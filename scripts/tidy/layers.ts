@@ -16,6 +16,7 @@ interface Layer {
 
 const actor = ["base", "storage/format", "actors/runtime", "actors/protocol"];
 const belowServer = [...actor, "storage", "raft", "kv", "actors/ingress"];
+const belowProtocols = [...belowServer, "server/parse", "server/service", "server/listener"];
 
 /**
  * The layers: folders below `src`, and the other top folders. A file belongs to the last name that matches its path.
@@ -40,11 +41,13 @@ const layers: Readonly<Record<string, Layer>> = {
   "server/cache": { code: [...belowServer, "server/parse"], types: [] },
   "server/service": { code: [...belowServer, "server/parse", "server/cache"], types: [], except: /^node:http/ },
   "server/status": { code: belowServer, types: ["server/cache", "server/service"] },
+  "server/listener": { code: [...belowServer, "server/parse"], types: ["server/service"] },
   "server/http": {
-    code: [...belowServer, "server/parse", "server/cache", "server/service", "server/status"],
+    code: [...belowProtocols, "server/cache", "server/status"],
     types: [],
     except: /\/service\/backend\.ts$/,
   },
+  "server/etcd": { code: belowProtocols, types: [], except: /\/service\/backend\.ts$/ },
   cluster: { code: ["base", "client", "storage", "actors", "server"], types: ["raft", "kv"] },
   "cluster/testing": { code: ["base", "raft", "kv", "client", "storage", "actors", "server", "cluster"], types: [] },
   cli: { code: ["base", "client", "storage", "cluster"], types: [] },
