@@ -1,7 +1,7 @@
 /**
  * @module
  * Limits the memory of large revisions. A revision's events are sent together, so flow control cannot divide them: a
- * watch holds them from the first one until its client has read them all.
+ * watch holds them from the first one until the last is read from the history. After that, the transport limits them.
  */
 
 /** Up to this size, a revision counts only against the service's limits on backlogs. */

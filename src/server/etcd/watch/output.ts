@@ -20,14 +20,11 @@ export class WatchOutput {
   constructor(context: EtcdContext, rpc: WatchRpc) {
     this.context = context;
     this.rpc = rpc;
-    rpc.onDrained = () => this.onDrained();
-  }
-
-  /** Call it also when the stream has closed. */
-  onDrained(): void {
-    const listeners = [...this.#drainListeners];
-    this.#drainListeners.clear();
-    for (const listener of listeners) listener();
+    rpc.onDrained = () => {
+      const listeners = [...this.#drainListeners];
+      this.#drainListeners.clear();
+      for (const listener of listeners) listener();
+    };
   }
 
   /** The bytes that have left the backlog so far. */
@@ -46,7 +43,7 @@ export class WatchOutput {
 
   /** Calls `listener` once, when the backlog is empty. That may be now. */
   whenDrained(listener: () => void): void {
-    if (this.rpc.backlog === 0 || !this.rpc.isOpen) listener();
+    if (this.rpc.backlog === 0) listener();
     else this.#drainListeners.add(listener);
   }
 }

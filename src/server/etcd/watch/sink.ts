@@ -14,9 +14,6 @@ import { eventBytes, eventOf, fragmentsOf, type WatchEvent } from "./events.ts";
 import { type LargeRevisions, smallRevisionBytesMax } from "./large-revisions.ts";
 import type { WatchOutput } from "./output.ts";
 
-/** A client that leaves a large revision unread for this long is disconnected. */
-const largeStallMsMax = 30_000;
-
 export interface SinkOptions {
   readonly watchId: bigint;
   /** The store's revision when the watch was accepted. */
@@ -45,9 +42,8 @@ export class ResponseSink implements WatchSink {
   #events: WatchEvent[] = [];
   #wholeCount = 0;
   #partialBytes = 0;
-  /** The bytes reserved in `largeRevisions`: for the partial revision, and for whole ones that are unread. */
-  #reservedPartial = 0;
-  #reservedWhole = 0;
+  /** The part of `#partialBytes` that is reserved in `largeRevisions`. */
+  #reservedBytes = 0;
   /** The bytes sent since the stream's backlog was last empty. */
   #unreadBytes = 0;
   #stallTimer: ClockTimer | undefined;
@@ -80,9 +76,13 @@ export class ResponseSink implements WatchSink {
     if (!isLast) return;
     this.#wholeCount = this.#events.length;
     this.buffered += this.#partialBytes;
-    this.#reservedWhole += this.#reservedPartial;
+    this.#release();
+  }
+
+  #release(): void {
+    this.#options.largeRevisions.release(this.#reservedBytes);
+    this.#reservedBytes = 0;
     this.#partialBytes = 0;
-    this.#reservedPartial = 0;
   }
 
   #wants({ record }: KeyChange): boolean {
@@ -93,8 +93,8 @@ export class ResponseSink implements WatchSink {
   #reserve(revision: number): boolean {
     if (this.#partialBytes <= smallRevisionBytesMax) return true;
     const { largeRevisions, onFailed } = this.#options;
-    if (largeRevisions.reserve(this.#partialBytes - this.#reservedPartial)) {
-      this.#reservedPartial = this.#partialBytes;
+    if (largeRevisions.reserve(this.#partialBytes - this.#reservedBytes)) {
+      this.#reservedBytes = this.#partialBytes;
       return true;
     }
     this.flush();
@@ -117,16 +117,11 @@ export class ResponseSink implements WatchSink {
       this.#unreadBytes += output.send(revision, { watchId, events: part, fragment: part !== fragments.at(-1) });
     this.hasSentEvents = true;
     output.eventRevision = Math.max(output.eventRevision, revision);
-    if (this.#reservedWhole > 0) this.setStallTimeout(0);
     output.whenDrained(this.#onRead);
   }
 
   readonly #onRead = (): void => {
     this.#unreadBytes = 0;
-    // A large revision is flushed as soon as it is whole, so none is still buffered.
-    this.#options.largeRevisions.release(this.#reservedWhole);
-    this.#reservedWhole = 0;
-    this.#stallTimer?.cancel();
     this.onDrained?.();
   };
 
@@ -140,14 +135,13 @@ export class ResponseSink implements WatchSink {
   /** `end` follows, and reports the compaction. */
   sendLagged(): void {}
 
-  setStallTimeout(requestedMs: number): void {
+  setStallTimeout(timeoutMs: number): void {
     this.#stallTimer?.cancel();
-    const timeoutMs = requestedMs === 0 && this.#reservedWhole > 0 ? largeStallMsMax : requestedMs;
     if (timeoutMs === 0) return;
     const { readBytes, context, rpc } = this.#output;
     const check = (): void => {
-      if (this.#output.readBytes > readBytes) this.setStallTimeout(requestedMs);
-      else rpc.abort();
+      if (this.#output.readBytes > readBytes) this.setStallTimeout(timeoutMs);
+      else rpc.fail(new EtcdError("unavailable", "balsa: the client reads nothing, and other watches need its memory"));
     };
     this.#stallTimer = context.service.clock.setTimer(timeoutMs, check).unref();
   }
@@ -156,14 +150,11 @@ export class ResponseSink implements WatchSink {
     this.#options.onEnded();
   }
 
-  /** What was sent stays reserved until the stream has drained or closed. */
   close(): void {
-    this.#options.largeRevisions.release(this.#reservedPartial);
-    this.#reservedPartial = 0;
+    this.#release();
     this.#events = [];
     this.#wholeCount = 0;
-    this.#partialBytes = 0;
     this.buffered = 0;
-    if (this.#reservedWhole === 0) this.#stallTimer?.cancel();
+    this.#stallTimer?.cancel();
   }
 }

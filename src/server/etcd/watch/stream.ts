@@ -51,7 +51,6 @@ export class WatchStream {
   close(): void {
     this.#progress.close();
     for (const watchId of [...this.#watches.keys()]) this.#remove(watchId);
-    this.#output.onDrained();
   }
 
   #create(request: CreateRequest): void {
@@ -68,7 +67,7 @@ export class WatchStream {
     if (this.#watches.size >= watchesPerStreamMax)
       return this.#reject(`balsa: a stream has at most ${watchesPerStreamMax} watches`);
     this.#rpc.pause();
-    this.#start(request, watched, !this.#context.service.watches.hasLeader);
+    this.#start(request, watched, !this.#context.service.hasLeader);
   }
 
   /**
@@ -107,7 +106,7 @@ export class WatchStream {
       });
       const { progressNotify } = request;
       this.#watches.set(watchId, { handle: start(sink), sink, after: after?.revision ?? revision, progressNotify });
-      // Sending `created` may have closed the stream.
+      // The stream may have closed during the read barrier.
       if (!this.#rpc.isOpen) this.#remove(watchId);
       this.#rpc.resume();
     });

@@ -160,7 +160,8 @@ export class Watcher {
   /** Resolves when everything written is sent, or the client is gone. Nothing is written meanwhile. */
   async drained(): Promise<void> {
     if (this.#ended || this.backlog === 0) return;
-    if (this.options.waitsForClient !== true) this.#sink.setStallTimeout(stallMsMax);
+    // Within a revision, the sink may hold events that the budget does not count.
+    if (this.options.waitsForClient !== true || !this.isAtRevisionEnd) this.#sink.setStallTimeout(stallMsMax);
     await new Promise<void>((resolve) => {
       this.#onDrained = resolve;
     });

@@ -169,29 +169,40 @@ describe("a Watch stream of etcd's API", () => {
     expect(replayed).to.equal(live?.replace("0@", "1@"));
   });
 
-  it("limits the memory of large revisions, and frees it when a stream drains or ends", async () => {
+  it("limits the memory of large revisions, and frees it when they are sent or their watch ends", async () => {
     start();
     const largeRevisions = new LargeRevisions(1_000_000);
     const open = (): TestStream => new TestStream(node, { largeRevisions }).create("k", { end: "l", startRevision: 1 });
     putAll(12, 50_000);
-    const slow = open();
-    slow.isStalled = true;
-    await slow.take(2);
+    largeRevisions.reserve(500_000);
     const rejected = open();
     await untilTrue("the stream ends", () => !rejected.isOpen);
     expect(rejected.endedWith).to.equal("balsa: too many watches receive large revisions");
-    slow.drain();
+    largeRevisions.release(500_000);
+    const resumed = open();
+    await resumed.take(2);
     putAll(30, 50_000);
-    expect(await slow.take(1)).to.deep.equal([
-      "0@0 canceled balsa: the events of revision 2 have more than 1000000 bytes",
-    ]);
+    const reason = "balsa: the events of revision 2 have more than 1000000 bytes";
+    expect(await resumed.take(1)).to.deep.equal([`0@0 canceled ${reason}`]);
     expect([largeRevisions.reserve(1_000_000), largeRevisions.reserve(1)]).to.deep.equal([true, false]);
     expect(node.service.watches.counts).to.include({ watchers: 0, backlogBytes: 0 });
   });
 
+  it("ends a stream that reads nothing when another watch waits for its memory", async () => {
+    const setTimer: typeof systemServerClock.setTimer = (_, callback) => systemServerClock.setTimer(0, callback);
+    const stalled = start({ watchesBytesMax: 400_000, clock: { ...systemServerClock, setTimer } });
+    put("a", "x".repeat(80_000));
+    stalled.isStalled = true;
+    put("a", "x".repeat(80_000));
+    await stalled.create("a", { startRevision: 1 }).take(2);
+    const reading = new TestStream(node).create("a", { startRevision: 1 });
+    expect(await reading.take(3)).to.deep.equal(["0@2 created", "0@1 a1", "0@2 a2"]);
+    expect(stalled.endedWith).to.equal("balsa: the client reads nothing, and other watches need its memory");
+  });
+
   it("rejects a watch above its limit, also without a leader, and frees all when it closes", async () => {
     const stream = start();
-    node.ageMs = 60_000;
+    node.hasLeader = false;
     for (let count = 0; count <= watchesPerStreamMax; count++) stream.create("a");
     expect((await stream.take(watchesPerStreamMax + 1)).slice(-2)).to.deep.equal([
       "9999@0 created",
