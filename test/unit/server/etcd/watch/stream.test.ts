@@ -202,12 +202,13 @@ describe("a Watch stream of etcd's API", () => {
 
   it("rejects a watch above its limit, also without a leader, and frees all when it closes", async () => {
     const stream = start();
-    node.hasLeader = false;
+    node.node = { ...node.node, leadership: { ...node.node.leadership, leaderId: null } };
     for (let count = 0; count <= watchesPerStreamMax; count++) stream.create("a");
     expect((await stream.take(watchesPerStreamMax + 1)).slice(-2)).to.deep.equal([
       "9999@0 created",
       "-1@0 created canceled balsa: a stream has at most 10000 watches",
     ]);
+    expect(node.submitted.filter(({ request }) => request.kind === "read" && !request.stale)).to.deep.equal([]);
     stream.abort();
     expect(node.service.watches.counts.watchers).to.equal(0);
   });
