@@ -22,7 +22,9 @@ describe("Watch of etcd's API, on a real node", () => {
     const { etcd } = shared;
     const responses = await collect(etcd.watch().prefix("order/").withPreviousKV());
     const { ID: lease } = await etcd.leaseClient.leaseGrant({ TTL: 60 });
-    const put = (name: string) => ({ request_put: { key: Buffer.from(`order/${name}`), value: Buffer.from(name), lease } });
+    const put = (name: string) => ({
+      request_put: { key: Buffer.from(`order/${name}`), value: Buffer.from(name), lease },
+    });
     const deletion = { request_delete_range: { key: Buffer.from("order/b"), range_end: Buffer.from("order/d") } };
     await etcd.kv.txn({ success: [put("c"), put("z"), put("b")] });
     await etcd.kv.txn({ success: [put("y"), deletion, put("a")] });
@@ -47,7 +49,9 @@ describe("Watch of etcd's API, on a real node", () => {
     await etcd.kv.compact({ revision });
     await until("the history is dropped", async () => ((await historyBytes()) < 100_000 ? true : undefined));
     const watcher = etcd.watch().prefix("kept/").startRevision(revision).watcher();
-    const { events } = await new Promise<IWatchResponse>((resolve, reject) => watcher.on("data", resolve).on("error", reject));
+    const { events } = await new Promise<IWatchResponse>((resolve, reject) =>
+      watcher.on("data", resolve).on("error", reject),
+    );
     expect(events.map(({ kv }) => `${kv.key} ${kv.value}`)).to.deep.equal([`kept/b ${"y".repeat(1000)}`]);
   });
 
