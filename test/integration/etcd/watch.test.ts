@@ -40,7 +40,7 @@ describe("Watch of etcd's API, on a real node", () => {
   it("starts at the compacted revision after the history before it is dropped", async () => {
     const { etcd, node } = shared;
     const historyBytes = async (): Promise<number> => {
-      const metrics = await (await fetch(`${node.url}/metrics`)).text();
+      const metrics = await (await fetch(`${node.httpUrl}/metrics`)).text();
       return Number(/^balsa_history_bytes\S* (\d+)/m.exec(metrics)?.[1]);
     };
     await etcd.put("kept/a").value("x".repeat(100_000));
