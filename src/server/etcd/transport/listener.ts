@@ -159,7 +159,7 @@ export class EtcdListener {
   #sweep(): void {
     const { service, calls } = this.#port;
     const nowMs = service.clock.monotonic();
-    if (calls.all.size === 0 || service.watches.hasLeader) this.#leaderSeenAtMs = nowMs;
+    if (calls.all.size === 0 || service.hasLeader) this.#leaderSeenAtMs = nowMs;
     for (const call of calls.all) call.sweep(nowMs, nowMs - this.#leaderSeenAtMs);
   }
 

@@ -138,7 +138,7 @@ export class Router {
       call.deadlineMs = call.startedAtMs + timeoutMs;
     }
     call.needsLeader = (headers["hasleader"] ?? headers["grpc-metadata-hasleader"]) === "true";
-    if (call.needsLeader && !service.watches.hasLeader) throw etcdError("noLeader", "NO_LEADER");
+    if (call.needsLeader && !service.hasLeader) throw etcdError("noLeader", "NO_LEADER");
   }
 
   /** No message is decoded before the call is authenticated. */
