@@ -1,13 +1,15 @@
 /**
  * @module
- * Three Balsa nodes with default settings, called through `balsa/client`.
+ * Three Balsa nodes with default settings, called through `balsa/client` or through npm's `etcd3`.
  */
 
 import { join } from "node:path";
 import { BalsaClient } from "../../src/client/balsa-client.ts";
 import { AuthCluster } from "../stage/auth-cluster.ts";
+import { connectEtcd3, etcdSpecs } from "../stage/etcd.ts";
 import { type Stage, type StagedNode, until } from "../stage/stage.ts";
-import type { Client, Store } from "./store.ts";
+import { type Etcd3Store, etcd3Client } from "./etcd3-client.ts";
+import type { Client, Cluster, Store } from "./store.ts";
 
 const timeoutMs = 30_000;
 
@@ -17,15 +19,39 @@ interface Started {
   readonly credentials: { readonly tls?: { readonly ca: string }; readonly token?: string };
 }
 
+interface Roles extends Cluster {
+  readonly leaderId: string;
+  readonly followerId: string;
+}
+
 /** With `tls`, each request also has a token. */
 export async function startBalsa(stage: Stage, tls: boolean): Promise<Store> {
-  const { nodes, scheme, credentials } = tls ? await startSecured(stage) : await startOpen(stage);
-  const connect = (address: string): BalsaClient => {
-    const client = new BalsaClient({ endpoints: [`${scheme}://${address}`], timeoutMs, ...credentials });
-    stage.defer(() => client.close());
-    return client;
-  };
-  const observer = connect(new URL(nodes[0]?.url ?? "").host);
+  const started = tls ? await startSecured(stage) : await startOpen(stage);
+  const { leaderId, followerId, ...cluster } = await rolesOf(stage, started);
+  const client = clientOf(connect(stage, started, leaderId), connect(stage, started, followerId));
+  return { name: "Balsa", ...cluster, client };
+}
+
+export async function startBalsaForEtcd3(stage: Stage): Promise<Etcd3Store> {
+  const specs = await etcdSpecs(3);
+  const nodes = await stage.clusterAt(specs);
+  const { leaderId, followerId, ...cluster } = await rolesOf(stage, { nodes, scheme: "http", credentials: {} });
+  const connectTo = (id: string) => connectEtcd3(stage, specs.find((spec) => spec.id === id)?.etcdUrl ?? "");
+  const connection = connectTo(leaderId);
+  return { name: "Balsa", ...cluster, connection, client: etcd3Client(connection, connectTo(followerId)) };
+}
+
+function connect(stage: Stage, { nodes, scheme, credentials }: Started, id: string | undefined): BalsaClient {
+  const { host } = new URL(nodes.find((node) => node.id === id)?.url ?? "");
+  const client = new BalsaClient({ endpoints: [`${scheme}://${host}`], timeoutMs, ...credentials });
+  stage.defer(() => client.close());
+  return client;
+}
+
+/** Waits until all nodes are voters. */
+async function rolesOf(stage: Stage, started: Started): Promise<Roles> {
+  const { nodes } = started;
+  const observer = connect(stage, started, nodes[0]?.id);
   const roles = await until(timeoutMs, async () => {
     const voters = (await observer.members.list()).filter(({ role }) => role === "voter");
     const [leader, follower] = [true, false].map((leads) => voters.find((member) => member.leader === leads));
@@ -33,10 +59,10 @@ export async function startBalsa(stage: Stage, tls: boolean): Promise<Store> {
   });
   if (roles === undefined) throw new Error(`Balsa has no leader with two voters after ${timeoutMs / 1_000} s`);
   return {
-    name: "Balsa",
     nodes: nodes.map(({ id, process, data }) => ({ id, pid: process.pid, snapshotDirectory: join(data, "snapshots") })),
     hasSameLeader: async () => (await observer.members.list()).find(({ leader }) => leader)?.id === roles.leader.id,
-    client: clientOf(connect(roles.leader.httpAddr), connect(roles.follower.httpAddr)),
+    leaderId: roles.leader.id,
+    followerId: roles.follower.id,
   };
 }
 

@@ -6,13 +6,12 @@
 import { join } from "node:path";
 import type { Etcd3 } from "etcd3";
 import { sleep } from "../../src/base/async/timer.ts";
-import { messageOf } from "../../src/base/errors/caught.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
 import { Child, run } from "../stage/child.ts";
+import { connectEtcd3 } from "../stage/etcd.ts";
 import { freePorts } from "../stage/ports.ts";
 import { type Stage, until } from "../stage/stage.ts";
-import { connectEtcd3, etcd3Client } from "./etcd3-client.ts";
-import type { Store } from "./store.ts";
+import { type Etcd3Store, etcd3Client } from "./etcd3-client.ts";
 
 const ids = ["e1", "e2", "e3"];
 const leaderMsMax = 30_000;
@@ -26,17 +25,7 @@ interface Certificates {
   readonly key: string;
 }
 
-/** The version of the etcd on the PATH, or why it cannot be run. */
-export async function findEtcd(): Promise<{ readonly version: string } | { readonly problem: string }> {
-  try {
-    return { version: /\d+\.\d+\.\d+/.exec((await run("etcd", ["--version"])).stdout)?.[0] ?? "of unknown version" };
-  } catch (cause) {
-    const isMissing = (cause as NodeJS.ErrnoException).code === "ENOENT";
-    return { problem: isMissing ? "there is no `etcd` on the PATH" : messageOf(cause) };
-  }
-}
-
-export async function startEtcd(stage: Stage, tls: boolean): Promise<Store> {
+export async function startEtcd(stage: Stage, tls: boolean): Promise<Etcd3Store> {
   stage.log("starting etcd");
   const certificates = tls ? await createCertificates(join(stage.directory, "etcd", "certs")) : undefined;
   const urls = (await freePorts(ids.length * 2)).map((port) => `${tls ? "https" : "http"}://127.0.0.1:${port}`);
@@ -69,7 +58,7 @@ export async function startEtcd(stage: Stage, tls: boolean): Promise<Store> {
   const leader = connect(leaderUrl);
   const follower = connect(members.find(({ client }) => client !== leaderUrl)?.client ?? "");
   const hasSameLeader = async (): Promise<boolean> => (await roleOf(leader)) === "leader";
-  return { name: "etcd", nodes, hasSameLeader, client: etcd3Client(leader, follower) };
+  return { name: "etcd", nodes, hasSameLeader, connection: leader, client: etcd3Client(leader, follower) };
 }
 
 async function roleOf(connection: Etcd3): Promise<"leader" | "follower" | "unknown"> {

@@ -6,16 +6,17 @@
 import { parseArgs } from "node:util";
 import { type Workload, workloads } from "./workloads.ts";
 
-export type Part = "open" | "tls" | "sustained";
+export type Part = "open" | "tls" | "etcd3" | "listing" | "sustained";
 
-const parts: readonly Part[] = ["open", "tls", "sustained"];
+const parts: readonly Part[] = ["open", "tls", "etcd3", "listing", "sustained"];
 const workloadNames = workloads.map(({ name }) => name);
 
-export const usage: string = `npm run bench                        Balsa beside etcd, each through its Node.js client
+export const usage: string = `npm run bench                        Balsa beside etcd, through their Node.js clients
     --parts A,B              ${parts.join(", ")} (default all)
     --workloads A,B          ${workloadNames.join(", ")} (default all)
     --rounds N               slices of each store, for each workload (default 3)
     --seconds X              length of such a slice (default 1)
+    --keys N                 keys of the longest listing (default 100000)
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone
@@ -24,6 +25,7 @@ npm run bench -- --against REV|DIR   this build beside that of a revision, or th
 `;
 
 const countMax = 1_000;
+const keysMax = 10_000_000;
 const secondsMax = 86_400;
 
 export interface StoresOptions {
@@ -31,6 +33,7 @@ export interface StoresOptions {
   readonly workloads: readonly Workload[];
   readonly rounds: number;
   readonly seconds: number;
+  readonly keys: number;
   readonly sustainedSeconds: number;
 }
 
@@ -44,7 +47,7 @@ export interface AgainstOptions {
 }
 
 const text = { type: "string" } as const;
-const ofStores = { parts: text, workloads: text, rounds: text, seconds: text, "sustained-seconds": text };
+const ofStores = { parts: text, workloads: text, rounds: text, seconds: text, keys: text, "sustained-seconds": text };
 const ofAgainst = { against: text, all: { type: "boolean" }, pairs: text, "at-least": text } as const;
 
 /** Throws an Error that says what is wrong. */
@@ -70,6 +73,7 @@ export function parseOptions(args: readonly string[]): StoresOptions | AgainstOp
     workloads: workloads.filter(({ name }) => chosen.includes(name)),
     rounds: countIn("rounds", values.rounds ?? "3"),
     seconds: secondsIn("seconds", values.seconds ?? "1"),
+    keys: countIn("keys", values.keys ?? "100000", keysMax),
     sustainedSeconds: secondsIn("sustained-seconds", values["sustained-seconds"] ?? "600"),
   };
 }
@@ -86,10 +90,10 @@ function namesIn<Name extends string>(
   throw new Error(`--${option} wants some of ${known.join(", ")}, not ${JSON.stringify(unknown)}`);
 }
 
-function countIn(option: string, value: string): number {
+function countIn(option: string, value: string, max: number = countMax): number {
   const count = Number(value);
-  if (/^\d+$/.test(value) && count >= 1 && count <= countMax) return count;
-  throw new Error(`--${option} wants a whole number from 1 to ${countMax}, not ${JSON.stringify(value)}`);
+  if (/^\d+$/.test(value) && count >= 1 && count <= max) return count;
+  throw new Error(`--${option} wants a whole number from 1 to ${max}, not ${JSON.stringify(value)}`);
 }
 
 function secondsIn(option: string, value: string): number {

@@ -4,6 +4,7 @@
  */
 
 import { formatCount, median } from "../stage/table.ts";
+import type { Listing } from "./listing.ts";
 import type { Slice } from "./measure.ts";
 import type { NodeUsage, Sustained } from "./sustained.ts";
 import type { Workload } from "./workloads.ts";
@@ -50,6 +51,19 @@ function workloadTable(names: readonly string[], measured: readonly Measured[]):
     ];
   });
   return markdown([head, ...rows]);
+}
+
+/** One row per number of keys. A listing takes linear time if the time per key stays the same. */
+export function renderListings(names: readonly string[], listings: readonly Listing[]): string {
+  const rows = listings.map(({ keys, durationsMs }) => {
+    const medians = durationsMs.map((each) => median(each));
+    return [
+      count(keys),
+      medians.map(count).join(", "),
+      medians.map((ms) => ((ms * 1_000) / keys).toFixed(1)).join(", "),
+    ];
+  });
+  return markdown([["keys", `ms: ${names.join(", ")}`, "µs per key"], ...rows]);
 }
 
 /** A table with one column per store, and a sentence on whether every node took a snapshot. */

@@ -3,8 +3,6 @@
  * What the benchmark needs of a store: a cluster of three nodes, and a client for it.
  */
 
-import type { Stage } from "../stage/stage.ts";
-
 export interface StoreNode {
   readonly id: string;
   readonly pid: number;
@@ -33,6 +31,3 @@ export interface Store extends Cluster {
   readonly name: string;
   readonly client: Client;
 }
-
-/** Starts a store, which stops with the stage. With `tls`, its client and peer ports require TLS. */
-export type StartStore = (stage: Stage, tls: boolean) => Promise<Store>;

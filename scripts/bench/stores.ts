@@ -1,18 +1,20 @@
 /**
  * @module
- * `npm run bench`: measures Balsa beside etcd, each through its own Node.js client. Each part starts new clusters.
+ * `npm run bench`: measures Balsa beside etcd, through their Node.js clients. Each part starts new clusters.
  */
 
 import { availableParallelism } from "node:os";
+import { findEtcd } from "../stage/etcd.ts";
 import type { LogProgress } from "../stage/progress-log.ts";
 import { Stage } from "../stage/stage.ts";
-import { startBalsa } from "./balsa.ts";
+import { startBalsa, startBalsaForEtcd3 } from "./balsa.ts";
 import type { Comparison } from "./comparison.ts";
-import { findEtcd, startEtcd } from "./etcd.ts";
+import { startEtcd } from "./etcd.ts";
+import { measureListings } from "./listing.ts";
 import { measureSlice, measureWorkload, startRun } from "./measure.ts";
 import type { Part, StoresOptions } from "./options.ts";
-import { type Measured, renderSustained, renderWorkloads } from "./report.ts";
-import type { StartStore, Store } from "./store.ts";
+import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
+import type { Store } from "./store.ts";
 import { measureSustained } from "./sustained.ts";
 import { mixed, smallPuts } from "./workloads.ts";
 
@@ -30,6 +32,8 @@ const sustainedSliceSeconds = 10;
 const titles: Readonly<Record<Part, string>> = {
   open: "Without TLS",
   tls: "With TLS on client and peer ports, and a token for Balsa",
+  etcd3: "Both through npm's etcd3, without TLS",
+  listing: "Listing in pages of 500 keys through npm's etcd3, without TLS",
   sustained: "Sustained puts, without TLS",
 };
 
@@ -40,8 +44,6 @@ export async function benchStores(
   write: (text: string) => void,
 ): Promise<boolean> {
   const etcd = await findEtcd();
-  // The last one is the baseline.
-  const contenders: readonly StartStore[] = "version" in etcd ? [startBalsa, startEtcd] : [startBalsa];
   write(
     `${"version" in etcd ? `Balsa and etcd ${etcd.version}` : `Balsa alone, because ${etcd.problem}`}. ` +
       `${availableParallelism()} cores, Node.js ${process.version}. ` +
@@ -51,9 +53,7 @@ export async function benchStores(
   for (const part of options.parts) {
     const stage = new Stage(undefined, (what) => log(`${part}: ${what}`));
     try {
-      const stores: Store[] = [];
-      for (const start of contenders) stores.push(await start(stage, part === "tls"));
-      const { text, holds } = await measurePart(part, stores, options, stage.log);
+      const { stores, text, holds } = await runPart(part, stage, "version" in etcd, options);
       write(`\n${titles[part]}:\n\n${text}`);
       allHold &&= holds;
       for (const store of stores) {
@@ -66,6 +66,24 @@ export async function benchStores(
     }
   }
   return allHold;
+}
+
+/** etcd comes last among the stores, as the baseline. */
+async function runPart(
+  part: Part,
+  stage: Stage,
+  hasEtcd: boolean,
+  options: StoresOptions,
+): Promise<Comparison & { readonly stores: readonly Store[] }> {
+  const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);
+  if (part === "listing") {
+    const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];
+    const names = stores.map(({ name }) => name);
+    return { stores, text: renderListings(names, await measureListings(stores, options, stage.log)), holds: true };
+  }
+  const balsa = part === "etcd3" ? await startBalsaForEtcd3(stage) : await startBalsa(stage, part === "tls");
+  const stores = [balsa, ...(await startBaseline())];
+  return { stores, ...(await measurePart(part, stores, options, stage.log)) };
 }
 
 async function measurePart(

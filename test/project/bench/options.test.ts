@@ -5,17 +5,26 @@ import { workloads } from "../../../scripts/bench/workloads.ts";
 
 describe("the bench's command line", () => {
   it("runs every part and workload by default", () => {
-    const parts = ["open", "tls", "sustained"];
-    expect(parseOptions([])).to.deep.equal({ parts, workloads, rounds: 3, seconds: 1, sustainedSeconds: 600 });
+    const parts = ["open", "tls", "etcd3", "listing", "sustained"];
+    expect(parseOptions([])).to.deep.equal({
+      parts,
+      workloads,
+      rounds: 3,
+      seconds: 1,
+      keys: 100_000,
+      sustainedSeconds: 600,
+    });
   });
 
   it("selects parts and workloads, each once and in the standard order", () => {
-    const args = "--parts tls,open --workloads put-1m,get,get --rounds 5 --seconds 0.5 --sustained-seconds 20";
+    const args =
+      "--parts tls,open --workloads put-1m,get,get --rounds 5 --seconds 0.5 --keys 2000 --sustained-seconds 20";
     expect(parseOptions(args.split(" "))).to.deep.equal({
       parts: ["open", "tls"],
       workloads: ["get", "put-1m"].map((name) => workloads.find((workload) => workload.name === name)),
       rounds: 5,
       seconds: 0.5,
+      keys: 2_000,
       sustainedSeconds: 20,
     });
   });
@@ -42,7 +51,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--at-least", "0"], /a ratio such as/],
     [["--against", "a", "--at-least", "85%"], /a ratio such as/],
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
-    [["--parts", "open,closed"], /some of open, tls, sustained, not "closed"/],
+    [["--parts", "open,closed"], /some of open, tls, etcd3, listing, sustained, not "closed"/],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],
     [["--seconds", "0"], /--seconds wants seconds above 0/],
