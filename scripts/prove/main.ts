@@ -12,6 +12,7 @@ import { formatMs, renderTable } from "../stage/table.ts";
 import { apps } from "./apps/apps.ts";
 import { doors } from "./auth/auth.ts";
 import { auto } from "./auto/auto.ts";
+import { etcd } from "./etcd/etcd.ts";
 import type { Check, Experiment, RunOptions } from "./experiment.ts";
 import { backup } from "./faults/backup.ts";
 import { partitions } from "./faults/broken-network.ts";
@@ -52,6 +53,7 @@ export const experiments: readonly Experiment[] = [
   ranges,
   steady,
   clients,
+  etcd,
   upgrade,
   backup,
   cache,

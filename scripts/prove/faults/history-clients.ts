@@ -5,9 +5,6 @@
  */
 
 import { sleep } from "../../../src/base/async/timer.ts";
-import { errorOf } from "../../../src/client/call/response.ts";
-import { type BufferedResponse, ExchangeError, exchange } from "../../../src/client/transport/exchange.ts";
-import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
 import type { Recorded } from "../../history/json-lines.ts";
 import type { Value } from "../../history/operation.ts";
 
@@ -17,15 +14,19 @@ export interface ClientsOptions {
   readonly lanes: number;
   readonly clientsPerLane: number;
   readonly prefix: string;
+  readonly protocol: KeyProtocol;
+}
+
+export interface KeyProtocol {
+  /** Sends the request once. Rejects for an unexpected response. */
+  send(url: string, request: KeyRequest): Promise<Completion>;
+  close?(): void;
 }
 
 /** A lane moves to a new key after this many operations, or `unknownPerKey` unknown outcomes. Both slow the checker. */
 const operationsPerKey = 200;
 const unknownPerKey = 24;
 
-/** Shorter than the client's timeout, so that the node reports the timeout. */
-const nodeTimeoutMs = 1_000;
-const callTimeoutMs = 1_500;
 /** How long a node is avoided after a failed request. */
 const avoidMs = 2_000;
 const failurePauseMs = 50;
@@ -37,29 +38,27 @@ interface Lane {
   unknown: number;
 }
 
-/** What a client has read last, and the ETag that it came with. */
+/** What a client has read last, and its mod revision: 0 for a missing key. */
 interface Seen {
   readonly key: string;
   readonly value: Value;
-  readonly etag: string | null;
+  readonly modRevision: number;
 }
 
-interface KeyRequest {
+export interface KeyRequest {
   readonly key: string;
   readonly do: "get" | "put" | "delete" | "compareAndSet";
   readonly value?: string;
   readonly expected?: Value;
-  readonly headers?: Readonly<Record<string, string>>;
+  /** The mod revision of `expected`, which is what the node compares. */
+  readonly expectedRevision?: number;
 }
 
-type Completion = Pick<Recorded, "outcome" | "value" | "answer" | "revision" | "modRevision">;
-
-const methods = { get: "GET", put: "PUT", delete: "DELETE", compareAndSet: "PUT" } as const;
+export type Completion = Pick<Recorded, "outcome" | "value" | "answer" | "revision" | "modRevision">;
 
 export class HistoryClients {
   readonly recorded: Recorded[] = [];
   readonly #options: ClientsOptions;
-  readonly #transport = new NodeTransport();
   readonly #avoidUntil = new Map<string, number>();
   readonly #running: Promise<void>;
   #stopping = false;
@@ -85,18 +84,19 @@ export class HistoryClients {
   async readAll(): Promise<void> {
     const keys = new Set(this.recorded.map(({ key }) => key));
     for (const key of keys) await this.#perform("last", { key, do: "get" });
-    this.#transport.close();
+    this.#options.protocol.close?.();
   }
 
   async #run(process: string, lane: Lane): Promise<void> {
     let seen: Seen | null = null;
     while (!this.#stopping) {
       const request = this.#nextRequest(lane, seen);
-      const { ended, etag } = await this.#perform(process, request);
+      const ended = await this.#perform(process, request);
       if (ended.outcome !== "failed") lane.operations += 1;
       if (ended.outcome === "unknown" && request.do !== "get") lane.unknown += 1;
-      if (ended.outcome === "ok" && request.do === "get") seen = { key: request.key, value: ended.value ?? null, etag };
-      else if (request.do === "compareAndSet") seen = null;
+      if (ended.outcome === "ok" && request.do === "get") {
+        seen = { key: request.key, value: ended.value ?? null, modRevision: ended.modRevision ?? 0 };
+      } else if (request.do === "compareAndSet") seen = null;
       if (ended.outcome !== "ok") await sleep(failurePauseMs);
     }
   }
@@ -115,33 +115,13 @@ export class HistoryClients {
     this.#values += 1;
     const value = `v${this.#values}`;
     if (roll < 0.7 || seen?.key !== key) return { key, do: "put", value };
-    const headers = seen.etag === null ? { "if-none-match": "*" } : { "if-match": seen.etag };
-    return { key, do: "compareAndSet", value, expected: seen.value, headers };
+    return { key, do: "compareAndSet", value, expected: seen.value, expectedRevision: seen.modRevision };
   }
 
-  async #perform(
-    process: string,
-    request: KeyRequest,
-  ): Promise<{ readonly ended: Completion; readonly etag: string | null }> {
+  async #perform(process: string, request: KeyRequest): Promise<Completion> {
     const node = this.#pickNode();
     const from = performance.now();
-    let ended: Completion;
-    let etag: string | null = null;
-    try {
-      const response = await exchange(this.#transport, {
-        method: methods[request.do],
-        endpoint: new URL(node.url),
-        path: `/key/${request.key}`,
-        headers: { ...request.headers, "balsa-timeout": `${nodeTimeoutMs}ms` },
-        ...(request.value === undefined ? {} : { body: Buffer.from(request.value) }),
-        timeoutMs: callTimeoutMs,
-      });
-      ended = completionOf(request, response);
-      etag = response.headers.get("etag") ?? null;
-    } catch (cause) {
-      if (!(cause instanceof ExchangeError)) throw cause;
-      ended = { outcome: cause.sent ? "unknown" : "failed" };
-    }
+    const ended = await this.#options.protocol.send(node.url, request);
     const to = performance.now();
     if (ended.outcome !== "ok") this.#avoidUntil.set(node.id, to + avoidMs);
     const { key, do: what, value, expected } = request;
@@ -152,7 +132,7 @@ export class HistoryClients {
       ...{ from, to },
       ...ended,
     });
-    return { ended, etag };
+    return ended;
   }
 
   /** A random node, but rarely one that has just failed. */
@@ -165,32 +145,4 @@ export class HistoryClients {
     if (node === undefined) throw new RangeError("there are no nodes to ask");
     return node;
   }
-}
-
-/** Throws for an unexpected response. */
-function completionOf(request: KeyRequest, response: BufferedResponse): Completion {
-  const revision = numberIn(response, "balsa-revision");
-  const modRevision = numberIn(response, "etag");
-  const at = { outcome: "ok", ...(revision === null ? {} : { revision }) } as const;
-  if (request.do === "get" && response.status === 200) {
-    return { ...at, value: Buffer.from(response.body).toString(), ...(modRevision === null ? {} : { modRevision }) };
-  }
-  if (request.do !== "get" && response.status === 204) {
-    if (request.do === "delete") return { ...at, answer: response.headers.get("balsa-deleted") === "1" };
-    return {
-      ...at,
-      ...(request.do === "put" ? {} : { answer: true }),
-      ...(modRevision === null ? {} : { modRevision }),
-    };
-  }
-  const { code, outcome, message } = errorOf(response);
-  if (request.do === "get" && code === "KEY_NOT_FOUND") return { ...at, value: null };
-  if (request.do === "compareAndSet" && code === "PRECONDITION_FAILED") return { ...at, answer: false };
-  if (response.status < 500) throw new Error(`${request.do} returned ${response.status} ${code}: ${message}`);
-  return { outcome: outcome === "not-applied" ? "failed" : "unknown" };
-}
-
-function numberIn(response: BufferedResponse, header: string): number | null {
-  const text = response.headers.get(header)?.replaceAll('"', "");
-  return text !== undefined && /^\d{1,15}$/.test(text) ? Number(text) : null;
 }

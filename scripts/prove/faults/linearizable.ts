@@ -15,6 +15,7 @@ import { formatCount, formatMs } from "../../stage/table.ts";
 import { type Check, check, type Experiment, none, note } from "../experiment.ts";
 import { type Injected, injectFaults, type Resumption, resumptionsOf } from "./faults.ts";
 import { HistoryClients } from "./history-clients.ts";
+import { httpKeys } from "./http-keys.ts";
 import { PeerNetwork } from "./peer-network.ts";
 
 const defaultSeconds = 60;
@@ -44,7 +45,7 @@ export const linearizable: Experiment = {
 async function underFaults(stage: Stage, size: number, forMs: number, path: string): Promise<readonly Check[]> {
   const network = new PeerNetwork();
   const nodes = await stage.cluster(size, (id, port) => network.addProxy(id, port));
-  const clients = new HistoryClients({ nodes, lanes, clientsPerLane, prefix: `n${size}` });
+  const clients = new HistoryClients({ nodes, lanes, clientsPerLane, prefix: `n${size}`, protocol: httpKeys() });
   let injected: readonly Injected[] = [];
   const startedAt = performance.now();
   try {
@@ -64,10 +65,14 @@ async function underFaults(stage: Stage, size: number, forMs: number, path: stri
   await Promise.all(nodes.map((node) => node.kill()));
   await network.close();
   stage.log("checking the history");
-  return checksOf(`${size} nodes`, clients.recorded, injected);
+  return historyChecks(`${size} nodes`, clients.recorded, injected);
 }
 
-function checksOf(name: string, recorded: readonly Recorded[], injected: readonly Injected[]): readonly Check[] {
+export function historyChecks(
+  name: string,
+  recorded: readonly Recorded[],
+  injected: readonly Injected[],
+): readonly Check[] {
   const report = checkHistory(historyOf(recorded));
   if (report.verdict !== "linearizable") process.stdout.write(`  ${name}: ${explain(report)}`);
   const violations = revisionViolations(recorded);

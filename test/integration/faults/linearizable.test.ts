@@ -5,6 +5,7 @@ import { explain } from "../../../scripts/history/explain.ts";
 import { historyOf } from "../../../scripts/history/json-lines.ts";
 import { revisionViolations } from "../../../scripts/history/revisions.ts";
 import { HistoryClients } from "../../../scripts/prove/faults/history-clients.ts";
+import { httpKeys } from "../../../scripts/prove/faults/http-keys.ts";
 import { PeerNetwork } from "../../../scripts/prove/faults/peer-network.ts";
 import { leaderOf, Stage, type StagedNode, until } from "../../../scripts/stage/stage.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
@@ -35,7 +36,7 @@ describe("what clients of three processes see", function () {
   });
 
   it("is linearizable while the leader is killed, and its successor cut off", async () => {
-    const clients = new HistoryClients({ nodes, lanes: 2, clientsPerLane: 6, prefix: "seen" });
+    const clients = new HistoryClients({ nodes, lanes: 2, clientsPerLane: 6, prefix: "seen", protocol: httpKeys() });
     try {
       await moreResponses(clients, 200);
       const killed = await leaderOf(nodes);
