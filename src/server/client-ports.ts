@@ -72,7 +72,7 @@ export class ClientPorts {
       throw cause;
     }
     this.#publisher = new ClientUrlPublisher(this.#backend, identity.nodeId, url);
-    void this.#publisher.attempted.then(this.#onOpened);
+    void this.#publisher.settled.then(this.#onOpened);
   }
 
   readiness(): readonly ReadinessCheck[] {

@@ -9,9 +9,13 @@ import type { MetadataChange } from "../kv/metadata.ts";
 import type { Backend } from "./service/backend.ts";
 
 const attemptMs = 5_000;
-const retryMs = 1_000;
+/** The pause after an attempt that reached no leader, and after any other. */
+const retryMs = 100;
+const repeatMs = 1_000;
+/** How long `settled` waits for a leader. */
+const unsettledMsMax = 10_000;
 
-type Node = Pick<Backend, "counter" | "metadata" | "members" | "submit" | "warn">;
+type Node = Pick<Backend, "counter" | "metadata" | "members" | "node" | "submit" | "warn">;
 
 class CallbackTicket extends Ticket {
   readonly #callback: (outcome: Outcome) => void;
@@ -27,13 +31,14 @@ class CallbackTicket extends Ticket {
 }
 
 export class ClientUrlPublisher {
-  /** Resolves once the store is beyond revision 0, or the first attempt to move it has ended. */
-  readonly attempted: Promise<void>;
+  /** Resolves once the store is beyond revision 0, or is not expected to get there soon. */
+  readonly settled: Promise<void>;
   readonly #node: Node;
   readonly #nodeId: string;
   readonly #url: string | null;
+  readonly #startedAtMs = performance.now();
   readonly #unsubscribe: () => void;
-  #onAttempted: () => void = () => undefined;
+  #onSettled: () => void = () => undefined;
   /** Whether a write is in flight, or waits for its retry. */
   #isBusy = false;
   #isStopped = false;
@@ -45,8 +50,8 @@ export class ClientUrlPublisher {
     this.#node = node;
     this.#nodeId = nodeId;
     this.#url = url;
-    this.attempted = new Promise((resolve) => {
-      this.#onAttempted = resolve;
+    this.settled = new Promise((resolve) => {
+      this.#onSettled = resolve;
     });
     this.#unsubscribe = node.metadata.onChange("clientUrls", () => this.#publish());
     if (node.metadata.isLoaded) this.#publish();
@@ -73,26 +78,32 @@ export class ClientUrlPublisher {
 
   #publish(): void {
     const isCurrent = this.#isCurrent();
-    if (isCurrent || this.#node.counter("revisionApplied") > 0) this.#onAttempted();
+    if (isCurrent || this.#node.counter("revisionApplied") > 0) this.#onSettled();
     if (isCurrent || this.#isBusy || this.#isStopped) return;
     this.#isBusy = true;
     const value = this.#url === null ? null : Buffer.from(this.#url);
-    const ticket = new CallbackTicket((outcome) => this.#onOutcome(outcome));
+    const hadLeader = this.#node.node.leadership.leaderId !== null;
+    const ticket = new CallbackTicket((outcome) => this.#onOutcome(outcome, hadLeader));
     this.#write(ticket, { name: Buffer.from(this.#nodeId), value, expected: "any" });
   }
 
-  #onOutcome(outcome: Outcome): void {
-    this.#onAttempted();
+  #onOutcome(outcome: Outcome, hadLeader: boolean): void {
     if (this.#isStopped) return;
     if (outcome.kind === "applied") this.#dropFormerMembers();
-    const rejection = rejectionOf(outcome);
+    // A new cluster rejects the entry too, until its first leader has raised the cluster version.
+    const rejection = hadLeader ? rejectionOf(outcome) : null;
+    const isDecided = outcome.kind === "applied" || rejection !== null;
+    if (isDecided || performance.now() - this.#startedAtMs >= unsettledMsMax) this.#onSettled();
     if (rejection !== null && !this.#isRejected)
       this.#node.warn(`the member list for etcd's clients is not updated yet: ${rejection}`, {});
     this.#isRejected ||= rejection !== null;
-    this.#retry = setTimeout(() => {
-      this.#isBusy = false;
-      this.#publish();
-    }, retryMs).unref();
+    this.#retry = setTimeout(
+      () => {
+        this.#isBusy = false;
+        this.#publish();
+      },
+      isDecided ? repeatMs : retryMs,
+    ).unref();
   }
 
   /** Bounds the entries in a cluster whose members come and go. A member that is dropped by mistake publishes again. */

@@ -102,6 +102,19 @@ describe("the URL for etcd's clients", () => {
     expect(node.urls).to.deep.equal({ n1: url });
   });
 
+  it("is awaited by clients while a new cluster has no leader to raise its version", async () => {
+    const clock = useFakeClock();
+    node.node = { ...node.node, leadership: { ...node.node.leadership, leaderId: null } };
+    publisher = new ClientUrlPublisher(node, "n1", url);
+    const revision = publisher.settled.then(() => node.state.revision());
+    node.respond(1, rejection("ROUTE_NOT_FOUND", "version 1"));
+    await Promise.resolve();
+    expect(publisher.readiness()[0]?.ok).to.equal(false);
+    clock.tick(100);
+    deliver();
+    expect(await revision).to.equal(1);
+  });
+
   it("is retried, and does not hold up a rolling upgrade", () => {
     const clock = useFakeClock();
     publisher = new ClientUrlPublisher(node, "n1", url);
