@@ -343,12 +343,12 @@ const model: readonly PlantedBug[] = [
   {
     name: "half of a rejected transaction is applied",
     file: "kv/machine/execute",
-    text: "return rejection === null ? () => stageDraft(execution, draft) : unchanged(rejection);",
+    text: "return rejection === null ? () => stageDraft(execution, draft, result) : unchanged(rejection);",
     replacement: `const changes = draft.changes.filter((change) => {
       return rejection === null || change.kind === "delete" || change.record.leaseId === 0;
     });
     return function* () {
-      const staged = yield* stageDraft(execution, { ...draft, changes });
+      const staged = yield* stageDraft(execution, { ...draft, changes }, result);
       return rejection === null ? staged : { ...staged, result: rejection };
     };`,
   },
