@@ -62,7 +62,6 @@ export const methods = {
   MoveLeader: ["maintenance", "unary", "MoveLeaderRequest", "HeaderResponse", "maintenance/transfer-leadership"],
   Authenticate: ["auth", "anonymous", "AuthenticateRequest", "AuthenticateResponse", "auth/authenticate"],
   AuthStatus: ["auth", "anonymous", "Empty", "AuthStatusResponse", "auth/status"],
-  UserList: ["auth", "unary", "Empty", "AuthUserListResponse", "auth/user/list"],
   RoleList: ["auth", "unary", "Empty", "AuthRoleListResponse", "auth/role/list"],
   Lock: ["lock", "unary", "LockRequest", "LockResponse", "lock/lock"],
   Unlock: ["lock", "unary", "UnlockRequest", "HeaderResponse", "lock/unlock"],

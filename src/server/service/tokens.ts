@@ -13,6 +13,7 @@ import type { Call } from "./auth/access.ts";
 import { makeSecret } from "./auth/secret.ts";
 import type { Dispatcher, WriteOptions } from "./dispatcher.ts";
 import { errorOfResult } from "./errors.ts";
+import type { ServiceOptions } from "./options.ts";
 
 /** How long an expired token is still listed, so that an operator can see why it is rejected. */
 const expiredRetentionMs = 24 * 60 * 60 * 1000;
@@ -30,6 +31,11 @@ export class TokenService {
 
   constructor(dispatcher: Dispatcher) {
     this.#dispatcher = dispatcher;
+  }
+
+  /** Whether requests may or must have a token. */
+  get mode(): ServiceOptions["tokens"] {
+    return this.#dispatcher.options.tokens;
   }
 
   create(call: Call, { name, endsAtMs, permissions }: TokenInfo, onCreated: (secret: string) => void): void {

@@ -120,6 +120,7 @@ function compact(context: EtcdContext, call: UnaryCall<"Compact">, { revision }:
   const { kv } = context.service;
   const respond = (current: number): void => call.request.respond({ header: context.header(current) });
   call.precheck("admin");
+  call.request.audit = { revision };
   if (revision < 0) throw etcdError("compacted");
   if (revision > 0)
     return kv.write(call, { kind: "compact", revision }, forwarded, (_rpc, current, result) => {

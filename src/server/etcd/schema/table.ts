@@ -184,7 +184,6 @@ export const messages = {
   AuthenticateRequest: { name: [1, "string"], password: [2, "string"] },
   AuthenticateResponse: { header: [1, "ResponseHeader"], token: [2, "string"] },
   AuthStatusResponse: { header: [1, "ResponseHeader"], enabled: [2, "bool"], authRevision: [3, "int", "authRevision"] },
-  AuthUserListResponse: { header: [1, "ResponseHeader"], users: [2, "string[]"] },
   AuthRoleListResponse: { header: [1, "ResponseHeader"], roles: [2, "string[]"] },
 
   HealthCheckRequest: { service: [1, "string"] },

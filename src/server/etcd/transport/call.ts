@@ -6,7 +6,9 @@
 
 import type { IncomingHttpHeaders } from "node:http";
 import type { Call } from "../../service/auth/access.ts";
+import type { AuditWriter } from "../../service/auth/audit-writer.ts";
 import type { Service } from "../../service/service.ts";
+import { auditCall, auditIfDenied } from "../auth/audit.ts";
 import { EtcdError, etcdError } from "../errors.ts";
 import type { Rpc, RpcStream } from "../rpc.ts";
 import { type Fields, type Layout, layoutOf } from "../schema/layout.ts";
@@ -21,6 +23,7 @@ export interface Port {
   readonly service: Service;
   readonly limits: TransportLimits;
   readonly calls: OpenCalls;
+  readonly audit: AuditWriter;
 }
 
 /** The messages of a method. */
@@ -49,6 +52,9 @@ const restOfRequestMs = 5_000;
 
 export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fields, object>, OpenCall {
   readonly wire: Wire;
+  readonly path: string;
+  /** Read at once: a closed socket no longer has its address. */
+  readonly from: string;
   signature: Signature = noMessages;
   /** The metadata `hasleader`. */
   needsLeader = false;
@@ -76,6 +82,8 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   constructor(port: Port, wire: Wire) {
     super(port.service, wire.socket, authorizationOf(wire.headers));
     this.wire = wire;
+    this.path = wire.path;
+    this.from = wire.socket.remoteAddress ?? "";
     this.#port = port;
     port.calls.all.add(this);
     wire.onClose(() => this.#release());
@@ -97,7 +105,12 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   }
 
   operation(onCall: (call: Call) => void, onError?: (error: EtcdError) => void, authorization?: string): void {
-    const onFailed = onError ?? ((error: EtcdError): void => this.onError(error));
+    const onFailed = (error: EtcdError): void => {
+      if (onError === undefined) return this.onError(error);
+      onError(error);
+      // An error that ended the call is logged already.
+      if (this.isOpen) auditIfDenied(this.#port.audit, this, error);
+    };
     new Operation(this.service, this, authorization ?? this.authorization, onFailed).authenticate(onCall);
   }
 
@@ -246,8 +259,9 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   }
 
   /** Every call ends here once. `error` is undefined if it succeeded. */
-  #finish(_error: EtcdError | undefined): void {
+  #finish(error: EtcdError | undefined): void {
     this.isOpen = false;
+    auditCall(this.#port.audit, this, error);
     this.#expectsMessages = false;
     this.#waitingSinceMs = this.service.clock.monotonic();
     this.#controlInput();

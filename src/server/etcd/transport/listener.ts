@@ -20,6 +20,7 @@ import { bind } from "../../listener/bind.ts";
 import { Guard, type GuardedRequest, type GuardOptions } from "../../listener/guard.ts";
 import { interceptConnections } from "../../listener/serve-http.ts";
 import { TlsPort } from "../../listener/tls-port.ts";
+import { AuditWriter } from "../../service/auth/audit-writer.ts";
 import type { EtcdContext } from "../context.ts";
 import type { Handlers } from "../methods.ts";
 import type { Port } from "./call.ts";
@@ -74,7 +75,7 @@ export class EtcdListener {
   ) {
     const { service } = context;
     this.#options = options;
-    this.#port = { service, limits, calls: new OpenCalls(limits) };
+    this.#port = { service, limits, calls: new OpenCalls(limits), audit: new AuditWriter(service.log, service.clock) };
     this.#messageBytesMax = context.options.requestBytesMax + limits.messageSlackBytes;
     this.#guard = new Guard(options);
     this.#router = new Router(context, handlers, this.#port, this.#guard);
@@ -148,6 +149,7 @@ export class EtcdListener {
     const untilMs = performance.now() + graceMs;
     // The last pause lets node:http2 write the trailers.
     for (let wasBusy = true; wasBusy && performance.now() < untilMs; await sleep(drainPollMs)) wasBusy = calls.isBusy;
+    this.#port.audit.flush();
     this.#stopSweeping();
     this.#server.close();
     for (const call of calls.all) call.reset();
