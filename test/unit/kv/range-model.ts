@@ -7,9 +7,10 @@ import type { RangeCompare } from "../../../src/kv/ranges/compare.ts";
 import type { RangeOperation, RangeRead, RangeTransaction } from "../../../src/kv/ranges/transaction.ts";
 import type { KeyRange } from "../../../src/kv/rows/keys.ts";
 import type { LeaseId } from "../../../src/kv/rows/lease-id.ts";
-import type { ModelRecord } from "./model.ts";
+import type { KeyRecord } from "../../../src/kv/rows/record.ts";
 
 type Plain = Readonly<Record<string, unknown>>;
+type ModelRecord = Omit<KeyRecord, "value"> & { readonly value: string };
 type Records = ReadonlyMap<string, ModelRecord>;
 type Item = ModelRecord & { readonly key: string };
 

@@ -1,6 +1,5 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import type { RangeCompare } from "../../../../src/kv/ranges/compare.ts";
 import type { RangeOperation, RangeTransaction } from "../../../../src/kv/ranges/transaction.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { plain as plainValue } from "../../kv/plain.ts";
@@ -82,7 +81,7 @@ describe("service: range transactions", () => {
   describe("permissions", () => {
     const compare = (text: string, target: "value" | "version" | "leaseId"): RangeOperation => {
       const comparison = target === "value" ? { target, operand: new Uint8Array(0) } : { target, operand: 0 };
-      return nested({ ...always(), compares: [{ range: keys(text), operator: "=", ...comparison } as RangeCompare] });
+      return nested({ ...always(), compares: [{ range: keys(text), operator: "=", ...comparison }] });
     };
 
     beforeEach(() => {
