@@ -124,14 +124,18 @@ describe("a response that a leader may defer until its next step", () => {
     expect(routineOf(cluster, () => cluster.tick(1))).to.not.include("heartbeatResponse of c");
   });
 
-  it("is the response to a commit notice, not the response before it", () => {
+  it("is an acknowledgement only once its follower has been notified of the commit", () => {
     const cluster = settled();
-    const put = (): void => {
-      cluster.propose("a", "z");
-      cluster.settle();
+    const { state } = cluster.node("a");
+    const acknowledgements: (readonly [Message, boolean])[] = [];
+    cluster.shouldDrop = (message: Message) => {
+      if (message.kind === "appendEntriesMatched") acknowledgements.push([message, isRoutine(state, message)]);
+      return false;
     };
-    // Each follower has responded twice.
-    expect(routineOf(cluster, put)).to.deep.equal(["appendEntriesMatched of b", "appendEntriesMatched of c"]);
+    cluster.propose("a", "z");
+    cluster.settle();
+    expect(acknowledgements.map(([, routine]) => routine)).to.deep.equal([false, false]);
+    expect(acknowledgements.map(([repeated]) => isRoutine(state, repeated))).to.deep.equal([true, true]);
     expect(cluster.node("c").state.log.commitIndex).to.equal(cluster.node("a").state.log.commitIndex);
   });
 
