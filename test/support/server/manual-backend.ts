@@ -152,7 +152,7 @@ export const manualOptions: ManualOptions = {
   stateAgeMsMax: 1000,
   defaultTimeoutMs: 5000,
   slowRequestMs: 0,
-  headersTimeoutMs: 100,
-  requestTimeoutMs: 150,
+  headersTimeoutMs: 60_000,
+  requestTimeoutMs: 60_000,
   connectionsCheckingIntervalMs: 30,
 };

@@ -163,7 +163,7 @@ describeEachMode("http: a connection with many requests at once", () => {
 
   it("does not time out a request that it has not read yet", async () => {
     await server.stop(0);
-    await serve(manualOptions.headersTimeoutMs);
+    await serve(100);
     const connection = new RawConnection(port);
     const taken = submitted(acceptedMax);
     connection.socket.write(`${deletion.repeat(many)}DELETE /key/a HTTP/1.1\r\n`);

@@ -10,6 +10,8 @@ import {
 } from "../../../support/server/manual-backend.ts";
 import { MemoryView } from "../../../support/server/memory-view.ts";
 
+const shortTimeouts = { headersTimeoutMs: 100, requestTimeoutMs: 150 };
+
 const get = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\n\r\n";
 const lastGet = "GET /key/a?level=stale HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
 
@@ -121,6 +123,8 @@ describeEachMode("http: bytes on the wire", ({ tls }) => {
   });
 
   it("responds to slow headers and slow bodies with 408", async () => {
+    await server.stop(0);
+    await serve(shortTimeouts);
     const partial = [
       "GET /livez HTTP/1.1\r\nHost: local",
       "PUT /key/a HTTP/1.1\r\nHost: localhost\r\nContent-Length: 9\r\n\r\nab",
@@ -135,7 +139,7 @@ describeEachMode("http: bytes on the wire", ({ tls }) => {
 
   it("responds to a silent connection with 408", async () => {
     await server.stop(0);
-    await serve({ handshakeTimeoutMs: 100 });
+    await serve({ ...shortTimeouts, handshakeTimeoutMs: 100 });
     expect(await exchangeRaw(port, "")).to.match(/^HTTP\/1\.1 408 [^]*"code":"REQUEST_TIMEOUT"/);
   });
 
@@ -210,7 +214,7 @@ describeEachMode("http: bytes on the wire", ({ tls }) => {
 
   it("limits the time for draining that body", async () => {
     await server.stop(0);
-    await serve({ bodiesBytesMax: 10, requestTimeoutMs: 30_000 });
+    await serve({ ...shortTimeouts, bodiesBytesMax: 10, requestTimeoutMs: 30_000 });
     const reply = await exchangeRaw(port, lastPut + "x".repeat(500));
     expect(reply).to.match(/^HTTP\/1\.1 503 [^]*"code":"OVERLOADED"/);
   });

@@ -119,7 +119,7 @@ for (const way of connectionModes) {
     ];
     for (const [name, receive, read, line] of given) {
       it(`is aborted when the receiver ${name}`, async () => {
-        const [n1, n2] = await pair(receive, { snapshotStallMs: 50 });
+        const [n1, n2] = await pair(receive, { snapshotStallMs: line.includes("50 ms") ? 50 : 60_000 });
         expect(await n1.links.sendSnapshot("n2", message, read)).to.equal(false);
         expect(await n1.line("the snapshot for peer n2 did not arrive")).to.include(line);
         expect(n2.events.filter(({ kind }) => kind === "messages")).to.deep.equal([]);
