@@ -42,7 +42,7 @@ export interface QueryDependencies {
   readonly counts: RangeCounts;
   readonly memory: QueryMemory;
   /** Whether the client still waits. */
-  isWanted(): boolean;
+  readonly isWanted: () => boolean;
   yieldToOthers(): Promise<void>;
 }
 
