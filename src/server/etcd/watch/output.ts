@@ -12,7 +12,7 @@ export type WatchResponse = ResponseOf<"Watch">;
 export class WatchOutput {
   readonly rpc: WatchRpc;
   readonly context: EtcdContext;
-  /** The highest revision of the events sent so far. */
+  /** The highest revision of the responses with events so far. */
   eventRevision = 0;
   #sentBytes = 0;
   readonly #drainListeners = new Set<() => void>();

@@ -104,12 +104,14 @@ export class ResponseSink implements WatchSink {
     return false;
   }
 
-  flush(): void {
+  flush(through?: number): void {
     const events = this.#events.splice(0, this.#wholeCount);
     this.#wholeCount = 0;
     this.buffered = 0;
-    const revision = events.at(-1)?.kv?.modRevision;
-    if (revision === undefined) return;
+    const last = events.at(-1)?.kv?.modRevision;
+    if (last === undefined) return;
+    // Some clients resume after the header's revision, so it is never ahead of the watch.
+    const revision = through ?? last;
     const output = this.#output;
     const { watchId } = this.#options;
     const fragments = this.#mayFragment ? fragmentsOf(events, output.context.options.requestBytesMax) : [events];

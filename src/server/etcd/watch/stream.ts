@@ -59,7 +59,6 @@ export class WatchStream {
     // The end of a range may be the longest key with a zero appended.
     if (request.key.length > keyBytesMax || request.rangeEnd.length > keyBytesMax + 1)
       return this.#reject(`balsa: a key has at most ${keyBytesMax} bytes`);
-    if (request.startRevision < 0) return this.#reject(etcdError("compacted").message);
     if (watched === undefined) return this.#reject("mvcc: watcher range is empty");
     if (request.watchId !== 0n && this.#isTaken(request.watchId))
       return this.#reject("mvcc: duplicate watch ID provided on the WatchStream");

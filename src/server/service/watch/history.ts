@@ -103,7 +103,7 @@ export class WatchHistory {
       watcher.push(event);
       if (slice.isExpired) await slice.next();
     }
-    watcher.advanceTo(through);
+    watcher.endReplay(through);
     return { kind: "delivered", caughtUp: !more };
   }
 }

@@ -37,8 +37,8 @@ export interface WatchSink {
   sizeOf(event: ChangeEvent): number;
   /** Buffers an event. `isLast`: this watch gets no further event of the same revision. */
   add(event: ChangeEvent, isLast: boolean): void;
-  /** Sends the buffered events. */
-  flush(): void;
+  /** Sends the buffered events. After a read of the history, they are all events up to the revision `through`. */
+  flush(through?: number): void;
   /** Sends the first message. `revision` is as in `sendProgress`. */
   sendCreated(revision: number | null): void;
   /** Sends a keep-alive. All events up to `revision` have been sent; it is null in the middle of a revision. */

@@ -128,6 +128,12 @@ export class Watcher {
     this.#flush();
   }
 
+  /** Like `advanceTo`, at the end of a read of the history. */
+  endReplay(through: ChangePosition): void {
+    this.advanceBuffered(through);
+    this.#flush(this.isAtRevisionEnd ? this.#position.revision : undefined);
+  }
+
   /** Like `advanceTo`, but the events may stay buffered, to be written with those that follow. */
   advanceBuffered(through: ChangePosition): void {
     if (this.#ended) return;
@@ -227,9 +233,9 @@ export class Watcher {
     if (this.#sink.buffered >= chunkBytes) this.#flush();
   }
 
-  #flush(): void {
+  #flush(through?: number): void {
     if (this.#ended || this.#sink.buffered === 0) return;
-    this.#sink.flush();
+    this.#sink.flush(through);
     this.#onSent();
   }
 

@@ -38,9 +38,9 @@ describe("a Watch stream of etcd's API", () => {
 
   it("sends the history from the start revision in one response, then each new revision in one", async () => {
     const stream = start();
-    for (const key of ["a", "b", "z", "a"]) put(key, key);
+    for (const key of ["a", "b", "a", "z"]) put(key, key);
     stream.create("a", { end: "c", startRevision: 2, prevKv: true });
-    expect(await stream.take(2)).to.deep.equal(["0@4 created", "0@4 b2 a4<a"]);
+    expect(await stream.take(2)).to.deep.equal(["0@4 created", "0@4 b2 a3<a"]);
     deleteAll("");
     put("b");
     expect(await stream.take(2)).to.deep.equal(["0@5 -a5<a -b5<b", "0@6 b6"]);
@@ -101,6 +101,7 @@ describe("a Watch stream of etcd's API", () => {
       .create("a", { startRevision: 2 });
     const canceled = ["0@3 created", "0@0 canceled compacted 2", "0@3 canceled"];
     expect(await stream.take(5)).to.deep.equal([...canceled, "1@3 created", "1@3 a2 a3"]);
+    expect(await stream.create("a", { startRevision: -1 }).take(2)).to.deep.equal(["2@3 created", "2@0 canceled compacted 2"]);
     expect(await node.run(watch("a", new RecordingSink(), 1))).to.include({ error: "COMPACTED" });
   });
 
