@@ -97,11 +97,6 @@ export class WatchHub {
     return { first: floor + 1, current: revision };
   }
 
-  /** Whether this node has heard from a leader so recently that a read barrier can be expected to pass. */
-  get hasLeader(): boolean {
-    return !isOlder(this.#dispatcher.backend, this.#dispatcher.options.stateAgeMsMax);
-  }
-
   #bounds(start: HistoryStart): { readonly revision: number; readonly floor: number } {
     const { backend } = this.#dispatcher;
     const view = openView(backend.view()).readView();

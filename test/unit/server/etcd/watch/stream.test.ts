@@ -101,7 +101,10 @@ describe("a Watch stream of etcd's API", () => {
       .create("a", { startRevision: 2 });
     const canceled = ["0@3 created", "0@0 canceled compacted 2", "0@3 canceled"];
     expect(await stream.take(5)).to.deep.equal([...canceled, "1@3 created", "1@3 a2 a3"]);
-    expect(await stream.create("a", { startRevision: -1 }).take(2)).to.deep.equal(["2@3 created", "2@0 canceled compacted 2"]);
+    expect(await stream.create("a", { startRevision: -1 }).take(2)).to.deep.equal([
+      "2@3 created",
+      "2@0 canceled compacted 2",
+    ]);
     expect(await node.run(watch("a", new RecordingSink(), 1))).to.include({ error: "COMPACTED" });
   });
 
