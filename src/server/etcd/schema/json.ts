@@ -6,7 +6,7 @@
 
 import { messageOf } from "../../../base/errors/caught.ts";
 import { EtcdError } from "../errors.ts";
-import { type Field, type Fields, isDefault, isFields, type Layout } from "./layout.ts";
+import { type Field, type Fields, isBytes, isDefault, isFields, type Layout } from "./layout.ts";
 import { encodeMessage } from "./protobuf.ts";
 
 /** 64-bit integers become text, bytes become base64, and defaults are omitted. */
@@ -24,7 +24,7 @@ export function messageToJson({ fields }: Layout, message: unknown): Fields {
 }
 
 function valueToJson({ kind, message, enumNames }: Field, value: unknown): unknown {
-  if (value instanceof Uint8Array) return Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
+  if (isBytes(value)) return Buffer.from(value.buffer, value.byteOffset, value.length).toString("base64");
   if (kind === "message") return messageToJson(message, value);
   if (kind === "enum") return enumNames[Number(value)] ?? value;
   return kind === "int" || kind === "id" || kind === "uid" ? String(value) : value;
@@ -55,7 +55,7 @@ function messageFromJson({ fields }: Layout, json: unknown, what: string): Field
   if (!isFields(json)) throw invalid(`${what} is not an object`);
   const message: Fields = {};
   for (const field of fields) {
-    const value = json[field.jsonName] ?? json[field.name];
+    const value = json[field.jsonName] ?? (field.jsonName.includes("_") ? json[field.name] : undefined);
     if (value === undefined || value === null) continue;
     if (!field.isRepeated) message[field.name] = valueFromJson(field, value);
     else if (Array.isArray(value)) message[field.name] = value.map((item) => valueFromJson(field, item));

@@ -91,7 +91,12 @@ function defaultOf({ kind, isRepeated }: Field): unknown {
 /** Neither protobuf nor the JSON mapping writes a field that has its default. */
 export function isDefault(value: unknown): boolean {
   if (typeof value !== "object" || value === null) return !value;
-  return (value instanceof Uint8Array || Array.isArray(value)) && value.length === 0;
+  return (isBytes(value) || Array.isArray(value)) && value.length === 0;
+}
+
+/** A message holds no other kind of view. */
+export function isBytes(value: unknown): value is Uint8Array {
+  return ArrayBuffer.isView(value);
 }
 
 export function isFields(value: unknown): value is Fields {

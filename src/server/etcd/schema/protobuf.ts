@@ -6,7 +6,7 @@
 import protobuf, { type Long, type Reader, type Writer } from "protobufjs/minimal.js";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { EtcdError, etcdError } from "../errors.ts";
-import { delimitedType, type Field, type Fields, isDefault, isFields, type Layout } from "./layout.ts";
+import { delimitedType, type Field, type Fields, isBytes, isDefault, isFields, type Layout } from "./layout.ts";
 
 /** Only transactions nest, two messages a level, and etcd's limit of 128 operations allows 128 levels. */
 export const nestingMax = 260;
@@ -48,7 +48,7 @@ function writeValue(writer: Writer, field: Field, value: unknown): void {
   } else if (field.kind === "message") {
     writeFields(writer.fork(), field.message, value);
     writer.ldelim();
-  } else if (value instanceof Uint8Array) writer.bytes(value);
+  } else if (isBytes(value)) writer.bytes(value);
   else if (typeof value === "bigint") writer.uint64(longOf(value));
   else if (typeof value === "string") writer.string(value);
   else writer.bool(value === true);

@@ -106,7 +106,7 @@ export class GatewayWire implements Wire {
     const body = isStream
       ? { error: { grpc_code: code, http_code: status, message, http_status: STATUS_CODES[status] } }
       : { error: message, message, code };
-    this.end(Buffer.from(`${JSON.stringify(body)}\n`), status);
+    this.end(Buffer.from(JSON.stringify(body) + (isStream ? "\n" : "")), status);
   }
 
   reset(): void {

@@ -46,6 +46,11 @@ export interface ListenerOptions extends GuardOptions {
 const http2Start = "PRI";
 /** HTTP/2's default of 64 KiB for a whole connection would let one large request delay all others. */
 const connectionWindowBytes = 4 * 1024 * 1024;
+/**
+ * A connection that cancels calls faster is closed. Go's client cancels one for each `KeepAliveOnce`. Node.js 20 ignores
+ * these options, and allows 1000 at once and 33 a second.
+ */
+const cancellationLimits = { streamResetBurst: 10_000, streamResetRate: 1_000 };
 const drainPollMs = 10;
 const browserHost = /^(\[[\da-f:.]+\]|[^:/?#@[\]%]+)(:\d*)?$/i;
 const ignore = (): void => undefined;
@@ -83,6 +88,7 @@ export class EtcdListener {
       // In megabytes. Above it, node:http2 would reset every new stream while a large response is sent. `OpenCalls`
       // bounds the memory instead.
       maxSessionMemory: 4_096,
+      ...cancellationLimits,
       settings: { maxConcurrentStreams: limits.streamsMax, maxHeaderListSize: options.headerBytesMax },
     });
     this.#server = createServer({

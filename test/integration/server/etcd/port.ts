@@ -23,8 +23,8 @@ export interface TestPort {
   readonly port: number;
   readonly url: string;
   /** A plain HTTP/2 connection. */
-  connect(): ClientHttp2Session;
-  advance(ms: number): void;
+  readonly connect: () => ClientHttp2Session;
+  readonly advance: (ms: number) => void;
 }
 
 type Open = (

@@ -131,6 +131,7 @@ describe("the JSON mapping", () => {
 
   it("does not round bare 64-bit numbers, nor change digits in a string", () => {
     expect(fromJson("LeaseGrantRequest", '{"ID": -9223372036854775807}')["id"]).to.equal(-9223372036854775807n);
+    expect(fromJson("LeaseGrantRequest", '{"id":1}')["id"]).to.equal(0n);
     const name = 'a\\":12345678901234567';
     expect(fromJson("AuthenticateRequest", JSON.stringify({ name }))["name"]).to.equal(name);
   });

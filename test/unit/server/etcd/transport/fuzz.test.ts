@@ -6,6 +6,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { Random } from "../../../../../scripts/stage/random.ts";
 import { EtcdError } from "../../../../../src/server/etcd/errors.ts";
 import { type Method, methods } from "../../../../../src/server/etcd/methods.ts";
 import { jsonToProtobuf, messageToJson } from "../../../../../src/server/etcd/schema/json.ts";
@@ -22,11 +23,8 @@ const requests = Object.values<Method>(methods).map(([, , request]) => layoutOf(
 type Below = (bound: number) => number;
 
 function generator(seed: number): Below {
-  let state = Math.imul(seed + 1, 0x9e3779b1);
-  return (bound) => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0;
-    return Math.floor((state / 2 ** 32) * bound);
-  };
+  const random = new Random(seed);
+  return (bound) => random.below(bound);
 }
 
 function randomMessage(below: Below, { fields, defaults }: Layout, depth: number): Fields {
