@@ -19,9 +19,8 @@ describe("etcd: leases", function () {
   this.timeout(60_000);
   const shared = sharedEtcdNode();
 
-  /** etcd3's types have only numbers for a TTL and an id, but it sends strings exactly. */
   function grant(id: string, ttl: number | string) {
-    return shared.etcd.leaseClient.leaseGrant({ ID: id as never, TTL: ttl as never });
+    return shared.etcd.leaseClient.leaseGrant({ ID: id, TTL: ttl });
   }
 
   async function keepAlive(...leaseIds: readonly string[]): Promise<string[]> {
