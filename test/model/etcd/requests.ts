@@ -152,6 +152,8 @@ export class Requests {
     if (roll < 0.35) return { request_put: this.put() };
     if (roll < 0.5) return { request_delete_range: this.deleteRange() };
     if (roll < 0.7 && depth < depthMax) return { request_txn: this.#txn(depth + 1) };
-    return { request_range: this.range() };
+    // In a transaction, etcd takes a negative revision for a compacted one. Balsa takes it for "now", as in a Range.
+    const range = this.range();
+    return { request_range: { ...range, revision: Math.max(0, Number(range.revision ?? 0)) } };
   }
 }
