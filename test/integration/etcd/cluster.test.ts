@@ -3,12 +3,13 @@
  * Members and maintenance through etcd's API, on a real cluster.
  */
 
+import { connect } from "node:net";
 import { expect } from "chai";
 import type { Etcd3 } from "etcd3";
 import { after, before, describe, it } from "mocha";
 import { type Cluster, startCluster } from "../../../src/cluster/index.ts";
 import { connectEtcd, etcdUrlOf } from "../../support/etcd/node.ts";
-import { failureOf } from "../../support/until.ts";
+import { failureOf, untilTrue } from "../../support/until.ts";
 
 describe("etcd's API: the cluster", () => {
   let cluster: Cluster;
@@ -51,6 +52,23 @@ describe("etcd's API: the cluster", () => {
       for (const count of [dbSize, raftIndex, raftTerm, header.raft_term, header.revision])
         expect(Number(count)).to.be.above(0);
     }
+  });
+
+  it("serves a call whose :authority is a URL, as etcd 3.4's Go client sends it", async () => {
+    // From `etcdctl endpoint status`: the preface and SETTINGS; then their acknowledgement, HEADERS and DATA.
+    const opening = "505249202a20485454502f322e300d0a0d0a534d0d0a0d0a000000040000000000";
+    const request =
+      "0000000401000000000000770104000000018386459760a924882d9dcb6571afa066a925a87510ac6e48d36a3f41909d29aee30c044eae05" +
+      "c0b86e3416c4df5f8b1d75d0620d263d4c4d65647a8b9acac8b4c7602bb2caecff40027465864d833505b11f40899acac8b24d494f6a7f86" +
+      "7de79f75fb7f408d25062d495875996ee5b1063d5f03332e340000050001000000010000000000";
+    const socket = connect(Number(new URL(etcdUrlOf(cluster.node("n1"))).port), "127.0.0.1");
+    let received = "";
+    socket.once("data", () => socket.write(request, "hex"));
+    socket.on("data", (chunk) => {
+      received += chunk.toString("latin1");
+    });
+    socket.write(opening, "hex");
+    await untilTrue("the response to Status", () => received.includes("3.5.21")).finally(() => socket.destroy());
   });
 
   it("moves leadership only at the leader, and only to a voter", async () => {

@@ -29,6 +29,7 @@ import { GrpcWire, isGrpc } from "./grpc.ts";
 import { type TransportLimits, transportLimits } from "./limits.ts";
 import { OpenCalls } from "./open-calls.ts";
 import { Router } from "./router.ts";
+import { awaitFirstRequest } from "./url-authority.ts";
 
 export interface ListenerOptions extends GuardOptions {
   /** The CA certificates of other nodes (PEM), which may present client certificates too. */
@@ -51,6 +52,7 @@ const connectionWindowBytes = 4 * 1024 * 1024;
  * these options, and allows 1000 at once and 33 a second.
  */
 const cancellationLimits = { streamResetBurst: 10_000, streamResetRate: 1_000 };
+const firstRequestWaitMs = 2_000;
 const drainPollMs = 10;
 const browserHost = /^(\[[\da-f:.]+\]|[^:/?#@[\]%]+)(:\d*)?$/i;
 const ignore = (): void => undefined;
@@ -174,7 +176,11 @@ export class EtcdListener {
   #onConnection(socket: Socket): void {
     const timer = setTimeout(() => socket.destroy(), this.#options.handshakeTimeoutMs).unref();
     const serve = (ready: Socket, isHttp2: boolean): void => {
-      if (isHttp2) return this.#serveHttp2(ready, () => clearTimeout(timer));
+      if (isHttp2) {
+        const waitMs = Math.min(firstRequestWaitMs, this.#options.handshakeTimeoutMs / 2);
+        const settings = { maxConcurrentStreams: this.#port.limits.streamsMax };
+        return awaitFirstRequest(ready, settings, waitMs, () => this.#serveHttp2(ready, () => clearTimeout(timer)));
+      }
       clearTimeout(timer);
       this.#serveHttp1(ready);
     };
