@@ -62,7 +62,10 @@ export class Queue {
     const { revision, result } = await this.#ifPresent({ key, createRevision: 0 }, put, { kind: "get", key });
     if (result.succeeded) return { key, leaseId, isNew: true, revision, value, createRevision: revision };
     const found = result.results?.[0];
-    assert(found?.kind === "get" && found.item?.value != null, "a key that failed the compare exists");
+    assert(
+      found?.kind === "get" && found.item !== null && found.item.value !== null,
+      "a key that failed the compare exists",
+    );
     return { key, leaseId, isNew: false, revision, value: found.item.value, createRevision: found.item.createRevision };
   }
 

@@ -10,6 +10,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import type { LogLine } from "../../../../src/cluster/index.ts";
 import { type MethodName, methods } from "../../../../src/server/etcd/methods.ts";
+import { isFields } from "../../../../src/server/etcd/schema/layout.ts";
 import { makeCa, makeCertificate, makeNodeCertificate } from "../../../support/certificates.ts";
 import { base64, callGrpc, type GrpcCall } from "../../../support/etcd/method-call.ts";
 import { connectEtcd, sharedEtcdNode } from "../../../support/etcd/node.ts";
@@ -33,8 +34,9 @@ async function outcomeOf(call: GrpcCall): Promise<string> {
   const response = await call.first;
   if (response === undefined) return await call.status.then(({ code, message }) => `${code} ${message}`);
   call.cancel();
-  if (response["cancel_reason"] === undefined) return "ok";
-  const [, name = "", message] = /^rpc error: code = (\w+) desc = (.*)$/.exec(String(response["cancel_reason"])) ?? [];
+  const reason = response["cancel_reason"];
+  if (typeof reason !== "string") return "ok";
+  const [, name = "", message] = /^rpc error: code = (\w+) desc = (.*)$/.exec(reason) ?? [];
   return `${watchErrorCodes[name]} ${message}`;
 }
 
@@ -62,7 +64,9 @@ describe("etcd's API with tokens", function () {
 
   async function revision(): Promise<unknown> {
     const response = await callGrpc(session, "Range", { key: base64("a") }, tokenOf("admin")).first;
-    return (response?.["header"] as { revision: string }).revision;
+    const header = response?.["header"];
+    if (!isFields(header)) throw new Error("the admin's read has failed");
+    return header["revision"];
   }
 
   before(async () => {
@@ -77,7 +81,7 @@ describe("etcd's API with tokens", function () {
     for (const name of Object.keys(methods) as MethodName[]) {
       it(`holds for ${name}`, async () => {
         const entries = permissions[name];
-        expect(entries, "the entries in the table").to.be.an("array").and.not.be.empty;
+        expect(entries, "the entries in the table").to.have.length.above(0);
         for (const [allowed, request, fails = /^ok$/] of entries) {
           const title = JSON.stringify(request);
           const isAllowed = (sender: string): boolean => sender === "admin" || allowed.includes(sender as Sender);
