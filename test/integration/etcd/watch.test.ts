@@ -9,7 +9,9 @@ async function collect(builder: WatchBuilder): Promise<readonly (readonly string
   const responses: string[][] = [];
   const watcher = builder.watcher();
   watcher.on("data", ({ events }: IWatchResponse) => {
-    responses.push(events.map(({ type, kv, prev_kv }) => `${type} ${kv.key} ${prev_kv?.value ?? ""}`.trim()));
+    responses.push(
+      events.map(({ type, kv, prev_kv }) => `${type} ${String(kv.key)} ${String(prev_kv?.value ?? "")}`.trim()),
+    );
   });
   await new Promise((resolve, reject) => watcher.once("connected", resolve).once("error", reject));
   return responses;
@@ -52,7 +54,9 @@ describe("Watch of etcd's API, on a real node", () => {
     const { events } = await new Promise<IWatchResponse>((resolve, reject) =>
       watcher.on("data", resolve).on("error", reject),
     );
-    expect(events.map(({ kv }) => `${kv.key} ${kv.value}`)).to.deep.equal([`kept/b ${"y".repeat(1000)}`]);
+    expect(events.map(({ kv }) => `${String(kv.key)} ${String(kv.value)}`)).to.deep.equal([
+      `kept/b ${"y".repeat(1000)}`,
+    ]);
   });
 
   it("sends every event once and in order to a client that stops reading for a while", async () => {
