@@ -21,7 +21,7 @@ export type { Page } from "./api/listing.ts";
 export type { ListedMember, Member, MemberAddresses, MemberRole, Members, NewMember } from "./api/members.ts";
 export type { Condition, DeleteOptions, PutOptions } from "./api/put.ts";
 export type { Snapshot, SnapshotOptions } from "./api/snapshot.ts";
-export type { TokenInfo, TokenRights, Tokens } from "./api/tokens.ts";
+export type { Identity, TokenInfo, TokenRights, Tokens } from "./api/tokens.ts";
 export type {
   Compare,
   CompareOperator,

@@ -31,6 +31,19 @@ export interface TokenInfo {
   readonly expiresAt: string | null;
 }
 
+/** A caller and its permissions. Those of an admin include `observe`, and the empty prefix in `read` and `write`. */
+export interface Identity extends Omit<TokenInfo, "name"> {
+  /**
+   * What authenticated the caller: a token, a node's certificate, the token in the node's directory (`owner`), the
+   * cluster's secret, or nothing.
+   */
+  readonly kind: "token" | "node" | "owner" | "secret" | "anonymous";
+  /** The token's name or the node's id. */
+  readonly name: string | null;
+  /** The mode of the node that responded. With `off`, every caller is anonymous and has all permissions. */
+  readonly tokens: "off" | "accepted" | "required";
+}
+
 /** Every method throws only BalsaErrors. */
 export class Tokens {
   readonly #send: SendRequest;
@@ -62,6 +75,24 @@ export class Tokens {
     return await runCall("tokens.list", undefined, async () => {
       const { tokens } = successOf(await this.#send("GET", "/token"));
       return Array.isArray(tokens) ? tokens.map(tokenOf) : [];
+    });
+  }
+
+  /**
+   * Describes the caller. Needs no permission, and no token. Throws UNAUTHENTICATED for an invalid token.
+   *
+   * @example
+   * const { name, write, expiresAt } = await client.tokens.whoami();
+   */
+  async whoami(): Promise<Identity> {
+    return await runCall("tokens.whoami", undefined, async () => {
+      const fields = successOf(await this.#send("GET", "/whoami"));
+      return {
+        kind: String(fields["kind"]) as Identity["kind"],
+        ...tokenOf(fields),
+        name: typeof fields["name"] === "string" ? fields["name"] : null,
+        tokens: String(fields["tokens"]) as Identity["tokens"],
+      };
     });
   }
 

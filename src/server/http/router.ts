@@ -95,6 +95,8 @@ export class Router {
       return exchange.reject("METHOD_NOT_ALLOWED", `this path takes ${allowed}`, ["Allow", allowed]);
     }
     if (endpoint.scope === "none") return endpoint.handler(this.#context, exchange, query);
+    if (endpoint.withoutCredentials !== undefined && this.#service.auth.lacksCredentials(exchange))
+      return endpoint.withoutCredentials(this.#context, exchange, query);
     const target = { path, query, id: found.id };
     const call = this.#service.auth.authenticate(exchange);
     if (call !== undefined) return this.#onCall(call, endpoint, target);

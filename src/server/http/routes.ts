@@ -18,7 +18,7 @@ import {
   updateMember,
 } from "./admin/members.ts";
 import { getInstance, getLiveness, getMetrics, getReadiness, getStatus } from "./admin/status.ts";
-import { createToken, listTokens, revokeToken } from "./admin/tokens.ts";
+import { createToken, getIdentity, getNobody, listTokens, revokeToken } from "./admin/tokens.ts";
 import { runBatch } from "./batch/batch.ts";
 import { deleteGroup, getGroup, listGroups, putGroup } from "./cache/groups.ts";
 import { getCacheValue, invalidateCacheValue } from "./cache/reads.ts";
@@ -37,6 +37,8 @@ import { runTransaction } from "./writes/transactions.ts";
 export interface GuardedEndpoint {
   readonly scope: Scope;
   readonly handler: (context: Context, call: ExchangeCall, target: Target) => void;
+  /** Responds, in place of a 401, to a request that needs credentials and has none. */
+  readonly withoutCredentials?: OpenEndpoint["handler"];
 }
 
 /** Its requests are not authenticated. Without a call, its handler can use only the probes of the service. */
@@ -91,6 +93,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/snapshot": { methods: { GET: admin(getBackup) } },
   "/token": { methods: { GET: admin(listTokens), POST: admin(createToken) } },
   "/token/:id": { methods: { DELETE: admin(revokeToken) } },
+  "/whoami": { methods: { GET: { scope: "data", handler: getIdentity, withoutCredentials: getNobody } } },
   "/_geecache/*": { methods: { GET: data(getCacheValue), DELETE: data(invalidateCacheValue) } },
   "/cache": { methods: { GET: observe(listGroups) } },
   "/cache/:id": { methods: { GET: observe(getGroup), PUT: admin(putGroup), DELETE: admin(deleteGroup) } },

@@ -34,7 +34,7 @@ import { WatchHub } from "./watch/hub.ts";
  * }
  */
 export class Service {
-  readonly auth: Pick<Access, "authenticate" | "authenticateLater">;
+  readonly auth: Pick<Access, "authenticate" | "authenticateLater" | "lacksCredentials">;
   readonly kv: KvService;
   readonly transactions: TransactionService;
   readonly leases: LeaseService;

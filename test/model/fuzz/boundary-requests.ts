@@ -128,6 +128,7 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
   "GET /readyz": [plain("/readyz?verbose")],
   "GET /metrics": [plain("/metrics")],
   "GET /snapshot": [plain("/snapshot")],
+  "GET /whoami": [plain("/whoami")],
   "GET /token": [plain("/token")],
   "POST /token": [
     (f) => ({

@@ -1,12 +1,14 @@
 /**
  * @module
  * `/token`: creates, lists and revokes tokens. A secret is returned once, to the token's creator, and never stored.
+ * `/whoami`: describes the caller.
  */
 
 import type { LogFields } from "../../../actors/runtime/context.ts";
 import { badRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseEmptyBody } from "../../parse/json-text.ts";
+import { type Identity, nobody } from "../../service/auth/identity.ts";
 import { type TokenInfo, unknownToken } from "../../service/tokens.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
@@ -48,13 +50,26 @@ export function revokeToken(context: Context, call: ExchangeCall, { id, query }:
   });
 }
 
+export function getIdentity(context: Context, call: ExchangeCall, { query }: Target): void {
+  sendIdentity(context, call.request, query, call.identity);
+}
+
+export function getNobody(context: Context, exchange: Exchange, query: string): void {
+  sendIdentity(context, exchange, query, nobody);
+}
+
+function sendIdentity({ service }: Context, exchange: Exchange, query: string, identity: Identity): void {
+  parseQuery(query, []);
+  exchange.json(200, { kind: identity.kind, ...tokenObject(identity), tokens: service.tokens.mode });
+}
+
 function validateChange(exchange: Exchange, query: string): void {
   parseQuery(query, []);
   exchange.kind = "write";
   rejectHeaders(exchange.request.headers, unsupportedHeaders);
 }
 
-function tokenObject(token: TokenInfo): object {
+function tokenObject(token: TokenInfo | Identity): object {
   const { read, write, observe, admin } = token.permissions;
   const expiresAt = expiryOf(token);
   return {
@@ -74,7 +89,7 @@ function permissionsOf(token: TokenInfo): LogFields {
   return { read: listed(read), write: listed(write), observe, admin, expiresAt: expiryOf(token) };
 }
 
-function expiryOf({ endsAtMs }: TokenInfo): string | null {
+function expiryOf({ endsAtMs }: TokenInfo | Identity): string | null {
   return endsAtMs === 0 ? null : new Date(endsAtMs).toISOString();
 }
 

@@ -14,6 +14,7 @@ import type { ServiceOptions } from "../options.ts";
 import type { ServiceRequest } from "../request.ts";
 import { Credential } from "./credential.ts";
 import { forbiddenDetail } from "./forbidden.ts";
+import { type Identity, tokenIdentity, unrestrictedIdentity } from "./identity.ts";
 import { type Grant, TokenTable } from "./token-table.ts";
 
 /** A class of operations. `data` needs the permissions of the keys that the operation names. */
@@ -59,6 +60,16 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
   get isValid(): boolean {
     const { backend, tokens } = this.#state;
     return this.grant === undefined ? !isRevoked(backend, this.node) : tokens.isValid(this.grant);
+  }
+
+  /** Needs no permission and no leader, so that a caller can find out why its other requests fail. */
+  get identity(): Identity {
+    const { backend, options } = this.#state;
+    if (this.grant !== undefined) return tokenIdentity(this.grant);
+    if (this.node !== "") return unrestrictedIdentity("node", this.node);
+    if (options.tokens === "off") return unrestrictedIdentity("anonymous");
+    if (this.request.authorization !== undefined) return unrestrictedIdentity("owner");
+    return unrestrictedIdentity(backend.isAdminAt?.(this.request.connection) === true ? "secret" : "anonymous");
   }
 
   /** Lets a protocol reject a call before it parses the rest. Optional: each operation authorizes the call itself. */
@@ -127,6 +138,13 @@ export class Access {
     this.#state = { backend, options, tokens: new TokenTable(backend.metadata, options.clock), streams };
     this.#catchUp = catchUp;
     backend.metadata.onChange("tokens", () => streams.abortInvalid());
+  }
+
+  /** Whether the request needs credentials and has none. */
+  lacksCredentials({ authorization, connection }: ServiceRequest): boolean {
+    const { backend, options } = this.#state;
+    if (options.tokens !== "required" || authorization !== undefined) return false;
+    return backend.isAdminAt?.(connection) !== true && backend.nodeAt(connection) === undefined;
   }
 
   /**

@@ -40,6 +40,8 @@ interface Operation extends SendOptions {
   /** The request target, as sent. */
   readonly target: string;
   readonly allowed: readonly Sender[];
+  /** It rejects an invalid token, but not a request without one. */
+  readonly servesAnonymous?: true;
 }
 
 function txn(body: object, allowed: readonly Sender[]): Operation {
@@ -148,6 +150,7 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
   "GET /readyz": [{ target: "/readyz", allowed: allSenders }],
   "GET /metrics": [{ target: "/metrics", allowed: observers }],
   "GET /snapshot": [{ target: "/snapshot", allowed: adminOnly }],
+  "GET /whoami": [{ target: "/whoami", allowed: anyToken, servesAnonymous: true }],
   "GET /token": [{ target: "/token", allowed: adminOnly }],
   "POST /token": [{ target: "/token", body: "{}", allowed: adminOnly }],
   "DELETE /token/:id": [{ target: "/token/unknown", allowed: adminOnly }],
@@ -218,11 +221,10 @@ describe("the permission matrix", () => {
         }
         const expected = [...requests.keys()].filter((name) => name === "admin" || operation.allowed.includes(name));
         expect(passed, `${operation.target} ${String(operation.body)}`).to.deep.equal(expected);
+        const isRejected = async (headers = {}) => (await statusOf(method, operation, { headers })) === 401;
+        expect(await isRejected(), operation.target).to.equal(!(isOpen || operation.servesAnonymous));
         // A new token each time: a repeated one would get a delayed response.
-        for (const headers of [{}, { authorization: `Bearer ${randomUUID()}` }])
-          expect(await statusOf(method, operation, { headers }), operation.target).to.satisfy(
-            (status: number) => (status === 401) !== isOpen,
-          );
+        expect(await isRejected({ authorization: `Bearer ${randomUUID()}` }), operation.target).to.equal(!isOpen);
       }
     });
   }
