@@ -60,7 +60,7 @@ export interface TtlOptions {
 
 const unitMs: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const ttlMsMin = 1_000;
-const ttlMsMax = 365 * 86_400_000;
+export const ttlMsMax: number = 365 * 86_400_000;
 
 /** The time to live in milliseconds; undefined if neither option is given. */
 export function ttlMsOfOptions({ ttl, ttlMs }: TtlOptions): number | undefined {

@@ -3,9 +3,8 @@
  * `balsa snapshot restore --into`: writes a backup's keys to a running cluster.
  */
 
+import { ttlMsMax } from "../../../client/check/value.ts";
 import { textOf } from "../../../client/support/bytes.ts";
-import { leaseTtlMsMax } from "../../../kv/limits.ts";
-import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { BackupFormatError, readBackup } from "../../../storage/backup/backup-file.ts";
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import type { Flags } from "../args/resolve.ts";
@@ -20,7 +19,7 @@ import { printFields, updateReadProgress } from "./backup-print.ts";
 export async function restoreInto(input: BackupInput, flags: Flags, prefix: string): Promise<number> {
   return await withClient(flags, true, async (client, progress) => {
     const waiting = progress.text;
-    const ttls = new Map<LeaseId, number>();
+    const ttls = new Map<number | bigint, number>();
     const { revision, keys } = await readBackup(input, (block, file) => {
       updateReadProgress(progress, input, file);
       if (block.kind === "leases") for (const { leaseId, ttlMs } of block.leases) ttls.set(leaseId, ttlMs);
@@ -52,12 +51,12 @@ interface LoadOptions {
   /** The prefix for every key. */
   readonly start: Uint8Array;
   /** TTLs by lease id in the backup. */
-  readonly ttls: ReadonlyMap<LeaseId, number>;
+  readonly ttls: ReadonlyMap<number | bigint, number>;
 }
 
 /** A put's TTL is limited, so a longer one becomes an expiry time. */
 function lifetimeOf(ttlMs: number | undefined, expiresAt: number | undefined) {
-  if (ttlMs !== undefined && ttlMs > leaseTtlMsMax) return { ttlMs: undefined, expires: new Date(Date.now() + ttlMs) };
+  if (ttlMs !== undefined && ttlMs > ttlMsMax) return { ttlMs: undefined, expires: new Date(Date.now() + ttlMs) };
   return { ttlMs, expires: expiresAt === undefined ? undefined : new Date(expiresAt) };
 }
 

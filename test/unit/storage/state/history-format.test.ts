@@ -100,7 +100,7 @@ describe("a large value in the state", () => {
       return changes.map(({ record }) => (record === null ? "-" : String.fromCharCode(record.value[0] ?? 0))).join("");
     };
     expect(meta.revision).to.equal(4);
-    expect(await letters(0)).to.equal([..."pq-r"].map((letter) => letter.repeat(keys.length)).join(""));
+    expect(await letters(0)).to.equal(["p", "q", "-", "r"].map((letter) => letter.repeat(keys.length)).join(""));
     // The first chunk of the newest command is short on disk, but more follow.
     expect(await letters(3)).to.equal("r".repeat(keys.length));
   });
