@@ -4,16 +4,15 @@
  * cache calls to members go through here.
  */
 
-import { parseAddress } from "../../base/address/address.ts";
 import { ownerOf } from "../../base/cache/owners.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isErrorCode } from "../../base/errors/codes.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
-import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
 import { type ProbeResult, UnreachableMembers } from "./down-members.ts";
 import type { CacheMember, InvalidateRequest, PeerRequest } from "./group.ts";
-import { CallError, type HttpCall, HttpCaller, type HttpCallResponse, keepAliveOptions } from "./http-call.ts";
+import { CallError, type HttpCall, type HttpCallResponse } from "./http-call.ts";
 import { escapedKey } from "./key.ts";
+import { MemberCaller } from "./member-caller.ts";
 import { credentialAdvice, isRejected, type PeerCredentialOptions, PeerCredentials } from "./peer-credentials.ts";
 import { defaultContentType, type ValueMetadata } from "./source.ts";
 
@@ -60,16 +59,14 @@ const problemBytesMax = 64 * 1024;
 
 export class Peers {
   readonly #options: PeerOptions;
-  readonly #caller: HttpCaller;
-  readonly #agents: NodeAgents;
+  readonly #caller: MemberCaller;
   readonly #unreachable: UnreachableMembers;
   readonly #credentials: PeerCredentials;
 
   constructor(options: PeerOptions) {
     this.#options = options;
     this.#credentials = new PeerCredentials(options);
-    this.#caller = new HttpCaller(options.connectionsMax);
-    this.#agents = new NodeAgents(options.credentialsOf, keepAliveOptions(options.connectionsMax));
+    this.#caller = new MemberCaller(options.credentialsOf, options.connectionsMax);
     this.#unreachable = new UnreachableMembers({
       members: options.members,
       probe: (member) => this.#probe(member),
@@ -130,7 +127,6 @@ export class Peers {
 
   close(): void {
     this.#unreachable.close();
-    this.#agents.close();
     this.#caller.close();
   }
 
@@ -171,15 +167,8 @@ export class Peers {
     }
   }
 
-  async #send(
-    { httpAddr }: CacheMember,
-    { authorization, fields, ...callOptions }: MemberCall,
-  ): Promise<HttpCallResponse> {
-    const address = parseAddress(httpAddr);
-    if (address === null) throw new CallError("broken", `${httpAddr} is not an address`);
-    const call = {
-      hostname: address.host,
-      port: address.port,
+  #send({ httpAddr }: CacheMember, { authorization, fields, ...callOptions }: MemberCall): Promise<HttpCallResponse> {
+    return this.#caller.call(httpAddr, {
       ...callOptions,
       headers: {
         ...fields,
@@ -188,17 +177,7 @@ export class Peers {
       },
       silenceMs,
       bodyBytesMax: Math.max(this.#options.valueBytesMax, problemBytesMax),
-    };
-    const { schemes } = this.#agents;
-    for (const [at, protocol] of schemes.entries()) {
-      try {
-        const secure = protocol === "https:" ? { agent: this.#agents.agent } : {};
-        return await this.#caller.call({ ...call, protocol, ...secure });
-      } catch (error) {
-        if (!isPlainResponse(error) || at + 1 === schemes.length) throw error;
-      }
-    }
-    throw new CallError("broken", `there is no way to call ${httpAddr}`);
+    });
   }
 }
 

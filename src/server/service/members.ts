@@ -8,6 +8,7 @@ import type { IngressRequest, MemberEdit, Outcome } from "../../actors/ingress/r
 import { type AccessRequest, isAllowed } from "../../kv/permission.ts";
 import type { Call } from "./auth/access.ts";
 import { type Dispatcher, linearizableRead } from "./dispatcher.ts";
+import { type MemberStatus, MemberStatuses } from "./member-statuses.ts";
 import type { ServiceRequest } from "./request.ts";
 
 /** `created`: the change added a member. */
@@ -26,14 +27,39 @@ const anyToken: AccessRequest = { kind: "readKeys", keys: [] };
 
 export class MemberService {
   readonly #dispatcher: Dispatcher;
+  readonly #statuses: MemberStatuses;
 
   constructor(dispatcher: Dispatcher) {
     this.#dispatcher = dispatcher;
+    this.#statuses = new MemberStatuses(dispatcher);
+  }
+
+  stop(): void {
+    this.#statuses.close();
   }
 
   list(call: Call, onDone: OnMembers): void {
     call.authorize({ kind: "observe" });
     this.#dispatcher.submit(call, { kind: "members" }, this.#dispatcher.timeoutMsOf(call), deliverDone, onDone);
+  }
+
+  /** Each member's own status, or why it has none. Needs no leader. */
+  statuses(
+    call: Call,
+    onDone: (body: { readonly id: string; readonly members: readonly MemberStatus[] }) => void,
+  ): void {
+    const dispatcher = this.#dispatcher;
+    call.authorize({ kind: "observe" });
+    const timeoutMs = dispatcher.timeoutMsOf(call);
+    const respond = async (): Promise<void> => {
+      const members = await this.#statuses.collect(call.forwardedAuthorization);
+      if (!call.request.isOpen) return;
+      call.authorize({ kind: "observe" });
+      onDone({ id: dispatcher.options.nodeId, members });
+    };
+    const start = (): void => void respond().catch((error: unknown) => dispatcher.fail(call.request, error));
+    if (dispatcher.backend.isStarted()) start();
+    else dispatcher.wait(call, { kind: "started" }, timeoutMs, start);
   }
 
   /** The members' HTTP addresses, for any valid token. The barrier keeps a removed node from naming former members. */

@@ -114,5 +114,6 @@ export class Service {
     this.#dispatcher.stop();
     this.watches.stop();
     this.caches.stop();
+    this.members.stop();
   }
 }

@@ -111,6 +111,7 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
   "POST /join": [member("/join")],
   "POST /remove": [(f) => ({ target: "/remove", body: { id: f("n4") } })],
   "GET /cluster/endpoints": [plain("/cluster/endpoints")],
+  "GET /cluster/status": [plain("/cluster/status")],
   "GET /cluster/instance": [plain("/cluster/instance")],
   "GET /cluster/members": [plain("/cluster/members")],
   "POST /cluster/members": [member("/cluster/members")],

@@ -20,6 +20,12 @@ export function listMembers({ service }: Context, call: ExchangeCall, { query }:
   service.members.list(call, (members) => call.request.json(200, members));
 }
 
+export function listStatuses({ service }: Context, call: ExchangeCall, { query }: Target): void {
+  parseQuery(query, []);
+  call.request.kind = "observe";
+  service.members.statuses(call, (statuses) => call.request.json(200, statuses));
+}
+
 export function listEndpoints({ service }: Context, call: ExchangeCall, { query }: Target): void {
   parseQuery(query, []);
   call.request.kind = "cluster";

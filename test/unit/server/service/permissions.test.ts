@@ -46,6 +46,7 @@ type WithoutCall =
   | "maintenance.alarms"
   | "watches.wake"
   | "watches.stop"
+  | "members.stop"
   | "caches.stop";
 type OperationName = Exclude<MethodName, WithoutCall>;
 
@@ -86,6 +87,7 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
   ],
   "watches.watch": [["reader"], watch("a/", new RecordingSink())],
   "members.list": [["observer"], ({ members }, call, send) => members.list(call, () => send())],
+  "members.statuses": [["observer"], ({ members }, call, send) => members.statuses(call, () => send())],
   "members.endpoints": [
     ["reader", "writer", "other", "observer"],
     ({ members }, call, send) => members.endpoints(call, () => send()),
