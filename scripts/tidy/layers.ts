@@ -27,6 +27,7 @@ const layers: Readonly<Record<string, Layer>> = {
   raft: { code: [], types: [] },
   kv: { code: [], types: ["raft"] },
   client: { code: ["base"], types: [] },
+  console: { code: ["base", "client"], types: [] },
   storage: { code: ["base", "raft", "kv", "storage/format"], types: [] },
   "storage/format": { code: ["base", "kv"], types: ["raft"] },
   "actors/runtime": { code: ["base"], types: [] },

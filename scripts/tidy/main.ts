@@ -124,7 +124,7 @@ function tidy(root: string): number {
     return path.endsWith(".md") ? readFileSync(full, "utf8") : "";
   };
   const sources = new Map(
-    files.filter((file) => file.endsWith(".ts")).map((file) => [file, readFileSync(join(root, file), "utf8")]),
+    files.filter((file) => /\.tsx?$/.test(file)).map((file) => [file, readFileSync(join(root, file), "utf8")]),
   );
   complaints.push(...dynamicImportCycles(sources));
   for (const [file, text] of sources) {

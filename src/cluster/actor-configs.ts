@@ -20,7 +20,7 @@ import type { NodeCalls } from "./join/node-calls.ts";
 import { defaults, nodeLimits, raftOptions, stateAgeMsMax } from "./options/defaults.ts";
 import type { NodeOptions } from "./options/options.ts";
 import { programCachesOf } from "./options/program-caches.ts";
-import { packageVersion, threadEntry } from "./package-files.ts";
+import { consoleDirectory, packageVersion, threadEntry } from "./package-files.ts";
 
 export interface NodeConfig {
   readonly options: NodeOptions;
@@ -105,6 +105,7 @@ function ingressConfig(config: NodeConfig): IngressConfig {
     proposalsInFlightMax: nodeLimits.proposalsInFlightMax,
     allowedHosts: options.allowedHosts,
     corsOrigins: options.corsOrigins,
+    consoleDirectory: consoleDirectory(),
     tokens: options.tokens ?? "off",
     cacheOrigins: (options.cacheOrigins ?? []).map((url) => originUrl(url) ?? url),
     programCaches: programCachesOf(options.caches ?? {}),

@@ -64,6 +64,11 @@ export function binaryPath(): string {
   return fileURLToPath(new URL("../cli/main.js", ownUrl));
 }
 
+/** Where the build puts the web console. */
+export function consoleDirectory(): string {
+  return fileURLToPath(new URL(extension === ".ts" ? "../../dist/console" : "../../console", ownUrl));
+}
+
 export function packageVersion(): string {
   const root = extension === ".ts" ? "../../" : "../../../";
   const manifest: unknown = JSON.parse(readFileSync(new URL(`${root}package.json`, ownUrl), "utf8"));

@@ -105,6 +105,8 @@ export interface IngressConfig {
   readonly proposalsInFlightMax: number;
   readonly allowedHosts: readonly string[];
   readonly corsOrigins: readonly string[];
+  /** The directory with the web console's files. Undefined turns the console off. */
+  readonly consoleDirectory?: string | undefined;
   /** Whether requests may or must have a token. */
   readonly tokens: TokenMode;
   /** The URL prefixes that cache groups may load from, normalised for comparison. */

@@ -7,6 +7,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import { Guard } from "../listener/guard.ts";
 import type { Service } from "../service/service.ts";
+import { ConsoleFiles } from "./console/console-files.ts";
 import { Context, type ExchangeCall, type Target } from "./context.ts";
 import { AuditLog, abandoned } from "./exchange/audit.ts";
 import type { Exchange } from "./exchange/exchange.ts";
@@ -25,6 +26,7 @@ export class Router {
   readonly #audit: AuditLog;
   readonly #schemes = new Schemes();
   readonly #clusterId: CurrentClusterId;
+  readonly #console: ConsoleFiles | undefined;
 
   constructor(service: Service, options: HttpOptions) {
     this.#service = service;
@@ -32,6 +34,7 @@ export class Router {
     this.#guard = new Guard(options);
     this.#audit = new AuditLog(service.log, service.clock);
     this.#clusterId = () => service.clusterId;
+    this.#console = options.consoleDirectory === undefined ? undefined : new ConsoleFiles(options.consoleDirectory);
   }
 
   stop(): void {
@@ -87,6 +90,7 @@ export class Router {
     if (path.includes("#")) throw new BalsaError("BAD_REQUEST", "a # in a path is written %23");
     const query = queryAt < 0 ? "" : url.slice(queryAt + 1);
     const found = findRoute(path);
+    if (found === undefined && this.#console?.serve(exchange, path) === true) return;
     if (found === undefined) throw new BalsaError("ROUTE_NOT_FOUND", routeNotFoundDetail);
     const { endpoints } = found.route;
     const endpoint = endpoints.get(method);

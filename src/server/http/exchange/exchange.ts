@@ -54,6 +54,8 @@ export class Exchange implements ServiceRequest {
   origin = "";
   /** Returns the response's `Balsa-Cluster-Id`, or null for none. Called when the response is written. */
   clusterId: (() => string | null) | undefined = undefined;
+  /** The response's Content-Security-Policy. Only the console's own files have another. */
+  contentPolicy = "sandbox";
   /** Whether the connection closes after this response. */
   closing = false;
   responded = false;
@@ -172,7 +174,8 @@ export class Exchange implements ServiceRequest {
   sendHeaders(status: number, headers: string[]): void {
     this.responded = true;
     // Any body may hold stored bytes: a browser must neither guess their type nor run them as a page of this node.
-    if (status !== 204) headers.push("X-Content-Type-Options", "nosniff", "Content-Security-Policy", "sandbox");
+    if (status !== 204)
+      headers.push("X-Content-Type-Options", "nosniff", "Content-Security-Policy", this.contentPolicy);
     const clusterId = this.clusterId?.() ?? null;
     if (clusterId !== null) headers.push("Balsa-Cluster-Id", clusterId);
     if (this.request.headers[batchHeader] !== undefined) headers.push("Balsa-Batch", "1");

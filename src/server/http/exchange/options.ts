@@ -8,6 +8,8 @@ import type { GuardOptions } from "../../listener/guard.ts";
 
 export interface HttpOptions extends GuardOptions, FixedOptions {
   readonly tokens: TokenMode;
+  /** The directory with the web console's files. Undefined turns the console off. */
+  readonly consoleDirectory?: string | undefined;
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
   /** The limit for a JSON body. */

@@ -1,0 +1,37 @@
+/**
+ * @module
+ * The state of the node that served the page, from `GET /readyz`, which needs no token.
+ */
+
+import type { Api } from "./api.ts";
+
+export interface Connection {
+  readonly state: "connecting" | "ready" | "no-quorum" | "not-ready" | "lost";
+  /** The node's explanation; empty if there is none. */
+  readonly detail: string;
+}
+
+export interface Readiness {
+  readonly ready: boolean;
+  /** The checks that fail. */
+  readonly checks?: readonly { readonly name: string; readonly detail: string }[];
+}
+
+const timeoutMs = 4_000;
+
+/** Never rejects. */
+export async function loadConnection(api: Api, signal: AbortSignal): Promise<Connection> {
+  try {
+    const response = await api.send("GET", "/readyz", { signal, timeoutMs });
+    return connectionOf(await response.json());
+  } catch {
+    return { state: "lost", detail: "" };
+  }
+}
+
+export function connectionOf({ ready, checks = [] }: Readiness): Connection {
+  if (ready) return { state: "ready", detail: "" };
+  const leader = checks.find(({ name }) => name === "leader");
+  if (leader !== undefined) return { state: "no-quorum", detail: leader.detail };
+  return { state: "not-ready", detail: checks.map(({ detail }) => detail).join("; ") };
+}

@@ -1,0 +1,59 @@
+/**
+ * @module
+ * Who the user is, and what the token allows. This only decides what is shown: the node checks every request.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { bytesIn, bytesOf, type KeyLike } from "../../client/support/bytes.ts";
+import type { Api } from "./api.ts";
+
+export interface Identity {
+  /** The token's name; null without a token. */
+  readonly name: string | null;
+  /** The node's `--tokens`. */
+  readonly mode: "off" | "accepted" | "required";
+  readonly admin: boolean;
+  /** True for an admin too. */
+  readonly observe: boolean;
+  /** Key prefixes. An admin has the empty prefix in both lists. */
+  readonly read: readonly Uint8Array[];
+  readonly write: readonly Uint8Array[];
+}
+
+/** Throws `UNAUTHENTICATED` if the token is invalid, or if there is none and the node requires one. */
+export async function loadIdentity(api: Api, signal?: AbortSignal): Promise<Identity> {
+  const body = await api.get<Readonly<Record<string, unknown>>>("/whoami", signal);
+  if (body["kind"] === "anonymous" && body["tokens"] === "required")
+    throw new BalsaError("UNAUTHENTICATED", "this node requires a token");
+  return identityOf(body);
+}
+
+function identityOf(body: Readonly<Record<string, unknown>>): Identity {
+  const { name, tokens } = body;
+  return {
+    name: typeof name === "string" ? name : null,
+    mode: tokens === "accepted" || tokens === "required" ? tokens : "off",
+    admin: body["admin"] === true,
+    observe: body["observe"] === true,
+    read: prefixesIn(body["read"]),
+    write: prefixesIn(body["write"]),
+  };
+}
+
+function prefixesIn(list: unknown): Uint8Array[] {
+  if (!Array.isArray(list)) return [];
+  return list.flatMap((each) => (typeof each === "string" ? bytesOf(each) : (bytesIn(each, "prefix") ?? [])));
+}
+
+/** Whether the token may read this key, and so every key with it as prefix. */
+export function mayRead({ read }: Identity, key: KeyLike): boolean {
+  return read.some((prefix) => startsWith(bytesOf(key), prefix));
+}
+
+export function mayWrite({ write }: Identity, key: KeyLike): boolean {
+  return write.some((prefix) => startsWith(bytesOf(key), prefix));
+}
+
+export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
+  return prefix.every((byte, at) => key[at] === byte);
+}

@@ -1,0 +1,106 @@
+/**
+ * @module
+ * The root component: it holds the token, follows the connection, and shows the sign-in form or the views.
+ */
+
+import type { VNode } from "preact";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { BalsaClient } from "../../client/fetch-client.ts";
+import { Api, codeOf } from "../api/api.ts";
+import { type Connection, loadConnection } from "../api/connection.ts";
+import { type Identity, loadIdentity } from "../api/identity.ts";
+import { ConnectionContext, SessionContext } from "../api/session.ts";
+import { usePoll } from "../api/use-poll.ts";
+import { Badge, Button, Loaded, visibleText } from "../ui/index.ts";
+import { Frame } from "./frame.tsx";
+import { SignIn } from "./sign-in.tsx";
+import { readStored, writeStored } from "./storage.ts";
+import { Views } from "./views.tsx";
+
+const connectionPollMs = 1_000;
+/** How soon the console notices that its token has expired or was revoked. */
+const identityPollMs = 3_000;
+const anonymous = new Api(location.origin, undefined);
+const connecting: Connection = { state: "connecting", detail: "" };
+
+export function App(): VNode {
+  const { data = connecting } = usePoll((signal) => loadConnection(anonymous, signal), connectionPollMs);
+  const connection = useMemo(() => data, [data.state, data.detail]);
+  const [token, setToken] = useState(() => readStored("sessionStorage", "token"));
+  const changeToken = (next: string | undefined): void => {
+    writeStored("sessionStorage", "token", next);
+    setToken(next);
+  };
+  return (
+    <ConnectionContext.Provider value={connection}>
+      <WithToken key={token ?? ""} token={token} onToken={changeToken} />
+    </ConnectionContext.Provider>
+  );
+}
+
+interface WithTokenProps {
+  readonly token: string | undefined;
+  readonly onToken: (token: string | undefined) => void;
+}
+
+/** Mounted again for each token, so that nothing loaded with one token is shown with another. */
+function WithToken({ token, onToken }: WithTokenProps): VNode {
+  const api = useMemo(() => new Api(location.origin, token), []);
+  const client = useMemo(() => new BalsaClient({ endpoints: [location.origin], token }), []);
+  useEffect(() => () => client.close(), []);
+  const [isRejected, setRejected] = useState(false);
+  const [wantsSignIn, setWantsSignIn] = useState(false);
+  // A rejected token is not sent again: each attempt is a line in the audit log.
+  const polled = usePoll(async (signal) => (isRejected ? undefined : await loadIdentity(api, signal)), identityPollMs, [
+    isRejected,
+  ]);
+  const { data: identity, error } = polled;
+  const isRejectedNow = codeOf(error) === "UNAUTHENTICATED";
+  useEffect(() => {
+    if (!isRejectedNow) return;
+    writeStored("sessionStorage", "token", undefined);
+    setRejected(true);
+  }, [isRejectedNow]);
+  const session = useMemo(() => identity && { api, client, identity }, [JSON.stringify(identity)]);
+  if (isRejected || isRejectedNow || wantsSignIn) {
+    const hasEnded = !wantsSignIn && token !== undefined;
+    const onCancel = wantsSignIn ? () => setWantsSignIn(false) : hasEnded ? () => onToken(undefined) : undefined;
+    return (
+      <Frame>
+        <SignIn hasEnded={hasEnded} onSignIn={onToken} onCancel={onCancel} />
+      </Frame>
+    );
+  }
+  if (session === undefined)
+    return (
+      <Frame>
+        <Loaded polled={polled}>{() => null}</Loaded>
+      </Frame>
+    );
+  const account = (
+    <Account identity={session.identity} onSignIn={() => setWantsSignIn(true)} onSignOut={() => onToken(undefined)} />
+  );
+  return (
+    <SessionContext.Provider value={session}>
+      <Views account={account} />
+    </SessionContext.Provider>
+  );
+}
+
+interface AccountProps {
+  readonly identity: Identity;
+  readonly onSignIn: () => void;
+  readonly onSignOut: () => void;
+}
+
+function Account({ identity: { name, mode }, onSignIn, onSignOut }: AccountProps): VNode | null {
+  if (mode === "off") return null;
+  return (
+    <>
+      {name !== null && <Badge title="The name of your token">{visibleText(name)}</Badge>}
+      <Button kind="quiet" small onClick={name === null ? onSignIn : onSignOut}>
+        {name === null ? "Sign in" : "Sign out"}
+      </Button>
+    </>
+  );
+}

@@ -1,0 +1,70 @@
+/**
+ * @module
+ * Modal dialogs. The browser keeps the focus inside, closes them on Escape, and restores the focus.
+ */
+
+import type { ComponentChildren, VNode } from "preact";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { useAction } from "../api/use-action.ts";
+import { Button } from "./controls.tsx";
+import { Problem } from "./states.tsx";
+
+interface DialogProps {
+  readonly title: string;
+  readonly onClose: () => void;
+  readonly children?: ComponentChildren;
+}
+
+/** Open for as long as it is rendered. */
+export function Dialog({ title, onClose, children }: DialogProps): VNode {
+  const id = useId();
+  const ref = useRef<HTMLDialogElement>(null);
+  useLayoutEffect(() => {
+    const dialog = ref.current;
+    dialog?.showModal();
+    return () => dialog?.close();
+  }, []);
+  return (
+    <dialog ref={ref} aria-labelledby={id} onClose={({ currentTarget }) => currentTarget.isConnected && onClose()}>
+      <h2 id={id}>{title}</h2>
+      {children}
+    </dialog>
+  );
+}
+
+interface ConfirmProps extends DialogProps {
+  /** The text of the button that confirms. */
+  readonly action: string;
+  readonly danger?: boolean;
+  readonly disabled?: boolean;
+  /** The dialog closes when this resolves, and shows the error when it rejects. */
+  readonly onConfirm: () => Promise<unknown>;
+}
+
+/** Asks before an action. With fields as children, it is a form. */
+export function Confirm({ title, action, danger, disabled, onConfirm, onClose, children }: ConfirmProps): VNode {
+  const { isBusy, error, run } = useAction();
+  const submit = (event: Event): void => {
+    event.preventDefault();
+    run(() => onConfirm().then(onClose));
+  };
+  return (
+    <Dialog title={title} onClose={onClose}>
+      <form class="stack" onSubmit={submit}>
+        {children}
+        <Problem error={error} isWrite />
+        <div class="row end">
+          <Button onClick={onClose}>Cancel</Button>
+          <Button
+            type="submit"
+            kind={danger === true ? "danger" : "primary"}
+            busy={isBusy}
+            disabled={disabled === true}
+          >
+            {action}
+          </Button>
+        </div>
+      </form>
+    </Dialog>
+  );
+}

@@ -1,0 +1,95 @@
+/**
+ * @module
+ * What a view shows instead of data, or beside it: empty, loading, forbidden and failed.
+ */
+
+import type { ComponentChildren, VNode } from "preact";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
+import { codeOf } from "../api/api.ts";
+import { useConnection } from "../api/session.ts";
+import type { Polled } from "../api/use-poll.ts";
+import type { Tone } from "./controls.tsx";
+import { visibleText } from "./visible-text.ts";
+
+interface MessageProps {
+  readonly title: string;
+  readonly children?: ComponentChildren;
+}
+
+export function Empty({ title, children }: MessageProps): VNode {
+  return (
+    <div class="state">
+      <strong>{title}</strong>
+      {children && <div class="muted">{children}</div>}
+    </div>
+  );
+}
+
+export function Loading(): VNode {
+  return (
+    <div class="state loading muted" role="status">
+      Loading…
+    </div>
+  );
+}
+
+/** `needs` completes "This needs …". */
+export function Forbidden({ needs }: { readonly needs: string }): VNode {
+  return <Empty title="Not allowed with this token">This needs {needs}.</Empty>;
+}
+
+/** Screen readers announce it. */
+export function Notice({ tone = "info", title, children }: MessageProps & { readonly tone?: Tone }): VNode {
+  return (
+    <div class={`notice ${tone}`} role={tone === "bad" || tone === "warn" ? "alert" : "status"}>
+      <strong>{title}</strong>
+      {children && <div>{children}</div>}
+    </div>
+  );
+}
+
+const titles: Partial<Record<ErrorCode, string>> = {
+  FORBIDDEN: "Not allowed with this token",
+  UNREACHABLE: "The node does not respond",
+  CONNECTION_LOST: "The node does not respond",
+};
+
+/** Shows nothing if `error` is undefined. With `isWrite`, it says so if the change may have been applied. */
+export function Problem({ error, isWrite }: { readonly error: unknown; readonly isWrite?: boolean }): VNode | null {
+  if (error === undefined) return null;
+  const code = codeOf(error);
+  const title = code === undefined ? "That did not work" : (titles[code] ?? errorKinds[code].title);
+  const isUnknown = isWrite === true && error instanceof BalsaError && error.outcome === "unknown";
+  const detail = visibleText(messageOf(error));
+  return (
+    <Notice tone="bad" title={title}>
+      {detail !== title.toLowerCase() && detail}
+      {isUnknown && <p>The change may have been applied. Check before you try again.</p>}
+    </Notice>
+  );
+}
+
+interface LoadedProps<T> {
+  readonly polled: Polled<T>;
+  readonly children: (data: T) => ComponentChildren;
+}
+
+/** Shows the result of `usePoll`. The last data stays while loads fail, unless the token may no longer see it. */
+export function Loaded<T>({ polled: { data, error }, children }: LoadedProps<T>): VNode {
+  const { state } = useConnection();
+  // The shell's banner explains these.
+  const isOutage = state === "lost" || state === "no-quorum";
+  if (codeOf(error) === "FORBIDDEN")
+    return <Empty title="Not allowed with this token">{visibleText(messageOf(error))}</Empty>;
+  if (data !== undefined)
+    return (
+      <>
+        {!isOutage && <Problem error={error} />}
+        {children(data)}
+      </>
+    );
+  if (isOutage) return <Empty title="Not available now">This loads as soon as the cluster responds again.</Empty>;
+  return error === undefined ? <Loading /> : <Problem error={error} />;
+}
