@@ -275,10 +275,20 @@ function* stageDraft(execution: Execution, draft: DraftedChanges, result: Result
       }
       continue;
     }
-    const { key, record, ttlMs } = change;
+    if (change.kind === "deleteAfterPut") {
+      batch.deleteEvenIfAbsent(change.key, { revision, ordinal: ordinal++ }, time);
+      continue;
+    }
+    const { key, record, ttlMs, isRecreated } = change;
     if (ttlMs > 0)
       batch.leases.grant(record.leaseId, { ttlMs, implicit: true, owner: ownerOfNewLeases(execution) }, time);
-    batch.put(key, record.value, record, { revision, ordinal: ordinal++ }, time);
+    batch.put(
+      key,
+      record.value,
+      isRecreated ? { ...record, isRecreated } : record,
+      { revision, ordinal: ordinal++ },
+      time,
+    );
   }
   return { result, changed: draft.changes.length > 0 };
 }

@@ -116,20 +116,21 @@ export class StagedBatch {
     return record?.kind === "value" ? record : undefined;
   }
 
-  /** `expiresAt` excludes a lease. */
+  /** `expiresAt` excludes a lease. With `isRecreated`, the key starts again at version 1. */
   put(
     key: Uint8Array,
     value: Uint8Array,
-    { leaseId, expiresAt }: Lifetime,
+    { leaseId, expiresAt, isRecreated }: Lifetime & { readonly isRecreated?: boolean },
     position: ChangePosition,
     time: number,
   ): void {
     const staged = this.#lookUp(key);
     const old = staged.record?.kind === "value" ? staged.record : undefined;
     const oldBytes = staged.row?.length ?? 0;
-    const createRevision = old?.createRevision ?? position.revision;
+    const continued = isRecreated ? undefined : old;
+    const createRevision = continued?.createRevision ?? position.revision;
     const modRevision = position.revision;
-    const version = (old?.version ?? 0) + 1;
+    const version = (continued?.version ?? 0) + 1;
     const encoded = encodeValue(key, { value, createRevision, modRevision, version, leaseId, expiresAt }, this.#crc32);
     const { hash, row } = encoded;
     const record: ValueRecord = {
@@ -170,6 +171,15 @@ export class StagedBatch {
     this.#delete(key, row, position, time);
     const leaseId = leaseIdOfRow(row);
     if (leaseId !== 0) this.leases.detach(leaseId, key, leaseBytesOf(key, row.length));
+  }
+
+  /** Records a deletion also if the key does not exist, so that its revision has a change. */
+  deleteEvenIfAbsent(key: Uint8Array, position: ChangePosition, time: number): void {
+    const staged = this.#lookUp(key);
+    if (staged.record?.kind === "value") return this.delete(key, staged.record.row, position, time);
+    const change = { key, after: encodeDeleted(key, position.revision, this.#crc32).row, before: staged.row };
+    this.#set(staged, change.after, { kind: "deleted", modRevision: position.revision });
+    this.#recordChange(change, { removed: 0, added: 0 }, position, time);
   }
 
   /** Like `delete`, for a key whose lease the same command removes. The lease's counters are not updated. */

@@ -29,8 +29,17 @@ export interface RecordSource {
 }
 
 export type DraftedChange =
-  /** `ttlMs` above 0: the lease is to be granted. */
-  | { readonly kind: "put"; readonly key: Uint8Array; readonly record: KeyRecord; readonly ttlMs: number }
+  | {
+      readonly kind: "put";
+      readonly key: Uint8Array;
+      readonly record: KeyRecord;
+      /** Above 0: the lease is to be granted. */
+      readonly ttlMs: number;
+      /** The transaction deleted the key before it put it. */
+      readonly isRecreated?: boolean;
+    }
+  /** The transaction put the key before it deleted it, so the state may lack it. */
+  | { readonly kind: "deleteAfterPut"; readonly key: Uint8Array }
   /** The keys with their current rows. */
   | { readonly kind: "delete"; readonly rows: Iterable<Row> };
 

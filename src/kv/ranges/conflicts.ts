@@ -1,12 +1,16 @@
 /**
  * @module
- * Finds range transactions that could change a key twice, whatever the state is.
+ * Finds the range transactions that etcd rejects for a duplicate key, whatever the state is. Its rule misses some
+ * deletions of a key that is also put. Those transactions run, and store only the key's final state (`draft.ts`).
  */
 
 import { compareBytes, type KeyRange } from "../rows/keys.ts";
 import type { RangeOperation, RangeTransaction } from "./transaction.ts";
 
-/** A put or deletion. `position` is that of the branch's operation which contains it. */
+/**
+ * A put or deletion. `position` is that of the nested transaction which contains it. The branch's own deletions come
+ * before all of those, and its own puts after them.
+ */
 interface Put {
   readonly key: Uint8Array;
   readonly position: number;
@@ -22,7 +26,7 @@ interface Writes {
   readonly deletions: Deletion[];
 }
 
-/** Whether some path puts a key twice, or puts a key in a range that it deletes. Deletions may overlap. */
+/** Whether some path puts a key twice, or puts a key that a deletion at an earlier position covers with a bounded range. */
 export function hasConflictingWrites({ success, failure }: RangeTransaction): boolean {
   return writesOf(success) === null || writesOf(failure) === null;
 }
@@ -31,8 +35,8 @@ export function hasConflictingWrites({ success, failure }: RangeTransaction): bo
 function writesOf(branch: readonly RangeOperation[]): Writes | null {
   const writes: Writes = { puts: [], deletions: [] };
   for (const [position, operation] of branch.entries()) {
-    if (operation.kind === "put") writes.puts.push({ key: operation.key, position });
-    if (operation.kind === "delete") writes.deletions.push({ range: operation.range, position });
+    if (operation.kind === "put") writes.puts.push({ key: operation.key, position: branch.length + position });
+    if (operation.kind === "delete") writes.deletions.push({ range: operation.range, position: -1 });
     if (operation.kind !== "txn") continue;
     for (const nested of [writesOf(operation.transaction.success), writesOf(operation.transaction.failure)]) {
       if (nested === null) return null;
@@ -46,21 +50,23 @@ function writesOf(branch: readonly RangeOperation[]): Writes | null {
 /** Sorts and searches: nested transactions may have thousands of writes, too many to compare in pairs. */
 function conflict({ puts, deletions }: Writes): boolean {
   puts.sort((one, other) => compareBytes(one.key, other.key));
-  /** For each put, the number of the run of neighbours that have its position. */
-  const runs: number[] = [];
-  let run = 0;
+  /** For each put, the index of the next one with a later position. */
+  const later: number[] = [];
+  const waiting: number[] = [];
+  const positionAt = (at: number | undefined): number => puts[at ?? puts.length]?.position ?? Infinity;
   for (const [at, put] of puts.entries()) {
     const before = puts[at - 1];
-    if (before !== undefined && before.position !== put.position) {
-      if (compareBytes(before.key, put.key) === 0) return true;
-      run++;
-    }
-    runs.push(run);
+    if (before !== undefined && before.position !== put.position && compareBytes(before.key, put.key) === 0)
+      return true;
+    while (positionAt(waiting.at(-1)) < put.position) later[waiting.pop() ?? 0] = at;
+    waiting.push(at);
+    later.push(puts.length);
   }
   return deletions.some(({ range, position }) => {
-    const first = countBelow(puts, range.from);
-    const last = (range.to === null ? puts.length : countBelow(puts, range.to)) - 1;
-    return first <= last && (puts[first]?.position !== position || runs[first] !== runs[last]);
+    if (range.to === null) return false;
+    let at = countBelow(puts, range.from);
+    while (positionAt(at) <= position) at = later[at] ?? puts.length;
+    return at < countBelow(puts, range.to);
   });
 }
 

@@ -2,14 +2,17 @@
  * @module
  * Evaluates a range transaction without modifying the state, in three passes: the compares choose the path, the path is
  * validated, and its operations run. The state machine then applies the changes atomically.
+ *
+ * The history holds one change per key and revision. So a key that is both put and deleted gets only its last change.
  */
 
 import type { Execution } from "../machine/execution.ts";
 import { type DraftedChange, forEachRecord, itemOf, type Keyed } from "../machine/transaction-run.ts";
 import type { Rejection } from "../result.ts";
-import { type KeyRange, keyName } from "../rows/keys.ts";
+import { compareBytes, type KeyRange, keyName } from "../rows/keys.ts";
 import { PackedRows } from "../rows/packed-rows.ts";
 import type { KeyItem, KeyRecord, ValueRecord } from "../rows/record.ts";
+import type { Row } from "../rows/row.ts";
 import type { Steps } from "../rows/steps.ts";
 import { isEmptyRange, isInRange } from "../transaction.ts";
 import { holdsFor, type RangeCompare } from "./compare.ts";
@@ -17,6 +20,7 @@ import { hasConflictingWrites } from "./conflicts.ts";
 import { itemBytes, needsValues, type Selected, Selector } from "./selection.ts";
 import {
   type BranchResults,
+  isCompacted,
   isSingleKey,
   type RangeDelete,
   type RangeOperationResult,
@@ -27,7 +31,7 @@ import {
 
 export interface RangeDraft extends BranchResults {
   readonly kind: "draft";
-  /** In order. No key appears twice, and no change is empty. */
+  /** In order. No key appears twice, and the list is empty if no key changes. */
   readonly changes: readonly DraftedChange[];
   readonly changedKeys: number;
 }
@@ -38,6 +42,8 @@ interface Path {
   readonly succeeded: boolean;
   readonly operations: readonly (RangePut | RangeRead | RangeDelete | Path)[];
 }
+
+type DraftedPut = Extract<DraftedChange, { kind: "put" }>;
 
 type Exceeded = Extract<Rejection, { kind: "tooLarge" }>["what"];
 
@@ -57,7 +63,9 @@ export function* draftRangeTransaction(
   const rejection = builder.rejection() ?? validate(execution, path);
   if (rejection !== null) return rejection;
   const done = yield* builder.run(path);
-  return builder.rejection() ?? { kind: "draft", ...done, changes: builder.changes, changedKeys: builder.changedKeys };
+  return (
+    builder.rejection() ?? { kind: "draft", ...done, changes: builder.changes(), changedKeys: builder.changedKeys }
+  );
 }
 
 /** Checks all puts before any read, because etcd's clients expect their errors in that order. */
@@ -71,9 +79,9 @@ function validate({ batch, revision: next, compactedRevision }: Execution, path:
       return { kind: "leaseNotFound", leaseId };
   }
   for (const operation of operations) {
-    if (operation.kind !== "range" || operation.revision === 0) continue;
+    if (operation.kind !== "range") continue;
     if (operation.revision >= next) return { kind: "wrongRevision", revision: next - 1 };
-    if (operation.revision < compactedRevision) return { kind: "alreadyCompacted", compactedRevision };
+    if (isCompacted(operation.revision, compactedRevision)) return { kind: "alreadyCompacted", compactedRevision };
   }
   return null;
 }
@@ -82,12 +90,21 @@ function operationsOn({ operations }: Path): readonly (RangePut | RangeRead | Ra
   return operations.flatMap((each) => (each.kind === "txn" ? operationsOn(each) : each));
 }
 
+function* rowsExcept(rows: Iterable<Row>, names: ReadonlySet<string>): Generator<Row> {
+  for (const row of rows) if (!names.has(keyName(row.key))) yield row;
+}
+
 class RangeDraftBuilder {
-  readonly changes: DraftedChange[] = [];
   readonly #execution: Execution;
+  readonly #changes = new Set<DraftedChange>();
   /** The names of the keys that were put or deleted. */
   readonly #changed = new Set<string>();
-  readonly #puts: Keyed<KeyRecord>[] = [];
+  /** The puts whose keys were not deleted since. */
+  readonly #puts = new Set<DraftedPut>();
+  /** The names of the keys that were put after their deletion. */
+  readonly #recreated = new Set<string>();
+  /** Whether a put was to keep the value or lease of a key that the transaction had deleted. */
+  #lacksKey = false;
   /** The first limit that was exceeded. Nothing is read after that. */
   #exceeded: Exceeded | null = null;
   #resultBytes = 0;
@@ -103,7 +120,16 @@ class RangeDraftBuilder {
     return this.#changed.size;
   }
 
+  changes(): DraftedChange[] {
+    const changes = [...this.#changes];
+    if (this.#recreated.size === 0) return changes;
+    return changes.map((change) =>
+      change.kind === "delete" ? { kind: "delete", rows: rowsExcept(change.rows, this.#recreated) } : change,
+    );
+  }
+
   rejection(): Rejection | null {
+    if (this.#lacksKey) return { kind: "keyNotFound" };
     return this.#exceeded === null ? null : { kind: "tooLarge", what: this.#exceeded };
   }
 
@@ -130,7 +156,7 @@ class RangeDraftBuilder {
       case "put":
         return { kind: "put", previous: this.#put(operation) };
       case "range":
-        return { kind: "range", ...(operation.revision === 0 ? yield* this.#select(operation) : unread) };
+        return { kind: "range", ...(operation.revision <= 0 ? yield* this.#select(operation) : unread) };
       case "delete":
         return yield* this.#delete(operation);
       case "txn":
@@ -147,10 +173,14 @@ class RangeDraftBuilder {
     return holds ?? holdsFor(compare, undefined);
   }
 
-  /** No other operation changes the key, so the state before the transaction has its record. */
+  /** No other operation puts the key. So it was deleted, or the state before the transaction has its record. */
   #put({ key, value, leaseId, previous }: RangePut): KeyItem | null {
     const { batch, revision, limits } = this.#execution;
-    const old = batch.present(key);
+    const name = keyName(key);
+    const isRecreated = this.#changed.has(name);
+    if (isRecreated) this.#recreated.add(name);
+    this.#lacksKey ||= isRecreated && (value === null || leaseId === null);
+    const old = isRecreated ? undefined : batch.present(key);
     const record: KeyRecord = {
       value: value ?? old?.value ?? new Uint8Array(0),
       createRevision: old?.createRevision ?? revision,
@@ -159,9 +189,10 @@ class RangeDraftBuilder {
       leaseId: leaseId ?? old?.leaseId ?? 0,
       expiresAt: leaseId === null ? old?.expiresAt : undefined,
     };
-    this.#changed.add(keyName(key));
-    this.#puts.push({ key, value: record });
-    this.changes.push({ kind: "put", key, record, ttlMs: 0 });
+    const change: DraftedPut = { kind: "put", key, record, ttlMs: 0, isRecreated };
+    this.#changed.add(name);
+    this.#puts.add(change);
+    this.#changes.add(change);
     // A short request could otherwise write thousands of large values again, in one batch.
     if (value === null) this.#keptBytes += record.value.length;
     if (this.#keptBytes > limits.keptBytesMax) this.#exceeded ??= "keptValues";
@@ -176,8 +207,8 @@ class RangeDraftBuilder {
       return this.#fitsResult(selector.bytes);
     };
     yield* this.#scan(read.range, visit);
-    for (const put of this.#puts) if (isInRange(put.key, read.range) && this.#countScanned(put)) visit(put);
-    if (this.#puts.length > 0) yield null;
+    for (const { key, record: value } of yield* this.#putsIn(read.range))
+      if (this.#countScanned({ key, value })) visit({ key, value });
     const selected = selector.finish();
     for (const item of selected.items) this.#returned(item);
     return selected;
@@ -197,8 +228,21 @@ class RangeDraftBuilder {
       if (previous) items.push(this.#returned(itemOf(key, record, true)));
       return true;
     });
-    if (rows.length > 0) this.changes.push({ kind: "delete", rows });
-    return { kind: "delete", deleted: rows.length, previous: items };
+    if (rows.length > 0) this.#changes.add({ kind: "delete", rows });
+    const puts = yield* this.#putsIn(range);
+    for (const put of puts) {
+      this.#puts.delete(put);
+      this.#changes.delete(put);
+      this.#changes.add({ kind: "deleteAfterPut", key: put.key });
+      if (previous) items.push(this.#returned(itemOf(put.key, put.record, true)));
+    }
+    if (puts.length > 0) items.sort((one, other) => compareBytes(one.key, other.key));
+    return { kind: "delete", deleted: rows.length + puts.length, previous: items };
+  }
+
+  *#putsIn(range: KeyRange): Steps<DraftedPut[]> {
+    if (this.#puts.size > 0) yield null;
+    return [...this.#puts].filter(({ key }) => isInRange(key, range));
   }
 
   /** Visits the keys that the transaction has not changed, ascending, until `visit` returns false. */

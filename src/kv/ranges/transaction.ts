@@ -26,7 +26,7 @@ export interface RangePut {
 export interface RangeRead extends Selection {
   readonly kind: "range";
   readonly range: KeyRange;
-  /** 0: the current state, with the changes of earlier operations. */
+  /** 0 or less: the current state, with the changes of earlier operations. But see `isCompacted`. */
   readonly revision: number;
 }
 
@@ -83,6 +83,11 @@ export function partsOf({ compares, success, failure }: RangeTransaction): numbe
   for (const operation of [...success, ...failure])
     parts += operation.kind === "txn" ? 1 + partsOf(operation.transaction) : 1;
   return parts;
+}
+
+/** Whether a read's revision is too old. As in etcd, a store that was never compacted counts as compacted at -1. */
+export function isCompacted(revision: number, compactedRevision: number): boolean {
+  return revision !== 0 && revision < (compactedRevision === 0 ? -1 : compactedRevision);
 }
 
 /** Whether `from` is the only possible key in the range. */

@@ -88,7 +88,7 @@ export class TransactionService {
 }
 
 function isPastRead(operation: RangeOperation): operation is RangeRead {
-  return operation.kind === "range" && operation.revision !== 0;
+  return operation.kind === "range" && operation.revision > 0;
 }
 
 function assertWithinLimits(scannedKeys: number, resultBytes: number): void {

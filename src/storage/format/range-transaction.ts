@@ -22,7 +22,7 @@ import { readRange, writeRange } from "./transaction.ts";
 
 const opcodes = { put: 1, range: 2, delete: 3, txn: 4, putKeepingLease: 5 } as const;
 /** The length of each operation's list, including the opcode. Indexed by opcode. */
-const lengths = [undefined, 5, 12, 4, 2, 4] as const;
+const lengths = [undefined, 5, 13, 4, 2, 4] as const;
 const targets = ["value", "leaseId", ...numberTargets] as const;
 const returned = ["count", "keys", "values"] as const;
 
@@ -64,7 +64,18 @@ function readBranch(items: CommandReader, depth: number): RangeOperation[] {
   return operations;
 }
 
-/** A version or revision takes two items: whether it is negative, and its magnitude. */
+/** A signed number takes two items: whether it is negative, and its magnitude. */
+function writeSigned(writer: CborWriter, value: number): void {
+  writer.writeBoolean(value < 0);
+  writer.writeUint(Math.abs(value));
+}
+
+function readSigned(items: CommandReader): number {
+  const [isNegative, magnitude] = [items.boolean(), items.uint()];
+  if (isNegative && magnitude === 0) throw new CommandFormatError("a negative 0 in its transaction");
+  return isNegative ? -magnitude : magnitude;
+}
+
 function lengthOfCompare(target: RangeCompare["target"]): number {
   return target === "value" || target === "leaseId" ? 5 : 6;
 }
@@ -76,8 +87,7 @@ function writeCompare(writer: CborWriter, compare: RangeCompare): void {
   writer.writeUint(compareOperators.indexOf(compare.operator));
   if (compare.target === "value") return writer.writeBytes(compare.operand);
   if (compare.target === "leaseId") return writeLeaseId(writer, compare.operand);
-  writer.writeBoolean(compare.operand < 0);
-  writer.writeUint(Math.abs(compare.operand));
+  writeSigned(writer, compare.operand);
 }
 
 function readCompare(items: CommandReader): RangeCompare {
@@ -88,9 +98,7 @@ function readCompare(items: CommandReader): RangeCompare {
   expectLength(length, lengthOfCompare(target));
   if (target === "value") return { range, target, operator, operand: items.content() };
   if (target === "leaseId") return { range, target, operator, operand: items.leaseId() };
-  const [isNegative, magnitude] = [items.boolean(), items.uint()];
-  if (isNegative && magnitude === 0) throw new CommandFormatError("a compare with a negative 0");
-  return { range, target, operator, operand: isNegative ? -magnitude : magnitude };
+  return { range, target, operator, operand: readSigned(items) };
 }
 
 function writeOperation(writer: CborWriter, operation: RangeOperation): void {
@@ -143,7 +151,7 @@ function writePut(writer: CborWriter, { key, value, previous, leaseId }: RangePu
 
 function writeRead(writer: CborWriter, read: RangeRead): void {
   writeRange(writer, read.range);
-  writer.writeUint(read.revision);
+  writeSigned(writer, read.revision);
   writer.writeUint(sortTargets.indexOf(read.sortBy));
   writer.writeBoolean(read.order === "desc");
   writer.writeUint(read.limit);
@@ -158,7 +166,7 @@ function readRead(items: CommandReader): RangeRead {
   return {
     kind: "range",
     range: readRange(items),
-    revision: items.uint(),
+    revision: readSigned(items),
     sortBy: readChoice(items, sortTargets),
     order: items.boolean() ? "desc" : "asc",
     limit: items.uint(),

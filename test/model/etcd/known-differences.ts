@@ -8,7 +8,7 @@ import { revisionOf } from "./watch-stream.ts";
 
 /**
  * Whether a key is both put and deleted in a way that etcd overlooks: the range has no end, or a later nested
- * transaction deletes what an earlier one puts. Balsa rejects these as duplicate keys.
+ * transaction deletes what an earlier one puts. Watches get two events from etcd, and only the last from Balsa.
  */
 export function hasOverlookedConflict({ success = [], failure = [] }: ITxnRequest): boolean {
   return [success, failure].some((branch) =>
@@ -23,6 +23,11 @@ export function hasOverlookedConflict({ success = [], failure = [] }: ITxnReques
       });
     }),
   );
+}
+
+/** etcd panics if such a put follows the deletion of its key. */
+export function keepsValueOrLease(txn: ITxnRequest): boolean {
+  return flatten({ request_txn: txn }).some(({ request_put: put }) => put?.ignore_value || put?.ignore_lease);
 }
 
 function flatten(operation: IRequestOp): readonly IRequestOp[] {

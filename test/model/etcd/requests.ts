@@ -14,7 +14,7 @@ import type {
   IWatchCreateRequest,
 } from "etcd3";
 import type { Random } from "../../../scripts/stage/random.ts";
-import { hasOverlookedConflict } from "./known-differences.ts";
+import { hasOverlookedConflict, keepsValueOrLease } from "./known-differences.ts";
 
 const bytesOf = (text: string): Buffer => Buffer.from(text, "latin1");
 
@@ -29,6 +29,8 @@ export class Requests {
   /** The store's revision, and that of its last compaction. The caller updates them. */
   revision = 1;
   compacted = 0;
+  /** The last revision that may have changed a key twice in etcd. No watch reads it. */
+  changedTwice = 0;
   readonly #random: Random;
 
   constructor(random: Random) {
@@ -89,7 +91,8 @@ export class Requests {
 
   txn(): ITxnRequest {
     const txn = this.#txn(1);
-    return hasOverlookedConflict(txn) ? this.txn() : txn;
+    // Rare, because each one ends the watches.
+    return !hasOverlookedConflict(txn) || (!keepsValueOrLease(txn) && this.chance(0.5)) ? txn : this.txn();
   }
 
   #txn(depth: number): ITxnRequest {
@@ -107,9 +110,11 @@ export class Requests {
   }
 
   watch(): IWatchCreateRequest {
+    const start = Math.max(0, this.someRevision());
+    const isReadable = start > 0 && start >= this.compacted;
     return {
       ...this.#keyRange(0.7),
-      ...(this.chance(0.5) && { start_revision: Math.max(0, this.someRevision()) }),
+      ...(this.chance(0.5) && { start_revision: isReadable ? Math.max(start, this.changedTwice + 1) : start }),
       ...(this.chance(0.2) && { watch_id: 1 + this.#random.below(40) }),
       filters: (["Noput", "Nodelete"] as const).filter(() => this.chance(0.15)),
       prev_kv: this.chance(0.5),
@@ -152,8 +157,6 @@ export class Requests {
     if (roll < 0.35) return { request_put: this.put() };
     if (roll < 0.5) return { request_delete_range: this.deleteRange() };
     if (roll < 0.7 && depth < depthMax) return { request_txn: this.#txn(depth + 1) };
-    // In a transaction, etcd takes a negative revision for a compacted one. Balsa takes it for "now", as in a Range.
-    const range = this.range();
-    return { request_range: { ...range, revision: Math.max(0, Number(range.revision ?? 0)) } };
+    return { request_range: this.range() };
   }
 }

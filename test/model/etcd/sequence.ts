@@ -7,7 +7,7 @@ import type { Etcd3, IWatchCreateRequest } from "etcd3";
 import { Random } from "../../../scripts/stage/random.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { differenceOf, render } from "./difference.ts";
-import { withoutCompactedDetails } from "./known-differences.ts";
+import { hasOverlookedConflict, withoutCompactedDetails } from "./known-differences.ts";
 import { Requests } from "./requests.ts";
 import { WatchStream } from "./watch-stream.ts";
 
@@ -75,7 +75,7 @@ class Sequence {
       [20, () => this.#call("Range", requests.range(), ({ kv }, request) => kv.range(request))],
       [22, () => this.#call("Put", requests.put(), ({ kv }, request) => kv.put(request))],
       [4, () => this.#call("DeleteRange", requests.deleteRange(), ({ kv }, request) => kv.deleteRange(request))],
-      [34, () => this.#call("Txn", requests.txn(), ({ kv }, request) => kv.txn(request))],
+      [34, () => this.#txn()],
       [2, () => this.#compact()],
       [5, () => this.#call("LeaseGrant", requests.grant(), ({ leaseClient }, body) => leaseClient.leaseGrant(body))],
       [
@@ -123,6 +123,14 @@ class Sequence {
     const known = this.#differences.length;
     await this.#call("all keys", allKeys, ({ kv }, request) => kv.range(request));
     return this.#differences.length === known;
+  }
+
+  async #txn(): Promise<void> {
+    const request = this.#requests.txn();
+    const mayChangeTwice = hasOverlookedConflict(request);
+    while (mayChangeTwice && this.#watches.size > 0) await this.#cancelWatch();
+    await this.#call("Txn", request, ({ kv }) => kv.txn(request));
+    if (mayChangeTwice) this.#requests.changedTwice = this.#requests.revision;
   }
 
   async #compact(): Promise<void> {

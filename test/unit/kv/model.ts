@@ -12,7 +12,7 @@ import type { LeaseId } from "../../../src/kv/rows/lease-id.ts";
 import type { Transaction, TransactionOperation } from "../../../src/kv/transaction.ts";
 import { changesTwice } from "./changes-twice-model.ts";
 import { changeMetadata, type ModelMetadataItem } from "./metadata-model.ts";
-import { holds, runRangeTransaction } from "./range-model.ts";
+import { holds, netChanges, runRangeTransaction } from "./range-model.ts";
 import { WriteSessionModel } from "./write-session-model.ts";
 
 export interface ModelRecord {
@@ -194,7 +194,12 @@ export class Model {
         return { kind: "txn", ...this.#transact(work, operation.transaction, { keys: 0 }) };
       case "rangeTxn": {
         const [put, remove] = [this.#put.bind(this, work), this.#delete.bind(this, work)];
-        return runRangeTransaction({ before: this, records: work.records, put, delete: remove }, operation.transaction);
+        const net = () => netChanges(work.changes, this.records);
+        const putKeys = () => net().flatMap(({ key, record }) => (record === null ? [] : key));
+        const store = { before: this, records: work.records, put, delete: remove, putKeys };
+        const result = runRangeTransaction(store, operation.transaction);
+        work.changes.splice(0, work.changes.length, ...net());
+        return result;
       }
       case "leaseGrant": {
         const leaseId = this.#grant(work, operation.ttlMs, false);

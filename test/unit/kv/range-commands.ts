@@ -68,6 +68,7 @@ function rarely<Value>(rare: fc.Arbitrary<Value>, usual: fc.Arbitrary<Value>): f
 
 export function rangeTransactions({ key, value, leaseId, ...others }: Generators): fc.Arbitrary<RangeTransaction> {
   const range = fc.oneof(others.range, key.map(rangeOfKey));
+  const endless = key.map((from) => ({ from, to: null }));
   const operator = fc.constantFrom(...compareOperators);
   const revision = rarely(fc.nat(8), fc.constant(0));
   const bounds = fc.record({ min: revision, max: revision });
@@ -84,11 +85,11 @@ export function rangeTransactions({ key, value, leaseId, ...others }: Generators
       leaseId: rarely(fc.constant(null), rarely(leaseId, fc.constant(0))),
       previous: fc.boolean(),
     }),
-    fc.record({ kind: fc.constant("delete" as const), range, previous: fc.boolean() }),
+    fc.record({ kind: fc.constant("delete" as const), range: fc.oneof(range, endless), previous: fc.boolean() }),
     fc.record({
       kind: fc.constant("range" as const),
       range: rarely(range, fc.oneof(range, fc.constant(keys("*")))),
-      revision,
+      revision: rarely(fc.constantFrom(-1, -2), revision),
       sortBy: fc.constantFrom(...sortTargets),
       order: fc.constantFrom("asc" as const, "desc" as const),
       limit: fc.nat(3),

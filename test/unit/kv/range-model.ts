@@ -25,10 +25,11 @@ export interface ModelStore {
   readonly records: Records;
   put(key: string, value: string, leaseId: LeaseId, expiresAt: number | undefined): void;
   delete(key: string): void;
+  putKeys(): readonly string[];
 }
 
 export function runRangeTransaction(store: ModelStore, transaction: RangeTransaction): Plain {
-  if (pathsThrough(transaction).some(conflicts)) return { kind: "keyChangedTwice" };
+  if (conflicts(transaction)) return { kind: "keyChangedTwice" };
   const { records, leases, revision, compactedRevision } = store.before;
   const path = pathTaken(records, transaction);
   for (const put of path.filter((each) => each.kind === "put")) {
@@ -37,26 +38,48 @@ export function runRangeTransaction(store: ModelStore, transaction: RangeTransac
   }
   for (const read of path.filter((each) => each.kind === "range")) {
     if (read.revision > revision) return { kind: "wrongRevision", revision };
-    if (read.revision > 0 && read.revision < compactedRevision) return { kind: "alreadyCompacted", compactedRevision };
+    if (read.revision !== 0 && read.revision < (compactedRevision || -1))
+      return { kind: "alreadyCompacted", compactedRevision };
+  }
+  for (const [at, put] of path.entries()) {
+    if (put.kind !== "put" || (put.value !== null && put.leaseId !== null)) continue;
+    const isDeleted = path.slice(0, at).some((each) => each.kind === "delete" && contains(each.range, text(put.key)));
+    if (isDeleted) return { kind: "keyNotFound" };
   }
   return { ...run(store, { kind: "txn", transaction }), kind: "rangeTxn" };
 }
 
-function pathsThrough({ success, failure }: RangeTransaction): RangeOperation[][] {
-  return [success, failure].flatMap((branch) => {
-    let paths: RangeOperation[][] = [[]];
-    for (const operation of branch) {
-      const further = operation.kind === "txn" ? pathsThrough(operation.transaction) : [[operation]];
-      paths = paths.flatMap((path) => further.map((more) => [...path, ...more]));
-    }
-    return paths;
-  });
+/** Compares all pairs of operations in each branch. */
+function conflicts({ success, failure }: RangeTransaction): boolean {
+  return [success, failure].some((branch) =>
+    branch.some((putting, putAt) => {
+      if (putting.kind === "txn" && conflicts(putting.transaction)) return true;
+      const keys = flatten(putting).flatMap((each) => (each.kind === "put" ? text(each.key) : []));
+      return branch.some((other, otherAt) => {
+        const isLaterTxn = putAt < otherAt && putting.kind === "txn" && other.kind === "txn";
+        const collides = (each: RangeOperation, key: string): boolean =>
+          each.kind === "put"
+            ? text(each.key) === key
+            : each.kind === "delete" && !isLaterTxn && each.range.to !== null && contains(each.range, key);
+        return putAt !== otherAt && flatten(other).some((each) => keys.some((key) => collides(each, key)));
+      });
+    }),
+  );
 }
 
-function conflicts(path: readonly RangeOperation[]): boolean {
-  const puts = path.flatMap((each) => (each.kind === "put" ? text(each.key) : []));
-  const deletesPut = path.some((each) => each.kind === "delete" && puts.some((key) => contains(each.range, key)));
-  return deletesPut || new Set(puts).size < puts.length;
+function flatten(operation: RangeOperation): readonly RangeOperation[] {
+  if (operation.kind !== "txn") return [operation];
+  return [...operation.transaction.success, ...operation.transaction.failure].flatMap(flatten);
+}
+
+/** Keeps each key's last change, as a change from the state before the transaction. */
+export function netChanges<Change extends { readonly key: string }>(
+  changes: readonly Change[],
+  before: Records,
+): Change[] {
+  return changes
+    .filter(({ key }, at) => changes.findLastIndex((other) => other.key === key) === at)
+    .map((change, ordinal) => ({ ...change, ordinal, previous: before.get(change.key) ?? null }));
 }
 
 function pathTaken(records: Records, { compares, success, failure }: RangeTransaction): RangeOperation[] {
@@ -76,11 +99,14 @@ function run(store: ModelStore, operation: RangeOperation): Plain {
     }
     case "delete": {
       const items = itemsIn(store.records, operation.range);
-      for (const { key } of items) store.delete(key);
+      // The keys that this transaction has put come last, in the order of their puts.
+      const keys = items.filter(({ modRevision }) => modRevision <= store.before.revision).map(({ key }) => key);
+      for (const key of [...keys, ...store.putKeys().filter((each) => contains(operation.range, each))])
+        store.delete(key);
       return { kind: "delete", deleted: items.length, previous: operation.previous ? items : [] };
     }
     case "range":
-      return select(operation.revision === 0 ? store.records : new Map(), operation);
+      return select(operation.revision <= 0 ? store.records : new Map(), operation);
     case "txn": {
       const { compares, success, failure } = operation.transaction;
       const succeeded = compares.every((compare) => holds(store.before.records, compare));

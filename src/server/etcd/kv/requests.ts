@@ -114,7 +114,8 @@ export function parseTxn(
 
 function parseOperation(operation: Decoded<"RequestOp">, widthMax: number): RangeOperation {
   const { requestRange, requestPut, requestDeleteRange, requestTxn } = operation;
-  if (requestRange !== undefined) return parseRange(requestRange);
+  // Only within a transaction does etcd check a negative revision.
+  if (requestRange !== undefined) return { ...parseRange(requestRange), revision: requestRange.revision };
   if (requestPut !== undefined) return parsePut(requestPut);
   if (requestDeleteRange !== undefined) return parseDelete(requestDeleteRange);
   if (requestTxn !== undefined) return { kind: "txn", transaction: parseTxn(requestTxn, widthMax) };

@@ -9,6 +9,7 @@ import { holdsFor, type RangeCompare } from "../../../kv/ranges/compare.ts";
 import { itemBytes, needsValues, type Selected, type Selection, Selector } from "../../../kv/ranges/selection.ts";
 import {
   type BranchResults,
+  isCompacted,
   isSingleKey,
   type RangeOperationResult,
   type RangeRead,
@@ -71,8 +72,8 @@ export class Query implements SteppedView {
   /** Undefined if the read's revision is readable. */
   checkRevision({ revision }: RangeRead): BadRevision | undefined {
     const { view } = this;
-    if (revision === 0 || view.availabilityOf(revision) === "readable") return undefined;
     if (revision > view.revision) return { kind: "wrongRevision", revision: view.revision };
+    if (!isCompacted(revision, view.compactedRevision)) return undefined;
     return { kind: "alreadyCompacted", compactedRevision: view.compactedRevision };
   }
 
@@ -86,7 +87,7 @@ export class Query implements SteppedView {
   async select(read: RangeRead): Promise<Selected> {
     const { range, limit } = read;
     const { counts } = this.#dependencies;
-    const revision = read.revision === 0 ? this.view.revision : read.revision;
+    const revision = read.revision <= 0 ? this.view.revision : read.revision;
     if (read.returns === "count" && !isSingleKey(range))
       return { items: [], count: await counts.count(this, range, revision), more: false };
 

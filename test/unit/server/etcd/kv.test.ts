@@ -241,6 +241,39 @@ describe("etcd: KV", () => {
     });
   });
 
+  it("puts and deletes one key where etcd does", async () => {
+    const rest = { requestDeleteRange: { key: "a", rangeEnd: "\0", prevKv: true } };
+    expect(await send("Txn", { success: [rest, put("a", { ignoreLease: true })] })).to.equal(
+      "etcdserver: key not found",
+    );
+    const recreated = await send("Txn", { success: [rest, put("a", { value: "new", prevKv: true })] });
+    expect(recreated).to.have.deep.nested.property("responses[1].responsePut", { header: 6 });
+    const compare = [{ key: "a", target: CompareTarget.CREATE, createRevision: 6 }];
+    expect(await send("Txn", { compare })).to.include({ succeeded: true });
+    expect(await send("Range", { key: "a", revision: 5 })).to.have.deep.property("kvs", ["a=3"]);
+    const later = nested([{ requestDeleteRange: { key: "x" } }]);
+    expect(await send("Txn", { success: [nested([put("x")]), later] })).to.include({ header: 7 });
+    expect(await send("Txn", { success: [put("b"), rest] })).to.have.deep.nested.property(
+      "responses[1].responseDeleteRange",
+      { header: 8, deleted: 2, prevKvs: ["a=new", "b="] },
+    );
+    expect(await send("Range", all)).to.deep.equal({ header: 8 });
+  });
+
+  it("reads revision -1 in a Txn only until the first compaction, and no lower one", async () => {
+    const read = (revision: number): Promise<unknown[]> =>
+      Promise.all(
+        [[], [{ requestDeleteRange: { key: "x" } }]].map((writes) =>
+          send("Txn", { success: [{ requestRange: { key: "a", revision } }, ...writes] }),
+        ),
+      );
+    for (const response of await read(-1))
+      expect(response).to.nested.include({ "responses[0].responseRange.count": 1 });
+    expect(await read(-2)).to.deep.equal([compacted, compacted]);
+    await send("Compact", { revision: 2 });
+    expect(await read(-1)).to.deep.equal([compacted, compacted]);
+  });
+
   it("evaluates compares alike in both kinds of Txn", async () => {
     const { GREATER, NOT_EQUAL } = CompareResult;
     const compares: readonly (readonly [Fields, boolean])[] = [
