@@ -9,6 +9,7 @@
 
 import { afterRevision, compareBytes, type KeyRange } from "../../../kv/rows/keys.ts";
 import type { ReadView } from "../../../kv/state-view.ts";
+import { isEmptyRange } from "../../../kv/transaction.ts";
 
 /** Each listing in progress needs one. */
 const anchorsMax = 256;
@@ -36,6 +37,8 @@ export class RangeCounts {
 
   /** The number of keys in the range at `revision`, which must be readable. */
   async count(source: SteppedView, range: KeyRange, revision: number): Promise<number> {
+    // An inverted range may share a bound with an anchor, but is no part of it.
+    if (isEmptyRange(range)) return 0;
     const anchor = this.#nearest(range, revision, source.view.historyFrom);
     const adjusted = anchor === undefined ? undefined : await adjust(source, anchor, range, revision);
     const count = adjusted ?? (await scanCount(source, range, revision));

@@ -88,6 +88,13 @@ describe("service: range queries", () => {
     });
   });
 
+  it("count no key in an inverted range that shares a bound with a counted one", async () => {
+    const node = filledNode(600);
+    const count = async (from: number, to: number): Promise<number> =>
+      (await select(node, rangeRead("k/", { returns: "count", range: { from: keyAt(from), to: keyAt(to) } }))).count;
+    expect([await count(200, 400), await count(200, 100), await count(500, 400)]).to.deep.equal([200, 0, 0]);
+  });
+
   it("count exactly, whatever was counted, written and compacted before (seed 37)", async () => {
     const random = new Random(37);
     const node = filledNode(600);

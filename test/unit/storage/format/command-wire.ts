@@ -146,7 +146,8 @@ function wireOfRangeStep(operation: RangeOperation): unknown[] {
       const sortBy = ["key", "version", "createRevision", "modRevision", "value"].indexOf(operation.sortBy);
       const returns = ["count", "keys", "values"].indexOf(operation.returns);
       const bounds = [createRevision.min, createRevision.max, modRevision.min, modRevision.max];
-      return [2, range.from, range.to, revision, sortBy, order === "desc", limit, returns, ...bounds];
+      const signed = [revision < 0, Math.abs(revision)];
+      return [2, range.from, range.to, ...signed, sortBy, order === "desc", limit, returns, ...bounds];
     }
     case "delete":
       return [3, operation.range.from, operation.range.to, operation.previous];
