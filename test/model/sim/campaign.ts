@@ -15,6 +15,8 @@ export interface CampaignOptions {
   /** Every n-th seed runs a second time, and must produce the same trace. */
   readonly repeatEvery: number;
   readonly onProgress: (done: Progress) => void;
+  /** Ends the campaign before all `seeds` have run. */
+  readonly isEnough?: (seeds: number, coverage: Coverage) => boolean;
 }
 
 export interface Progress {
@@ -64,6 +66,7 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
       failure = differenceOf(result, again);
     }
     options.onProgress(progress());
+    if (options.isEnough?.(seeds, coverage) === true) break;
   }
   return { ...progress(), events, repeated, coverage, failure };
 }

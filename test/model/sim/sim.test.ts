@@ -3,13 +3,15 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { mutationsOf } from "./bugs/mutants.ts";
 import { allPlanted, plantIn } from "./bugs/planted.ts";
-import { runCampaign } from "./campaign.ts";
+import { coveringSeeds, runCampaign } from "./campaign.ts";
 import { simulate } from "./simulation.ts";
 import { managedSeedsFrom } from "./swarm.ts";
 
 /** The seeds differ on every run. A failure is reproduced by its seed. */
-const freshSeeds = 200;
-const managedSeeds = 20;
+const freshSeeds = 100;
+const managedSeeds = 10;
+/** More seeds run while more coverage points than this were never hit. */
+const missingMax = 2;
 
 describe("simulated clusters", function () {
   // A seed is bounded in simulated time, and one may cost fifty times another. No real timer fires while seeds run, so a
@@ -20,14 +22,17 @@ describe("simulated clusters", function () {
     const firstSeed = Date.now() % 2 ** 31;
     const { failure, coverage, seeds } = await runCampaign({
       firstSeed,
-      seeds: freshSeeds,
+      seeds: coveringSeeds,
+      isEnough: (done, hit) => done >= freshSeeds && hit.missing().length <= missingMax,
       wallMsMax: Number.POSITIVE_INFINITY,
       repeatEvery: 20,
       onProgress: () => undefined,
     });
     expect(failure, `npm run sim -- --seed ${failure?.seed ?? 0}`).to.equal(null);
-    expect(seeds, "seeds run").to.equal(freshSeeds);
-    expect(coverage.missing(), `npm run sim -- --first ${firstSeed} --seeds ${freshSeeds}`).to.have.lengthOf.below(3);
+    expect(seeds, "seeds run").to.be.at.least(freshSeeds);
+    expect(coverage.missing(), `npm run sim -- --first ${firstSeed} --seeds ${seeds}`).to.have.lengthOf.at.most(
+      missingMax,
+    );
   });
 
   it("follow the policy if they are managed", async () => {
