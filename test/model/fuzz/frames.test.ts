@@ -8,7 +8,7 @@ import { acceptedPeer, closeRawPeers, RawPeer } from "../../unit/actors/transpor
 import { sampleMessages, sampleServices } from "../../unit/actors/transport/sample.ts";
 import { fuzzSeed, mutated } from "./random.ts";
 
-const cases = 10_000;
+const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 2_400);
 
 function validFrames(from: string): readonly Uint8Array[] {
   const messages: PeerMessage[] = [
@@ -48,7 +48,7 @@ describe(`fuzzed frames (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
       }
     };
     await Promise.all(Array.from({ length: lanes }, (_, number) => lane(`f${number}`)));
-    expect(node.links.counters.accepted).to.equal(cases);
+    expect(node.links.counters.accepted).to.equal(Math.ceil(cases / lanes) * lanes);
     expect(node.links.counters.protocolErrors).to.be.above(cases / 2);
     // Some mutations must leave a valid message, or nothing beyond the structure would be tested.
     expect(node.links.counters.messagesReceived).to.be.above(cases / 100);

@@ -60,10 +60,11 @@ describe("the complement of a set of prefixes", () => {
     fc.assert(
       fc.property(fc.array(word, { maxLength: 5 }), (prefixes) => {
         const gaps = rangesOutside(prefixes);
-        for (const key of keys) {
+        const misplaced = keys.filter((key) => {
           const isInside = prefixes.some((prefix) => prefix.every((letter, at) => key[at] === letter));
-          expect(gaps.filter((gap) => isWithin(key, gap)).length, String(key)).to.equal(isInside ? 0 : 1);
-        }
+          return gaps.filter((gap) => isWithin(key, gap)).length !== (isInside ? 0 : 1);
+        });
+        expect(misplaced).to.deep.equal([]);
       }),
       { numRuns: 3000 },
     );

@@ -4,9 +4,17 @@ import { BloomFilter } from "../../../../src/storage/state/cache/bloom-filter.ts
 import { hashOfKey } from "../../../../src/storage/state/cache/key-hash.ts";
 import { bytes } from "./support.ts";
 
+/** Encoding a key costs far more than the filter does, so each is hashed once. */
+const hashes: number[] = [];
+
+function hashOfUser(at: number): number {
+  hashes[at] ??= hashOfKey(bytes(`kusers/${at}`));
+  return hashes[at];
+}
+
 function filled(keys: number): BloomFilter {
   const filter = new BloomFilter();
-  for (let at = 0; at < keys; at++) filter.add(hashOfKey(bytes(`kusers/${at}`)));
+  for (let at = 0; at < keys; at++) filter.add(hashOfUser(at));
   return filter;
 }
 
@@ -21,8 +29,7 @@ function falsePositiveRate(filter: BloomFilter): number {
 describe("the Bloom filter", () => {
   it("holds every key that was added, also when it has grown", () => {
     const filter = filled(400_000);
-    for (let at = 0; at < 400_000; at++)
-      if (!filter.mayContain(hashOfKey(bytes(`kusers/${at}`)))) throw new Error(`users/${at} is lost`);
+    for (let at = 0; at < 400_000; at++) if (!filter.mayContain(hashOfUser(at))) throw new Error(`users/${at} is lost`);
     expect(filter.size).to.be.within(390_000, 400_000);
   });
 

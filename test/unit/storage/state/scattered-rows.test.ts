@@ -41,7 +41,8 @@ describe("scans of scattered rows", () => {
       expect(found.map(({ rows }) => rows.length)).to.deep.equal(groups.map(sizeOf));
       expect(found.every(({ complete }) => complete)).to.equal(true);
       for (const [at, { rows }] of found.entries()) {
-        for (const [position, row] of rows.entries()) expect(row.key).to.deep.equal(key(groups[at] ?? -1, position));
+        const wrong = rows.findIndex((row, position) => Buffer.compare(row.key, key(groups[at] ?? -1, position)) !== 0);
+        expect(wrong, `the first wrong row of group ${groups[at]}`).to.equal(-1);
       }
     }
   });
