@@ -14,6 +14,7 @@ import { after, before, describe, it } from "mocha";
 import { saveBackup } from "../../../src/cluster/backup/save-backup.ts";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { scanBackup } from "../../../src/storage/snapshot/backup-state.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
 describe("balsa cache", () => {
@@ -37,7 +38,9 @@ describe("balsa cache", () => {
   });
 
   async function run(...args: string[]): Promise<{ code: number | null; out: string; err: string }> {
-    const { code, stdout, stderr } = await runCli(["cache", ...args], { env: { BALSA_ENDPOINTS: node.httpUrl } });
+    // One subcommand shows that the process exits.
+    const cli = args[0] === "forget" ? runCli : callCli;
+    const { code, stdout, stderr } = await cli(["cache", ...args], { env: { BALSA_ENDPOINTS: node.httpUrl } });
     return { code, out: stdout.toString(), err: stderr };
   }
 

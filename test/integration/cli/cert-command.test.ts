@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 describe("balsa cert", function () {
@@ -20,15 +21,15 @@ describe("balsa cert", function () {
   });
   afterEach(() => rm(dir, { recursive: true }));
 
-  const cert = (...args: string[]): Promise<CliResult> => runCli(["cert", ...args, "--dir", dir]);
+  const cert = (...args: string[]): Promise<CliResult> => callCli(["cert", ...args, "--dir", dir]);
   const read = async (file: string): Promise<X509Certificate> => new X509Certificate(await readFile(join(dir, file)));
 
   it("creates a CA and node and client certificates, with private key files", async () => {
-    const init = await cert("init");
+    const init = await runCli(["cert", "init", "--dir", dir]);
     expect(init.stderr).to.match(/next.* balsa cert node/);
     const node = await cert("node", "n1", "--host", "https://N1.example:8091/", "--host", "10.0.0.1,fd00::1");
     expect(node.stdout.toString()).to.match(/certificate=\S+node-n1\.crt key=\S+node-n1\.key until=\d{4}-\d\d-\d\d/);
-    expect((await cert("client", "ci@example.com", "--days", "7")).code).to.equal(0);
+    expect((await runCli(["cert", "client", "ci@example.com", "--days", "7", "--dir", dir])).code).to.equal(0);
     const files = (await readdir(dir)).toSorted();
     expect(files).to.deep.equal(
       ["ca", "client-ci@example.com", "node-n1"].flatMap((name) => [`${name}.crt`, `${name}.key`]),

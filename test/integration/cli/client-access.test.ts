@@ -10,6 +10,7 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { createCa, issueClient, issueNode, type KeyPair } from "../../../src/base/tls/certificate-authority.ts";
 import { type FakeNode, problem, startFakeNode } from "../../support/client/fake-node.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 describe("a command of a cluster with TLS and tokens", function () {
@@ -40,7 +41,7 @@ describe("a command of a cluster with TLS and tokens", function () {
   function get(args: readonly string[], env: Readonly<Record<string, string>> = {}): Promise<CliResult> {
     // Without a scheme: --tls-ca says that it is https.
     const endpoint = node.endpoint.replace("https://", "");
-    return runCli(["get", "a", "--endpoints", endpoint, "--tls-ca", file("ca.crt"), ...args], { env });
+    return callCli(["get", "a", "--endpoints", endpoint, "--tls-ca", file("ca.crt"), ...args], { env });
   }
 
   it("reads a token as editors, shells and Windows save it", async () => {

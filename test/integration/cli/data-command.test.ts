@@ -6,6 +6,7 @@
 import { createServer, type Server } from "node:http";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliOptions, type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 const bytes = Buffer.from([0, 255, 10, 13, 128, 0]);
@@ -61,16 +62,20 @@ describe("the client commands", () => {
     return runCli(args, { ...options, env: { BALSA_ENDPOINTS: endpoint, ...options.env } });
   }
 
+  function call(args: readonly string[]): Promise<CliResult> {
+    return callCli(args, { env: { BALSA_ENDPOINTS: endpoint } });
+  }
+
   it("carry raw bytes from stdin and to stdout unchanged", async () => {
     expect(await run(["put", "bytes"], { stdin: bytes })).to.deep.include({ code: 0, stderr: "" });
     expect(await run(["get", "bytes"])).to.deep.equal({ code: 0, stderr: "", stdout: bytes });
   });
 
   it("put the value that is given, and an empty one that is given too", async () => {
-    expect((await run(["put", "a", "hello"])).stdout.toString()).to.equal("OK\n");
-    expect((await run(["get", "a"])).stdout.toString()).to.equal("hello");
+    expect((await call(["put", "a", "hello"])).stdout.toString()).to.equal("OK\n");
+    expect((await call(["get", "a"])).stdout.toString()).to.equal("hello");
     await run(["put", "a", ""], { stdin: bytes });
-    expect((await run(["get", "a"])).stdout.byteLength).to.equal(0);
+    expect((await call(["get", "a"])).stdout.byteLength).to.equal(0);
   });
 
   it("exit 1 with one line on stderr when the key does not exist", async () => {
@@ -83,23 +88,23 @@ describe("the client commands", () => {
   });
 
   it("print JSON, with base64 where bytes are not UTF-8", async () => {
-    await run(["put", "a", "hello"]);
-    const text = await run(["get", "a", "-o", "json"]);
+    await call(["put", "a", "hello"]);
+    const text = await call(["get", "a", "-o", "json"]);
     expect(JSON.parse(text.stdout.toString())).to.deep.equal({ key: "a", value: "hello", modRevision: 3, revision: 5 });
     await run(["put", "bytes"], { stdin: bytes });
-    const binary = await run(["get", "bytes", "-o", "json"]);
+    const binary = await call(["get", "bytes", "-o", "json"]);
     expect(JSON.parse(binary.stdout.toString())).to.include({ valueBase64: bytes.toString("base64") });
   });
 
   it("print tables in which a value cannot control the terminal", async () => {
-    await run(["put", "a", "x\n\u001b[31m"]);
-    const lines = (await run(["get", "a", "-o", "table"])).stdout.toString().split("\n");
+    await call(["put", "a", "x\n\u001b[31m"]);
+    const lines = (await call(["get", "a", "-o", "table"])).stdout.toString().split("\n");
     expect(lines[0]).to.match(/^key +value +modRevision$/);
     expect(lines[2]).to.include("x\\n\\u001b[31m");
   });
 
   it("delete, and say how many", async () => {
-    await run(["put", "gone", "1"]);
+    await call(["put", "gone", "1"]);
     expect((await run(["del", "gone"])).stdout.toString()).to.equal("1\n");
     expect(await run(["del", "gone"])).to.deep.include({ code: 0, stdout: Buffer.from("0\n") });
   });

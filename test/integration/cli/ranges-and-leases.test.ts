@@ -6,6 +6,7 @@
 import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
 describe("the commands for ranges, transactions and leases", () => {
@@ -26,7 +27,10 @@ describe("the commands for ranges, transactions and leases", () => {
     interruptAfterBytes = Number.POSITIVE_INFINITY,
   ): Promise<{ code: number | null; out: string; err: string }> {
     const env = { BALSA_ENDPOINTS: node.httpUrl };
-    const { code, stdout, stderr } = await runCli(args, { env, stdin: Buffer.from(stdin), interruptAfterBytes });
+    const needsProcess = stdin !== "" || Number.isFinite(interruptAfterBytes) || args.includes("keepalive");
+    const { code, stdout, stderr } = needsProcess
+      ? await runCli(args, { env, stdin: Buffer.from(stdin), interruptAfterBytes })
+      : await callCli(args, { env });
     return { code, out: stdout.toString(), err: stderr };
   }
 

@@ -22,6 +22,7 @@ import { expect } from "chai";
 import { after, before, beforeEach, describe, it } from "mocha";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { BackupEncoder } from "../../../src/storage/backup/encoder.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { type CliResult, runCli } from "../../support/cluster/run-cli.ts";
 
 const bytes = Uint8Array.of(0, 255, 10);
@@ -55,6 +56,10 @@ describe("the commands for backups and copies", function () {
     return await runCli(args, { env: { BALSA_ENDPOINTS: node.httpUrl } });
   }
 
+  async function call(...args: readonly string[]): Promise<CliResult> {
+    return await callCli(args, { env: { BALSA_ENDPOINTS: node.httpUrl } });
+  }
+
   it("save a backup, verify it, and restore it as the directory of a new cluster", async () => {
     const file = join(directory, "backup");
     const saved = await run("snapshot", "save", file, "-o", "json");
@@ -84,7 +89,7 @@ describe("the commands for backups and copies", function () {
       "watermark",
       "witness.json",
     ]);
-    const again = await run("snapshot", "restore", file, "--id", "n1", "--data", data);
+    const again = await call("snapshot", "restore", file, "--id", "n1", "--data", data);
     expect([again.code, again.stderr]).to.deep.equal([
       1,
       `balsa: ${data} is not empty: it holds begun. A restore begins a new cluster in a directory of its own; name one that is empty, or not there yet\n`,
@@ -144,7 +149,7 @@ describe("the commands for backups and copies", function () {
   it("put a backup into a running cluster, under a prefix that has no keys", async () => {
     const file = join(directory, "into");
     const { revision } = node.client;
-    await run("snapshot", "save", file);
+    await call("snapshot", "save", file);
     const into = (...args: readonly string[]): Promise<CliResult> =>
       run("snapshot", "restore", file, "--into", node.httpUrl, ...args);
     const rejected = await into();
@@ -187,7 +192,7 @@ describe("the commands for backups and copies", function () {
     };
     for (const [at, [line, why]] of Object.entries(lines).entries()) {
       writeFileSync(file, `{"key":"before/${at}","value":"1"}\n\n${line}\n`);
-      const end = await run("import", file);
+      const end = await call("import", file);
       expect([end.code, end.stdout.toString()]).to.deep.equal([1, ""]);
       expect(end.stderr)
         .to.match(/^balsa: stopped at line 3; keys stored before it: 1\n/)
@@ -198,12 +203,12 @@ describe("the commands for backups and copies", function () {
 
   it("reject conflicting options", async () => {
     const ends = await Promise.all([
-      run("snapshot", "restore", "x", "--into", node.httpUrl, "--data", "d"),
-      run("snapshot", "restore", "x", "--prefix", "p"),
-      run("snapshot", "restore", "x"),
-      run("snapshot", "restore", "x", "--id", "n/1", "--data", "d"),
-      run("snapshot", "save", ""),
-      run("snapshot", "save", "x", "--data", "d", "--level", "stale"),
+      call("snapshot", "restore", "x", "--into", node.httpUrl, "--data", "d"),
+      call("snapshot", "restore", "x", "--prefix", "p"),
+      call("snapshot", "restore", "x"),
+      call("snapshot", "restore", "x", "--id", "n/1", "--data", "d"),
+      call("snapshot", "save", ""),
+      call("snapshot", "save", "x", "--data", "d", "--level", "stale"),
     ]);
     expect(ends.map(({ code }) => code)).to.deep.equal([2, 2, 2, 2, 2, 2]);
     const missing = await run("snapshot", "inspect", join(directory, "none"));

@@ -9,6 +9,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
 let directory = "";
@@ -176,7 +177,9 @@ describe("the binary", () => {
   for (const name of Object.keys(rejections())) {
     it(`rejects ${name} in one clear line`, async () => {
       const rejection = rejections()[name];
-      const { code, stdout, stderr } = await runCli(rejection?.args ?? []);
+      // A failed start must also let the process exit.
+      const run = rejection?.code === 1 ? runCli : callCli;
+      const { code, stdout, stderr } = await run(rejection?.args ?? []);
       expect(stderr).to.match(rejection?.message ?? /^$/);
       expect(stderr).not.to.match(/^\s+at /m);
       expect(stdout.byteLength).to.equal(0);

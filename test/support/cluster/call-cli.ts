@@ -1,0 +1,73 @@
+/**
+ * @module
+ * Runs a command line in this process, which saves the start of the binary. Commands that read stdin, wait for a signal
+ * or start a node need `runCli`, and so does a test that a command lets its process exit.
+ */
+
+import { closeSync, openSync } from "node:fs";
+import { devNull } from "node:os";
+import { Writable } from "node:stream";
+import { run } from "../../../src/cli/command/program.ts";
+import type { CliOptions, CliResult } from "./run-cli.ts";
+
+let previous: Promise<unknown> = Promise.resolve();
+
+/** Like `runCli`. Calls run one at a time, because each replaces the streams and the environment of the process. */
+export function callCli(args: readonly string[], { env = {} }: Pick<CliOptions, "env"> = {}): Promise<CliResult> {
+  const result = previous.then(() => call(args, env));
+  previous = result.catch(() => undefined);
+  return result;
+}
+
+async function call(args: readonly string[], env: Readonly<Record<string, string>>): Promise<CliResult> {
+  const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("BALSA_"));
+  const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []];
+  const fd = openSync(devNull, "w");
+  const { exitCode } = process;
+  const undo = [
+    replace("env", { ...Object.fromEntries(inherited), ...env }),
+    replace("stdout", streamInto(stdout, fd)),
+    replace("stderr", streamInto(stderr, fd)),
+    saveUmask(),
+    ...["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"].map(saveListeners),
+  ];
+  try {
+    await run(args);
+    return { code: Number(process.exitCode), stdout: Buffer.concat(stdout), stderr: String(Buffer.concat(stderr)) };
+  } finally {
+    for (const step of undo) step();
+    process.exitCode = exitCode;
+    closeSync(fd);
+  }
+}
+
+function streamInto(chunks: Buffer[], fd: number): Writable {
+  const stream = new Writable({
+    write(chunk: Buffer, _encoding, done): void {
+      chunks.push(Buffer.from(chunk));
+      done();
+    },
+  });
+  return Object.assign(stream, { fd });
+}
+
+function replace(name: "env" | "stdout" | "stderr", value: object): () => void {
+  const descriptor = Object.getOwnPropertyDescriptor(process, name) ?? {};
+  Object.defineProperty(process, name, { value, configurable: true });
+  return () => void Object.defineProperty(process, name, descriptor);
+}
+
+function saveUmask(): () => void {
+  const mask = process.umask(0o022);
+  return () => void process.umask(mask);
+}
+
+function saveListeners(signal: string): () => void {
+  const emitter: NodeJS.EventEmitter = process;
+  const before = emitter.listeners(signal);
+  return () => {
+    for (const listener of emitter.listeners(signal)) {
+      if (!before.includes(listener)) emitter.off(signal, listener as () => void);
+    }
+  };
+}
