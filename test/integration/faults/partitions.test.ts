@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 import { expect } from "chai";
-import { afterEach, describe, it } from "mocha";
+import { after, afterEach, describe, it } from "mocha";
 import { BalsaClient, BalsaError, type BalsaNode, type Cluster, startCluster } from "../../../src/cluster/index.ts";
 import { expectEqualStates } from "../../support/cluster/equal-states.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
@@ -10,10 +10,24 @@ const tickMs = 50;
 const electionMsMax = 2 * 10 * tickMs;
 
 let cluster: Cluster;
+let isRunning = false;
 
+/** The leader of an empty cluster. The previous test's cluster is reused if it has that size. */
 async function start(nodes: number): Promise<BalsaNode> {
-  cluster = await startCluster({ nodes, tickMs });
+  if (isRunning && cluster.nodes.length === nodes) {
+    await cluster.client.deleteRange({ prefix: "" });
+    await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
+  } else {
+    await stop();
+    cluster = await startCluster({ nodes, tickMs });
+    isRunning = true;
+  }
   return await cluster.leader();
+}
+
+async function stop(): Promise<void> {
+  if (isRunning) await cluster.close();
+  isRunning = false;
 }
 
 function othersThan(...nodes: readonly BalsaNode[]): BalsaNode[] {
@@ -44,9 +58,12 @@ function leadingCount(nodes: readonly BalsaNode[]): number {
 describe("a partitioned cluster", function () {
   this.timeout(60_000);
 
-  afterEach(async () => {
-    await cluster.close();
+  // A test that passes leaves its cluster healed.
+  afterEach(async function () {
+    if (this.currentTest?.state !== "passed") await stop();
   });
+
+  after(stop);
 
   it("continues without an isolated leader, which steps down and reports true outcomes for its pending writes", async () => {
     const leader = await start(3);
@@ -92,35 +109,6 @@ describe("a partitioned cluster", function () {
     expect(await Promise.all(cluster.nodes.map((node) => read(node, "a")))).to.deep.equal(["1", "1", "1"]);
     const risen = cluster.node("n1").standing.term - Math.max(...terms);
     expect(risen, "terms that an election after the healing took").to.be.within(1, 4);
-  });
-
-  it("keeps its leader on the side of three of five, and the other two cause no disruption when they return", async () => {
-    const leader = await start(5);
-    const { term } = leader.standing;
-    const [one, other] = othersThan(leader);
-    if (one === undefined || other === undefined) throw new RangeError("four follow");
-    await cluster.partition([one.id, other.id]);
-    await untilTrue("they try to elect somebody", () => one.standing.role === "preCandidate");
-    await leader.client.put("a", "three of five");
-    expect(await failureOf(clientWithTimeout(one, 300).get("a"))).to.include({ code: "NO_LEADER" });
-    await cluster.heal();
-    expect(await read(one, "a")).to.equal("three of five");
-    await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
-    expect(leader.standing).to.include({ term, role: "leader" });
-  });
-
-  it("elects another on the side of three of five when the leader is among the other two", async () => {
-    const leader = await start(5);
-    const [companion, ...majority] = othersThan(leader);
-    if (companion === undefined) throw new RangeError("four follow");
-    await cluster.partition([leader.id, companion.id]);
-    const [one] = majority;
-    await one?.client.put("a", "three of five");
-    expect(majority).to.include(await leaderOtherThan(leader));
-    await untilTrue("nobody leads two of five", () => leadingCount([leader, companion]) === 0);
-    await cluster.heal();
-    expect(await read(companion, "a")).to.equal("three of five");
-    await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
   });
 
   it("replaces a leader that cannot send, and one that cannot receive", async () => {
@@ -187,14 +175,53 @@ describe("a partitioned cluster", function () {
     await again.ready();
     await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
   });
+
+  it("continues where it was after all nodes were crashed at once", async () => {
+    await start(3);
+    await Promise.all(Array.from({ length: 100 }, (_, at) => cluster.client.put(`k${at}`, `v${at}`)));
+    await Promise.all(cluster.nodes.map((node) => node.crash()));
+    await Promise.all(["n1", "n2", "n3"].map((id) => cluster.restart(id)));
+    for (const node of cluster.nodes) {
+      await node.ready();
+      const found = await Promise.all(Array.from({ length: 100 }, (_, at) => read(node, `k${at}`)));
+      expect(found).to.deep.equal(Array.from({ length: 100 }, (_, at) => `v${at}`));
+    }
+  });
+
+  it("keeps its leader on the side of three of five, and the other two cause no disruption when they return", async () => {
+    const leader = await start(5);
+    const { term } = leader.standing;
+    const [one, other] = othersThan(leader);
+    if (one === undefined || other === undefined) throw new RangeError("four follow");
+    await cluster.partition([one.id, other.id]);
+    await untilTrue("they try to elect somebody", () => one.standing.role === "preCandidate");
+    await leader.client.put("a", "three of five");
+    expect(await failureOf(clientWithTimeout(one, 300).get("a"))).to.include({ code: "NO_LEADER" });
+    await cluster.heal();
+    expect(await read(one, "a")).to.equal("three of five");
+    await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
+    expect(leader.standing).to.include({ term, role: "leader" });
+  });
+
+  it("elects another on the side of three of five when the leader is among the other two", async () => {
+    const leader = await start(5);
+    const [companion, ...majority] = othersThan(leader);
+    if (companion === undefined) throw new RangeError("four follow");
+    await cluster.partition([leader.id, companion.id]);
+    const [one] = majority;
+    await one?.client.put("a", "three of five");
+    expect(majority).to.include(await leaderOtherThan(leader));
+    await untilTrue("nobody leads two of five", () => leadingCount([leader, companion]) === 0);
+    await cluster.heal();
+    expect(await read(companion, "a")).to.equal("three of five");
+    await expectEqualStates(cluster.nodes.map((node) => node.httpUrl));
+  });
 });
 
 describe("a cluster whose members change", function () {
   this.timeout(60_000);
 
-  afterEach(async () => {
-    await cluster.close();
-  });
+  afterEach(stop);
 
   it("grows from one node to five and shrinks to three, removing its leader too", async () => {
     await start(1);
@@ -235,17 +262,5 @@ describe("a cluster whose members change", function () {
     await cluster.heal();
     await cluster.client.put("with", "all three");
     await cluster.remove(needed.id);
-  });
-
-  it("continues where it was after all nodes were crashed at once", async () => {
-    await start(3);
-    await Promise.all(Array.from({ length: 100 }, (_, at) => cluster.client.put(`k${at}`, `v${at}`)));
-    await Promise.all(cluster.nodes.map((node) => node.crash()));
-    await Promise.all(["n1", "n2", "n3"].map((id) => cluster.restart(id)));
-    for (const node of cluster.nodes) {
-      await node.ready();
-      const found = await Promise.all(Array.from({ length: 100 }, (_, at) => read(node, `k${at}`)));
-      expect(found).to.deep.equal(Array.from({ length: 100 }, (_, at) => `v${at}`));
-    }
   });
 });

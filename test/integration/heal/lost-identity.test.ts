@@ -1,24 +1,32 @@
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
-import { afterEach, beforeEach, describe, it } from "mocha";
+import { after, afterEach, before, beforeEach, describe, it } from "mocha";
 import { startNode } from "../../../src/cluster/index.ts";
 import { findLostIdentity } from "../../../src/storage/log/lost-identity.ts";
 import { eventually, type NodeProcess, ProcessCluster } from "../../support/cluster/node-process.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("a directory whose identity.json is lost", () => {
+  let intact = "";
   let data = "";
   let identity = "";
 
-  beforeEach(async () => {
-    data = await mkdtemp(join(tmpdir(), "balsa-identity-"));
-    const node = await startNode({ id: "n7", data, begin: { kind: "bootstrap" } });
+  before(async () => {
+    intact = await mkdtemp(join(tmpdir(), "balsa-identity-"));
+    const node = await startNode({ id: "n7", data: intact, begin: { kind: "bootstrap" } });
     await node.ready();
     await node.client.put("a", "1");
     await node.close();
-    identity = await readFile(join(data, "identity.json"), "utf8");
+    identity = await readFile(join(intact, "identity.json"), "utf8");
+  });
+
+  after(() => rm(intact, { recursive: true, force: true }));
+
+  beforeEach(async () => {
+    data = await mkdtemp(join(tmpdir(), "balsa-identity-"));
+    await cp(intact, data, { recursive: true });
   });
 
   afterEach(async () => {
