@@ -106,6 +106,7 @@ function ingressConfig(config: NodeConfig): IngressConfig {
     allowedHosts: options.allowedHosts,
     corsOrigins: options.corsOrigins,
     consoleDirectory: consoleDirectory(),
+    playgroundUrl: process.env["BALSA_PARENT_CONSOLE"],
     tokens: options.tokens ?? "off",
     cacheOrigins: (options.cacheOrigins ?? []).map((url) => originUrl(url) ?? url),
     programCaches: programCachesOf(options.caches ?? {}),

@@ -107,6 +107,8 @@ export interface IngressConfig {
   readonly corsOrigins: readonly string[];
   /** The directory with the web console's files. Undefined turns the console off. */
   readonly consoleDirectory?: string | undefined;
+  /** The console of the playground that started this node. The node's own console redirects there. */
+  readonly playgroundUrl?: string | undefined;
   /** Whether requests may or must have a token. */
   readonly tokens: TokenMode;
   /** The URL prefixes that cache groups may load from, normalised for comparison. */

@@ -9,9 +9,10 @@ import { join } from "node:path";
 import { type Address, formatAddress } from "../../base/address/address.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
+import { Fleet, joinArgs, type Plan } from "./fleet.ts";
 import type { LauncherLog } from "./launcher-log.ts";
-import { describeExit, NodeProcess } from "./node-process.ts";
-import { withProgress } from "./progress.ts";
+import { Faults } from "./playground/faults.ts";
+import { PlaygroundServer } from "./playground/server.ts";
 import { onStopSignal } from "./stop-signal.ts";
 
 export interface LaunchOptions {
@@ -34,42 +35,43 @@ export interface LaunchOptions {
   readonly scheme: "http" | "https";
   /** The curl command for the example that is printed. Undefined for a cluster with a secret, which curl cannot use. */
   readonly curl: string | undefined;
+  /** Whether the launcher serves the console, with routes that kill, pause and partition the nodes. */
+  readonly playground: boolean;
 }
 
-interface Plan {
-  readonly id: string;
-  readonly url: string;
-  readonly httpPort: number;
-  readonly raftPort: number;
-  readonly etcd: Address | undefined;
-  readonly directory: string;
-  /** Whether its directory is non-empty: the node has run before. */
-  readonly used: boolean;
-}
-
-/** All nodes must be ready within this time. */
-const readyMsMax = 60_000;
-/** A node guarantees to exit within 10 s of a stop request. */
-const stopMsMax = 10_000;
-
-/** Resolves with the exit code: 0 after a signal, 1 when no node is left. Throws a StartError when it cannot start. */
+/**
+ * Resolves with the exit code 0 after a signal. Throws a StartError when it cannot start, or when no node is left and no
+ * playground could restart one.
+ */
 export async function launch(options: LaunchOptions): Promise<number> {
   const plans = plan(options);
   requireMajority(plans, leftOut(options), options.log);
   await requireFreePorts(plans);
-  const fleet = new Fleet(options);
+  const fleet = new Fleet(commonArgs(options), options.log);
   const signalled = onSignal(fleet, options.log);
   warnIfEven(options.nodes, options.log);
+  const playground = options.playground ? new PlaygroundServer(new Faults(plans, fleet, options.log)) : undefined;
   try {
-    const early = await Promise.race([startAll(plans, fleet), signalled]);
-    if (early === undefined) {
-      announce(plans, options);
+    const playgroundUrl = await playground?.listen();
+    if (playgroundUrl !== undefined) fleet.env = { BALSA_FAULTS: "ipc", BALSA_PARENT_CONSOLE: playgroundUrl };
+    if ((await Promise.race([startAll(plans, fleet), signalled])) !== undefined) return 0;
+    announce(plans, options, playgroundUrl);
+    if (playground !== undefined) await signalled;
+    else
       await Promise.race([signalled, fleet.allEnded().then(() => Promise.reject(new StartError("no node is left")))]);
-    }
     return 0;
   } finally {
+    playground?.close();
     await fleet.stop();
   }
+}
+
+function commonArgs({ logLevel, logFormat, leaseReads, config }: LaunchOptions): readonly string[] {
+  return [
+    ...["--log-level", logLevel, "--log-format", logFormat],
+    ...(leaseReads ? ["--lease-reads"] : []),
+    ...(config === undefined ? [] : ["--config", config]),
+  ];
 }
 
 function plan(options: LaunchOptions): readonly Plan[] {
@@ -184,105 +186,18 @@ async function startAll(plans: readonly Plan[], fleet: Fleet): Promise<undefined
   return undefined;
 }
 
-function joinArgs(seed: Plan | undefined): readonly string[] {
-  return seed === undefined ? [] : ["--join", seed.url];
-}
-
-function announce(plans: readonly Plan[], { curl, scheme }: LaunchOptions): void {
+function announce(plans: readonly Plan[], { curl, scheme }: LaunchOptions, playgroundUrl?: string): void {
   const urls = plans.map(({ url }) => url);
   const [first = "", last = ""] = [urls[0], urls[urls.length - 1]];
   process.stdout.write(`cluster ready ${urls.join(" ")}\n`);
   const etcdUrls = plans.flatMap(({ etcd }) => (etcd === undefined ? [] : `${scheme}://${formatAddress(etcd)}`));
   if (etcdUrls.length > 0) process.stdout.write(`etcd endpoints ${etcdUrls.join(",")}\n`);
+  if (playgroundUrl !== undefined) process.stdout.write(`playground ${playgroundUrl}#/playground\n`);
   const example =
     curl === undefined
       ? `balsa put a hello --endpoints ${first} && balsa get a --endpoints ${last}`
       : `${curl} -X PUT --data-binary hello ${first}/key/a && ${curl} ${last}/key/a`;
   process.stdout.write(`try it: ${example}\n`);
-}
-
-/** The running node processes. */
-class Fleet {
-  readonly #nodes: NodeProcess[] = [];
-  readonly #common: readonly string[];
-  readonly #log: LauncherLog;
-  #stopping = false;
-
-  constructor({ logLevel, logFormat, leaseReads, config, log }: LaunchOptions) {
-    this.#log = log;
-    const file = config === undefined ? [] : ["--config", config];
-    this.#common = [
-      "--log-level",
-      logLevel,
-      "--log-format",
-      logFormat,
-      ...(leaseReads ? ["--lease-reads"] : []),
-      ...file,
-    ];
-  }
-
-  /** Resolves when all of them are ready. Throws a StartError for the first that fails. */
-  async start(plans: readonly Plan[], startArgs: (node: Plan) => readonly string[]): Promise<void> {
-    const nodes = plans.map((node) => this.#spawn(node, startArgs(node)));
-    const waiting = new Set(nodes.map(({ id }) => id));
-    const ready = nodes.map((node) => node.ready.then(() => waiting.delete(node.id)));
-    let timer: NodeJS.Timeout | undefined;
-    const timeout = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => reject(new StartError(`not ready after ${readyMsMax / 1000} s`)), readyMsMax);
-    });
-    try {
-      const text = (): string => `waiting until ${[...waiting].join(", ")} can serve requests`;
-      await withProgress(text, () => Promise.race([Promise.all(ready), timeout]));
-    } catch (cause) {
-      throw new StartError(messageOf(cause), { cause });
-    } finally {
-      clearTimeout(timer);
-    }
-  }
-
-  /** Resolves when all have exited. */
-  async allEnded(): Promise<void> {
-    await Promise.all(this.#nodes.map((node) => node.ended));
-  }
-
-  /** Forwards a signal to every node. */
-  signal(signal: NodeJS.Signals): void {
-    for (const node of this.#nodes) node.signal(signal);
-  }
-
-  /** Stops all nodes at once: stopping them one by one would cause repeated elections. */
-  async stop(): Promise<void> {
-    this.#stopping = true;
-    await Promise.all(this.#nodes.map((node) => node.stop(stopMsMax)));
-  }
-
-  #spawn(node: Plan, startArgs: readonly string[]): NodeProcess {
-    const child = new NodeProcess({
-      id: node.id,
-      args: [
-        ...["--id", node.id, "--data", node.directory],
-        ...["--http", `127.0.0.1:${node.httpPort}`, "--raft", `127.0.0.1:${node.raftPort}`],
-        ...(node.etcd === undefined ? [] : ["--etcd", formatAddress(node.etcd)]),
-        ...this.#common,
-        ...startArgs,
-      ],
-      onLog: (line) => this.#log.forward(node.id, line),
-    });
-    const addresses = `http 127.0.0.1:${node.httpPort}, raft 127.0.0.1:${node.raftPort}`;
-    this.#log.write("info", `started, pid ${child.pid}, ${addresses}`, node.id);
-    let isReady = false;
-    child.ready.then(
-      () => (isReady = true),
-      () => undefined, // `start` reports the error.
-    );
-    void child.ended.then((end) => {
-      if (this.#stopping) return;
-      const how = isReady ? "ended unexpectedly" : "not started";
-      this.#log.write("error", `${how}: it ${describeExit(end)}${isReady ? "; the others keep running" : ""}`, node.id);
-    });
-    this.#nodes.push(child);
-    return child;
-  }
 }
 
 /**

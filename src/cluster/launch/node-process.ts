@@ -5,6 +5,7 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Readable } from "node:stream";
+import type { LinkCuts } from "../../actors/runtime/context.ts";
 import { binaryPath } from "../package-files.ts";
 
 export interface NodeProcessOptions {
@@ -48,6 +49,10 @@ export class NodeProcess {
   readonly #child: ChildProcess;
   #end: ProcessExit | undefined;
   #lastLog = "";
+  #isReady = false;
+  #isEndRequested = false;
+  /** While it is paused: the shell that resumes it if this process dies. */
+  #resumer: ChildProcess | undefined;
 
   constructor(options: NodeProcessOptions) {
     this.id = options.id;
@@ -69,6 +74,7 @@ export class NodeProcess {
     this.ended = new Promise((resolve) => {
       const finish = (end: ProcessExit): void => {
         this.#end = end;
+        this.resume();
         resolve(end);
       };
       // `close`, not `exit`: the last lines of its log have been read by then.
@@ -92,6 +98,24 @@ export class NodeProcess {
     return this.#end === undefined;
   }
 
+  /** Undefined while it runs. */
+  get exit(): ProcessExit | undefined {
+    return this.#end;
+  }
+
+  get isReady(): boolean {
+    return this.#isReady;
+  }
+
+  get isPaused(): boolean {
+    return this.#resumer !== undefined;
+  }
+
+  /** Whether `stop` or `kill` was called while it ran. */
+  get isEndRequested(): boolean {
+    return this.#isEndRequested;
+  }
+
   /** The last line of its stderr, which usually explains an exit. */
   get lastLog(): string {
     return this.#lastLog;
@@ -104,11 +128,44 @@ export class NodeProcess {
 
   /** Sends SIGTERM, then SIGKILL after `graceMs`. Resolves when the process has exited. */
   async stop(graceMs: number): Promise<ProcessExit> {
+    this.#isEndRequested ||= this.running;
     this.signal("SIGTERM");
+    this.resume();
     const kill = setTimeout(() => this.signal("SIGKILL"), graceMs);
     const end = await this.ended;
     clearTimeout(kill);
     return end;
+  }
+
+  /** Sends SIGKILL. Resolves when the process has exited. */
+  async kill(): Promise<void> {
+    this.#isEndRequested ||= this.running;
+    this.signal("SIGKILL");
+    await this.ended;
+  }
+
+  /**
+   * Sends SIGSTOP. A stopped node cannot notice that its parent was killed, and would hold its ports and its directory for
+   * ever. So a shell waits for the end of a pipe from this process, and then resumes the node.
+   */
+  pause(): void {
+    if (!this.running || this.#isEndRequested || this.isPaused) return;
+    const script = `read line; kill -CONT ${this.pid}`;
+    this.#resumer = spawn("/bin/sh", ["-c", script], { stdio: ["pipe", "ignore", "ignore"], detached: true });
+    this.#resumer.on("error", () => undefined); // Without a shell, only that safeguard is missing.
+    this.signal("SIGSTOP");
+  }
+
+  resume(): void {
+    if (this.#resumer === undefined) return;
+    this.signal("SIGCONT");
+    this.#resumer.kill("SIGKILL");
+    this.#resumer = undefined;
+  }
+
+  /** Replaces its cut links. The node obeys only if it was started with `BALSA_FAULTS=ipc`. */
+  setCuts(cuts: LinkCuts): void {
+    this.#child.send({ fault: "cuts", cuts }, () => undefined); // A process that has ended has no links.
   }
 
   /** Injects a stall. The node obeys only if it was started with `BALSA_FAULTS=ipc`. */
@@ -121,7 +178,9 @@ export class NodeProcess {
       if (this.#child.stdout !== null) {
         onOutputLine(this.#child.stdout, (line) => {
           const [, id, http, raft] = readyLine.exec(line) ?? [];
-          if (id !== undefined && http !== undefined && raft !== undefined) resolve({ id, http, raft });
+          if (id === undefined || http === undefined || raft === undefined) return;
+          this.#isReady = true;
+          resolve({ id, http, raft });
         });
       }
       void this.ended.then((end) => reject(new Error(`${this.id} ${describeExit(end)}: ${this.#lastLog}`)));

@@ -23,7 +23,9 @@ const timeoutMs = 4_000;
 export async function loadConnection(api: Api, signal: AbortSignal): Promise<Connection> {
   try {
     const response = await api.send("GET", "/readyz", { signal, timeoutMs });
-    return connectionOf(await response.json());
+    const body = await response.json();
+    // A gateway's error has no such field.
+    return "ready" in body ? connectionOf(body) : { state: "lost", detail: "" };
   } catch {
     return { state: "lost", detail: "" };
   }

@@ -34,7 +34,8 @@ export class Router {
     this.#guard = new Guard(options);
     this.#audit = new AuditLog(service.log, service.clock);
     this.#clusterId = () => service.clusterId;
-    this.#console = options.consoleDirectory === undefined ? undefined : new ConsoleFiles(options.consoleDirectory);
+    const { consoleDirectory, playgroundUrl } = options;
+    this.#console = consoleDirectory === undefined ? undefined : new ConsoleFiles(consoleDirectory, playgroundUrl);
   }
 
   stop(): void {

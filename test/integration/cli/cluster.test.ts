@@ -3,97 +3,15 @@
  * `balsa cluster` as a user starts, signals and continues it.
  */
 
-import { type ChildProcess, spawn } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout } from "node:timers/promises";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePortRange } from "../../../scripts/stage/ports.ts";
-import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { makeCa, makeNodeCertificate } from "../../support/certificates.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
-
-/** A running `balsa cluster` process and its output. */
-class RunningCluster {
-  stdout = "";
-  stderr = "";
-  readonly #child: ChildProcess;
-  readonly #ended: Promise<number | null>;
-
-  constructor(args: readonly string[]) {
-    const stdio = ["ignore", "pipe", "pipe"] as const;
-    // In a process group of its own, as a shell starts it.
-    this.#child = spawn(process.execPath, [binaryPath(), "cluster", ...args], { stdio: [...stdio], detached: true });
-    this.#child.stdout?.on("data", (chunk: Buffer) => void (this.stdout += chunk.toString()));
-    this.#child.stderr?.on("data", (chunk: Buffer) => void (this.stderr += chunk.toString()));
-    this.#ended = new Promise((resolve) => {
-      this.#child.once("close", (code) => resolve(code));
-    });
-  }
-
-  /**
-   * Waits for the condition. Rejects with the output if the process exits first. Only the test's timeout limits the
-   * wait.
-   */
-  async until(seen: () => boolean): Promise<void> {
-    while (!seen()) {
-      if (this.#child.exitCode !== null) throw new Error(`it ended with ${this.#child.exitCode}: ${this.stderr}`);
-      await setTimeout(10);
-    }
-  }
-
-  /** The process ids of its nodes. */
-  get pids(): readonly number[] {
-    return [...this.stderr.matchAll(/started, pid (\d+)/g)].map(([, pid]) => Number(pid));
-  }
-
-  async ready(): Promise<void> {
-    await this.until(() => /^try it: /m.test(this.stdout));
-  }
-
-  signal(signal: NodeJS.Signals): void {
-    if (this.#child.exitCode === null) this.#child.kill(signal);
-  }
-
-  async end(): Promise<number | null> {
-    this.signal("SIGTERM");
-    return await this.#ended;
-  }
-
-  /** Signals until it has ended. */
-  async signalUntilExit(): Promise<number | null> {
-    const insisting = setInterval(() => this.signal("SIGINT"), 50);
-    const code = await this.#ended;
-    clearInterval(insisting);
-    return code;
-  }
-
-  /** Signals as a terminal does under npm: the whole group, and then the process itself. */
-  async pressControlC(): Promise<number | null> {
-    if (this.#child.pid !== undefined) process.kill(-this.#child.pid, "SIGINT");
-    this.signal("SIGINT");
-    return await this.#ended;
-  }
-}
-
-function processExists(pid: number): boolean {
-  try {
-    return process.kill(pid, 0);
-  } catch {
-    return false;
-  }
-}
-
-/** A killed process stays in the process table until its new parent reaps it. */
-async function untilGone(pid: number): Promise<void> {
-  const deadline = performance.now() + 5_000;
-  while (processExists(pid)) {
-    if (performance.now() > deadline) throw new Error(`process ${pid} is still there`);
-    await setTimeout(10);
-  }
-}
+import { processExists, RunningCluster, untilGone } from "../../support/cluster/running-cluster.ts";
 
 describe("balsa cluster", function () {
   this.timeout(60_000);
@@ -137,6 +55,8 @@ describe("balsa cluster", function () {
     expect(cluster.stdout).to.include(`etcd endpoints http://127.0.0.1:${etcdPort}\n`);
     expect((await fetch(`http://127.0.0.1:${etcdPort}/health`)).status).to.equal(200);
     expect((await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
+    expect(cluster.playground).to.equal("");
+    expect((await fetch(`http://127.0.0.1:${httpPort}/playground/n1/kill`, { method: "POST" })).status).to.equal(404);
     const [pid = 0] = cluster.pids;
     expect(await cluster.end()).to.equal(0);
     expect(() => process.kill(pid, 0)).to.throw("ESRCH");

@@ -314,6 +314,7 @@ export const clusterSettings: readonly Setting[] = [
     help: "port for etcd's clients of the first node; the others follow",
   },
   { ...etcd, help: "like --etcd-port, with a host" },
+  { name: "playground", type: "boolean", help: "let the console kill, pause and partition the nodes; loopback only" },
   leaseReads,
   logLevel,
   logFormat,

@@ -6,7 +6,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { type Address, parseAddress } from "../../../base/address/address.ts";
+import { type Address, isLoopback, parseAddress } from "../../../base/address/address.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { type LaunchOptions, launch } from "../../../cluster/launch/launcher.ts";
 import { JsonLog, type LauncherLog, PrefixedLog } from "../../../cluster/launch/launcher-log.ts";
@@ -14,7 +14,7 @@ import { configPathOf, readSettings } from "../args/config-file.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
 import { type Flags, type Settings, UsageError } from "../args/resolve.ts";
 import { secretOf } from "../args/secret-flags.ts";
-import { clusterSettings, secretSetting, tlsSettings } from "../args/settings.ts";
+import { clusterSettings, secretSetting, serveSettings, tlsSettings } from "../args/settings.ts";
 import { tlsOptionsOf } from "../args/tls-flags.ts";
 import { shellWord } from "../io/print.ts";
 
@@ -45,6 +45,8 @@ export async function cluster(flags: Flags): Promise<number> {
     throw new UsageError("the TLS files of a cluster cannot be stdin or pipes, because each node reads them");
   const usesSecret = inheritsSecret(flags);
   const isSecure = usesSecret || (tls !== undefined && (tls.mode ?? "required") === "required");
+  const playground = settings.switch("playground");
+  if (playground) requirePlainLoopback(flags, etcd, isSecure);
   const curl = isSecure && typeof tls?.ca === "string" ? `curl --cacert ${shellWord(tls.ca)}` : "curl";
   const data = settings.text("data") ?? "./data";
   return await launchOrExplain({
@@ -61,6 +63,7 @@ export async function cluster(flags: Flags): Promise<number> {
     config: configForNodes(configPathOf(flags)),
     scheme: isSecure ? "https" : "http",
     curl: usesSecret ? undefined : curl,
+    playground,
   });
 }
 
@@ -71,6 +74,20 @@ function etcdAddressOf(settings: Settings): Address | undefined {
   const address = text === undefined ? undefined : parseAddress(text);
   if (address === null) throw new UsageError(`--etcd: ${JSON.stringify(text)} is not host:port (as 127.0.0.1:2379)`);
   return address;
+}
+
+/** The playground is for a cluster that nothing outside this machine uses. Its own port has no TLS. */
+function requirePlainLoopback(flags: Flags, etcd: Address | undefined, isSecure: boolean): void {
+  if (isSecure) throw new UsageError("--playground serves plain HTTP on loopback: start it without TLS or a secret");
+  const advertised = readSettings(
+    serveSettings.filter(({ name }) => name.startsWith("advertise-")),
+    flags,
+  );
+  const hosts = advertised.entries().map(([name, text]) => [name, parseAddress(String(text))?.host] as const);
+  for (const [name, host] of [["etcd", etcd?.host] as const, ...hosts]) {
+    if (host !== undefined && !isLoopback(host))
+      throw new UsageError(`--playground works on loopback only, but --${name} has the host ${host}`);
+  }
 }
 
 /** Whether the nodes find a secret in the environment or the config file. */

@@ -23,6 +23,7 @@ import { secretOf } from "../args/secret-flags.ts";
 import { serveSettings } from "../args/settings.ts";
 import { tokenOf } from "../io/client-access.ts";
 import { type LogLevel, LogPrinter, type LogStyle, logLevelOf } from "../io/log-line.ts";
+import { listenForFaults, onParentEnd } from "./parent.ts";
 import { autoOptionsOf, nodeOptionsOf } from "./serve-options.ts";
 
 /**
@@ -55,6 +56,7 @@ export async function serve(flags: Flags): Promise<never> {
   const stop = onStopRequest(logMessage, exit, closeMsMax);
   const cancellation = new AbortController();
   void stop.requested.then((reason) => cancellation.abort(new Error(reason)));
+  onParentEnd(stop.request);
   const { begin, id } = options;
   for (;;) {
     const node = await withProgress(
@@ -70,9 +72,9 @@ export async function serve(flags: Flags): Promise<never> {
       return null;
     });
     if (node !== null) {
-      if (started === null)
-        listenToParent((actor, milliseconds) => void started?.stall(actor, milliseconds), stop.request, logMessage);
+      const isFirst = started === null;
       started = node;
+      if (isFirst) listenForFaults(() => started, logMessage);
       logStart(settings, options, logMessage);
       void withProgress(
         () => "waiting until this node has caught up with a leader",
@@ -108,7 +110,8 @@ async function serveInstance(
   const stop = onStopRequest(logMessage, exit, leaveMsMax + closeMsMax);
   const cancellation = new AbortController();
   void stop.requested.then((reason) => cancellation.abort(new Error(reason)));
-  listenToParent(() => logMessage("error", "an instance of --auto injects no faults"), stop.request, logMessage);
+  onParentEnd(stop.request);
+  listenForFaults(() => null, logMessage);
   const { serveAuto } = await import("./serve-auto.ts");
   const code = await serveAuto({ ...options, ...(nodeToken && { nodeToken }) }, cancellation.signal, logMessage);
   endIfHungUp();
@@ -264,42 +267,6 @@ function onStopRequest(logMessage: Logger, exit: Exit, withinMs: number): StopRe
     setTimeout(exitOnTimeout, withinMs).unref();
   });
   return { requested, request };
-}
-
-/**
- * Handles a parent process's IPC channel, if the environment enables it. `BALSA_PARENT=ipc` stops the node when its
- * parent exits. `BALSA_FAULTS=ipc` lets tests stall an actor. Neither is reachable over the network.
- */
-function listenToParent(
-  stallActor: (...args: Parameters<BalsaNode["stall"]>) => void,
-  requestStop: (reason: string) => void,
-  logMessage: Logger,
-): void {
-  if (process.send === undefined) return;
-  if (process.env["BALSA_PARENT"] === "ipc")
-    process.on("disconnect", () => requestStop("the end of the parent process"));
-  if (process.env["BALSA_FAULTS"] !== "ipc") return;
-  process.on("message", (message: unknown) => {
-    const stall = parseStall(message);
-    if (stall === undefined) logMessage("error", `unknown fault ${JSON.stringify(message)}`);
-    else stallActor(stall.actor, stall.milliseconds);
-  });
-}
-
-interface Stall {
-  readonly actor: Parameters<BalsaNode["stall"]>[0];
-  readonly milliseconds: number;
-}
-
-function parseStall(message: unknown): Stall | undefined {
-  if (typeof message !== "object" || message === null) return undefined;
-  const { fault, actor, milliseconds } = message as Readonly<Record<string, unknown>>;
-  if (fault !== "stall" || !isStallable(actor)) return undefined;
-  return typeof milliseconds === "number" && milliseconds > 0 ? { actor, milliseconds } : undefined;
-}
-
-function isStallable(actor: unknown): actor is Stall["actor"] {
-  return actor === "ingress" || actor === "raft" || actor === "log" || actor === "store";
 }
 
 /** Returns the directories that it created, outermost first. */

@@ -1,16 +1,204 @@
 /**
  * @module
- * The Playground view.
+ * The Playground view: a card for each node process, with buttons that break and repair it.
  */
 
 import type { VNode } from "preact";
-import { Page } from "../../ui/index.ts";
+import { useEffect, useState } from "preact/hooks";
+import type { PlaygroundAction, PlaygroundNode, PlaygroundState } from "../../../base/playground.ts";
+import { useAction, usePoll, useSession } from "../../api/index.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  Empty,
+  Facts,
+  Forbidden,
+  formatCount,
+  formatTime,
+  Loaded,
+  Page,
+  Problem,
+  type Tone,
+} from "../../ui/index.ts";
+import { changesBetween, leaderOf, summaryOf } from "./changes.ts";
 
-export function PlaygroundView(): VNode {
-  return <Page title="Playground" />;
-}
+const pollMs = 400;
+const eventsMax = 30;
+/** A restart waits up to 10 s for the old process. */
+const actionTimeoutMs = 20_000;
 
-/** Whether this node belongs to a playground. */
+/** Only the launcher's page has this element. */
 export function useHasPlayground(): boolean {
   return document.querySelector('meta[name="balsa-playground"]') !== null;
+}
+
+export function PlaygroundView(): VNode {
+  const { identity } = useSession();
+  const hasPlayground = useHasPlayground();
+  return (
+    <Page title="Playground" description="Break real node processes, and watch the cluster recover.">
+      {!hasPlayground ? (
+        <Empty title="This cluster has no playground">
+          <code>balsa cluster --playground</code> starts one that has.
+        </Empty>
+      ) : identity.admin ? (
+        <Playground />
+      ) : (
+        <Forbidden needs="an admin token" />
+      )}
+    </Page>
+  );
+}
+
+function Playground(): VNode {
+  const { api } = useSession();
+  const polled = usePoll((signal) => api.get<PlaygroundState>("/playground", signal), pollMs);
+  return (
+    <Loaded polled={polled}>
+      {({ nodes }) => (
+        <>
+          <p class="playground-summary" role="status">
+            {summaryOf(nodes)}
+          </p>
+          <div class="playground-nodes">
+            {nodes.map((node) => (
+              <NodeCard key={node.id} node={node} isLeader={node === leaderOf(nodes)} onChange={polled.refresh} />
+            ))}
+          </div>
+          <div class="playground-notes">
+            <Events nodes={nodes} />
+            <Suggestions />
+          </div>
+        </>
+      )}
+    </Loaded>
+  );
+}
+
+interface NodeCardProps {
+  readonly node: PlaygroundNode;
+  readonly isLeader: boolean;
+  readonly onChange: () => void;
+}
+
+const stateTones: Readonly<Record<PlaygroundNode["state"], Tone>> = {
+  starting: "info",
+  running: "good",
+  paused: "warn",
+  stopping: "warn",
+  down: "bad",
+};
+
+const actions: Readonly<Record<PlaygroundAction, { readonly text: string; readonly title: string }>> = {
+  kill: { text: "Kill", title: "Ends the process with SIGKILL, like a crash" },
+  restart: { text: "Restart", title: "Stops the process in order, if it runs, and starts it on the same data" },
+  pause: { text: "Pause", title: "Freezes the process with SIGSTOP" },
+  resume: { text: "Resume", title: "Continues the process with SIGCONT" },
+  partition: { text: "Partition", title: "Cuts its links to all other nodes; clients still reach it" },
+  heal: { text: "Heal", title: "Restores its links" },
+};
+
+function NodeCard({ node, isLeader, onChange }: NodeCardProps): VNode {
+  const { api } = useSession();
+  const { error, run } = useAction();
+  const { id, state, status, partitioned } = node;
+  // Not awaited by `run`, so that Kill works while a restart waits for the process.
+  const act = (action: PlaygroundAction): void => {
+    const request = api.json("POST", `/playground/${id}/${action}`, { timeoutMs: actionTimeoutMs }).then(onChange);
+    const report = (): void => run(() => request);
+    void request.then(report, report);
+  };
+  const button = (action: PlaygroundAction, disabled = false): VNode => (
+    <Button
+      small
+      kind={action === "kill" ? "danger" : "plain"}
+      label={`${actions[action].text} ${id}`}
+      title={actions[action].title}
+      disabled={disabled}
+      onClick={() => act(action)}
+    >
+      {actions[action].text}
+    </Button>
+  );
+  const badges = (
+    <>
+      {status !== null && <Badge tone={isLeader ? "accent" : "neutral"}>{status.role}</Badge>}
+      {partitioned && <Badge tone="warn">partitioned</Badge>}
+      <Badge tone={stateTones[state]}>{state}</Badge>
+    </>
+  );
+  return (
+    <div class={`playground-node ${state}${isLeader ? " leads" : ""}${partitioned ? " partitioned" : ""}`}>
+      <Card title={id} actions={badges}>
+        <p class="muted mono">
+          {new URL(node.url).host}
+          {node.pid !== null && ` · pid ${node.pid}`}
+        </p>
+        <Facts
+          facts={[
+            ["Term", status === null ? "–" : formatCount(status.term)],
+            ["Applied", status === null ? "–" : formatCount(status.appliedIndex)],
+            ["Follows", status === null || status.leader === id ? "–" : (status.leader ?? "nobody")],
+          ]}
+        />
+        {node.failure !== null && <p class="hint invalid">{node.failure}</p>}
+        <div class="row">
+          {button("kill", state === "down")}
+          {button(state === "paused" ? "resume" : "pause", state === "down" || state === "stopping")}
+          {button(partitioned ? "heal" : "partition")}
+          {button("restart", state === "stopping")}
+        </div>
+        <Problem error={error} />
+      </Card>
+    </div>
+  );
+}
+
+interface History {
+  readonly nodes: readonly PlaygroundNode[];
+  /** Newest first. */
+  readonly events: readonly { readonly id: number; readonly atMs: number; readonly text: string }[];
+}
+
+function Events({ nodes }: { readonly nodes: readonly PlaygroundNode[] }): VNode {
+  const [{ events }, setHistory] = useState<History>({ nodes, events: [] });
+  useEffect(() => {
+    setHistory((last) => {
+      const firstId = (last.events[0]?.id ?? 0) + 1;
+      const added = changesBetween(last.nodes, nodes).map((text, at) => ({ id: firstId + at, atMs: Date.now(), text }));
+      return { nodes, events: [...added.reverse(), ...last.events].slice(0, eventsMax) };
+    });
+  }, [nodes]);
+  return (
+    <Card title="What happened">
+      {events.length === 0 ? (
+        <Empty title="Nothing yet">Each change of a process or a role appears here.</Empty>
+      ) : (
+        <ol class="playground-events">
+          {events.map(({ id, atMs, text }) => (
+            <li key={id}>
+              <time class="muted" title={formatTime(atMs)}>
+                {new Date(atMs).toLocaleTimeString()}
+              </time>
+              {text}
+            </li>
+          ))}
+        </ol>
+      )}
+    </Card>
+  );
+}
+
+function Suggestions(): VNode {
+  return (
+    <Card title="Things to try">
+      <ul class="playground-suggestions">
+        <li>Kill the leader. The others elect a new one in a higher term, and no key is lost.</li>
+        <li>Partition the leader. It cannot commit alone, and steps down. Heal it, and it follows its successor.</li>
+        <li>Pause a follower, write some keys, and resume it. It catches up.</li>
+        <li>Kill a majority. Reads and writes fail until you restart enough nodes.</li>
+      </ul>
+    </Card>
+  );
 }

@@ -44,17 +44,25 @@ interface Content {
   readonly tag: string;
 }
 
+export type ConsoleExchange = Pick<Exchange, "request" | "contentPolicy" | "send" | "reject">;
+
+/** Tells the page to offer the Playground view. */
+const playgroundElement = '<meta name="balsa-playground" />';
+
 export class ConsoleFiles {
   readonly #directory: string;
+  readonly #playground: string | undefined;
   /** Each file is read and compressed on its first request, off this thread. */
   readonly #contents = new Map<Source, Promise<Content>>();
 
-  constructor(directory: string) {
+  /** `playground` is the URL of a playground's console, to which the page redirects, or `"here"` in that playground. */
+  constructor(directory: string, playground?: string) {
+    this.#playground = playground;
     this.#directory = directory;
   }
 
   /** Returns false, and does not respond, if the request is not for the console. */
-  serve(exchange: Exchange, path: string): boolean {
+  serve(exchange: ConsoleExchange, path: string): boolean {
     const { method, headers } = exchange.request;
     const isRead = method === "GET" || method === "HEAD";
     if (path === "/" && isRead && accepts(headers.accept, "text/html")) {
@@ -63,13 +71,16 @@ export class ConsoleFiles {
     }
     const source = sources.get(path);
     if (source === undefined) return false;
-    if (isRead) void this.#send(exchange, source);
-    else exchange.reject("METHOD_NOT_ALLOWED", "this path takes GET, HEAD", ["Allow", "GET, HEAD"]);
+    if (!isRead) exchange.reject("METHOD_NOT_ALLOWED", "this path takes GET, HEAD", ["Allow", "GET, HEAD"]);
+    else if (source === page && this.#playground !== undefined && this.#playground !== "here")
+      exchange.send(302, ["Location", this.#playground, "Cache-Control", "no-store"], "");
+    else void this.#send(exchange, source);
     return true;
   }
 
-  async #send(exchange: Exchange, source: Source): Promise<void> {
-    const loading = this.#contents.get(source) ?? load(join(this.#directory, source.name));
+  async #send(exchange: ConsoleExchange, source: Source): Promise<void> {
+    const isMarked = source === page && this.#playground === "here";
+    const loading = this.#contents.get(source) ?? load(join(this.#directory, source.name), isMarked);
     this.#contents.set(source, loading);
     const content = await loading.catch(() => undefined);
     if (content === undefined) {
@@ -88,8 +99,9 @@ export class ConsoleFiles {
   }
 }
 
-async function load(file: string): Promise<Content> {
-  const plain = await readFile(file);
+async function load(file: string, isMarked: boolean): Promise<Content> {
+  const bytes = await readFile(file);
+  const plain = isMarked ? Buffer.from(bytes.toString().replace("</head>", `${playgroundElement}</head>`)) : bytes;
   // Weak, because both encodings share it.
   const tag = `W/"${createHash("sha256").update(plain).digest("base64url").slice(0, 22)}"`;
   return { plain, gzipped: await promisify(gzip)(plain), tag };

@@ -10,6 +10,8 @@ export interface HttpOptions extends GuardOptions, FixedOptions {
   readonly tokens: TokenMode;
   /** The directory with the web console's files. Undefined turns the console off. */
   readonly consoleDirectory?: string | undefined;
+  /** The console of the playground that started this node. The node's own console redirects there. */
+  readonly playgroundUrl?: string | undefined;
   readonly keyBytesMax: number;
   readonly valueBytesMax: number;
   /** The limit for a JSON body. */
