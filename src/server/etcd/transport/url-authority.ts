@@ -26,6 +26,8 @@ const bufferedBytesMax = 1024 * 1024;
 export function awaitFirstRequest(socket: Socket, settings: Settings, waitMs: number, onReady: () => void): void {
   let buffered = Buffer.alloc(0);
   let isAcknowledgementDue = false;
+  /** Each frame is compared with the acknowledgement once, however many chunks follow it. */
+  let searchedBytes = opening.length;
   let hasSentSettings = false;
   let hasWaited = false;
   const finish = (): void => {
@@ -43,15 +45,19 @@ export function awaitFirstRequest(socket: Socket, settings: Settings, waitMs: nu
       hasSentSettings = true;
       isAcknowledgementDue = true;
     }
-    const frames = framesIn(buffered.subarray(opening.length));
     if (isAcknowledgementDue) {
-      const at = frames.findIndex((frame) => frame.equals(acknowledgement));
-      if (at < 0) return buffered.length > bufferedBytesMax ? void socket.destroy() : undefined;
-      const offset = frames.slice(0, at).reduce((sum, { length }) => sum + length, opening.length);
-      buffered = Buffer.concat([buffered.subarray(0, offset), buffered.subarray(offset + frameHeaderBytes)]);
-      isAcknowledgementDue = false;
-      return advance();
+      for (const frame of framesIn(buffered.subarray(searchedBytes))) {
+        isAcknowledgementDue = !frame.equals(acknowledgement);
+        if (!isAcknowledgementDue) break;
+        searchedBytes += frame.length;
+      }
+      if (isAcknowledgementDue) return buffered.length > bufferedBytesMax ? void socket.destroy() : undefined;
+      buffered = Buffer.concat([
+        buffered.subarray(0, searchedBytes),
+        buffered.subarray(searchedBytes + frameHeaderBytes),
+      ]);
     }
+    const frames = framesIn(buffered.subarray(opening.length));
     const request = frames.find((frame) => frame[3] === frameTypes.headers);
     if (request !== undefined) repairAuthority(request);
     if (frames.length > 0 || hasWaited || buffered.length > bufferedBytesMax) finish();
