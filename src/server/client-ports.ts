@@ -15,19 +15,21 @@ import type { HttpOptions } from "./http/exchange/options.ts";
 import { HttpServer } from "./http/server.ts";
 import type { Backend } from "./service/backend.ts";
 import type { Service } from "./service/service.ts";
+import type { Family } from "./status/family.ts";
 
 type Listener = Pick<HttpServer, "connections" | "listen" | "stop" | "setCredentials" | "setPeerCas">;
+type MeteredListener = Listener & { readonly metrics: readonly Family[] };
 
 /** `opened` resolves once an empty store has had its chance to move to revision 1. */
 export type CreateListener = (
   service: Service,
   options: HttpOptions & { readonly opened: Promise<void> },
   config: IngressConfig,
-) => Listener;
+) => MeteredListener;
 
 export class ClientPorts {
   readonly http: HttpServer;
-  readonly #etcd: Listener | undefined;
+  readonly #etcd: MeteredListener | undefined;
   readonly #backend: Backend;
   readonly #config: IngressConfig;
   /** Created once the ports are known. */
@@ -51,6 +53,10 @@ export class ClientPorts {
 
   get connections(): number {
     return this.http.connections + (this.#etcd?.connections ?? 0);
+  }
+
+  get etcdMetrics(): readonly Family[] {
+    return this.#etcd?.metrics ?? [];
   }
 
   /** Rejects with a StartError, and then no port is open. */

@@ -347,6 +347,7 @@ class IngressThread implements RunningActor, Backend {
       certificates: certificateFamily(() => this.#tls),
       counters: this.#context.counters,
       meter: this.#ports.http.meter,
+      etcd: this.#ports.etcdMetrics,
       isLeader: () => this.#ingress.node.leadership.role === "leader",
       members: () => this.#ingress.node.health,
       pendingRequests: () => this.#ingress.pending,

@@ -26,12 +26,27 @@ export const durationBoundsMs: readonly number[] = [
 
 const statusClasses = 5;
 
+/** Counts by bucket (the last: above all bounds) and their sum. */
+export interface Durations {
+  readonly counts: number[];
+  sumMs: number;
+}
+
+export function noDurations(): Durations {
+  return { counts: zeroes(durationBoundsMs.length + 1), sumMs: 0 };
+}
+
+export function addDuration(durations: Durations, milliseconds: number): void {
+  let bucket = 0;
+  while (bucket < durationBoundsMs.length && (durationBoundsMs[bucket] ?? 0) < milliseconds) bucket++;
+  durations.counts[bucket] = (durations.counts[bucket] ?? 0) + 1;
+  durations.sumMs += milliseconds;
+}
+
 export class Meter {
   /** Response counts by method and status class (1xx to 5xx), in rows of five. */
   readonly responses: number[] = zeroes(countedMethods.length * statusClasses);
-  readonly #durations = new Map<RequestKind, { counts: number[]; sumMs: number }>(
-    requestKinds.map((kind) => [kind, { counts: zeroes(durationBoundsMs.length + 1), sumMs: 0 }]),
-  );
+  readonly #durations = new Map<RequestKind, Durations>(requestKinds.map((kind) => [kind, noDurations()]));
 
   count(method: string, status: number): void {
     const row = methodRow(method) * statusClasses;
@@ -40,15 +55,10 @@ export class Meter {
   }
 
   record(kind: RequestKind, milliseconds: number): void {
-    const durations = this.durations(kind);
-    let bucket = 0;
-    while (bucket < durationBoundsMs.length && (durationBoundsMs[bucket] ?? 0) < milliseconds) bucket++;
-    durations.counts[bucket] = (durations.counts[bucket] ?? 0) + 1;
-    durations.sumMs += milliseconds;
+    addDuration(this.durations(kind), milliseconds);
   }
 
-  /** Counts by bucket (the last: above all bounds) and their sum. */
-  durations(kind: RequestKind): { counts: number[]; sumMs: number } {
+  durations(kind: RequestKind): Durations {
     const durations = this.#durations.get(kind);
     if (durations === undefined) throw new RangeError(`no requests of kind ${kind} are counted`);
     return durations;

@@ -15,7 +15,7 @@ import {
 import type { NamedCounts } from "../cache/groups.ts";
 import type { WatchCounts } from "../service/watch/hub.ts";
 import { cacheFamilies } from "./cache-metrics.ts";
-import type { Family, Sample } from "./family.ts";
+import { type Family, histogramSamples, type Sample } from "./family.ts";
 import { memberFamilies } from "./member-metrics.ts";
 import { countedMethods, durationBoundsMs, type Meter, requestKinds } from "./meter.ts";
 import { repairFamily } from "./repairs.ts";
@@ -31,6 +31,8 @@ export interface MetricSources {
   readonly connections: () => number;
   readonly watches: () => WatchCounts;
   readonly certificates: Family;
+  /** Empty without the port for etcd's clients. */
+  readonly etcd: readonly Family[];
   readonly caches: () => readonly NamedCounts[];
 }
 
@@ -102,6 +104,7 @@ export async function createMetrics(sources: MetricSources): Promise<Registry> {
     ...memberFamilies(sources.members),
     repairFamily(sources.counters),
     ...httpFamilies(sources),
+    ...sources.etcd,
     ...watchFamilies(sources),
     ...cacheFamilies(sources.caches),
     sources.certificates,
@@ -230,27 +233,4 @@ function sharedSamples(
 ): Sample[] {
   const { counts, sum } = counters.histogram(histogram);
   return histogramSamples(name, labels, sharedBoundsSeconds, counts, sum / 1e6);
-}
-
-/** `counts` has one more item than `bounds`: the overflow bucket. */
-function histogramSamples(
-  name: string,
-  labels: Readonly<Record<string, string>>,
-  bounds: readonly number[],
-  counts: readonly number[],
-  sum: number,
-): Sample[] {
-  const samples: Sample[] = [];
-  let total = 0;
-  for (const [position, bound] of bounds.entries()) {
-    total += counts[position] ?? 0;
-    samples.push({ metricName: `${name}_bucket`, labels: { ...labels, le: bound }, value: total });
-  }
-  total += counts[bounds.length] ?? 0;
-  samples.push({ metricName: `${name}_bucket`, labels: { ...labels, le: "+Inf" }, value: total });
-  samples.push(
-    { metricName: `${name}_sum`, labels, value: sum },
-    { metricName: `${name}_count`, labels, value: total },
-  );
-  return samples;
 }

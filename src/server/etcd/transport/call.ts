@@ -13,9 +13,11 @@ import { EtcdError, etcdError } from "../errors.ts";
 import type { Rpc, RpcStream } from "../rpc.ts";
 import { type Fields, type Layout, layoutOf } from "../schema/layout.ts";
 import { decodeMessage } from "../schema/protobuf.ts";
+import type { CallMeter } from "./call-meter.ts";
 import type { TransportLimits } from "./limits.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
 import { deadlineExceeded, EtcdRequest, Operation } from "./operation.ts";
+import type { Pacer } from "./pacer.ts";
 import type { Wire } from "./wire.ts";
 
 /** What all calls of a port share. */
@@ -24,17 +26,22 @@ export interface Port {
   readonly limits: TransportLimits;
   readonly calls: OpenCalls;
   readonly audit: AuditWriter;
+  readonly meter: CallMeter;
+  readonly pacer: Pacer;
 }
 
-/** The messages of a method. */
+/** The name and the messages of a method. */
 export interface Signature {
+  readonly name: string;
   readonly request: Layout;
   readonly response: Layout;
   readonly hasManyRequests: boolean;
   readonly hasManyResponses: boolean;
 }
 
+/** For pages, and calls that are rejected before their method is known. */
 const noMessages: Signature = {
+  name: "other",
   request: layoutOf("Empty"),
   response: layoutOf("Empty"),
   hasManyRequests: false,
@@ -133,7 +140,7 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   /** Ends the call successfully, after these last bytes. */
   endWith(last: Buffer | undefined): void {
     if (!this.isOpen) return;
-    this.wire.end(last);
+    this.#port.pacer.run(() => this.wire.end(last));
     this.#finish(undefined);
     if (last !== undefined) this.#addUnsent(last.length);
   }
@@ -261,9 +268,14 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   /** Every call ends here once. `error` is undefined if it succeeded. */
   #finish(error: EtcdError | undefined): void {
     this.isOpen = false;
-    auditCall(this.#port.audit, this, error);
+    const { audit, meter } = this.#port;
+    const { name, hasManyResponses } = this.signature;
+    const nowMs = this.service.clock.monotonic();
+    auditCall(audit, this, error);
+    meter.count(name, error?.status ?? "ok");
+    if (!hasManyResponses) meter.record(name, nowMs - this.startedAtMs);
     this.#expectsMessages = false;
-    this.#waitingSinceMs = this.service.clock.monotonic();
+    this.#waitingSinceMs = nowMs;
     this.#controlInput();
     this.service.cancel(this);
     this.stopWatchingCredentials?.();

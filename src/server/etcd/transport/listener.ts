@@ -21,13 +21,16 @@ import { Guard, type GuardedRequest, type GuardOptions } from "../../listener/gu
 import { interceptConnections } from "../../listener/serve-http.ts";
 import { TlsPort } from "../../listener/tls-port.ts";
 import { AuditWriter } from "../../service/auth/audit-writer.ts";
+import type { Family } from "../../status/family.ts";
 import type { EtcdContext } from "../context.ts";
 import type { Handlers } from "../methods.ts";
 import type { Port } from "./call.ts";
+import { CallMeter } from "./call-meter.ts";
 import { GatewayWire, type HttpExchange } from "./gateway.ts";
 import { GrpcWire, isGrpc } from "./grpc.ts";
 import { type TransportLimits, transportLimits } from "./limits.ts";
 import { OpenCalls } from "./open-calls.ts";
+import { Pacer } from "./pacer.ts";
 import { Router } from "./router.ts";
 import { awaitFirstRequest } from "./url-authority.ts";
 
@@ -82,7 +85,14 @@ export class EtcdListener {
   ) {
     const { service } = context;
     this.#options = options;
-    this.#port = { service, limits, calls: new OpenCalls(limits), audit: new AuditWriter(service.log, service.clock) };
+    this.#port = {
+      service,
+      limits,
+      calls: new OpenCalls(limits),
+      audit: new AuditWriter(service.log, service.clock),
+      meter: new CallMeter(),
+      pacer: new Pacer(service.clock),
+    };
     this.#messageBytesMax = context.options.requestBytesMax + limits.messageSlackBytes;
     this.#guard = new Guard(options);
     this.#router = new Router(context, handlers, this.#port, this.#guard);
@@ -116,6 +126,10 @@ export class EtcdListener {
 
   get connections(): number {
     return this.#sockets.size;
+  }
+
+  get metrics(): readonly Family[] {
+    return this.#port.meter.families;
   }
 
   /** The open calls, and the bytes that are buffered for them. */

@@ -24,7 +24,6 @@ interface UntypedHandlers {
 }
 
 interface Route extends Signature {
-  readonly name: string;
   readonly isAnonymous: boolean;
   readonly handler: NonNullable<UntypedHandlers[string]>;
 }
