@@ -26,9 +26,11 @@ import { getCacheValue, invalidateCacheValue } from "./cache/reads.ts";
 import { type Context, type ExchangeCall, type Target } from "./context.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import { type Method, withHead } from "./exchange/message.ts";
+import { parseQuery } from "./exchange/query.ts";
 import { listKeys } from "./keys/key-lists.ts";
 import { getKey } from "./keys/key-reads.ts";
 import { getLease, grantLease, keepLeaseAlive, listLeases, revokeLease } from "./leases/leases.ts";
+import { type ListedEndpoint, openApiDocument } from "./openapi/document.ts";
 import { watchKeys, watchRanges } from "./watch/watches.ts";
 import { compactHistory, deleteKey, deleteRange, incrementKey, putKey, putKeys } from "./writes/key-writes.ts";
 import { openWriteSession } from "./writes/sessions.ts";
@@ -92,6 +94,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/livez": { methods: { GET: open(getLiveness) }, observes: true },
   "/readyz": { methods: { GET: open(getReadiness) }, observes: true },
   "/metrics": { methods: { GET: observe(getMetrics) }, observes: true },
+  "/openapi.json": { methods: { GET: open(getOpenApi) } },
   "/snapshot": { methods: { GET: admin(getBackup) } },
   "/token": { methods: { GET: admin(listTokens), POST: admin(createToken) } },
   "/token/:id": { methods: { DELETE: admin(revokeToken) } },
@@ -118,11 +121,15 @@ interface Pattern {
   readonly route: Route;
 }
 
-/** Lists all endpoints, for the test that tries each with each kind of token. */
-export function everyEndpoint(): readonly { readonly path: string; readonly method: string }[] {
+export function everyEndpoint(): readonly ListedEndpoint[] {
   return Object.entries(table).flatMap(([path, { methods }]) =>
-    Object.keys(methods).map((method) => ({ path, method })),
+    Object.entries(methods).map(([method, { scope }]) => ({ path, method, scope })),
   );
+}
+
+function getOpenApi(_context: Context, exchange: Exchange, query: string): void {
+  parseQuery(query, []);
+  exchange.json(200, openApiDocument(everyEndpoint()));
 }
 
 const byPath = new Map<string, Route>();

@@ -125,6 +125,7 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
   "POST /cluster/members/:id/promote": [named("/cluster/members/", "n2", "/promote")],
   "POST /cluster/transfer": [(f) => ({ target: "/cluster/transfer", body: { to: f("n1") } })],
   "GET /status": [plain("/status")],
+  "GET /openapi.json": [plain("/openapi.json")],
   "GET /livez": [plain("/livez")],
   "GET /readyz": [plain("/readyz?verbose")],
   "GET /metrics": [plain("/metrics")],

@@ -1,0 +1,96 @@
+/**
+ * @module
+ * Builds the OpenAPI document from the route table and the descriptions of its endpoints.
+ */
+
+import { STATUS_CODES } from "node:http";
+import type { Scope } from "../../service/auth/access.ts";
+import { problemType } from "../exchange/problem.ts";
+import { type Content, operations } from "./operations.ts";
+import { common, parameters } from "./parameters.ts";
+import { ref, schemas, text } from "./schemas.ts";
+
+export interface ListedEndpoint {
+  readonly path: string;
+  readonly method: string;
+  readonly scope: Scope | "none";
+}
+
+const permissions: Readonly<Record<ListedEndpoint["scope"], string>> = {
+  none: "Needs no token.",
+  data: "Needs a token with permission for the keys that it accesses, if the node requires tokens.",
+  observe: "Needs the observe permission, if the node requires tokens.",
+  admin: "Needs the admin permission, if the node requires tokens.",
+};
+
+/** Has the endpoints that are described. The console's files are not part of the API. */
+export function openApiDocument(endpoints: readonly ListedEndpoint[]): object {
+  const paths: Record<string, Record<string, object>> = {};
+  for (const endpoint of endpoints) {
+    const template = templateOf(endpoint.path);
+    const operation = operationOf(endpoint, template);
+    if (operation !== undefined) paths[template] = { ...paths[template], [endpoint.method.toLowerCase()]: operation };
+  }
+  return {
+    openapi: "3.1.0",
+    info: { title: "Balsa", version: "1", description: "A replicated key-value store. Any node handles any request." },
+    servers: [{ url: "/" }],
+    security: [{ token: [] }, {}],
+    paths,
+    components: {
+      schemas,
+      parameters: mapValues(parameters, ([schema, description], name) => {
+        return { name, in: /^[A-Z]/.test(name) ? "header" : "query", description, schema };
+      }),
+      responses: { Problem: { description: "An error", content: contentOf({ [problemType]: ref("Problem") }) } },
+      securitySchemes: { token: { type: "http", scheme: "bearer" } },
+    },
+  };
+}
+
+/** `/lease/:id` is `/lease/{id}`. A key may contain slashes, which a client may also percent-encode. */
+export function templateOf(path: string): string {
+  return path.replace(":id", "{id}").replace("/_geecache/*", "/_geecache/{group}/*").replace("*", "{key}");
+}
+
+function operationOf({ path, method, scope }: ListedEndpoint, template: string): object | undefined {
+  const operation = operations[`${method} ${path}`];
+  if (operation === undefined) return undefined;
+  const { summary, body, responses } = operation;
+  const inPath = [...template.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
+  const shared = new Set([...(operation.parameters ?? []), ...(scope === "none" ? [] : common)]);
+  return {
+    operationId: idOf(summary),
+    summary,
+    description: permissions[scope],
+    ...(scope === "none" && { security: [] }),
+    parameters: [
+      ...inPath.map((name) => ({ name, in: "path", required: true, schema: text })),
+      ...[...shared].map((name) => ({ $ref: `#/components/parameters/${name}` })),
+    ],
+    ...(body !== undefined && { requestBody: { required: true, content: contentOf(body) } }),
+    responses: {
+      ...mapValues(responses, (content, status) => ({
+        description: STATUS_CODES[status],
+        content: contentOf(content),
+      })),
+      default: { $ref: "#/components/responses/Problem" },
+    },
+  };
+}
+
+/** "Read a key" is `readKey`. */
+function idOf(summary: string): string {
+  return summary
+    .toLowerCase()
+    .replaceAll(/ (?:a|the|this)\b/g, "")
+    .replaceAll(/ (\w)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+function contentOf(content: Content): object | undefined {
+  return Object.keys(content).length === 0 ? undefined : mapValues(content, (schema) => ({ schema }));
+}
+
+function mapValues<Value>(record: Readonly<Record<string, Value>>, map: (value: Value, key: string) => object): object {
+  return Object.fromEntries(Object.entries(record).map(([key, value]) => [key, map(value, key)]));
+}

@@ -1,0 +1,153 @@
+/**
+ * @module
+ * Describes each endpoint of the route table: its parameters, its body and its successful responses.
+ */
+
+import { rangeParameters } from "../keys/key.ts";
+import { conditions, lifetime, read, watch, write } from "./parameters.ts";
+import { duration, flag, integer, listOf, object, ref, type Schema, text } from "./schemas.ts";
+
+/** Schemas by media type. Empty if there is no body. */
+export type Content = Readonly<Record<string, Schema>>;
+
+export interface Operation {
+  readonly summary: string;
+  readonly parameters?: readonly string[];
+  readonly body?: Content;
+  readonly responses: Readonly<Record<number, Content>>;
+}
+
+const json = (schema: Schema): Content => ({ "application/json": schema });
+const fields = (schemas: Readonly<Record<string, Schema>>): Content => json(object(schemas));
+const bytes: Content = { "application/octet-stream": { type: "string", format: "binary" } };
+const frames: Content = { "application/vnd.balsa.batch": { type: "string", format: "binary" } };
+const events: Content = { "text/event-stream": text };
+const anyObject = json({ type: "object" });
+const lease = json(ref("Lease"));
+const newMember = json(ref("NewMember"));
+
+/** Keyed by the method and the path in the route table. */
+export const operations: Readonly<Record<string, Operation>> = {
+  "GET /key/*": {
+    summary: "Read a key",
+    parameters: [...read, "revision", ...conditions],
+    responses: { 200: { ...bytes, ...json(ref("Item")) }, 206: bytes, 304: {} },
+  },
+  "PUT /key/*": {
+    summary: "Write a key",
+    parameters: [...write, ...lifetime, "keep-expiry", ...conditions],
+    body: bytes,
+    responses: { 204: {} },
+  },
+  "DELETE /key/*": { summary: "Delete a key", parameters: [...write, "If-Match"], responses: { 204: {} } },
+  "POST /key": {
+    summary: "Write several keys",
+    parameters: write,
+    body: json({ type: "object", additionalProperties: text }),
+    responses: { 200: fields({ revision: integer }) },
+  },
+  "GET /keys": {
+    summary: "List keys",
+    parameters: [...read, ...rangeParameters, "order", "values", "revision", "limit", "cursor"],
+    responses: { 200: { ...json(ref("Page")), "application/x-ndjson": text } },
+  },
+  "DELETE /keys": {
+    summary: "Delete a range",
+    parameters: [...write, ...rangeParameters],
+    responses: { 200: fields({ deleted: integer, revision: integer }) },
+  },
+  "POST /increment/*": {
+    summary: "Increment a counter",
+    parameters: [...write, ...lifetime, "by", ...conditions],
+    responses: { 200: fields({ value: integer, revision: integer }) },
+  },
+  "POST /txn": {
+    summary: "Execute a transaction",
+    parameters: [...read, ...write],
+    body: json(ref("Transaction")),
+    responses: { 200: json(ref("TransactionResult")) },
+  },
+  "POST /batch": { summary: "Send a batch", body: frames, responses: { 200: frames } },
+  "POST /compact": {
+    summary: "Drop old revisions",
+    parameters: write,
+    body: fields({ revision: integer }),
+    responses: { 200: fields({ compactedRevision: integer }) },
+  },
+  "GET /lease": {
+    summary: "List leases",
+    parameters: [...read, "limit", "cursor"],
+    responses: { 200: fields({ leases: listOf(ref("Lease")), "cursor?": text }) },
+  },
+  "POST /lease": {
+    summary: "Grant a lease",
+    parameters: write,
+    body: fields({ ttl: duration }),
+    responses: { 201: lease },
+  },
+  "GET /lease/:id": { summary: "Read a lease", parameters: read, responses: { 200: lease } },
+  "DELETE /lease/:id": { summary: "Revoke a lease", parameters: write, responses: { 204: {} } },
+  "POST /lease/:id/keepalive": { summary: "Renew a lease", parameters: write, responses: { 200: lease } },
+  "POST /session": {
+    summary: "Open a write session",
+    parameters: ["redirect", "Balsa-Session"],
+    responses: { 201: fields({ id: text }) },
+  },
+  "GET /watch": {
+    summary: "Watch keys",
+    parameters: ["key", "keyBase64", ...rangeParameters, ...watch],
+    responses: { 200: events },
+  },
+  "POST /watch": {
+    summary: "Watch several ranges",
+    parameters: watch,
+    body: json(ref("WatchRanges")),
+    responses: { 200: events },
+  },
+  "POST /join": { summary: "Join the cluster", body: newMember, responses: { 200: anyObject } },
+  "POST /remove": { summary: "Leave the cluster", body: fields({ id: text }), responses: { 200: anyObject } },
+  "GET /cluster/members": { summary: "List members", responses: { 200: fields({ members: listOf(ref("Member")) }) } },
+  "POST /cluster/members": { summary: "Add a member", body: newMember, responses: { 200: anyObject, 201: anyObject } },
+  "PATCH /cluster/members/:id": {
+    summary: "Move a member",
+    body: fields({ "httpAddr?": text, "raftAddr?": text }),
+    responses: { 200: anyObject },
+  },
+  "DELETE /cluster/members/:id": { summary: "Remove a member", responses: { 204: {} } },
+  "POST /cluster/members/:id/promote": { summary: "Promote a learner", responses: { 200: anyObject } },
+  "GET /cluster/endpoints": { summary: "List endpoints", responses: { 200: fields({ endpoints: listOf(text) }) } },
+  "POST /cluster/transfer": {
+    summary: "Transfer leadership",
+    body: fields({ to: text }),
+    responses: { 200: anyObject },
+  },
+  "GET /cluster/instance": { summary: "Read the instance status", responses: { 200: anyObject } },
+  "GET /cluster/status": { summary: "Read the status of all members", responses: { 200: anyObject } },
+  "GET /status": { summary: "Read the status", responses: { 200: json(ref("Status")) } },
+  "GET /livez": {
+    summary: "Check liveness",
+    responses: { 200: fields({ live: flag }), 503: fields({ live: flag, detail: text }) },
+  },
+  "GET /readyz": {
+    summary: "Check readiness",
+    parameters: ["verbose"],
+    responses: { 200: fields({ ready: flag }), 503: fields({ ready: flag }) },
+  },
+  "GET /metrics": { summary: "Read the metrics", responses: { 200: { "text/plain": text } } },
+  "GET /openapi.json": { summary: "Read this description", responses: { 200: anyObject } },
+  "GET /snapshot": { summary: "Download a backup", parameters: [...read, "tokens"], responses: { 200: bytes } },
+  "GET /token": { summary: "List tokens", responses: { 200: fields({ tokens: listOf(ref("Token")) }) } },
+  "POST /token": { summary: "Create a token", body: json(ref("NewToken")), responses: { 201: json(ref("Token")) } },
+  "DELETE /token/:id": { summary: "Revoke a token", responses: { 204: {} } },
+  "GET /whoami": { summary: "Identify the caller", responses: { 200: json(ref("Identity")) } },
+  "GET /_geecache/*": { summary: "Read a cached value", responses: { 200: bytes } },
+  "DELETE /_geecache/*": { summary: "Invalidate a cached value", responses: { 204: {} } },
+  "GET /cache": { summary: "List cache groups", responses: { 200: fields({ groups: listOf(ref("CacheGroup")) }) } },
+  "GET /cache/:id": { summary: "Read a cache group", responses: { 200: json(ref("CacheGroup")) } },
+  "PUT /cache/:id": {
+    summary: "Set a cache group",
+    body: json(ref("CacheSettings")),
+    responses: { 201: {}, 204: {} },
+  },
+  "DELETE /cache/:id": { summary: "Delete a cache group", responses: { 204: {} } },
+};

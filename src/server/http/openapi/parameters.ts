@@ -1,0 +1,53 @@
+/**
+ * @module
+ * The query parameters and request headers of the HTTP API.
+ */
+
+import { base64, duration, flag, integer, oneOf, type Schema, text, time } from "./schemas.ts";
+
+type Parameter = readonly [schema: Schema, description: string];
+
+/** A name that starts with a capital letter is a header. */
+export const parameters: Readonly<Record<string, Parameter>> = {
+  level: [oneOf("linearizable", "consistent", "lease", "default", "stale"), "How fresh the read must be"],
+  "max-age": [duration, "Reject the node's state if it is older"],
+  redirect: [flag, "A follower responds 307 instead of forwarding the request"],
+  revision: [integer, "Read as of this revision"],
+  key: [text, "One key"],
+  keyBase64: [base64, "One key that is not UTF-8"],
+  prefix: [text, "Keys with this prefix"],
+  prefixBase64: [base64, "A prefix that is not UTF-8"],
+  start: [text, "Keys from this one on"],
+  startBase64: [base64, "A start that is not UTF-8"],
+  end: [text, "Keys before this one"],
+  endBase64: [base64, "An end that is not UTF-8"],
+  order: [oneOf("asc", "desc"), "The order of the keys' bytes"],
+  values: [flag, "False omits the values"],
+  limit: [integer, "The most items on a page"],
+  cursor: [text, "From the previous page"],
+  ttl: [duration, "Delete the key after this time"],
+  lease: [text, "Delete the key together with this lease"],
+  expires: [time, "Delete the key at this time"],
+  "keep-expiry": [flag, "The key keeps its lease or expiry"],
+  by: [integer, "The amount to add; 1 by default"],
+  since: [integer, "Only changes after this revision"],
+  prev: [flag, "Events also have the item before the change"],
+  tokens: [flag, "Include the tokens"],
+  verbose: [flag, "List every check"],
+  "If-Match": [text, "Only if the key has this ETag; * if it exists"],
+  "If-None-Match": [text, "Only if the key does not have this ETag; * if it does not exist"],
+  "Idempotency-Key": [text, "The write is executed once, however often it is retried"],
+  "Balsa-Session": [text, "The write's place in a write session; `new` to open one"],
+  "Balsa-Min-Revision": [integer, "Respond only after the node has applied this revision"],
+  "Balsa-Timeout": [duration, "How long the request may wait for a leader, a quorum or a revision"],
+  "Balsa-Cluster-Id": [text, "Handle the request only in this cluster"],
+  "Last-Event-ID": [text, "Resume after this event"],
+};
+
+export const read: readonly string[] = ["level", "max-age", "redirect", "Balsa-Min-Revision"];
+export const write: readonly string[] = ["redirect", "Idempotency-Key", "Balsa-Session"];
+export const conditions: readonly string[] = ["If-Match", "If-None-Match"];
+export const lifetime: readonly string[] = ["ttl", "lease", "expires"];
+export const watch: readonly string[] = ["since", "prev", "max-age", "Last-Event-ID"];
+/** Of every request that is authenticated. */
+export const common: readonly string[] = ["Balsa-Timeout", "Balsa-Cluster-Id"];

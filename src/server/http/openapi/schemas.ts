@@ -1,0 +1,146 @@
+/**
+ * @module
+ * The JSON Schemas of the bodies of the HTTP API.
+ */
+
+import { errorKinds } from "../../../base/errors/codes.ts";
+
+export type Schema = Readonly<Record<string, unknown>>;
+
+export const text: Schema = { type: "string" };
+export const integer: Schema = { type: "integer" };
+export const flag: Schema = { type: "boolean" };
+export const base64: Schema = { type: "string", contentEncoding: "base64" };
+export const duration: Schema = { type: "string", examples: ["30s"] };
+export const time: Schema = { type: "string", format: "date-time" };
+
+export const ref = (name: string): Schema => ({ $ref: `#/components/schemas/${name}` });
+export const listOf = (items: Schema): Schema => ({ type: "array", items });
+export const oneOf = (...values: readonly string[]): Schema => ({ type: "string", enum: values });
+const orNull = (schema: Schema): Schema => ({ anyOf: [schema, { type: "null" }] });
+
+/** A name that ends in `?` is optional. Later releases may add fields. */
+export function object(fields: Readonly<Record<string, Schema>>): Schema {
+  return {
+    type: "object",
+    properties: Object.fromEntries(Object.entries(fields).map(([name, schema]) => [name.replace("?", ""), schema])),
+    required: Object.keys(fields).filter((name) => !name.endsWith("?")),
+  };
+}
+
+/** Each of these is text, or base64 under another name if it is not UTF-8. */
+function bytes(...names: readonly string[]): Record<string, Schema> {
+  return Object.fromEntries(
+    names.flatMap((name) => [
+      [`${name}?`, text],
+      [`${name}Base64?`, base64],
+    ]),
+  );
+}
+
+const range = bytes("prefix", "start", "end");
+const keyOrRange = object({ ...bytes("key"), ...range });
+const prefixes = listOf({ anyOf: [text, object({ prefixBase64: base64 })] });
+const permissions = { read: prefixes, write: prefixes, observe: flag, admin: flag, expiresAt: orNull(time) };
+const role = oneOf("voter", "learner");
+const groupSettings = {
+  source: { type: "object" },
+  "bytesMax?": integer,
+  "ttl?": duration,
+  "staleWhileRevalidate?": duration,
+  "timeout?": duration,
+  "followCacheControl?": flag,
+  "passContentType?": flag,
+};
+
+export const schemas: Readonly<Record<string, Schema>> = {
+  Problem: object({
+    type: text,
+    title: text,
+    status: integer,
+    code: oneOf(...Object.keys(errorKinds)),
+    detail: text,
+    "outcome?": oneOf("not-applied", "unknown"),
+  }),
+  Item: object({
+    ...bytes("key", "value"),
+    createRevision: integer,
+    modRevision: integer,
+    version: integer,
+    lease: orNull(text),
+    "expires?": time,
+  }),
+  Page: object({ revision: integer, items: listOf(ref("Item")), "cursor?": text }),
+  Compare: object({
+    ...bytes("key"),
+    target: oneOf("value", "version", "createRevision", "modRevision"),
+    op: oneOf("=", "!=", "<", ">"),
+    "operand?": { type: ["string", "integer"] },
+    "operandBase64?": base64,
+  }),
+  Operation: {
+    oneOf: [
+      object({ put: object({ ...bytes("key", "value"), "ttl?": duration, "lease?": text, "expires?": time }) }),
+      object({ get: object(bytes("key")) }),
+      object({ range: object({ ...range, "limit?": integer, "order?": oneOf("asc", "desc"), "values?": flag }) }),
+      object({ delete: keyOrRange }),
+      object({ txn: ref("Transaction") }),
+    ],
+  },
+  Transaction: object({
+    "if?": listOf(ref("Compare")),
+    "then?": listOf(ref("Operation")),
+    "else?": listOf(ref("Operation")),
+  }),
+  OperationResult: {
+    oneOf: [
+      object({ put: object({ modRevision: integer, "lease?": text }) }),
+      object({ get: orNull(ref("Item")) }),
+      object({ range: object({ items: listOf(ref("Item")) }) }),
+      object({ delete: object({ deleted: integer }) }),
+      object({ txn: object({ succeeded: flag, results: listOf(ref("OperationResult")) }) }),
+    ],
+  },
+  TransactionResult: object({ succeeded: flag, revision: integer, results: orNull(listOf(ref("OperationResult"))) }),
+  WatchRanges: object({ ranges: listOf(keyOrRange) }),
+  Lease: object({ id: text, ttlMs: integer, "remainingMs?": integer, "keys?": { type: "array" } }),
+  NewMember: object({ id: text, httpAddr: text, raftAddr: text, "role?": role }),
+  Member: object({
+    id: text,
+    httpAddr: text,
+    raftAddr: text,
+    role,
+    leader: flag,
+    matchIndex: orNull(integer),
+    healthy: flag,
+    "joining?": flag,
+    "leaving?": flag,
+  }),
+  Status: object({
+    id: text,
+    clusterId: orNull(text),
+    role: text,
+    term: integer,
+    leader: orNull(object({ id: text })),
+    commitIndex: integer,
+    appliedIndex: integer,
+    revision: integer,
+    compactedRevision: integer,
+    alarms: listOf(object({ kind: text })),
+    uptimeMs: { type: "number" },
+    version: text,
+    level: integer,
+  }),
+  NewToken: object({
+    name: text,
+    "read?": prefixes,
+    "write?": prefixes,
+    "observe?": flag,
+    "admin?": flag,
+    "ttl?": duration,
+  }),
+  Token: object({ name: text, ...permissions, "token?": text }),
+  Identity: object({ kind: text, name: orNull(text), ...permissions, tokens: oneOf("off", "accepted", "required") }),
+  CacheSettings: object(groupSettings),
+  CacheGroup: object({ name: text }),
+};
