@@ -40,8 +40,11 @@ import type { Backend } from "./service/backend.ts";
 import { Service } from "./service/service.ts";
 import { certificateFamily, describeTls } from "./status/certificates.ts";
 import { DirectorySize } from "./status/directory-size.ts";
+import { KeyCount } from "./status/key-count.ts";
+import { roundTripFamily } from "./status/member-metrics.ts";
 import { createMetrics } from "./status/metrics.ts";
 import { checkReadiness, describeStatus, hangDetail } from "./status/status.ts";
+import { tokenFamily } from "./status/token-metrics.ts";
 import { Timers } from "./timers.ts";
 
 /** When `/livez` fails. A supervisor kills the node for that, so a slow disk gets more time than a blocked thread. */
@@ -80,6 +83,7 @@ class IngressThread implements RunningActor, Backend {
   #program: ProgramLoads | undefined;
   /** Created on the first scrape: a node starts faster without loading the library. */
   #metrics: Promise<Registry> | undefined;
+  readonly #keyCount = new KeyCount();
   readonly #uptimeOffsetMs: number;
   #advertised: AdvertisedAddresses;
   readonly #nodes: NodeCallers;
@@ -339,15 +343,21 @@ class IngressThread implements RunningActor, Backend {
   async metrics(): Promise<{ readonly contentType: string; readonly text: string }> {
     this.#metrics ??= this.#createMetrics();
     const metrics = await this.#metrics;
+    await this.#keyCount.refresh(this.#view, (cause) => this.fail(cause));
     return { contentType: metrics.contentType, text: await metrics.metrics() };
   }
 
   #createMetrics(): Promise<Registry> {
     return createMetrics({
-      certificates: certificateFamily(() => this.#tls),
+      families: [
+        ...this.#ports.etcdMetrics,
+        this.#keyCount.family,
+        roundTripFamily(() => this.#ingress.node.roundTrips),
+        certificateFamily(() => this.#tls),
+        tokenFamily(this.metadata),
+      ],
       counters: this.#context.counters,
       meter: this.#ports.http.meter,
-      etcd: this.#ports.etcdMetrics,
       isLeader: () => this.#ingress.node.leadership.role === "leader",
       members: () => this.#ingress.node.health,
       pendingRequests: () => this.#ingress.pending,

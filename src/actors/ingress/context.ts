@@ -7,6 +7,7 @@ import type {
   ClockAlarm,
   LeadershipChanged,
   MemberHealth,
+  RoundTrip,
   SpaceChanged,
   StateMismatch,
 } from "../protocol/ingress-raft.ts";
@@ -58,6 +59,7 @@ export interface NodeView {
   space: SpaceChanged;
   /** Empty unless this node is the leader. */
   health: readonly MemberHealth[];
+  roundTrips: readonly RoundTrip[];
 }
 
 export interface IngressContext {

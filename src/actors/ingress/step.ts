@@ -98,6 +98,7 @@ export class Ingress {
       alarms: [],
       clockAlarm: null,
       health: [],
+      roundTrips: [],
       space: { kind: "spaceChanged", refusing: false, short: [] },
     };
     const context = { limits, node: this.#node, out: this.#out, waits: this.#waits };
@@ -275,6 +276,9 @@ export class Ingress {
         return;
       case "healthChanged":
         this.#node.health = message.members;
+        return;
+      case "roundTripsMeasured":
+        this.#node.roundTrips = message.roundTrips;
         return;
       case "spaceChanged":
         this.#node.space = message;

@@ -174,6 +174,17 @@ export interface HealthChanged {
   readonly members: readonly MemberHealth[];
 }
 
+export interface RoundTrip {
+  readonly peer: NodeId;
+  readonly ms: number;
+}
+
+/** The duration of a ping to each connected peer. Sent once a second. */
+export interface RoundTripsMeasured {
+  readonly kind: "roundTripsMeasured";
+  readonly roundTrips: readonly RoundTrip[];
+}
+
 /** The nodes that are short of disk space, as far as this node knows. Sent on every change. */
 export interface SpaceChanged {
   readonly kind: "spaceChanged";
@@ -207,4 +218,5 @@ export type RaftToIngress =
   | AlarmsChanged
   | ClockAlarmChanged
   | HealthChanged
+  | RoundTripsMeasured
   | SpaceChanged;

@@ -41,6 +41,7 @@ const mailboxMax = 16_384;
 /** A leader that stops waits this long for another to take over. */
 const transferMs = 1_500;
 const transferPollMs = 5;
+const roundTripIntervalMs = 1_000;
 /** When the leader stops relying on this node. Shorter than the limits of `/livez`, because nothing is killed for it. */
 const stallLimits: HangLimits = { blockedSeconds: 3, waitingSeconds: 5 };
 
@@ -66,6 +67,7 @@ export class RaftRunner {
   #watchdog: Watchdog | undefined;
   #paused = false;
   #ticker: NodeJS.Timeout | undefined;
+  #roundTripTimer: NodeJS.Timeout | undefined;
   #deferral: NodeJS.Timeout | undefined;
 
   constructor(context: ActorContext<RaftConfig>, now: () => number) {
@@ -121,6 +123,9 @@ export class RaftRunner {
     if (address === null) throw new RangeError(`${config.addresses.raftListen} is not host:port`);
     supervisor.listening(await this.#links.listen(address.host, address.port));
     this.#ticker = setInterval(() => this.#mailbox.push({ kind: "tick" }), config.options.tickMs);
+    this.#roundTripTimer = setInterval(() => {
+      this.#ingress.send([{ kind: "roundTripsMeasured", roundTrips: this.#links.roundTrips() }]);
+    }, roundTripIntervalMs);
     this.#watchdog = new Watchdog(this.#context.counters, stallLimits, (hung) => {
       this.#mailbox.push({ kind: "stallChanged", isStalled: hung.length > 0 });
     });
@@ -134,6 +139,7 @@ export class RaftRunner {
       await sleep(transferPollMs);
     }
     clearInterval(this.#ticker);
+    clearInterval(this.#roundTripTimer);
     this.#watchdog?.stop();
     clearTimeout(this.#deferral);
     this.#mailbox.stop();

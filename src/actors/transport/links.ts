@@ -195,6 +195,10 @@ export class Links {
     return bytes;
   }
 
+  roundTrips(): readonly { readonly peer: NodeId; readonly ms: number }[] {
+    return [...this.#outgoing].flatMap(([peer, { roundTripMs: ms }]) => (ms === null ? [] : [{ peer, ms }]));
+  }
+
   /** Can something be sent to that peer right now? */
   isConnected(peer: NodeId): boolean {
     return this.#outgoing.get(peer)?.isEstablished ?? false;

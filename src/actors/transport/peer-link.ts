@@ -35,6 +35,9 @@ interface EstablishedLink {
   pingedAtMs: number;
   /** Since when a ping has been outstanding with no sign that the peer reads. Null if none is outstanding. */
   silentSinceMs: number | null;
+  /** When the oldest ping without a response was sent. Unlike `silentSinceMs`, nothing excuses it. */
+  awaitedSinceMs: number | null;
+  roundTripMs: number | null;
   /** Bytes passed to the kernel, as of the last tick. */
   flushedBytes: number;
 }
@@ -67,6 +70,13 @@ export class PeerLink {
   get queuedBytes(): number {
     if (this.#state.kind === "dialing") return this.#state.queuedBytes;
     return this.#state.kind === "established" ? this.#state.socket.writableLength : 0;
+  }
+
+  /** The duration of the last ping, or of an outstanding one that takes longer. Null if there is none. */
+  get roundTripMs(): number | null {
+    if (this.#state.kind !== "established") return null;
+    const { awaitedSinceMs, roundTripMs } = this.#state;
+    return awaitedSinceMs === null ? roundTripMs : Math.max(roundTripMs ?? 0, performance.now() - awaitedSinceMs);
   }
 
   /** Whether a frame would be accepted now. Saves the encoding for a peer that is down. */
@@ -222,6 +232,8 @@ export class PeerLink {
       clusterVersionMax,
       pingedAtMs: nowMs,
       silentSinceMs: null,
+      awaitedSinceMs: null,
+      roundTripMs: null,
       flushedBytes: 0,
     };
     this.#state = state;
@@ -231,7 +243,10 @@ export class PeerLink {
     });
     // The peer sends only ping responses here, so any data shows that it is alive and needs no parsing.
     socket.on("data", () => {
-      if (!this.#context.isCutFrom(this.#peer)) state.silentSinceMs = null;
+      if (this.#context.isCutFrom(this.#peer)) return;
+      if (state.awaitedSinceMs !== null) state.roundTripMs = performance.now() - state.awaitedSinceMs;
+      state.silentSinceMs = null;
+      state.awaitedSinceMs = null;
     });
     socket.once("close", () => this.#onClosed(socket, reason));
     log.forget(`dial ${this.#peer}`);
@@ -245,6 +260,7 @@ export class PeerLink {
     if (this.#context.isCutTo(this.#peer)) return;
     state.pingedAtMs = nowMs;
     state.silentSinceMs ??= nowMs;
+    state.awaitedSinceMs ??= nowMs;
     state.socket.write(pingFrame);
   }
 

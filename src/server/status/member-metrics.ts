@@ -1,9 +1,9 @@
 /**
  * @module
- * The leader's metrics of each member. Other nodes have no samples of them.
+ * The metrics of each member. Only the leader has samples of alarms and lag.
  */
 
-import { type MemberHealth, memberFaults } from "../../actors/protocol/ingress-raft.ts";
+import { type MemberHealth, memberFaults, type RoundTrip } from "../../actors/protocol/ingress-raft.ts";
 import type { Family } from "./family.ts";
 
 export function memberFamilies(members: () => readonly MemberHealth[]): Family[] {
@@ -31,4 +31,13 @@ export function memberFamilies(members: () => readonly MemberHealth[]): Family[]
     lag("balsa_member_lag_entries", "Entries that this leader has applied and the member has not", "lagEntries"),
     lag("balsa_member_lag_bytes", "Bytes of those entries, as far as this leader's log holds them", "lagBytes"),
   ];
+}
+
+export function roundTripFamily(roundTrips: () => readonly RoundTrip[]): Family {
+  return {
+    name: "balsa_peer_round_trip_seconds",
+    help: "How long the last ping to a connected peer took, or how long an outstanding one has taken",
+    type: "gauge",
+    collect: () => roundTrips().map(({ peer, ms }) => ({ labels: { peer }, value: ms / 1_000 })),
+  };
 }

@@ -30,9 +30,8 @@ export interface MetricSources {
   readonly commandsInFlight: () => number;
   readonly connections: () => number;
   readonly watches: () => WatchCounts;
-  readonly certificates: Family;
-  /** Empty without the port for etcd's clients. */
-  readonly etcd: readonly Family[];
+  /** The metrics that other modules define. */
+  readonly families: readonly Family[];
   readonly caches: () => readonly NamedCounts[];
 }
 
@@ -104,10 +103,9 @@ export async function createMetrics(sources: MetricSources): Promise<Registry> {
     ...memberFamilies(sources.members),
     repairFamily(sources.counters),
     ...httpFamilies(sources),
-    ...sources.etcd,
     ...watchFamilies(sources),
     ...cacheFamilies(sources.caches),
-    sources.certificates,
+    ...sources.families,
     ...processFamilies(),
   ]) {
     // prom-client needs only a name and `get` from a metric, but its types allow only its own classes.

@@ -35,6 +35,7 @@ function failing(memberIds: readonly string[], freshAtMs = nowMs - 100, voters =
     alarms: [],
     clockAlarm: null,
     health: [],
+    roundTrips: [],
     space: { kind: "spaceChanged", refusing: false, short: [] },
   };
   return checkReadiness(baseConfig, counters, node, nowMs).flatMap(({ ok, name, detail }) =>

@@ -1,0 +1,62 @@
+/**
+ * @module
+ * The metric `balsa_keys`. The state stores no count, so a scrape counts the keys: the first by a scan, and later ones
+ * from the changes since. A scrape that would wait for long gets the previous count.
+ */
+
+import { type ServerClock, systemServerClock } from "../../base/async/server-clock.ts";
+import type { KeyRange } from "../../kv/rows/keys.ts";
+import { ReadViewClosedError, type StateView } from "../../kv/state-view.ts";
+import { RangeCounts } from "../service/ranges/counts.ts";
+import type { Family } from "./family.ts";
+
+const allKeys: KeyRange = { from: new Uint8Array(0), to: null };
+const waitMsMax = 250;
+/** After a slow count, the next waits this many times as long. That limits the load of frequent scrapes. */
+const restFactor = 10;
+
+export class KeyCount {
+  readonly #counts = new RangeCounts();
+  readonly #clock: ServerClock;
+  #keys: number | undefined;
+  #nextAtMs = 0;
+
+  readonly family: Family = {
+    name: "balsa_keys",
+    help: "Keys in this node's state; absent until the first count has ended",
+    type: "gauge",
+    collect: () => (this.#keys === undefined ? [] : [{ labels: {}, value: this.#keys }]),
+  };
+
+  constructor(clock: ServerClock = systemServerClock) {
+    this.#clock = clock;
+  }
+
+  /** Resolves when the count is current, or has taken too long. `onError` receives a failure to read the state. */
+  refresh(state: StateView | undefined, onError: (cause: unknown) => void): Promise<void> {
+    if (state === undefined || this.#clock.monotonic() < this.#nextAtMs) return Promise.resolve();
+    return new Promise((resolve) => {
+      const timer = this.#clock.setTimer(waitMsMax, resolve);
+      this.#count(state)
+        .catch((cause: unknown) => cause instanceof ReadViewClosedError || onError(cause))
+        .finally(() => {
+          timer.cancel();
+          resolve();
+        });
+    });
+  }
+
+  async #count(state: StateView): Promise<void> {
+    const view = state.readView();
+    const startedMs = this.#clock.monotonic();
+    const pause = (): Promise<void> => new Promise((resolve) => this.#clock.defer(resolve));
+    this.#nextAtMs = Number.POSITIVE_INFINITY;
+    try {
+      this.#keys = await this.#counts.count({ view, pause }, allKeys, view.revision);
+    } finally {
+      const tookMs = this.#clock.monotonic() - startedMs;
+      this.#nextAtMs = tookMs < waitMsMax ? 0 : startedMs + restFactor * tookMs;
+      await view.close();
+    }
+  }
+}
