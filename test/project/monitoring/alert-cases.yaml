@@ -1,0 +1,215 @@
+# For `promtool test rules`. Each alert fires for the cluster with the fault, and not for the one without.
+rule_files: [../../../scripts/deploy/monitoring/alerts.yaml]
+evaluation_interval: 1m
+tests:
+  - interval: 1m
+    input_series:
+      - series: 'up{job="balsa-good",instance="n1"}'
+        values: 1x30
+      - series: 'up{job="balsa",instance="n1"}'
+        values: 0x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaNodeDown
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "n1 does not respond. Start it, or replace the member."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_leader_known{job="balsa-good",instance="n1"}'
+        values: 1x29 0
+      - series: 'balsa_leader_known{job="balsa",instance="n1"}'
+        values: 0x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaNoLeader
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: critical, instance: n1 }
+            exp_annotations:
+              summary: "n1 has no leader. Start or reconnect a majority of the voters."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_terms_total{job="balsa-good",instance="n1"}'
+        values: 1x24 4x5
+      - series: 'balsa_terms_total{job="balsa",instance="n1"}'
+        values: 0+1x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaFrequentElections
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "n1 loses its leader repeatedly. Check the network, the disks and the CPU load."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_voter_alarm{job="balsa-good",instance="n1",member="n3",kind="voter-stalled"}'
+        values: 0x30
+      - series: 'balsa_voter_alarm{job="balsa",instance="n1",member="n3",kind="voter-stalled"}'
+        values: 1x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaVoterFaulty
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1, member: n3, kind: voter-stalled }
+            exp_annotations:
+              summary: "n3 has the alarm voter-stalled. Repair or replace it before another voter fails."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_state_hash_mismatch{job="balsa-good",instance="n1"}'
+        values: 0x30
+      - series: 'balsa_state_hash_mismatch{job="balsa",instance="n1"}'
+        values: 0x29 1
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaStateMismatch
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: critical, instance: n1 }
+            exp_annotations:
+              summary: "The states of two members differ. `balsa status` names them."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_repair_running{job="balsa-good",instance="n1",kind="resync"}'
+        values: 0x20 1x9
+      - series: 'balsa_repair_running{job="balsa",instance="n1",kind="resync"}'
+        values: 1x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaRepairSlow
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1, kind: resync }
+            exp_annotations:
+              summary: "The repair resync of n1 does not finish. Read the node's log."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_clock_skew{job="balsa-good",instance="n1"}'
+        values: 0x30
+      - series: 'balsa_clock_skew{job="balsa",instance="n1"}'
+        values: 1x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaClockSkew
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "No key expires, because the clock of n1 is wrong. Set the clock."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_storage_full{job="balsa-good",instance="n1"}'
+        values: 0x30
+      - series: 'balsa_storage_full{job="balsa",instance="n1"}'
+        values: 1x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaStorageFull
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: critical }
+            exp_annotations:
+              summary: "The cluster rejects new data. Free disk space, or delete keys and compact."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_disk_available_bytes{job="balsa-good",instance="n1"}'
+        values: 300x30
+      - series: 'balsa_disk_available_bytes{job="balsa",instance="n1"}'
+        values: 150x30
+      - series: 'balsa_disk_reserve_bytes{job="balsa-good",instance="n1"}'
+        values: 100x30
+      - series: 'balsa_disk_reserve_bytes{job="balsa",instance="n1"}'
+        values: 100x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaDiskNearlyFull
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "The disk of n1 is nearly full. Free disk space, or delete keys and compact."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_log_sync_seconds_bucket{job="balsa-good",instance="n1",le="0.1"}'
+        values: 0+100x30
+      - series: 'balsa_log_sync_seconds_bucket{job="balsa",instance="n1",le="0.1"}'
+        values: 0+90x30
+      - series: 'balsa_log_sync_seconds_bucket{job="balsa-good",instance="n1",le="1"}'
+        values: 0+100x30
+      - series: 'balsa_log_sync_seconds_bucket{job="balsa",instance="n1",le="1"}'
+        values: 0+100x30
+      - series: 'balsa_log_sync_seconds_bucket{job="balsa-good",instance="n1",le="+Inf"}'
+        values: 0+100x30
+      - series: 'balsa_log_sync_seconds_bucket{job="balsa",instance="n1",le="+Inf"}'
+        values: 0+100x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaSlowDisk
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "Syncs of n1 take over 0.5 s. Give it a faster disk."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_peer_round_trip_seconds{job="balsa-good",instance="n1",peer="n3"}'
+        values: 0.01x30
+      - series: 'balsa_peer_round_trip_seconds{job="balsa",instance="n1",peer="n3"}'
+        values: 0.4x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaSlowPeer
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1, peer: n3 }
+            exp_annotations:
+              summary: "n3 takes over 0.25 s to respond to n1. Check the network."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_http_requests_total{job="balsa-good",instance="n1",status="2xx"}'
+        values: 0+100x30
+      - series: 'balsa_http_requests_total{job="balsa",instance="n1",status="2xx"}'
+        values: 0+100x30
+      - series: 'balsa_http_requests_total{job="balsa-good",instance="n1",status="5xx"}'
+        values: 0+1x30
+      - series: 'balsa_http_requests_total{job="balsa",instance="n1",status="5xx"}'
+        values: 0+10x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaRequestsFail
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "Over 5 % of the requests to n1 fail. Run `balsa health`."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_backup_age_seconds{job="balsa-good",instance="n1"}'
+        values: 80000+60x30
+      - series: 'balsa_backup_age_seconds{job="balsa",instance="n1"}'
+        values: 100000+60x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaBackupOld
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1 }
+            exp_annotations:
+              summary: "n1 has no backup from the last 25 hours. Read the node's log."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_certificate_expiry_time_seconds{job="balsa-good",instance="n1",port="peer"}'
+        values: 1300000x30
+      - series: 'balsa_certificate_expiry_time_seconds{job="balsa",instance="n1",port="peer"}'
+        values: 1200000x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaCertificateExpires
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning, instance: n1, port: peer }
+            exp_annotations:
+              summary: "The peer certificate of n1 expires within 14 days. Replace it."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_token_expiry_time_seconds{job="balsa-good",instance="n1"}'
+        values: 700000x30
+      - series: 'balsa_token_expiry_time_seconds{job="balsa",instance="n1"}'
+        values: 600000x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaTokenExpires
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: warning }
+            exp_annotations:
+              summary: "A token expires within 7 days. `balsa token list` shows which."
