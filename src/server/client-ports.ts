@@ -15,21 +15,22 @@ import type { HttpOptions } from "./http/exchange/options.ts";
 import { HttpServer } from "./http/server.ts";
 import type { Backend } from "./service/backend.ts";
 import type { Service } from "./service/service.ts";
+import { CallMeter } from "./status/call-meter.ts";
 import type { Family } from "./status/family.ts";
 
 type Listener = Pick<HttpServer, "connections" | "listen" | "stop" | "setCredentials" | "setPeerCas">;
-type MeteredListener = Listener & { readonly metrics: readonly Family[] };
 
 /** `opened` resolves once an empty store has had its chance to move to revision 1. */
 export type CreateListener = (
   service: Service,
-  options: HttpOptions & { readonly opened: Promise<void> },
+  options: HttpOptions & { readonly opened: Promise<void>; readonly meter: CallMeter },
   config: IngressConfig,
-) => MeteredListener;
+) => Listener;
 
 export class ClientPorts {
   readonly http: HttpServer;
-  readonly #etcd: MeteredListener | undefined;
+  readonly #etcd: Listener | undefined;
+  readonly #etcdMeter = new CallMeter();
   readonly #backend: Backend;
   readonly #config: IngressConfig;
   /** Created once the ports are known. */
@@ -48,7 +49,7 @@ export class ClientPorts {
     this.#backend = backend;
     this.#config = config;
     this.http = new HttpServer(service, options);
-    this.#etcd = createEtcd?.(service, { ...options, allowedHosts, opened }, config);
+    this.#etcd = createEtcd?.(service, { ...options, allowedHosts, opened, meter: this.#etcdMeter }, config);
   }
 
   get connections(): number {
@@ -56,7 +57,7 @@ export class ClientPorts {
   }
 
   get etcdMetrics(): readonly Family[] {
-    return this.#etcd?.metrics ?? [];
+    return this.#etcd === undefined ? [] : this.#etcdMeter.families;
   }
 
   /** Rejects with a StartError, and then no port is open. */

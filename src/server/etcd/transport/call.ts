@@ -9,16 +9,21 @@ import type { Call } from "../../service/auth/access.ts";
 import type { AuditWriter } from "../../service/auth/audit-writer.ts";
 import type { Service } from "../../service/service.ts";
 import { auditCall, auditIfDenied } from "../auth/audit.ts";
-import { EtcdError, etcdError } from "../errors.ts";
+import { EtcdError, etcdError, type GrpcCode } from "../errors.ts";
 import type { Rpc, RpcStream } from "../rpc.ts";
 import { type Fields, type Layout, layoutOf } from "../schema/layout.ts";
 import { decodeMessage } from "../schema/protobuf.ts";
-import type { CallMeter } from "./call-meter.ts";
 import type { TransportLimits } from "./limits.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
 import { deadlineExceeded, EtcdRequest, Operation } from "./operation.ts";
 import type { Pacer } from "./pacer.ts";
 import type { Wire } from "./wire.ts";
+
+/** Receives the metrics of calls that have ended. */
+export interface CallRecorder {
+  count(method: string, code: GrpcCode): void;
+  record(method: string, milliseconds: number): void;
+}
 
 /** What all calls of a port share. */
 export interface Port {
@@ -26,7 +31,7 @@ export interface Port {
   readonly limits: TransportLimits;
   readonly calls: OpenCalls;
   readonly audit: AuditWriter;
-  readonly meter: CallMeter;
+  readonly meter: CallRecorder;
   readonly pacer: Pacer;
 }
 

@@ -21,11 +21,9 @@ import { Guard, type GuardedRequest, type GuardOptions } from "../../listener/gu
 import { interceptConnections } from "../../listener/serve-http.ts";
 import { TlsPort } from "../../listener/tls-port.ts";
 import { AuditWriter } from "../../service/auth/audit-writer.ts";
-import type { Family } from "../../status/family.ts";
 import type { EtcdContext } from "../context.ts";
 import type { Handlers } from "../methods.ts";
-import type { Port } from "./call.ts";
-import { CallMeter } from "./call-meter.ts";
+import type { CallRecorder, Port } from "./call.ts";
 import { GatewayWire, type HttpExchange } from "./gateway.ts";
 import { GrpcWire, isGrpc } from "./grpc.ts";
 import { type TransportLimits, transportLimits } from "./limits.ts";
@@ -44,6 +42,7 @@ export interface ListenerOptions extends GuardOptions {
   readonly headersTimeoutMs: number;
   /** For HTTP/1. An idle HTTP/2 connection stays open. */
   readonly keepAliveTimeoutMs: number;
+  readonly meter: CallRecorder;
 }
 
 /** No method of HTTP/1 starts like HTTP/2's preface. */
@@ -90,7 +89,7 @@ export class EtcdListener {
       limits,
       calls: new OpenCalls(limits),
       audit: new AuditWriter(service.log, service.clock),
-      meter: new CallMeter(),
+      meter: options.meter,
       pacer: new Pacer(service.clock),
     };
     this.#messageBytesMax = context.options.requestBytesMax + limits.messageSlackBytes;
@@ -126,10 +125,6 @@ export class EtcdListener {
 
   get connections(): number {
     return this.#sockets.size;
-  }
-
-  get metrics(): readonly Family[] {
-    return this.#port.meter.families;
   }
 
   /** The open calls, and the bytes that are buffered for them. */

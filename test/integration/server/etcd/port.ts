@@ -11,6 +11,7 @@ import { createContext } from "../../../../src/server/etcd/context.ts";
 import type { Handlers } from "../../../../src/server/etcd/methods.ts";
 import { type TransportLimits, transportLimits } from "../../../../src/server/etcd/transport/limits.ts";
 import { EtcdListener } from "../../../../src/server/etcd/transport/listener.ts";
+import { CallMeter } from "../../../../src/server/status/call-meter.ts";
 import { type ManualOptions, manualOptions } from "../../../support/server/manual-backend.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { TestNode } from "../../../unit/server/service/support.ts";
@@ -40,7 +41,7 @@ export function testPorts(): Open {
   return async (handlers, limits = {}, overrides = {}) => {
     let nowMs = 0;
     const clock = { ...systemServerClock, monotonic: (): number => nowMs };
-    const options = { ...manualOptions, headersTimeoutMs: 60_000, clock, ...overrides };
+    const options = { ...manualOptions, headersTimeoutMs: 60_000, clock, meter: new CallMeter(), ...overrides };
     const node = new TestNode(options);
     const context = createContext(node.service, options, { keyBytesMax: 4096, requestBytesMax });
     const listener = new EtcdListener(context, handlers, options, { ...transportLimits, sweepMs: 5, ...limits });

@@ -3,14 +3,13 @@
  * The metrics of the port for etcd's clients. Labels come from fixed lists, never from a request.
  */
 
-import { type Family, histogramSamples, type Sample } from "../../status/family.ts";
-import { addDuration, type Durations, durationBoundsMs, noDurations } from "../../status/meter.ts";
-import type { GrpcCode } from "../errors.ts";
+import { type Family, histogramSamples, type Sample } from "./family.ts";
+import { addDuration, type Durations, durationBoundsMs, noDurations } from "./meter.ts";
 
 const boundsSeconds = durationBoundsMs.map((bound) => bound / 1000);
 
 export class CallMeter {
-  readonly #counts = new Map<string, Map<GrpcCode, number>>();
+  readonly #counts = new Map<string, Map<string, number>>();
   readonly #durations = new Map<string, Durations>();
 
   readonly families: readonly Family[] = [
@@ -34,8 +33,8 @@ export class CallMeter {
     },
   ];
 
-  count(method: string, code: GrpcCode): void {
-    const counts = this.#counts.get(method) ?? new Map<GrpcCode, number>();
+  count(method: string, code: string): void {
+    const counts = this.#counts.get(method) ?? new Map<string, number>();
     this.#counts.set(method, counts.set(code, (counts.get(code) ?? 0) + 1));
   }
 
