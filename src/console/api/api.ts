@@ -12,6 +12,8 @@ const defaultTimeoutMs = 8_000;
 export interface RequestOptions {
   /** Sent as JSON. */
   readonly body?: unknown;
+  /** Sent as they are, instead of `body`. */
+  readonly bytes?: Uint8Array;
   readonly headers?: Readonly<Record<string, string>>;
   readonly signal?: AbortSignal;
   /** Covers the response's body too. `Infinity` sets no limit. */
@@ -57,6 +59,7 @@ export class Api {
     return await fetch(this.#origin + path, {
       ...request,
       ...(body !== undefined && { body: JSON.stringify(body) }),
+      ...(options.bytes !== undefined && { body: options.bytes.slice() }),
     }).catch(() => failConnection(signal));
   }
 }

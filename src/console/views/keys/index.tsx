@@ -1,11 +1,47 @@
 /**
  * @module
- * The Keys view.
+ * The Keys view: the keys of a prefix on one side, and the open key and live changes on the other.
  */
 
 import type { VNode } from "preact";
-import { Page } from "../../ui/index.ts";
+import { mayRead, useConnection, useSession } from "../../api/index.ts";
+import { Button, navigate, Page, useRoute } from "../../ui/index.ts";
+import { Changes } from "./changes.tsx";
+import { NewKey } from "./editor.tsx";
+import { KeyList } from "./key-list.tsx";
+import { KeyPanel } from "./key-panel.tsx";
+import { useLive } from "./live.ts";
+import { keysHref, keysRouteOf } from "./model/keys-route.ts";
+import { hexOf } from "./model/value-text.ts";
+import { Breadcrumbs } from "./prefix.tsx";
 
 export function KeysView(): VNode {
-  return <Page title="Keys" />;
+  const { identity } = useSession();
+  const route = keysRouteOf(useRoute().params, identity);
+  const live = useLive(route);
+  const isStale = useConnection().state === "no-quorum";
+  const { key, isNew } = route;
+  const hasPanel = isNew || key !== undefined;
+  const newKey = identity.write.length > 0 && (
+    <Button kind={hasPanel ? "plain" : "primary"} onClick={() => navigate(keysHref({ ...route, isNew: true }))}>
+      New key
+    </Button>
+  );
+  return (
+    <Page
+      title="Keys"
+      description={isStale && "This is the node's own copy, which may be out of date."}
+      actions={newKey}
+    >
+      <Breadcrumbs route={route} />
+      <div class={hasPanel ? "keys has-panel" : "keys"}>
+        <KeyList route={route} live={live} />
+        <div class="stack">
+          {isNew && <NewKey route={route} onSaved={live.reload} />}
+          {!isNew && key !== undefined && <KeyPanel key={hexOf(key)} name={key} route={route} live={live} />}
+          {mayRead(identity, route.prefix) && <Changes route={route} live={live} />}
+        </div>
+      </div>
+    </Page>
+  );
 }

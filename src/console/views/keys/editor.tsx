@@ -1,0 +1,190 @@
+/**
+ * @module
+ * Edits or creates a key by compare-and-set. A conflict keeps the user's text, and shows the stored value beside it.
+ */
+
+import type { ComponentChildren, VNode } from "preact";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Item, KeyHead } from "../../../client/api/item.ts";
+import { mayRead, mayWrite, useAction, useSession } from "../../api/index.ts";
+import { Button, Checkbox, Field, Notice, navigate, Problem, Select } from "../../ui/index.ts";
+import { type Edit, useEdit } from "./edits.ts";
+import { type Draft, draftAs, type Format, lineDraftOf, type Parsed, parseDraft } from "./model/draft.ts";
+import { readItem } from "./model/history.ts";
+import { folderOf, isSame } from "./model/key-bytes.ts";
+import { type KeysRoute, keysHref } from "./model/keys-route.ts";
+import { isJson } from "./model/value-text.ts";
+import { saveKey } from "./model/writes.ts";
+import { Panel } from "./panel.tsx";
+import { ValueView } from "./value-view.tsx";
+
+interface EditorProps {
+  readonly name: Parsed;
+  readonly edit: Edit;
+  /** Called with undefined when the user cancels. */
+  readonly onEdit: (edit: Edit | undefined) => void;
+  readonly onSaved: (key: Uint8Array) => void;
+  /** Fields before the value. */
+  readonly children?: ComponentChildren;
+}
+
+interface Conflict {
+  readonly key: Uint8Array;
+  /** Undefined if the key was deleted. */
+  readonly stored: Item | undefined;
+  /** Whether it has the value that was to be saved, as after a write whose response was lost. */
+  readonly isEqual: boolean;
+}
+
+const formats: readonly (readonly [Format, string])[] = [
+  ["text", "Text"],
+  ["crlf", "Text with CR LF"],
+  ["escaped", "Text with escapes"],
+  ["hex", "Hex"],
+];
+
+const hints: Readonly<Record<Format, string | undefined>> = {
+  text: undefined,
+  crlf: "Line ends are stored as CR LF.",
+  escaped: "\\\\ is a backslash, \\r a carriage return, and \\x1b one byte.",
+  hex: "Two digits for each byte. Spaces and line ends are ignored.",
+};
+
+export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly onSaved: () => void }): VNode {
+  const { identity } = useSession();
+  const [edit = { base: undefined, draft: { format: "text", text: "" } }, setEdit] = useEdit("new");
+  const start = [folderOf(route.prefix), route.prefix, ...identity.write].find((each) => mayWrite(identity, each));
+  const name = edit.name ?? lineDraftOf(start ?? route.prefix);
+  const setName = (change: Partial<Draft>): void => setEdit({ ...edit, name: { ...name, ...change } });
+  const close = (target: Partial<KeysRoute>): void => {
+    setEdit(undefined);
+    navigate(keysHref(target), { replace: true });
+  };
+  const open = (key: Uint8Array): void => {
+    onSaved();
+    close({ key });
+  };
+  const onEdit = (next: Edit | undefined): void => (next ? setEdit(next) : close({ ...route, isNew: false }));
+  return (
+    <Panel title="New key">
+      <Editor name={parseDraft(name)} edit={edit} onEdit={onEdit} onSaved={open}>
+        <div class="prefix-form">
+          <Field label="Key" mono required value={name.text} onInput={(text) => setName({ text })} />
+          <Checkbox
+            label="Escapes, as \xff"
+            checked={name.format === "escaped"}
+            onChange={(isEscaped) => setName({ format: isEscaped ? "escaped" : "text" })}
+          />
+        </div>
+      </Editor>
+    </Panel>
+  );
+}
+
+export function Editor({ name, edit, onEdit, onSaved, children }: EditorProps): VNode {
+  const session = useSession();
+  const { isBusy, error, run } = useAction();
+  const [lastConflict, setConflict] = useState<Conflict>();
+  const conflict = lastConflict && "bytes" in name && isSame(name.bytes, lastConflict.key) ? lastConflict : undefined;
+  const form = useRef<HTMLFormElement>(null);
+  useLayoutEffect(() => form.current?.querySelector<HTMLElement>("input, textarea")?.focus(), []);
+  const save = async (base: KeyHead | undefined): Promise<void> => {
+    const [key, value] = [bytesOrThrow(name), bytesOrThrow(parseDraft(edit.draft))];
+    if (await saveKey(session, { key, value, base })) return onSaved(key);
+    if (!mayRead(session.identity, key)) throw new BalsaError("PRECONDITION_FAILED", "A key with this name exists.");
+    const stored = await readItem(session.client, key, {});
+    setConflict({ key, stored, isEqual: stored !== undefined && isSame(stored.value, value) });
+  };
+  const onSubmit = (event: Event): void => {
+    event.preventDefault();
+    run(() => save(edit.base));
+  };
+  return (
+    <form ref={form} class="stack" onSubmit={onSubmit}>
+      {children}
+      <ValueField draft={edit.draft} isReadOnly={isBusy} onChange={(draft) => onEdit({ ...edit, draft })} />
+      {conflict !== undefined && <ConflictView conflict={conflict} base={edit.base} />}
+      <Problem error={error} isWrite />
+      <div class="row end">
+        <span class="muted small-text grow">
+          {lifetimeNoteOf(conflict === undefined ? edit.base : conflict.stored)}
+        </span>
+        <Button onClick={() => onEdit(undefined)}>Cancel</Button>
+        {conflict === undefined ? (
+          <Button key="save" type="submit" kind="primary" busy={isBusy}>
+            {children === undefined ? "Save" : "Create"}
+          </Button>
+        ) : (
+          <Button key="overwrite" kind="danger" busy={isBusy} onClick={() => run(() => save(conflict.stored))}>
+            Save anyway
+          </Button>
+        )}
+      </div>
+    </form>
+  );
+}
+
+function bytesOrThrow(parsed: Parsed): Uint8Array {
+  if ("problem" in parsed) throw new Error(parsed.problem);
+  return parsed.bytes;
+}
+
+function lifetimeNoteOf(base: KeyHead | undefined): string {
+  if (base?.expires !== undefined) return "The key keeps its expiry.";
+  return base === undefined || base.lease === null ? "" : "The key keeps its lease.";
+}
+
+interface ValueFieldProps {
+  readonly draft: Draft;
+  readonly isReadOnly: boolean;
+  readonly onChange: (draft: Draft) => void;
+}
+
+function ValueField({ draft, isReadOnly, onChange }: ValueFieldProps): VNode {
+  const [rejected, setRejected] = useState<{ draft: Draft; problem: string }>();
+  const { format, text } = draft;
+  const isBrokenJson = useMemo(() => format !== "escaped" && /^\s*[[{]\s*["[{]/.test(text) && !isJson(text), [draft]);
+  const convert = (next: Format): void => {
+    const parsed = parseDraft(draft);
+    if ("problem" in parsed) return setRejected({ draft, problem: parsed.problem });
+    // Between the two kinds of text, the user chooses the line ends. All other changes keep the bytes.
+    const isLineEndChange = [format, next].every((each) => each === "text" || each === "crlf");
+    const converted = isLineEndChange ? { format: next, text } : draftAs(next, parsed.bytes);
+    if (converted !== undefined) onChange(converted);
+    else setRejected({ draft, problem: "That format would change bytes or line ends of this value." });
+  };
+  return (
+    <div class="value-field">
+      <Field
+        label="Value"
+        mono
+        rows={10}
+        value={text}
+        readOnly={isReadOnly}
+        onInput={(typed) => onChange({ format, text: typed })}
+        hint={isBrokenJson ? "This is not valid JSON. It can be saved all the same." : hints[format]}
+        error={rejected?.draft === draft ? rejected.problem : undefined}
+      />
+      <Select label="Format" value={format} options={formats} onChange={convert} />
+    </div>
+  );
+}
+
+function ConflictView({ conflict, base }: { readonly conflict: Conflict; readonly base: KeyHead | undefined }): VNode {
+  const { stored, isEqual } = conflict;
+  const element = useRef<HTMLDivElement>(null);
+  useLayoutEffect(() => element.current?.focus(), [conflict]);
+  const what = stored === undefined ? "was deleted" : base === undefined ? "exists already" : "has changed";
+  return (
+    <div ref={element} class="stack conflict" tabIndex={-1}>
+      <Notice tone="warn" title={`Conflict: the key ${what}`}>
+        {isEqual ? "It has the same value as yours. " : "Nothing was saved, and your text is kept above. "}
+        {stored === undefined
+          ? "Saving creates the key again, without a lease or expiry."
+          : `Saving replaces the value of revision ${stored.modRevision}, shown below.`}
+      </Notice>
+      {stored !== undefined && <ValueView item={stored} label="Stored content" />}
+    </div>
+  );
+}

@@ -1,0 +1,128 @@
+/**
+ * @module
+ * The console's writes of a key, its history, and the log of live changes.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
+import type { Item } from "../../../../src/client/api/item.ts";
+import type { KeyClient } from "../../../../src/client/key-client.ts";
+import { bytesOf } from "../../../../src/client/support/bytes.ts";
+import { codeOf } from "../../../../src/console/api/api.ts";
+import { ChangeLog } from "../../../../src/console/views/keys/model/change-log.ts";
+import { readHistory, readItem } from "../../../../src/console/views/keys/model/history.ts";
+import { deleteKey, saveKey } from "../../../../src/console/views/keys/model/writes.ts";
+
+const key = bytesOf("a/../b");
+const value = bytesOf("new");
+
+/** Version n is put at revision 10 n. */
+function itemAt(version: number): Item {
+  return { key, value: bytesOf(`v${version}`), version, createRevision: 10, modRevision: 10 * version, lease: null };
+}
+
+function writerOf(outcome: boolean | BalsaError, status = 204): Parameters<typeof saveKey>[0] & { sent: unknown[] } {
+  const sent: unknown[] = [];
+  const txn: KeyClient["txn"] = async (transaction) => {
+    sent.push(transaction);
+    if (typeof outcome !== "boolean") throw outcome;
+    return { succeeded: outcome, revision: 1, results: [] };
+  };
+  const send = async (...request: unknown[]): Promise<Response> => {
+    sent.push(request);
+    return new Response(null, { status });
+  };
+  return { sent, client: { txn }, api: { send } };
+}
+
+describe("the console's writes", () => {
+  const isAt = (operand: number): unknown[] => [{ key, target: "modRevision", op: "=", operand }];
+  const leased = { ...itemAt(2), lease: "7" };
+
+  it("compares the revision that the user saw, and keeps the lease or expiry", async () => {
+    const writer = writerOf(true);
+    const expires = new Date(5_000);
+    for (const base of [undefined, leased, { ...itemAt(3), expires }])
+      expect(await saveKey(writer, { key, value, base })).to.equal(true);
+    expect(writer.sent).to.deep.equal([
+      { if: isAt(0), then: [{ put: { key, value, lease: undefined, expires: undefined } }] },
+      { if: isAt(20), then: [{ put: { key, value, lease: "7", expires: undefined } }] },
+      { if: isAt(30), then: [{ put: { key, value, lease: undefined, expires } }] },
+    ]);
+  });
+
+  it("reports a changed key and an expired lease as a conflict", async () => {
+    for (const outcome of [false, new BalsaError("LEASE_NOT_FOUND", "")])
+      expect(await saveKey(writerOf(outcome), { key, value, base: leased })).to.equal(false);
+  });
+
+  it("keeps a lease that the token may not name", async () => {
+    for (const status of [204, 412]) {
+      const writer = writerOf(new BalsaError("FORBIDDEN", ""), status);
+      expect(await saveKey(writer, { key, value, base: leased })).to.equal(status === 204);
+      const options = { bytes: value, headers: { "If-Match": '"20"' } };
+      expect(writer.sent[1]).to.deep.equal(["PUT", "/key/a%2F%2E%2E%2Fb?keep-expiry", options]);
+    }
+  });
+
+  it("does not write again after an unknown outcome", async () => {
+    const writer = writerOf(new BalsaError("FORBIDDEN", "", "unknown"));
+    expect(await saveKey(writer, { key, value, base: leased }).catch(codeOf)).to.equal("FORBIDDEN");
+    expect(writer.sent).to.have.length(1);
+  });
+
+  it("deletes only the revision that the user saw", async () => {
+    const writer = writerOf(false);
+    expect(await deleteKey(writer.client, itemAt(2)).catch(codeOf)).to.equal("PRECONDITION_FAILED");
+    expect(writer.sent).to.deep.equal([{ if: isAt(20), then: [{ delete: { key } }] }]);
+  });
+});
+
+describe("the console's history of a key", () => {
+  const readerFrom = (compacted: number): Pick<KeyClient, "listPage"> => ({
+    async listPage(_range, { revision = 100 } = {}) {
+      if (revision < compacted) throw new BalsaError("COMPACTED", "");
+      return { revision, items: [itemAt(Math.floor(revision / 10))] };
+    },
+  });
+  const read = async (compacted: number, count: number, known: Item[] = []): Promise<unknown[]> => {
+    const { items, end } = await readHistory(readerFrom(compacted), itemAt(4), { count, known });
+    return [...items.map(({ version }) => version), end];
+  };
+
+  it("ends at the creation, at compaction, or after the requested versions", async () => {
+    expect(await read(0, 4)).to.deep.equal([4, 3, 2, 1, "created"]);
+    expect(await read(30, 9)).to.deep.equal([4, 3, "compacted"]);
+    expect(await read(0, 2)).to.deep.equal([4, 3, "more"]);
+  });
+
+  it("reuses known versions, but not those from before a deletion", async () => {
+    expect(await read(99, 9, [itemAt(3), { ...itemAt(2), createRevision: 1 }])).to.deep.equal([4, 3, "compacted"]);
+  });
+
+  it("does not mistake a longer key for a missing one", async () => {
+    expect(await readItem(readerFrom(0), bytesOf("a/"), {})).to.equal(undefined);
+  });
+});
+
+describe("the console's live changes", () => {
+  const put = (log: ChangeLog, item: Item, nowMs: number): boolean =>
+    log.add({ kind: "put", id: String(item.modRevision), revision: item.modRevision, key, item }, nowMs);
+
+  it("lists the newest changes first", () => {
+    const log = new ChangeLog();
+    for (const version of [1, 2]) put(log, itemAt(version), 0);
+    log.add({ kind: "delete", id: "30", revision: 30, key }, 0);
+    expect(log.entries.map(({ kind }) => kind)).to.deep.equal(["deleted", "changed", "created"]);
+  });
+
+  it("stays bounded, and reports too many changes or bytes within a second", () => {
+    const log = new ChangeLog();
+    const accepted = Array.from({ length: 2_000 }, () => put(log, itemAt(2), 0)).filter(Boolean);
+    expect(accepted.length).to.be.within(1_000, 1_024);
+    expect(log.entries).to.have.length(15);
+    expect(put(log, itemAt(2), 1_000)).to.equal(true);
+    expect(put(log, { ...itemAt(2), value: new Uint8Array(4 * 1024 * 1024) }, 1_001)).to.equal(false);
+  });
+});
