@@ -4,11 +4,11 @@
  * from the changes since. A scrape that would wait for long gets the previous count.
  */
 
-import { type ServerClock, systemServerClock } from "../../base/async/server-clock.ts";
-import type { KeyRange } from "../../kv/rows/keys.ts";
-import { ReadViewClosedError, type StateView } from "../../kv/state-view.ts";
-import { RangeCounts } from "../service/ranges/counts.ts";
-import type { Family } from "./family.ts";
+import { type ServerClock, systemServerClock } from "../base/async/server-clock.ts";
+import type { KeyRange } from "../kv/rows/keys.ts";
+import { ReadViewClosedError, type StateView } from "../kv/state-view.ts";
+import { RangeCounts } from "./service/ranges/counts.ts";
+import type { Family } from "./status/family.ts";
 
 const allKeys: KeyRange = { from: new Uint8Array(0), to: null };
 const waitMsMax = 250;
