@@ -48,7 +48,7 @@ describe("the Dockerfile", () => {
       .flatMap((line) => line.split(" ").slice(0, -1));
     expect(copied).to.deep.equal(["."]);
     const sources = ["package-lock.json", "tsconfig.base.json", "src", "workers"];
-    expect(allowed).to.have.members(["package.json", ...sources, "dist/src", "dist/threads"]);
+    expect(allowed).to.have.members(["package.json", ...sources, "dist/src", "dist/threads", "dist/console"]);
     for (const source of allowed) expect(existsSync(new URL(source, root)), source).to.equal(true);
   });
 

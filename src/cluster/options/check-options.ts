@@ -60,6 +60,7 @@ const nodeExpectations: Expectations<StartOptions> = {
   peerTls: oneOf('{ cert: "node.pem", key: "node.key", ca: "ca.pem" }', isObject),
   allowedHosts: stringsLike("balsa.example"),
   corsOrigins: stringsLike("https://app.example"),
+  ui: aBoolean,
   nodeToken: oneOf("what balsa token create prints", (value) => /^[\x21-\x7e]+$/.test(String(value))),
   tokens: oneOf('"off", "accepted" or "required"', (value) => tokenModes.some((mode) => mode === value)),
   cacheOrigins: folderUrls,

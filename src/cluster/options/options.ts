@@ -127,6 +127,8 @@ export interface NodeOptions {
   readonly peerTls?: PeerTlsOptions;
   readonly allowedHosts: readonly string[];
   readonly corsOrigins: readonly string[];
+  /** Whether the node serves the web console at `/ui`. Default: true. */
+  readonly ui?: boolean | undefined;
   /**
    * Whether requests need a token. With `accepted`, a request without a token is served as with `off`, and one with an
    * invalid token is rejected. Default: `off`.

@@ -4,7 +4,7 @@
  */
 
 import type { VNode } from "preact";
-import { useEffect, useMemo, useState } from "preact/hooks";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
 import { BalsaClient } from "../../client/fetch-client.ts";
 import { Api, codeOf } from "../api/api.ts";
 import { type Connection, loadConnection } from "../api/connection.ts";
@@ -18,24 +18,42 @@ import { readStored, writeStored } from "./storage.ts";
 import { Views } from "./views.tsx";
 
 const connectionPollMs = 1_000;
+const electionMs = 1_500;
 /** How soon the console notices that its token has expired or was revoked. */
 const identityPollMs = 3_000;
 const anonymous = new Api(location.origin, undefined);
 const connecting: Connection = { state: "connecting", detail: "" };
 
 export function App(): VNode {
-  const { data = connecting } = usePoll((signal) => loadConnection(anonymous, signal), connectionPollMs);
-  const connection = useMemo(() => data, [data.state, data.detail]);
-  const [token, setToken] = useState(() => readStored("sessionStorage", "token"));
+  const connection = useNodeConnection();
+  const [{ token, round }, setToken] = useState(() => ({ token: readStored("sessionStorage", "token"), round: 0 }));
   const changeToken = (next: string | undefined): void => {
     writeStored("sessionStorage", "token", next);
-    setToken(next);
+    setToken({ token: next, round: round + 1 });
   };
   return (
     <ConnectionContext.Provider value={connection}>
-      <WithToken key={token ?? ""} token={token} onToken={changeToken} />
+      <WithToken key={round} token={token} onToken={changeToken} />
     </ConnectionContext.Provider>
   );
+}
+
+/** A node that stops being ready is reported only if that outlasts an ordinary election. */
+function useNodeConnection(): Connection {
+  const { data = connecting } = usePoll((signal) => loadConnection(anonymous, signal), connectionPollMs);
+  const [shown, setShown] = useState(connecting);
+  const latest = useRef(data);
+  latest.current = data;
+  const mayBeElection = shown.state === "ready" && (data.state === "no-quorum" || data.state === "not-ready");
+  useEffect(() => {
+    if (!mayBeElection) return undefined;
+    const timer = setTimeout(() => setShown(latest.current), electionMs);
+    return () => clearTimeout(timer);
+  }, [mayBeElection]);
+  useEffect(() => {
+    if (!mayBeElection) setShown(data);
+  }, [mayBeElection, data.state, data.detail]);
+  return shown;
 }
 
 interface WithTokenProps {

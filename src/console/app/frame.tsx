@@ -60,9 +60,11 @@ export function Frame({ navigation, account, children }: FrameProps): VNode {
       </header>
       <main id="main" ref={main} tabIndex={-1}>
         {banner && (
-          <Notice tone={banner.tone} title={banner.title}>
-            {banner.text} {detail !== "" && `The node reports: ${detail}.`}
-          </Notice>
+          <div class="banner">
+            <Notice tone={banner.tone} title={banner.title}>
+              {banner.text} {detail !== "" && `The node reports: ${detail}.`}
+            </Notice>
+          </div>
         )}
         {children}
       </main>

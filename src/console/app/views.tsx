@@ -1,6 +1,6 @@
 /**
  * @module
- * Routes to the views, and offers those that the token can use.
+ * The navigation, and the view that the route names.
  */
 
 import type { ComponentChildren, FunctionComponent, VNode } from "preact";

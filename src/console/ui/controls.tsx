@@ -4,7 +4,7 @@
  */
 
 import type { ComponentChildren, VNode } from "preact";
-import { useId } from "preact/hooks";
+import { useId, useLayoutEffect } from "preact/hooks";
 
 export type Tone = "neutral" | "accent" | "good" | "warn" | "bad" | "info";
 
@@ -72,6 +72,10 @@ interface FieldProps {
 export function Field({ label, hint, error, onInput, rows, mono, type, ...rest }: FieldProps): VNode {
   const id = useId();
   const note = error ?? hint;
+  // Browsers honour the attribute only once per page, except in a dialog.
+  useLayoutEffect(() => {
+    if (rest.autofocus === true) document.getElementById(id)?.focus();
+  }, []);
   const shared = {
     ...rest,
     id,

@@ -62,10 +62,11 @@ export function Problem({ error, isWrite }: { readonly error: unknown; readonly 
   const code = codeOf(error);
   const title = code === undefined ? "That did not work" : (titles[code] ?? errorKinds[code].title);
   const isUnknown = isWrite === true && error instanceof BalsaError && error.outcome === "unknown";
-  const detail = visibleText(messageOf(error));
+  // The client's message for these suspects `--cors-origin`, which a page of the node itself does not need.
+  const isLost = code === "UNREACHABLE" || code === "CONNECTION_LOST";
   return (
     <Notice tone="bad" title={title}>
-      {detail !== title.toLowerCase() && detail}
+      {!isLost && visibleText(messageOf(error))}
       {isUnknown && <p>The change may have been applied. Check before you try again.</p>}
     </Notice>
   );

@@ -72,11 +72,14 @@ describe("the package", () => {
   });
 
   it("contains only the code, the public types, the docs and the deployment files", () => {
-    const code = readdirSync(posix.join(root, "src")).map((folder) => `dist/src/${folder}/*.js`);
+    const code = readdirSync(posix.join(root, "src"))
+      .filter((folder) => folder !== "console")
+      .map((folder) => `dist/src/${folder}/*.js`);
     const kinds = [
       ...code,
       ...["actors", "base", "client", "cluster"].map((folder) => `dist/src/${folder}/*.d.ts`),
       ...["dist/src/cli/*.json", "dist/threads/*.cjs"],
+      ...["index.html", "console.js", "console.css", "icon.svg"].map((name) => `dist/console/${name}`),
       ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "docs/*.mjs", "package.json"],
       ...readdirSync(posix.join(root, "scripts/deploy")).map((name) => `scripts/deploy/${name}`),
     ];
