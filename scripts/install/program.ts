@@ -3,7 +3,7 @@
  * The small programs that run in a project where the package was installed.
  */
 
-/** Starts a node and reads what it wrote. */
+/** Starts a node, reads what it wrote, and requests its console. */
 export const nodeProgram = `import { startNode } from "balsa";
 import { textOf } from "balsa/client";
 const node = await startNode();
@@ -11,6 +11,7 @@ await node.ready();
 await node.client.put("greeting", "hello");
 const found = await node.client.get("greeting");
 if (found === undefined || textOf(found.value) !== "hello") throw new Error("the value did not come back");
+if (!(await fetch(node.httpUrl + "/ui/console.js", { method: "HEAD" })).ok) throw new Error("the console is missing");
 await node.close();
 `;
 

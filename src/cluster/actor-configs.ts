@@ -105,7 +105,7 @@ function ingressConfig(config: NodeConfig): IngressConfig {
     proposalsInFlightMax: nodeLimits.proposalsInFlightMax,
     allowedHosts: options.allowedHosts,
     corsOrigins: options.corsOrigins,
-    consoleDirectory: consoleDirectory(),
+    consoleDirectory: options.ui === false ? undefined : consoleDirectory(),
     playgroundUrl: process.env["BALSA_PARENT_CONSOLE"],
     tokens: options.tokens ?? "off",
     cacheOrigins: (options.cacheOrigins ?? []).map((url) => originUrl(url) ?? url),

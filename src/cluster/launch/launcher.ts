@@ -35,6 +35,8 @@ export interface LaunchOptions {
   readonly scheme: "http" | "https";
   /** The curl command for the example that is printed. Undefined for a cluster with a secret, which curl cannot use. */
   readonly curl: string | undefined;
+  /** Whether the nodes serve the web console. */
+  readonly ui: boolean;
   /** Whether the launcher serves the console, with routes that kill, pause and partition the nodes. */
   readonly playground: boolean;
 }
@@ -66,10 +68,11 @@ export async function launch(options: LaunchOptions): Promise<number> {
   }
 }
 
-function commonArgs({ logLevel, logFormat, leaseReads, config }: LaunchOptions): readonly string[] {
+function commonArgs({ logLevel, logFormat, leaseReads, ui, config }: LaunchOptions): readonly string[] {
   return [
     ...["--log-level", logLevel, "--log-format", logFormat],
     ...(leaseReads ? ["--lease-reads"] : []),
+    ...(ui ? [] : ["--no-ui"]),
     ...(config === undefined ? [] : ["--config", config]),
   ];
 }
@@ -186,12 +189,13 @@ async function startAll(plans: readonly Plan[], fleet: Fleet): Promise<undefined
   return undefined;
 }
 
-function announce(plans: readonly Plan[], { curl, scheme }: LaunchOptions, playgroundUrl?: string): void {
+function announce(plans: readonly Plan[], { curl, scheme, ui }: LaunchOptions, playgroundUrl?: string): void {
   const urls = plans.map(({ url }) => url);
   const [first = "", last = ""] = [urls[0], urls[urls.length - 1]];
   process.stdout.write(`cluster ready ${urls.join(" ")}\n`);
   const etcdUrls = plans.flatMap(({ etcd }) => (etcd === undefined ? [] : `${scheme}://${formatAddress(etcd)}`));
   if (etcdUrls.length > 0) process.stdout.write(`etcd endpoints ${etcdUrls.join(",")}\n`);
+  if (ui) process.stdout.write(`console ${first}/ui\n`);
   if (playgroundUrl !== undefined) process.stdout.write(`playground ${playgroundUrl}#/playground\n`);
   const example =
     curl === undefined

@@ -55,6 +55,8 @@ describe("balsa cluster", function () {
     expect(cluster.stdout).to.include(`etcd endpoints http://127.0.0.1:${etcdPort}\n`);
     expect((await fetch(`http://127.0.0.1:${etcdPort}/health`)).status).to.equal(200);
     expect((await fetch(`http://127.0.0.1:${httpPort}/key/a`, { method: "PUT", body: "kept" })).status).to.equal(204);
+    expect(cluster.stdout).to.include(`console http://127.0.0.1:${httpPort}/ui\n`);
+    expect(await (await fetch(`http://127.0.0.1:${httpPort}/ui`)).text()).to.include("<title>Balsa</title>");
     expect(cluster.playground).to.equal("");
     expect((await fetch(`http://127.0.0.1:${httpPort}/playground/n1/kill`, { method: "POST" })).status).to.equal(404);
     const [pid = 0] = cluster.pids;
@@ -65,11 +67,13 @@ describe("balsa cluster", function () {
     }
   });
 
-  it("continues with more nodes, and passes its config file and SIGUSR2 on to them", async () => {
+  it("continues with more nodes, and passes its config file, --no-ui and SIGUSR2 on to them", async () => {
     await runBefore(1);
     const config = join(directory, "config.json");
     writeFileSync(config, JSON.stringify({ "slow-request": "0", "log-format": "pretty", endpoints: "unused" }));
-    const cluster = await start(3, "--config", config);
+    const cluster = await start(3, "--config", config, "--no-ui");
+    expect((await fetch(`http://127.0.0.1:${httpPort + 2}/ui`)).status).to.equal(404);
+    expect(cluster.stdout).not.to.include("/ui");
     expect(await (await fetch(`http://127.0.0.1:${httpPort + 2}/key/a`)).text()).to.equal("kept");
     expect(cluster.stderr).to.match(/^n2 \| \d\d:\d\d:\d\d\.\d{3} info {2}n2 main {4}ready( |$)/m);
     cluster.signal("SIGUSR2");
@@ -136,6 +140,12 @@ describe("balsa cluster", function () {
     const cluster = await start(3);
     expect(await (await fetch(`http://127.0.0.1:${httpPort + 1}/key/a`)).text()).to.equal("kept");
     expect(await cluster.end()).to.equal(0);
+  });
+
+  it("rejects a playground without the console", async () => {
+    const { code, stderr } = await runCli(["cluster", "--playground", "--no-ui", "--data", directory, ...ports]);
+    expect(code).to.equal(2);
+    expect(stderr).to.include("which --no-ui turns off");
   });
 
   it("fails to start with too few nodes to elect a leader", async () => {

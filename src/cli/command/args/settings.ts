@@ -34,6 +34,8 @@ const leaseReads: Setting = {
   help: "serve level=lease from the leader's clock; set it on all nodes of a cluster or on none",
 };
 
+const noUi: Setting = { name: "no-ui", type: "boolean", help: "do not serve the web console at /ui" };
+
 const etcd: Setting = {
   name: "etcd",
   type: "string",
@@ -258,6 +260,7 @@ export const serveSettings: readonly Setting[] = [
     help: "with --backup-dir: how many backups to keep; older ones are removed",
   },
   { name: "backup-tokens", type: "boolean", help: "with --backup-dir: include tokens, but not their secrets" },
+  noUi,
   leaseReads,
   logLevel,
   logFormat,
@@ -315,6 +318,7 @@ export const clusterSettings: readonly Setting[] = [
   },
   { ...etcd, help: "like --etcd-port, with a host" },
   { name: "playground", type: "boolean", help: "let the console kill, pause and partition the nodes; loopback only" },
+  noUi,
   leaseReads,
   logLevel,
   logFormat,

@@ -46,6 +46,8 @@ export async function cluster(flags: Flags): Promise<number> {
   const usesSecret = inheritsSecret(flags);
   const isSecure = usesSecret || (tls !== undefined && (tls.mode ?? "required") === "required");
   const playground = settings.switch("playground");
+  const ui = !settings.switch("no-ui");
+  if (playground && !ui) throw new UsageError("--playground is a view of the console, which --no-ui turns off");
   if (playground) requirePlainLoopback(flags, etcd, isSecure);
   const curl = isSecure && typeof tls?.ca === "string" ? `curl --cacert ${shellWord(tls.ca)}` : "curl";
   const data = settings.text("data") ?? "./data";
@@ -63,6 +65,7 @@ export async function cluster(flags: Flags): Promise<number> {
     config: configForNodes(configPathOf(flags)),
     scheme: isSecure ? "https" : "http",
     curl: usesSecret ? undefined : curl,
+    ui,
     playground,
   });
 }

@@ -118,6 +118,7 @@ function commonOptionsOf(
     heal: !settings.switch("no-heal"),
     allowedHosts: settings.list("allowed-host"),
     corsOrigins: settings.list("cors-origin"),
+    ui: !settings.switch("no-ui"),
     cacheOrigins: settings.list("cache-origin").map(folderOf),
     valueBytesMax: countWithin(settings, "value-bytes-max", 1, nodeLimits.valueBytesMaxMax),
     tickMs: countWithin(settings, "tick-ms", nodeLimits.tickMsMin, nodeLimits.tickMsMax),
