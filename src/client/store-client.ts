@@ -31,7 +31,7 @@ import type { Transport } from "./transport/transport.ts";
  */
 export class StoreClient extends RecipeClient implements AsyncDisposable {
   readonly members: Members;
-  /** Requires a token with the admin permission. */
+  /** Requires the admin permission, except for `whoami`. */
   readonly tokens: Tokens;
   readonly caches: Caches;
   readonly #caller: Caller;

@@ -1,6 +1,6 @@
 /**
  * @module
- * The CLI's commands and exit codes: 0 for success, 1 for failure, 2 for invalid usage.
+ * The CLI's commands and exit codes: 0 for success, 1 for failure, 2 for invalid usage. `health` adds 3.
  */
 
 import { Argument, Command, CommanderError, Option } from "commander";
@@ -185,6 +185,8 @@ function addMemberCommands(program: Command, run: Run): void {
     for (const option of [...options, outputOption()]) command.addOption(option);
     const name = command.name() as MemberCommandName;
     addSettings(command, clientSettings).action(async () => {
+      // An unset variable in a script must not pass for a missing argument.
+      if (name === "transfer" && command.args[0] === "") throw new UsageError("the id is empty");
       const { runMemberCommand } = await import("./admin/member-command.ts");
       run.code = await runMemberCommand(name, command.args[0] ?? "", command.opts());
     });
@@ -206,6 +208,7 @@ function addMemberCommands(program: Command, run: Run): void {
   add("promote <id>", "give a learner a vote once it has caught up");
   add("update <id>", "change the addresses of a member", addresses);
   add("replace <id>", "replace a lost data directory by a new one", [...addresses, incarnation, yesOption()]);
+  add("transfer [id]", "make this voter the leader; by default the healthy one with the longest log");
 }
 
 /** Replaces each `<file>` and `<directory>` of a parsed command by the path that the user meant. Throws a UsageError. */

@@ -71,6 +71,19 @@ export class Members {
   }
 
   /**
+   * Lists the members' HTTP addresses, as `host:port`. Needs a leader with a quorum, and no permission.
+   *
+   * @example
+   * console.log(await client.members.endpoints());
+   */
+  async endpoints(): Promise<readonly string[]> {
+    return await runCall("members.endpoints", undefined, async () => {
+      const { endpoints } = successOf(await this.#send("GET", "/cluster/endpoints"));
+      return Array.isArray(endpoints) ? endpoints.map(textOf) : [];
+    });
+  }
+
+  /**
    * Adds a member, and resolves once it has the requested role. `TIMEOUT` if it does not become a voter in time: it is
    * then a learner, and is promoted automatically.
    *
@@ -115,6 +128,19 @@ export class Members {
     return await runCall("members.update", id, async () =>
       memberOf(successOf(await this.#send("PATCH", pathOf(id), { ...addresses }))),
     );
+  }
+
+  /**
+   * Transfers leadership to a voter, and resolves once it leads. `TIMEOUT` if it does not take over in time.
+   *
+   * @example
+   * await client.members.transfer("n2");
+   */
+  async transfer(id: string): Promise<void> {
+    await runCall("members.transfer", id, async () => {
+      checkName("the id", id);
+      successOf(await this.#send("POST", "/cluster/transfer", { to: id }));
+    });
   }
 }
 

@@ -69,10 +69,10 @@ export async function announce(localNode: NodeLocation, dependencies: AnnounceDe
       const reason =
         leader !== null
           ? await trySendAddresses([ownEndpoint, ...others], localNode, dependencies)
-          : `${localNode.id} has no leader, and the cluster knows it at ${ownMember.httpAddr} / ${ownMember.raftAddr}`;
+          : adviceWithoutLeader(ownMember, dependencies.peerUrls);
       if (reason === null || signal.aborted) return;
       if (performance.now() - startedAt >= adviceDelayMs && lastLogged !== reason) {
-        logMessage("error", `${reason}. Run: ${updateCommand(localNode)} --endpoints URL-OF-A-MEMBER`);
+        logMessage("error", reason);
         lastLogged = reason;
       }
     } else if (isCaughtUp) {
@@ -119,8 +119,8 @@ function tryGet(calls: NodeCalls, node: NodeEndpoint, path: string, signal: Abor
 }
 
 /**
- * Sends the update to each node in turn. Returns null once it is accepted or permanently rejected, else the reason to
- * retry.
+ * Sends the update to each node in turn. Returns null once it is accepted or permanently rejected, else what to log
+ * before a retry.
  */
 async function trySendAddresses(
   nodes: readonly NodeEndpoint[],
@@ -148,11 +148,22 @@ async function trySendAddresses(
     }
     failures.push(`${node}: ${typeof response === "string" ? response : detailOf(response)}`);
   }
-  return `could not tell the cluster that ${id} is at ${httpAddr} / ${raftAddr} now (${failures.join("; ")})`;
+  return (
+    `could not tell the cluster that ${id} is at ${httpAddr} / ${raftAddr} now (${failures.join("; ")}). ` +
+    `Run: balsa member update ${id} --http ${httpAddr} --raft ${raftAddr} --endpoints URL-OF-A-MEMBER`
+  );
 }
 
-function updateCommand({ id, httpAddr, raftAddr }: NodeLocation): string {
-  return `balsa member update ${id} --http ${httpAddr} --raft ${raftAddr}`;
+/** `balsa member update` would not help here: it needs a leader. */
+function adviceWithoutLeader({ id, httpAddr, raftAddr }: MemberEndpoints, peerUrls: readonly string[]): string {
+  const remedy =
+    peerUrls.length === 0
+      ? "If they have moved too, restart each node with --peer http://NEW-HTTP-ADDRESS for each of the others"
+      : `If they have moved too, check that --peer names their new HTTP addresses (it names ${peerUrls.join(", ")})`;
+  return (
+    `${id} has no leader, and the cluster knows it at ${httpAddr} / ${raftAddr}. Start the other members. ` +
+    `${remedy}: that works without a leader. In a program, the option is peers`
+  );
 }
 
 /** Polls the node until it lists members, as it has applied them. Returns none if `signal` aborts first. */

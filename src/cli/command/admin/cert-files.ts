@@ -38,8 +38,11 @@ export async function firstExisting({ cert, key }: PairFiles): Promise<string | 
 /** Returns the DNS names and IP addresses in a node certificate. Empty if the file is missing. */
 export async function hostsIn(cert: string): Promise<readonly string[]> {
   const text = await readTextIfExists(cert);
-  if (text === undefined) return [];
-  const names = new X509Certificate(text).subjectAltName?.split(", ") ?? [];
+  return text === undefined ? [] : hostsOf(new X509Certificate(text));
+}
+
+export function hostsOf(certificate: X509Certificate): readonly string[] {
+  const names = certificate.subjectAltName?.split(", ") ?? [];
   return names.flatMap((name) => /^(?:DNS|IP Address):(.+)$/.exec(name)?.[1] ?? []);
 }
 

@@ -30,6 +30,14 @@ With it, a client identifies itself to nodes that ask for a certificate.
 Example:
   balsa cert client ci`;
 
+const showHelp = `
+Takes a file in PEM or DER, a directory, or the name of a node or a client in --dir. Without one, it lists all
+certificates in --dir. Exits 1 if a file holds no certificate; an expired one is shown like any other.
+
+Examples:
+  balsa cert show
+  balsa cert show certs/node-n1.crt`;
+
 const secretHelp = `
 One secret gives a cluster TLS and authentication on both ports. Anyone who has it is an admin: store it like a
 private key.
@@ -56,7 +64,7 @@ export function addCertCommands(program: Command, exit: { code: number }): void 
       const { newSecret } = await import("../../../base/tls/secret-credentials.ts");
       process.stdout.write(`${newSecret()}\n`);
     });
-  const cert = program.command("cert").description("make certificates for TLS").exitOverride();
+  const cert = program.command("cert").description("make and show certificates for TLS").exitOverride();
   const add = (usage: string, description: string, help: string, options: readonly Option[]): void => {
     const command = cert.command(usage).description(description);
     for (const option of [...options, ...common(), outputOption()]) command.addOption(option);
@@ -76,6 +84,18 @@ export function addCertCommands(program: Command, exit: { code: number }): void 
   add("init", "create a certificate authority (CA), which signs all other certificates", initHelp, []);
   add("node <id>", "make a node's certificate", nodeHelp, [host, yes]);
   add("client <name>", "make a client's certificate", clientHelp, [yes]);
+  cert
+    .command("show [file]")
+    .description("print the names, hosts and expiry of certificates")
+    .addOption(dirOption())
+    .addOption(outputOption())
+    .exitOverride()
+    .allowExcessArguments(false)
+    .addHelpText("after", showHelp)
+    .action(async (file: string | undefined, flags: Flags) => {
+      const { showCertificates } = await import("./cert-show.ts");
+      exit.code = showCertificates(file, flags);
+    });
   addSettings(cert.command("ca").description("print the CA certificate of a cluster's secret"), [secretSetting])
     .addHelpText("after", caHelp)
     .action(async (flags: Flags) => {
@@ -84,9 +104,10 @@ export function addCertCommands(program: Command, exit: { code: number }): void 
     });
 }
 
+function dirOption(): Option {
+  return new Option("--dir <directory>", "where the CA and all certificates are").default("./certs");
+}
+
 function common(): readonly Option[] {
-  return [
-    new Option("--dir <directory>", "where the CA and all certificates are").default("./certs"),
-    new Option("--days <n>", "how long it is valid (default 3650 for a CA, else 365)"),
-  ];
+  return [dirOption(), new Option("--days <n>", "how long it is valid (default 3650 for a CA, else 365)")];
 }

@@ -8,8 +8,9 @@ import { examine } from "../../../cluster/offline/examine.ts";
 import { readSettings } from "../args/config-file.ts";
 import type { Flags } from "../args/resolve.ts";
 import { doctorSettings } from "../args/settings.ts";
-import { outputOf } from "../io/open-client.ts";
-import { print, printJson, printTable } from "../io/print.ts";
+import { listingOutputOf } from "../io/open-client.ts";
+import { print, printJson } from "../io/print.ts";
+import { printTable } from "../io/table.ts";
 
 /** Returns the exit code: 0 if the directory is intact, else 1. Throws a StartError if it cannot be examined. */
 export async function runDoctor(flags: Flags): Promise<number> {
@@ -19,7 +20,7 @@ export async function runDoctor(flags: Flags): Promise<number> {
     () => `examining a copy of ${data}`,
     () => examine(data),
   );
-  const output = outputOf(flags);
+  const output = listingOutputOf(flags);
   const rows = findings.map(({ part, text, isDamaged }) => [part, isDamaged ? "damaged" : "sound", text]);
   if (output === "json") printJson({ findings, advice });
   else if (output === "table") printTable(["part", "is", "detail"], rows);

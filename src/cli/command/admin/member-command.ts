@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa member list|add|remove|promote|update|replace`: lists and changes a running cluster's members.
+ * `balsa member list|add|remove|promote|update|replace|transfer`: lists and changes a running cluster's members.
  */
 
 import { parseAddress } from "../../../base/address/address.ts";
@@ -11,10 +11,18 @@ import { withoutCall } from "../../../client/support/call-error.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, promptOf } from "../io/confirm.ts";
-import { openClient, outputOf, printAdvice, printError, textFlag } from "../io/open-client.ts";
+import {
+  listingOutputOf,
+  openClient,
+  outputOf,
+  printAdvice,
+  printError,
+  printNotice,
+  textFlag,
+} from "../io/open-client.ts";
 import { printDone, printMember, printMembers } from "../io/print.ts";
 
-export type MemberCommandName = "list" | "add" | "remove" | "promote" | "update" | "replace";
+export type MemberCommandName = "list" | "add" | "remove" | "promote" | "update" | "replace" | "transfer";
 
 const waitingFor: Readonly<Record<MemberCommandName, (id: string) => string>> = {
   list: () => "waiting for a response",
@@ -23,6 +31,7 @@ const waitingFor: Readonly<Record<MemberCommandName, (id: string) => string>> = 
   promote: (id) => `waiting until ${id} has caught up and has a vote`,
   update: (id) => `waiting until the cluster knows where ${id} is`,
   replace: (id) => `waiting until the new ${id} is a member and has caught up`,
+  transfer: (id) => `waiting until ${id === "" ? "another voter" : id} leads`,
 };
 
 /** Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage. */
@@ -39,7 +48,7 @@ async function changeMembers(name: MemberCommandName, id: string, flags: Flags):
   try {
     switch (name) {
       case "list":
-        printMembers(output, await client.members.list());
+        printMembers(listingOutputOf(flags), await client.members.list());
         return 0;
       case "add":
         printMember(output, await client.members.add(newMemberOf(id, flags)));
@@ -57,6 +66,13 @@ async function changeMembers(name: MemberCommandName, id: string, flags: Flags):
         return 0;
       case "replace":
         return await replace(client, id, flags);
+      case "transfer": {
+        const leader = id === "" ? successorIn(await client.members.list()) : id;
+        await client.members.transfer(leader);
+        if (id === "" && output === "simple") printNotice(`${leader} leads now`);
+        printDone(output, { leader });
+        return 0;
+      }
     }
   } catch (cause) {
     if (!(cause instanceof BalsaError)) throw cause;
@@ -66,6 +82,16 @@ async function changeMembers(name: MemberCommandName, id: string, flags: Flags):
   } finally {
     client.close();
   }
+}
+
+/** The healthy voter with the longest log, other than the leader. */
+function successorIn(members: readonly ListedMember[]): string {
+  if (!members.some(({ leader }) => leader)) throw new BalsaError("NO_LEADER", "there is no leader to transfer from");
+  const [best] = members
+    .filter(({ role, leader, healthy }) => role === "voter" && healthy && !leader)
+    .sort((one, other) => (other.matchIndex ?? 0) - (one.matchIndex ?? 0));
+  if (best === undefined) throw new BalsaError("MEMBER_NOT_FOUND", "there is no other healthy voter that could lead");
+  return best.id;
 }
 
 /** Asks before a healthy voter is removed. False if that was declined. */

@@ -1,23 +1,24 @@
 /**
  * @module
- * `balsa token create|list|revoke`.
+ * `balsa token create|list|revoke|whoami`.
  */
 
 import { quoted } from "../../../base/errors/secret.ts";
-import type { TokenInfo, TokenRights } from "../../../client/api/tokens.ts";
+import type { Identity, TokenInfo, TokenRights } from "../../../client/api/tokens.ts";
 import { readLocalEndpoint } from "../../../cluster/host/local-access.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
-import { outputOf, printNotice, withClient } from "../io/open-client.ts";
-import { printDone, printRows } from "../io/print.ts";
+import { listingOutputOf, outputOf, printNotice, withClient } from "../io/open-client.ts";
+import { type OutputFormat, printDone, printJson, printRows } from "../io/print.ts";
+import { printRecord } from "../io/table.ts";
 
-export type TokenCommandName = "create" | "list" | "revoke";
+export type TokenCommandName = "create" | "list" | "revoke" | "whoami";
 
 /** Returns the exit code. Throws a UsageError for invalid usage. */
 export async function runTokenCommand(name: TokenCommandName, token: string, flags: Flags): Promise<number> {
   const permissions = name === "create" ? permissionsOf(flags) : {};
   return await withClient(
     flags,
-    name !== "list",
+    name === "create" || name === "revoke",
     async ({ tokens }) => {
       const output = outputOf(flags);
       switch (name) {
@@ -27,16 +28,31 @@ export async function runTokenCommand(name: TokenCommandName, token: string, fla
           return 0;
         }
         case "list":
-          printRows(output, await tokens.list(), cellsOf);
+          printRows(listingOutputOf(flags), await tokens.list(), cellsOf);
           return 0;
         case "revoke":
           await tokens.revoke(token);
           printDone(output, { name: token });
           return 0;
+        case "whoami":
+          return printIdentity(listingOutputOf(flags), await tokens.whoami());
       }
     },
     localEndpointOf(flags),
   );
+}
+
+/** Returns the exit code: 1 if the caller lacks a required token. */
+function printIdentity(output: OutputFormat, identity: Identity): number {
+  const { kind, name, tokens, admin } = identity;
+  const cells = { ...cellsOf({ ...identity, name: name ?? kind }), kind, tokens };
+  if (output === "json") printJson(identity);
+  else if (output === "table" && process.stdout.isTTY) printRecord(cells);
+  else printRows(output, [cells], (row) => row);
+  if (tokens === "off") printNotice("tokens are off at this node: it ignores them, and everyone may do everything");
+  if (kind !== "anonymous" || admin) return 0;
+  printNotice("this cluster requires a token: --token-file names a file with one, and BALSA_TOKEN can hold one");
+  return 1;
 }
 
 function localEndpointOf(flags: Flags): ReturnType<typeof readLocalEndpoint> | undefined {

@@ -24,6 +24,12 @@ In force on all nodes within a second, open watches included.
 Example:
   balsa token revoke ci`;
 
+const whoamiHelp = `
+Needs no permission. Exits 1 if the token is invalid, or if the cluster requires one and none is given.
+
+Example:
+  balsa token whoami --token-file ci.token`;
+
 /** `exit.code` receives the command's exit code. */
 export function addTokenCommands(program: Command, exit: { code: number }): void {
   const token = program.command("token").description("make, list and revoke tokens").exitOverride();
@@ -47,6 +53,7 @@ export function addTokenCommands(program: Command, exit: { code: number }): void
   ]);
   add("list", "list tokens and their permissions", "");
   add("revoke <name>", "revoke a token", revokeHelp);
+  add("whoami", "print who this command acts as, with its permissions and expiry", whoamiHelp);
 }
 
 function localOption(): Option {

@@ -8,8 +8,8 @@ import { parseTimeMs, timeHint } from "../../../base/json/time.ts";
 import { defaultTextOf, flagOf, type Setting, variableOf } from "./setting.ts";
 
 export function outputOption(): Option {
-  const formats = new Option("-o, --output <format>", "output format").choices(["simple", "table", "json"]);
-  return formats.default("simple");
+  const help = "output format; by default simple, or table for a listing on a terminal";
+  return new Option("-o, --output <format>", help).choices(["simple", "table", "json"]);
 }
 
 export function levelOption(): Option {

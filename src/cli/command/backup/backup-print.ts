@@ -6,7 +6,8 @@
 import type { VerifiedBackup } from "../../../storage/backup/backup-file.ts";
 import { type BackupInput, nameOfBackup } from "../../../storage/backup/source.ts";
 import type { Progress } from "../io/open-client.ts";
-import { type OutputFormat, print, printJson, printTable } from "../io/print.ts";
+import { type OutputFormat, print, printJson } from "../io/print.ts";
+import { printTable } from "../io/table.ts";
 
 /** Sets the progress text to how much of the file has been read. */
 export function updateReadProgress(

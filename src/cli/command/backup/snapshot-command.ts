@@ -17,6 +17,7 @@ import { type Flags, UsageError } from "../args/resolve.ts";
 import { restoreSettings } from "../args/settings.ts";
 import {
   levelOf,
+  listingOutputOf,
   outputOf,
   type Progress,
   printNotice,
@@ -118,7 +119,7 @@ async function inspect(path: string, flags: Flags): Promise<number> {
   const progress = { text: `reading ${path}` };
   const input = backupInputOf(path);
   const read = (): Promise<VerifiedBackup> => readBackup(input, (_, file) => updateReadProgress(progress, input, file));
-  printFields(outputOf(flags), fieldsOf(await withProgress(() => progress.text, read)));
+  printFields(listingOutputOf(flags), fieldsOf(await withProgress(() => progress.text, read)));
   return 0;
 }
 

@@ -6,8 +6,9 @@
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { CacheGroupOptions, CacheGroupStatus, CacheSource } from "../../../client/api/caches.ts";
 import { type Flags, parseBytes, UsageError } from "../args/resolve.ts";
-import { outputOf, textFlag, withClient } from "../io/open-client.ts";
-import { type OutputFormat, print, printDone, printJson, printTable } from "../io/print.ts";
+import { listingOutputOf, outputOf, textFlag, withClient } from "../io/open-client.ts";
+import { type OutputFormat, print, printBytes, printDone, printJson } from "../io/print.ts";
+import { printTable } from "../io/table.ts";
 
 export type CacheCommandName = "list" | "show" | "put" | "remove" | "get" | "forget";
 
@@ -24,7 +25,7 @@ export async function runCacheCommand(
   return await withClient(flags, settings !== undefined || name === "remove", async (client) => {
     switch (name) {
       case "list":
-        printGroups(output, await client.caches.list());
+        printGroups(listingOutputOf(flags), await client.caches.list());
         return 0;
       case "show":
         // Always JSON, because the settings do not fit one table row.
@@ -41,8 +42,7 @@ export async function runCacheCommand(
       case "get": {
         const value = await client.cache(group).get(key);
         if (value === undefined) throw new BalsaError("KEY_NOT_FOUND", "the source of the group has no such key");
-        process.stdout.write(value);
-        if (process.stdout.isTTY) process.stdout.write("\n");
+        printBytes(value);
         return 0;
       }
       case "forget":

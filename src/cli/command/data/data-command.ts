@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa get|put|increment|del|keys|txn|compact|status`: data goes to stdout, everything else to stderr.
+ * `balsa get|put|increment|del|keys|txn|compact|status|health`: data goes to stdout, everything else to stderr.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
@@ -17,21 +17,21 @@ import {
   dateFlag,
   keyOf,
   levelOf,
+  listingOutputOf,
   numberFlag,
   outputOf,
   type Progress,
-  printAdvice,
-  printError,
   printNotice,
   rangeOf,
   readStdin,
   textFlag,
   withClient,
 } from "../io/open-client.ts";
-import { printCount, printDeleted, printDone, printPut, printStatus, printValue } from "../io/print.ts";
+import { printCount, printDeleted, printDone, printPut, printValue } from "../io/print.ts";
 import { ItemPrinter, printTransaction } from "../io/print-items.ts";
+import { runHealth, runStatus } from "../status/status-command.ts";
 
-export type DataCommandName = "get" | "put" | "increment" | "del" | "keys" | "txn" | "compact" | "status";
+export type DataCommandName = "get" | "put" | "increment" | "del" | "keys" | "txn" | "compact" | "status" | "health";
 
 const writeCommands: ReadonlySet<DataCommandName> = new Set(["put", "increment", "del", "txn", "compact"]);
 
@@ -61,7 +61,9 @@ export async function runDataCommand(name: DataCommandName, args: readonly strin
       case "compact":
         return await compact(client, args[0] ?? "", flags);
       case "status":
-        return await status(client, flags);
+        return await runStatus(client, flags);
+      case "health":
+        return await runHealth(client, flags);
     }
   });
 }
@@ -130,7 +132,7 @@ async function list(client: BalsaClient, range: KeyRange, flags: Flags, progress
   const options = { ...readOptionsOf(flags), order, limit: numberFlag(flags, "limit") };
   const values = flags["values"] === true;
   const items = values ? client.list(range, options) : client.keys(range, options);
-  const printer = new ItemPrinter(outputOf(flags), values);
+  const printer = new ItemPrinter(listingOutputOf(flags), values);
   let count = 0;
   for await (const item of items) {
     if (!(await printer.print(item))) return 0;
@@ -164,23 +166,6 @@ async function compact(client: BalsaClient, argument: string, flags: Flags): Pro
   const { compactedRevision } = await client.compact(revision);
   printDone(outputOf(flags), { compactedRevision: String(compactedRevision) });
   return 0;
-}
-
-/** Queries every endpoint, and fails if none responds. */
-async function status(client: BalsaClient, flags: Flags): Promise<number> {
-  const requests = client.endpoints.map(async (endpoint) => ({ endpoint, status: await client.status(endpoint) }));
-  const responses = [];
-  let lastError: BalsaError | undefined;
-  for (const settled of await Promise.allSettled(requests)) {
-    if (settled.status === "fulfilled") responses.push(settled.value);
-    else if (settled.reason instanceof BalsaError) {
-      lastError = settled.reason;
-      printError(lastError, false);
-    } else throw settled.reason;
-  }
-  if (responses.length === 0 && lastError !== undefined) printAdvice(lastError, client, flags);
-  printStatus(outputOf(flags), responses);
-  return responses.length > 0 ? 0 : 1;
 }
 
 function readOptionsOf(flags: Flags): ReadOptions {

@@ -100,8 +100,13 @@ const commandSpecs: Readonly<Record<DataCommandName, CommandSpec>> = {
   },
   status: {
     usage: "status",
-    description: "print the status of each endpoint",
-    example: "balsa status -o table",
+    description: "print the status of each endpoint, and the alarms",
+    example: "balsa status\nbalsa status -o json",
+  },
+  health: {
+    usage: "health",
+    description: "check the cluster (exit 0 if healthy, 3 if degraded, 1 if unavailable)",
+    example: "balsa health || echo 'a member is down, an alarm is raised, or there is no quorum'",
   },
 };
 

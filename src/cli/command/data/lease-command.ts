@@ -13,7 +13,14 @@ import { withoutCall } from "../../../client/support/call-error.ts";
 import { durationOf } from "../args/option.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { confirmAtPrompt, needsConfirmation, promptOf } from "../io/confirm.ts";
-import { outputOf, type Progress, printError, untilInterrupted, withClient } from "../io/open-client.ts";
+import {
+  listingOutputOf,
+  outputOf,
+  type Progress,
+  printError,
+  untilInterrupted,
+  withClient,
+} from "../io/open-client.ts";
 import { printDone } from "../io/print.ts";
 import { printGranted, printLeases, printRenewed } from "../io/print-items.ts";
 
@@ -36,11 +43,11 @@ export async function runLeaseCommand(name: LeaseCommandName, argument: string, 
       case "list": {
         const leases: Lease[] = [];
         for await (const lease of client.leases.list()) leases.push(lease);
-        printLeases(output, leases);
+        printLeases(listingOutputOf(flags), leases);
         return 0;
       }
       case "get":
-        printLeases(output, [await client.leases.get(argument)]);
+        printLeases(listingOutputOf(flags), [await client.leases.get(argument)]);
         return 0;
       case "revoke":
         if (!(await confirmRevoke(client, argument, flags))) return 1;

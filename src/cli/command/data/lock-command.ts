@@ -12,8 +12,9 @@ import type { Lock } from "../../../client/recipes/lock.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
 import { clientVariables, numberFlag, outputOf, withLongRunningClient } from "../io/open-client.ts";
-import { printJson, printTable } from "../io/print.ts";
+import { printJson } from "../io/print.ts";
 import { reportOutages } from "../io/reachability.ts";
+import { printTable } from "../io/table.ts";
 import { Foreground } from "./foreground.ts";
 
 /** The code that `timeout` uses for its own failures. Commands rarely exit with it. */

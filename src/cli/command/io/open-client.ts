@@ -24,6 +24,7 @@ import { clientSettings, secretVariable, tokenVariable } from "../args/settings.
 import { adviceOn } from "./advice.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import type { OutputFormat } from "./print.ts";
+import { safeText } from "./terminal.ts";
 
 /**
  * Runs `work` with a client, and returns its exit code. After a BalsaError, prints the error (with its outcome if
@@ -130,9 +131,14 @@ export function outputOf(flags: Flags): OutputFormat {
   return output === "table" || output === "json" ? output : "simple";
 }
 
+/** Like `outputOf`, but a terminal gets a table by default. */
+export function listingOutputOf(flags: Flags): OutputFormat {
+  return flags["output"] === undefined && process.stdout.isTTY ? "table" : outputOf(flags);
+}
+
 export function printError(error: BalsaError, writes: boolean): 1 {
   const outcome = writes ? ` (outcome: ${error.outcome})` : "";
-  process.stderr.write(`balsa: ${error.code}: ${withoutCall(error)}${outcome}\n`);
+  printNotice(`${error.code}: ${withoutCall(error)}${outcome}`);
   return 1;
 }
 
@@ -143,7 +149,7 @@ export function printAdvice(error: BalsaError, client: BalsaClient, flags: Flags
 
 /** Writes a line to stderr. Does nothing for undefined. */
 export function printNotice(line: string | undefined): void {
-  if (line !== undefined) process.stderr.write(`balsa: ${line}\n`);
+  if (line !== undefined) process.stderr.write(safeText(process.stderr, `balsa: ${line}\n`));
 }
 
 export function textFlag(flags: Flags, name: string): string | undefined {

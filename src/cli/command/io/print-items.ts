@@ -9,14 +9,25 @@ import type { Item, KeyHead } from "../../../client/api/item.ts";
 import type { Lease } from "../../../client/api/leases.ts";
 import type { JsonObject } from "../../../client/call/response.ts";
 import { jsonField } from "../../../client/support/bytes.ts";
-import { cellOfBytes, type OutputFormat, print, printJson, printTable } from "./print.ts";
+import { cellOfBytes, type OutputFormat, print, printJson } from "./print.ts";
 import { writeStdout } from "./stdout.ts";
+import { printTable, TerminalTable } from "./table.ts";
+import { safeBytes, safeText } from "./terminal.ts";
 
 function lines(...parts: readonly Uint8Array[]): Uint8Array {
-  return Buffer.concat(parts.flatMap((part) => [part, newLine]));
+  return Buffer.concat(parts.flatMap((part) => [safeBytes(part), newLine]));
 }
 
 const newLine = Buffer.from("\n");
+
+function writeLine(line: string): Promise<boolean> {
+  return writeStdout(safeText(process.stdout, `${line}\n`));
+}
+
+/** A terminal shows a table in parts of at most this many rows, or about this many characters. */
+const partRowsMax = 1_000;
+const partCharsMax = 4 * 1024 * 1024;
+const itemColumns = ["modRevision", "version", "lease"];
 
 function itemJson(item: KeyHead | Item): JsonObject {
   const { key, createRevision, modRevision, version, lease, expires } = item;
@@ -40,25 +51,43 @@ export class ItemPrinter {
   readonly #output: OutputFormat;
   readonly #values: boolean;
   readonly #rows: string[][] = [];
+  /** The value comes last on a terminal, where a long one would push the other columns out of sight. */
+  readonly #terminal: TerminalTable | undefined;
+  #partChars = 0;
 
   constructor(output: OutputFormat, values: boolean) {
     this.#output = output;
     this.#values = values;
+    const head = ["key", ...itemColumns, ...(values ? ["value"] : [])];
+    this.#terminal = process.stdout.isTTY ? new TerminalTable(head) : undefined;
   }
 
   /** Returns false once stdout is closed or has failed. */
   async print(item: KeyHead | Item): Promise<boolean> {
-    if (this.#output === "json") return await writeStdout(`${JSON.stringify(itemJson(item))}\n`);
+    if (this.#output === "json") return await writeLine(JSON.stringify(itemJson(item)));
     const parts = "value" in item ? [item.key, item.value] : [item.key];
     if (this.#output === "simple") return await writeStdout(lines(...parts));
-    this.#rows.push([...parts.map(cellOfBytes), String(item.modRevision), String(item.version), item.lease ?? "-"]);
-    return true;
+    const [key = "", ...value] = parts.map(cellOfBytes);
+    const details = [String(item.modRevision), String(item.version), item.lease ?? "-"];
+    if (this.#terminal === undefined) {
+      this.#rows.push([key, ...value, ...details]);
+      return true;
+    }
+    this.#rows.push([key, ...details, ...value]);
+    this.#partChars += value[0]?.length ?? 0;
+    const isFull = this.#rows.length >= partRowsMax || this.#partChars >= partCharsMax;
+    return !isFull || (await this.#printPart(this.#terminal));
   }
 
   async end(): Promise<void> {
     if (this.#output !== "table") return;
-    const value = this.#values ? ["value"] : [];
-    printTable(["key", ...value, "modRevision", "version", "lease"], this.#rows);
+    if (this.#terminal !== undefined) await this.#printPart(this.#terminal);
+    else printTable(["key", ...(this.#values ? ["value"] : []), ...itemColumns], this.#rows);
+  }
+
+  #printPart(table: TerminalTable): Promise<boolean> {
+    this.#partChars = 0;
+    return writeStdout(table.render(this.#rows.splice(0)));
   }
 }
 
@@ -85,11 +114,11 @@ export class ChangePrinter {
   async print(change: Change): Promise<boolean> {
     const { kind, key, previous, revision } = change;
     const value = kind === "put" ? [change.item.value] : [];
-    if (this.#output === "json") return await writeStdout(`${JSON.stringify(changeJson(change))}\n`);
+    if (this.#output === "json") return await writeLine(JSON.stringify(changeJson(change)));
     if (this.#output === "table") {
       if (!this.#hasPrintedHeader) print("revision\tkind\tkey\tvalue");
       this.#hasPrintedHeader = true;
-      return await writeStdout(`${[revision, kind, ...[key, ...value].map(cellOfBytes)].join("\t")}\n`);
+      return await writeLine([revision, kind, ...[key, ...value].map(cellOfBytes)].join("\t"));
     }
     const before = previous === undefined ? [] : [previous.key, previous.value];
     return await writeStdout(lines(Buffer.from(kind.toUpperCase()), ...before, key, ...value));

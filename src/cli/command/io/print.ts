@@ -10,6 +10,8 @@ import type { JsonObject } from "../../../client/call/response.ts";
 import { base64Of } from "../../../client/support/base64.ts";
 import { jsonField, textOf } from "../../../client/support/bytes.ts";
 import { baseOf } from "../../../client/transport/endpoints.ts";
+import { escapeControls, printTable } from "./table.ts";
+import { safeBytes, safeText } from "./terminal.ts";
 
 export type OutputFormat = "simple" | "table" | "json";
 
@@ -18,13 +20,14 @@ export interface NodeStatus {
   readonly status: JsonObject;
 }
 
-/** `simple` prints only the value's bytes, so they can be piped. On a terminal it adds a newline. */
+/** Prints only the bytes, so they can be piped. On a terminal it escapes them, and adds a newline. */
+export function printBytes(bytes: Uint8Array): void {
+  process.stdout.write(safeBytes(bytes));
+  if (process.stdout.isTTY) process.stdout.write("\n");
+}
+
 export function printValue(output: OutputFormat, key: string, found: KeyValue): void {
-  if (output === "simple") {
-    process.stdout.write(found.value);
-    if (process.stdout.isTTY) process.stdout.write("\n");
-    return;
-  }
+  if (output === "simple") return printBytes(found.value);
   const { value, modRevision, revision, expires } = found;
   if (output === "json") printJson({ key, ...jsonField("value", value), modRevision, revision, expires });
   else printTable(["key", "value", "modRevision"], [[key, cellOfBytes(value), String(modRevision)]]);
@@ -118,25 +121,6 @@ function cellOf(column: (typeof statusColumns)[number], value: unknown): string 
   return typeof value === "string" || typeof value === "number" ? String(value) : "-";
 }
 
-/** Pads each column to its widest cell. Control characters are escaped, so a value cannot forge rows. */
-export function printTable(head: readonly string[], rows: readonly (readonly string[])[]): void {
-  const lines = [head, ...rows].map((row) => row.map(escapeControls));
-  const widths = head.map((_, column) => Math.max(...lines.map((line) => line[column]?.length ?? 0)));
-  const rule = widths.map((width) => "-".repeat(width));
-  for (const line of [lines[0] ?? [], rule, ...lines.slice(1)]) {
-    print(
-      line
-        .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-        .join("  ")
-        .trimEnd(),
-    );
-  }
-}
-
-function escapeControls(cell: string): string {
-  return cell.replace(/\p{Cc}/gu, (character) => JSON.stringify(character).slice(1, -1));
-}
-
 /** Formats any bytes as a single line. */
 export function cellOfBytes(bytes: Uint8Array): string {
   return escapeControls(isUtf8(bytes) ? textOf(bytes) : `base64:${base64Of(bytes)}`);
@@ -147,7 +131,7 @@ export function printJson(value: unknown): void {
 }
 
 export function print(line: string): void {
-  process.stdout.write(`${line}\n`);
+  process.stdout.write(safeText(process.stdout, `${line}\n`));
 }
 
 // Quoting for commands that are printed to be pasted into a shell.

@@ -1,0 +1,173 @@
+/**
+ * @module
+ * `balsa status`, `health`, `member transfer` and `token whoami`, in this process, against fake nodes.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { runMemberCommand } from "../../../src/cli/command/admin/member-command.ts";
+import { runTokenCommand } from "../../../src/cli/command/admin/token-command.ts";
+import { runDataCommand } from "../../../src/cli/command/data/data-command.ts";
+import { leaderUrlOf } from "../../../src/cli/command/status/survey.ts";
+import { captureOutput } from "../../support/captured-output.ts";
+import { type FakeNode, problem, respondJson, startFakeNode, unusedEndpoint } from "../../support/client/fake-node.ts";
+
+const plain = { NO_COLOR: "1" };
+const mismatch = { kind: "state-mismatch", nodes: ["n1", "n2"], detail: "they differ\u001b[2J" };
+
+describe("the commands that inspect a cluster", () => {
+  let nodes: FakeNode[];
+  /** The first node leads, and has these alarms. */
+  let alarms: object[];
+  let unhealthy: string[];
+  let errors: Record<string, [status: number, code: string]>;
+  let identity: object;
+
+  const endpoints = (): string[] => nodes.map(({ endpoint }) => endpoint);
+  const addressOf = (index: number): string => new URL(endpoints()[index] ?? "").host;
+
+  function bodyOf(path: string, index: number): object {
+    if (path === "/whoami") return identity;
+    const members = nodes.map((_, at) => {
+      const id = `n${at + 1}`;
+      const progress = { matchIndex: 5 + at, healthy: !unhealthy.includes(id) };
+      return { id, httpAddr: addressOf(at), role: "voter", leader: at === 0, ...progress };
+    });
+    const own = index === 0 ? { role: "leader", alarms } : { role: "follower", alarms: [] };
+    const leader = { id: "n1", httpAddr: addressOf(0) };
+    return { id: `n${index + 1}`, clusterId: "c", httpAddr: addressOf(index), term: 2, leader, members, ...own };
+  }
+
+  beforeEach(async () => {
+    [alarms, unhealthy, errors] = [[], [], {}];
+    const start = (index: number): Promise<FakeNode> =>
+      startFakeNode(({ path }, response) => {
+        const error = errors[path];
+        if (error === undefined) respondJson(response, 200, bodyOf(path, index));
+        else problem(response, ...error, "not-applied");
+      });
+    nodes = await Promise.all([0, 1, 2].map(start));
+  });
+
+  afterEach(() => Promise.all(nodes.map((node) => node.close())));
+
+  const run = (name: "status" | "health", flags = {}, terminal?: Record<string, string>) =>
+    captureOutput(() => runDataCommand(name, [], { endpoints: endpoints(), ...flags }), terminal);
+
+  describe("status", () => {
+    it("keeps alarms out of piped stdout", async () => {
+      alarms = [mismatch];
+      const { result, stdout, stderr } = await run("status", { endpoints: endpoints().slice(0, 1) });
+      const fields = "id=n1 role=leader term=2 leader=n1 commitIndex=- appliedIndex=- revision=- version=-";
+      expect([result, stdout]).to.deep.equal([0, `${endpoints()[0]} ${fields}\n`]);
+      expect(stderr).to.match(/^balsa: alarm state-mismatch \(n1, n2\): .*What to do: .*balsa member replace ID\n$/);
+    });
+
+    it("shows a table and the leader's alarms on a terminal, also if only a follower is named", async () => {
+      alarms = [mismatch];
+      const { stdout } = await run("status", { endpoints: endpoints().slice(1, 2) }, plain);
+      expect(stdout).to.match(/^endpoint +id +role.*\n[- ]+\n\S+ +n2 +follower.*\n\nalarm state-mismatch \(n1, n2\)\n/);
+      expect(stdout).to.include("they differ\\u001b[2J\n  What to do: ");
+    });
+
+    it("asks the leader only where the members' addresses are known to be valid", () => {
+      const urlOf = (endpoint: string, httpAddr: string, leaderAddr: string) =>
+        leaderUrlOf({ endpoint: new URL(endpoint), status: { httpAddr, leader: { httpAddr: leaderAddr } } })?.href;
+      expect(urlOf("https://a:1", "a:1", "b:1")).to.equal("https://b:1/");
+      expect(urlOf("http://localhost:1", "127.0.0.1:1", "127.0.0.1:2")).to.equal("http://127.0.0.1:2/");
+      expect(urlOf("http://127.0.0.1:9", "127.0.0.1:1", "127.0.0.1:2"), "a forwarded port").to.equal(undefined);
+      expect(urlOf("https://a:1/balsa", "a:1", "b:1"), "a proxy").to.equal(undefined);
+      expect(urlOf("http://127.0.0.1:1", "127.0.0.1:1", "b:1"), "plain text").to.equal(undefined);
+    });
+  });
+
+  describe("health", () => {
+    it("is 0 for a healthy cluster, also beside an endpoint that is no member", async () => {
+      const captured = await run("health", { endpoints: [...endpoints(), await unusedEndpoint()] });
+      expect(captured).to.deep.equal({ result: 0, stdout: "healthy: n1 leads; healthy members: 3 of 3\n", stderr: "" });
+    });
+
+    it("is 3 for an alarm that only the leader has", async () => {
+      alarms = [mismatch];
+      const { result, stdout } = await run("health", { endpoints: endpoints().slice(2), output: "json" });
+      expect([result, JSON.parse(stdout).health]).to.deep.equal([3, "degraded"]);
+      expect(JSON.parse(stdout).problems[0]).to.deep.include(mismatch);
+    });
+
+    it("is 3 for a member that is down, and reports it once", async () => {
+      unhealthy = ["n3"];
+      expect((await run("health")).stdout).to.match(/^degraded: .* 2 of 3\nmember-down \(n3\): .*\n$/);
+      alarms = [{ kind: "voter-unreachable", nodes: ["n3"], detail: "start it" }];
+      const { result, stdout } = await run("health");
+      expect([result, stdout.split("\n").slice(1)]).to.deep.equal([3, ["voter-unreachable (n3): start it", ""]]);
+    });
+
+    it("is 3 for a member that does not respond, before the leader has noticed", async () => {
+      await nodes[2]?.close();
+      const { result, stdout } = await run("health");
+      expect([result, stdout.includes("member-down (n3)")]).to.deep.equal([3, true]);
+    });
+
+    it("is 1 without a quorum, although the nodes still name a leader", async () => {
+      errors = { "/cluster/endpoints": [503, "NO_LEADER"] };
+      const { result, stdout } = await run("health", { timeoutMs: "300" });
+      expect(result).to.equal(1);
+      expect(stdout).to.match(/^unavailable: .*\nno-quorum: .*balsa recover\n$/);
+    });
+
+    it("is 1 if no endpoint responds", async () => {
+      const { result, stdout } = await run("health", { endpoints: [await unusedEndpoint()] });
+      expect(result).to.equal(1);
+      expect(stdout).to.match(/^unavailable: .*\nunreachable: /);
+    });
+
+    it("gives no verdict without permission", async () => {
+      errors = { "/cluster/members": [403, "FORBIDDEN"] };
+      const { result, stdout, stderr } = await run("health");
+      expect([result, stdout, stderr.includes("FORBIDDEN")]).to.deep.equal([1, "", true]);
+    });
+
+    it("works with nodes of an earlier release", async () => {
+      errors = { "/cluster/endpoints": [404, "ROUTE_NOT_FOUND"] };
+      expect((await run("health")).result).to.equal(0);
+    });
+  });
+
+  describe("member transfer", () => {
+    async function transfer(id: string): Promise<unknown[]> {
+      const { result } = await captureOutput(() => runMemberCommand("transfer", id, { endpoints: endpoints() }));
+      const sent = nodes.flatMap(({ requests }) => requests).findLast(({ path }) => path === "/cluster/transfer");
+      return [result, sent && JSON.parse(String(sent.body)).to];
+    }
+
+    it("goes to the named member, or to the healthy voter with the longest log", async () => {
+      expect(await transfer("n2")).to.deep.equal([0, "n2"]);
+      expect(await transfer("")).to.deep.equal([0, "n3"]);
+      unhealthy = ["n3"];
+      expect(await transfer("")).to.deep.equal([0, "n2"]);
+    });
+
+    it("fails without another healthy voter", async () => {
+      unhealthy = ["n2", "n3"];
+      expect(await transfer("")).to.deep.equal([1, undefined]);
+    });
+  });
+
+  describe("token whoami", () => {
+    const whoami = () => captureOutput(() => runTokenCommand("whoami", "", { endpoints: endpoints() }));
+
+    it("prints the token's permissions and expiry", async () => {
+      identity = { kind: "token", name: "ci", read: ["a/"], expiresAt: "2030-01-01T00:00:00.000Z", tokens: "required" };
+      const fields = 'read="a/" write=- observe=false admin=false expiresAt=2030-01-01T00:00:00.000Z';
+      expect(await whoami()).to.include({ result: 0, stdout: `ci ${fields} kind=token tokens=required\n` });
+    });
+
+    it("fails without a token only if one is required", async () => {
+      identity = { kind: "anonymous", name: null, admin: true, tokens: "off" };
+      expect((await whoami()).result).to.equal(0);
+      identity = { kind: "anonymous", name: null, admin: false, tokens: "required" };
+      const { result, stderr } = await whoami();
+      expect([result, stderr.includes("--token-file")]).to.deep.equal([1, true]);
+    });
+  });
+});
