@@ -15,7 +15,7 @@ describe("balsa cert show", () => {
   before(async () => {
     dir = mkdtempSync(join(tmpdir(), "balsa-cert-show-"));
     const ca = await createCa({ name: "Test CA" });
-    node = await issueNode(ca, { id: "n1", hosts: ["n1.example", "10.0.0.1"], days: 200 });
+    node = await issueNode(ca, { id: "n1", hosts: ["n1.example", "fd00::1"], days: 200 });
     const files = {
       "ca.crt": ca.certificate,
       "node-n1.crt": node.certificate,
@@ -36,12 +36,12 @@ describe("balsa cert show", () => {
     expect(listed.map(({ kind, name, hosts, issuer, status }) => [kind, name, hosts, issuer, status])).to.deep.equal([
       ["ca", "Test CA", [], "Test CA", "valid"],
       ["client", "ci", [], "Test CA", "valid"],
-      ["node", "n1", ["n1.example", "10.0.0.1"], "Test CA", "valid"],
+      ["node", "n1", ["n1.example", "fd00::1"], "Test CA", "valid"],
     ]);
   });
 
   it("finds a certificate by its name, and shows all of a file without its key", async () => {
-    expect((await show("n1")).stdout).to.match(/^\S+node-n1\.crt kind=node name=n1 hosts=n1.example,10.0.0.1 .*\n$/);
+    expect((await show("n1")).stdout).to.match(/^\S+node-n1\.crt kind=node name=n1 hosts=n1.example,fd00::1 .*\n$/);
     const { stdout } = await show(join(dir, "bundle.pem"));
     expect(stdout.match(/kind=\w+/g)).to.deep.equal(["kind=node", "kind=ca"]);
     expect(stdout).not.to.include(node.key.split("\n")[1]);

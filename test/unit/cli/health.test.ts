@@ -108,6 +108,13 @@ describe("the commands that inspect a cluster", () => {
       expect([result, stdout.includes("member-down (n3)")]).to.deep.equal([3, true]);
     });
 
+    it("is 3 if an endpoint belongs to another cluster", async () => {
+      const stranger = await startFakeNode((_, response) => respondJson(response, 200, { clusterId: "other" }));
+      const { result, stdout } = await run("health", { endpoints: [...endpoints(), stranger.endpoint] });
+      await stranger.close();
+      expect([result, stdout.includes("mixed-endpoints")]).to.deep.equal([3, true]);
+    });
+
     it("is 1 without a quorum, although the nodes still name a leader", async () => {
       errors = { "/cluster/endpoints": [503, "NO_LEADER"] };
       const { result, stdout } = await run("health", { timeoutMs: "300" });

@@ -113,7 +113,7 @@ export class StatusLog {
     // A node announces its addresses at startup. If they change while it runs, the operator may be about to move it.
     const remedy = this.#hadMatchingAddresses
       ? "start it there, or change them back with balsa member update"
-      : "it will tell them";
+      : "it will tell them. If all nodes have moved, give each the new URLs of the others with --peer";
     const message = `this node is known to others as ${knownAs}, and is started at ${says}: ${remedy}`;
     this.#log("warn", message, { node: identity.nodeId, term, knownAs, says });
   }

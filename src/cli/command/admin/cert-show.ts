@@ -5,6 +5,7 @@
 
 import type { X509Certificate } from "node:crypto";
 import { existsSync, readdirSync, statSync } from "node:fs";
+import { isIPv6 } from "node:net";
 import { join } from "node:path";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
@@ -92,7 +93,8 @@ export function describeCertificate(file: string, certificate: X509Certificate, 
     file,
     kind: nodeId === undefined ? kindOf(certificate) : "node",
     name: nodeId ?? nameOf(certificate.subject),
-    hosts: hostsOf(certificate),
+    // OpenSSL writes out the zeros of an IPv6 address.
+    hosts: hostsOf(certificate).map((host) => (isIPv6(host) ? new URL(`http://[${host}]`).host.slice(1, -1) : host)),
     issuer: nameOf(certificate.issuer),
     from: new Date(fromMs).toISOString(),
     until: new Date(untilMs).toISOString(),

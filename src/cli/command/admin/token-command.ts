@@ -47,12 +47,18 @@ function printIdentity(output: OutputFormat, identity: Identity): number {
   const { kind, name, tokens, admin } = identity;
   const cells = { ...cellsOf({ ...identity, name: name ?? kind }), kind, tokens };
   if (output === "json") printJson(identity);
-  else if (output === "table" && process.stdout.isTTY) printRecord(cells);
+  else if (output === "table" && process.stdout.isTTY) printRecord({ ...cells, ...wholeStoreCells(identity) });
   else printRows(output, [cells], (row) => row);
   if (tokens === "off") printNotice("tokens are off at this node: it ignores them, and everyone may do everything");
   if (kind !== "anonymous" || admin) return 0;
   printNotice("this cluster requires a token: --token-file names a file with one, and BALSA_TOKEN can hold one");
   return 1;
+}
+
+/** The empty prefix is easy to mistake for no permission. */
+function wholeStoreCells(identity: Identity): Readonly<Record<string, string>> {
+  const unlimited = (["read", "write"] as const).filter((permission) => identity[permission].includes(""));
+  return Object.fromEntries(unlimited.map((permission) => [permission, "every key"]));
 }
 
 function localEndpointOf(flags: Flags): ReturnType<typeof readLocalEndpoint> | undefined {

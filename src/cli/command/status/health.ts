@@ -71,8 +71,10 @@ function withReachability(member: ListedMember, nodes: Survey): ListedMember {
   return { ...member, healthy: member.healthy && !isSilent(member, nodes) };
 }
 
+/** For a cluster without a quorum, which cannot replace a member. */
 function silentMembers(members: readonly ListedMember[], nodes: Survey): readonly Problem[] {
-  return members.filter((member) => isSilent(member, nodes)).map(memberDown);
+  const silent = members.filter((member) => isSilent(member, nodes));
+  return silent.map((member) => ({ ...memberDown(member), advice: "start it, or check its network" }));
 }
 
 function memberDown({ id, role, httpAddr }: ListedMember): Problem {

@@ -131,6 +131,8 @@ describe("the status log", () => {
 
     const moved = listen("n1");
     moved.news.onStatus(status(1, "n1", members(8191)), 1);
-    expect(moved.lines.map(({ message }) => message)).to.include(`${reported}, ${message}: it will tell them`);
+    expect(moved.lines.map(({ message }) => message)).to.include(
+      `${reported}, ${message}: it will tell them. If all nodes have moved, give each the new URLs of the others with --peer`,
+    );
   });
 });
