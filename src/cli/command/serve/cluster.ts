@@ -17,6 +17,7 @@ import { secretOf } from "../args/secret-flags.ts";
 import { clusterSettings, secretSetting, serveSettings, tlsSettings } from "../args/settings.ts";
 import { tlsOptionsOf } from "../args/tls-flags.ts";
 import { shellWord } from "../io/print.ts";
+import { hasColor } from "../io/terminal.ts";
 
 const nodesMax = 9;
 
@@ -116,7 +117,7 @@ function configForNodes(path: string | undefined): string | undefined {
 function logOf(format: string | undefined): LauncherLog {
   const write = (text: string): void => void process.stderr.write(text);
   if (format === "json") return new JsonLog(write);
-  return new PrefixedLog(write, process.stderr.isTTY === true && process.env["NO_COLOR"] === undefined);
+  return new PrefixedLog(write, hasColor(process.stderr));
 }
 
 /** Reports a StartError through the log, in the log's format. */
