@@ -3,6 +3,7 @@
  * Mocha's root hooks (.mocharc.json). In a parallel run they surround each file, otherwise the whole run.
  */
 
+import { AsyncLocalStorage } from "node:async_hooks";
 import { inspect } from "node:util";
 import type { Context, RootHookObject, Suite } from "mocha";
 import { recordWarnings, takeUnexpectedWarnings } from "./warnings.ts";
@@ -10,6 +11,18 @@ import { recordWarnings, takeUnexpectedWarnings } from "./warnings.ts";
 let currentTest = "";
 
 recordWarnings(() => currentTest);
+
+/**
+ * A task's run that a test never ends leaves its storage enabled. Before Node 24, that would slow every promise of all
+ * later files in this process.
+ */
+const usedStorages = new Set<AsyncLocalStorage<unknown>>();
+AsyncLocalStorage.prototype.run = new Proxy(Reflect.get(AsyncLocalStorage.prototype, "run"), {
+  apply(run, storage: AsyncLocalStorage<unknown>, args): unknown {
+    usedStorages.add(storage);
+    return Reflect.apply(run, storage, args);
+  },
+});
 
 export const mochaHooks: RootHookObject = {
   beforeAll(this: Context): void {
@@ -25,6 +38,8 @@ export const mochaHooks: RootHookObject = {
 
   // Not after each test: if that hook fails, mocha drops the remaining tests.
   async afterAll(): Promise<void> {
+    for (const storage of usedStorages) storage.disable();
+    usedStorages.clear();
     const warnings = await takeUnexpectedWarnings();
     if (warnings.length > 0) throw new Error(`unexpected process warnings:\n${warnings.join("\n")}`);
   },
