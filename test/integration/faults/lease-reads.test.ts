@@ -1,5 +1,5 @@
 import { expect } from "chai";
-import { afterEach, describe, it } from "mocha";
+import { after, before, describe, it } from "mocha";
 import { type BalsaNode, type Cluster, startCluster } from "../../../src/cluster/index.ts";
 import { until } from "../../support/until.ts";
 
@@ -15,12 +15,15 @@ async function leaseRead(node: BalsaNode, key: string): Promise<string | undefin
 describe("a cluster with lease reads", function () {
   this.timeout(60_000);
 
-  afterEach(async () => {
+  before(async () => {
+    cluster = await startCluster({ nodes: 3, tickMs, leaseReads: true });
+  });
+
+  after(async () => {
     await cluster.close();
   });
 
   it("serves them on every node, and never under a lease that expired while the leader's raft thread was stalled", async () => {
-    cluster = await startCluster({ nodes: 3, tickMs, leaseReads: true });
     const leader = await cluster.leader();
     await leader.client.put("a", "1");
     for (const node of cluster.nodes) expect(await leaseRead(node, "a")).to.equal("1");
@@ -35,7 +38,6 @@ describe("a cluster with lease reads", function () {
   });
 
   it("continues after the leader is killed, and after a node restarts", async () => {
-    cluster = await startCluster({ nodes: 3, tickMs, leaseReads: true });
     const leader = await cluster.leader();
     await leader.client.put("a", "1");
     await leader.crash();

@@ -1,6 +1,7 @@
 import { rm } from "node:fs/promises";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "../../support/cluster/node-process.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
@@ -54,7 +55,7 @@ describe("members of real clusters", function () {
     const promoted = await runCli(["member", "promote", "n4", "--endpoints", third.url]);
     expect(promoted).to.deep.include({ code: 0, stderr: "" });
     expect(await memberAt(second, "n4")).to.include({ role: "voter", healthy: true });
-    const replaced = await runCli(["member", "replace", "n4", "--endpoints", second.url]);
+    const replaced = await callCli(["member", "replace", "n4", "--endpoints", second.url]);
     expect(replaced.stderr).to.include("the old n4 is still running, and can take the new one's place");
     const removed = await runCli(["member", "remove", "n4", "-o", "json", "--endpoints", second.url]);
     expect(JSON.parse(removed.stdout.toString())).to.deep.equal({ id: "n4" });
@@ -65,7 +66,7 @@ describe("members of real clusters", function () {
   it("never become voters at an unreachable address", async () => {
     const [first, second] = nodes;
     const address = ["--http", "127.0.0.1:1", "--raft", "127.0.0.1:2"];
-    const added = await runCli([
+    const added = await callCli([
       "member",
       "add",
       "dead",
@@ -78,10 +79,10 @@ describe("members of real clusters", function () {
     expect(added.code).to.equal(1);
     expect(added.stderr).to.include("has not reached it at 127.0.0.1:2");
     expect(await memberAt(first, "dead")).to.include({ role: "learner", joining: true, healthy: false });
-    const replaced = await runCli(["member", "replace", "dead", "--timeout-ms", "1500", "--endpoints", first.url]);
+    const replaced = await callCli(["member", "replace", "dead", "--timeout-ms", "1500", "--endpoints", first.url]);
     expect(replaced.code, replaced.stderr).to.equal(0);
     expect(await memberAt(first, "dead"), "still meant to vote").to.include({ role: "learner", joining: true });
-    expect((await runCli(["member", "remove", "dead", "--endpoints", first.url])).code).to.equal(0);
+    expect((await callCli(["member", "remove", "dead", "--endpoints", first.url])).code).to.equal(0);
   });
 
   it("continue at new addresses, which they announce themselves", async () => {
@@ -110,7 +111,7 @@ describe("members of real clusters", function () {
     const rejected = await failureOf(third.start("--join", first.url, "--no-heal"));
     const command = /balsa (member replace n3 --incarnation [0-9a-f]{32})/.exec(rejected)?.[1];
     expect(command, rejected).to.be.a("string");
-    const replaced = await runCli([...(command ?? "").split(" "), "--timeout-ms", "1500", "--endpoints", first.url]);
+    const replaced = await callCli([...(command ?? "").split(" "), "--timeout-ms", "1500", "--endpoints", first.url]);
     expect(replaced.code, replaced.stderr).to.equal(0);
     expect(replaced.stderr).to.include("n3 is replaced, and a learner until its node has caught up");
     await third.start();
