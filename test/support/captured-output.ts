@@ -27,7 +27,7 @@ export async function captureOutput<T>(
 }
 
 function capture(stream: NodeJS.WriteStream, isTTY: boolean): { text(): string; restore(): void } {
-  const before = { write: stream.write, isTTY: stream.isTTY };
+  const before = { write: stream.write.bind(stream), isTTY: stream.isTTY };
   const chunks: Uint8Array[] = [];
   const write = (chunk: string | Uint8Array, done?: () => void): boolean => {
     chunks.push(Buffer.from(chunk));

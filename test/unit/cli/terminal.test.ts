@@ -1,6 +1,8 @@
 import { stripVTControlCharacters } from "node:util";
 import { expect } from "chai";
+import { Command } from "commander";
 import { describe, it } from "mocha";
+import { outputOption } from "../../../src/cli/command/args/option.ts";
 import { listingOutputOf } from "../../../src/cli/command/io/open-client.ts";
 import { printBytes, printJson } from "../../../src/cli/command/io/print.ts";
 import { ChangePrinter, ItemPrinter } from "../../../src/cli/command/io/print-items.ts";
@@ -15,7 +17,7 @@ const escaped = String.raw`a\u001b]0;title\u0007\u009b2J\u007f\r\u202e`;
 
 function itemOf(key: string, value = "v"): Item {
   const revisions = { createRevision: 1, modRevision: 2, version: 3, lease: null };
-  return { key: Buffer.from(key), value: Buffer.from(value), ...revisions } as unknown as Item;
+  return { key: Buffer.from(key), value: Buffer.from(value), ...revisions };
 }
 
 describe("output on a terminal", () => {
@@ -35,7 +37,8 @@ describe("output on a terminal", () => {
   });
 
   it("is a table for a listing, unless a format is named", async () => {
-    const formats = () => [listingOutputOf({}), listingOutputOf({ output: "simple" })];
+    const flagsOf = (args: string[]) => new Command().addOption(outputOption()).parse(args, { from: "user" }).opts();
+    const formats = () => [[], ["-o", "simple"]].map(flagsOf).map(listingOutputOf);
     expect((await captureOutput(formats, {})).result).to.deep.equal(["table", "simple"]);
     expect((await captureOutput(formats)).result).to.deep.equal(["simple", "simple"]);
   });

@@ -91,7 +91,8 @@ export async function collectAlarms({ responses, failures }: Survey, flags: Flag
  * belong to other servers. And a token that was meant for loopback must not cross the network without TLS.
  */
 export function leaderUrlOf({ endpoint, status }: NodeStatus): URL | undefined {
-  const text = `${endpoint.protocol}//${String(fieldsOf(status["leader"])["httpAddr"] ?? "")}`;
+  const { httpAddr } = fieldsOf(status["leader"]);
+  const text = typeof httpAddr === "string" ? `${endpoint.protocol}//${httpAddr}` : "";
   if (!isSameAddress(endpoint, String(status["httpAddr"])) || !URL.canParse(text)) return undefined;
   const url = new URL(text);
   return endpoint.protocol === "http:" && isLoopbackUrl(endpoint) && !isLoopbackUrl(url) ? undefined : url;

@@ -23,7 +23,7 @@ describe("whoami", () => {
   }
 
   async function whoami(authorization?: unknown): Promise<Identity> {
-    const token = authorization === undefined ? {} : { token: String(authorization).replace("Bearer ", "") };
+    const token = typeof authorization === "string" ? { token: authorization.replace("Bearer ", "") } : {};
     await using client = new BalsaClient({ endpoints: [`http://127.0.0.1:${node.port}`], ...token });
     return await client.tokens.whoami();
   }
