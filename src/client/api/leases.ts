@@ -157,7 +157,8 @@ function grantedOf(fields: JsonObject): GrantedLease {
   return { id: typeof id === "string" ? id : "", ttlMs: numberIn(fields, "ttlMs") };
 }
 
-function leaseOf(value: unknown): Lease {
+/** Throws a BalsaError `INTERNAL` for a malformed lease. */
+export function leaseOf(value: unknown): Lease {
   const fields = objectOf(value, "lease");
   const keys = arrayIn(fields, "keys").map((key) =>
     isObject(key) ? requiredBytesIn(key, "key") : bytesOf(String(key)),

@@ -18,6 +18,7 @@ import type { PageOptions, QueueOptions } from "../check/call-options.ts";
 import { checkBytes, checkName, ttlMsOfOptions } from "../check/value.ts";
 import { type KeyLike, keyPath, textOf } from "../support/bytes.ts";
 import { OptionError } from "../support/call-error.ts";
+import { kindPrefixOf } from "../tasks/options.ts";
 import type { Deletions, DeletionTarget } from "./deletions.ts";
 import { HeldKey, putQueueKey, type QueueKey } from "./held-key.ts";
 
@@ -44,7 +45,7 @@ export function queuePrefixOf(kind: "lock" | "election", name: string): string {
   if (name === "") throw new OptionError(`a ${kind} needs a name`);
   checkName(`the name of the ${kind}`, name);
   checkBytes("the name", String(name));
-  return `balsa/${kind}/${encodeURIComponent(name)}/`;
+  return `${kindPrefixOf(kind)}${encodeURIComponent(name)}/`;
 }
 
 /** Joins the queue, and resolves when this key is first. Leaves the queue if it throws. */

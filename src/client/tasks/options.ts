@@ -18,7 +18,12 @@ export function prefixOf(kind: string, name: unknown): string {
   const escaped = encodeURIComponent(String(name));
   if (escaped.length > nameBytesMax)
     throw badRequest(`the name has ${escaped.length} bytes when percent-encoded, at most ${nameBytesMax} are allowed`);
-  return `balsa/${kind}/${escaped}/`;
+  return `${kindPrefixOf(kind)}${escaped}/`;
+}
+
+/** The prefix below which all names of one recipe are stored. */
+export function kindPrefixOf(kind: string): string {
+  return `balsa/${kind}/`;
 }
 
 export interface TaskDefaults {

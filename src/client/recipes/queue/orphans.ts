@@ -3,10 +3,11 @@
  * Running items whose worker is gone. They have failed an attempt, which the next process to notice records.
  */
 
+import type { Item } from "../../api/item.ts";
 import type { KeyClient } from "../../key-client.ts";
 import { textOf } from "../../support/bytes.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
-import { isAbsent, type QueueLayout, type Running, runningOf, writtenAt } from "./layout.ts";
+import { isAbsent, isLastAttempt, type QueueLayout, type Running, runningOf, writtenAt } from "./layout.ts";
 
 /** What all parts of one queue work with. */
 export interface QueueContext {
@@ -27,6 +28,13 @@ export interface RunningItems {
   /** The number of items whose worker is alive. */
   readonly held: number;
   readonly orphans: readonly Orphan[];
+}
+
+export interface QueueCounts {
+  /** Includes delayed items, and those that wait for their next attempt. */
+  readonly waiting: number;
+  readonly running: number;
+  readonly dead: number;
 }
 
 export const silenceError = "the worker's process ended, or was silent for its ttl";
@@ -51,14 +59,32 @@ export async function listRunning(
   const alive = new Set<string>();
   for await (const { key } of client.keys({ prefix: layout.workers + (worker ?? "") }, { revision, signal }))
     alive.add(textOf(key));
+  return { revision, ...findOrphans(layout, items, (key) => alive.has(key)) };
+}
+
+/** Separates the running items by whether the key of their worker exists. */
+export function findOrphans(
+  layout: QueueLayout,
+  items: readonly Item[],
+  isAlive: (workerKey: string) => boolean,
+): Omit<RunningItems, "revision"> {
   const orphans: Orphan[] = [];
   let held = 0;
   for (const item of items) {
     const [key, running] = [textOf(item.key), runningOf(item.value)];
-    if (alive.has(layout.workerOf(key))) held += 1;
+    if (isAlive(layout.workerOf(key))) held += 1;
     else if (running !== undefined) orphans.push({ key, modRevision: item.modRevision, running });
   }
-  return { revision, held, orphans };
+  return { held, orphans };
+}
+
+/** Adds the running items to the numbers of waiting and dead keys. An orphan counts as what its recovery makes it. */
+export function countsOf(
+  keys: Omit<QueueCounts, "running">,
+  { held, orphans }: Omit<RunningItems, "revision">,
+): QueueCounts {
+  const deadOrphans = orphans.filter(({ running }) => isLastAttempt(running)).length;
+  return { waiting: keys.waiting + orphans.length - deadOrphans, running: held, dead: keys.dead + deadOrphans };
 }
 
 /** Records the failed attempts. Any number of processes may try: each attempt counts once. */

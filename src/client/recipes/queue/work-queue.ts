@@ -14,15 +14,10 @@ import type { Task } from "../../tasks/task.ts";
 import type { Job } from "./attempt.ts";
 import { errorOf, exists, isAbsent, isLastAttempt, QueueLayout, randomName } from "./layout.ts";
 import { type AddOptions, checkAddOptions, checkId, type WorkOptions, workSettingsOf } from "./options.ts";
-import { listRunning, type QueueContext, recover, silenceError } from "./orphans.ts";
+import { countsOf, listRunning, type QueueContext, type QueueCounts, recover, silenceError } from "./orphans.ts";
 import { Worker } from "./worker.ts";
 
-export interface QueueCounts {
-  /** Includes delayed items, and those that wait for their next attempt. */
-  readonly waiting: number;
-  readonly running: number;
-  readonly dead: number;
-}
+export type { QueueCounts };
 
 export interface DeadItem<T> {
   readonly id: string;
@@ -110,15 +105,14 @@ async function add({ client, runtime, layout }: QueueContext, value: unknown, op
 
 async function counts(context: QueueContext): Promise<QueueCounts> {
   const { client, layout } = context;
-  const { revision, held, orphans } = await listRunning(context);
+  const { revision, ...running } = await listRunning(context);
   const count = async (prefix: string): Promise<number> => {
     let keys = 0;
     for await (const _ of client.keys({ prefix }, { revision })) keys += 1;
     return keys;
   };
   const [waiting, dead] = await Promise.all([count(layout.waiting), count(layout.dead)]);
-  const deadOrphans = orphans.filter(({ running }) => isLastAttempt(running)).length;
-  return { waiting: waiting + orphans.length - deadOrphans, running: held, dead: dead + deadOrphans };
+  return countsOf({ waiting, dead }, running);
 }
 
 async function* deadItems<T>(context: QueueContext, call: string): AsyncGenerator<DeadItem<T>, void, void> {

@@ -22,6 +22,11 @@ export interface ScheduleRecord extends Times {
   readonly timezone: string;
 }
 
+/** `state` holds the record. `running` exists, under a lease, while a tick runs. */
+export function scheduleKeysOf(prefix: string): { readonly state: string; readonly running: string } {
+  return { state: `${prefix}state`, running: `${prefix}running` };
+}
+
 /** The time up to which no tick can be claimed any more. */
 export function floorOf({ since, last = since }: Times): number {
   return Math.max(since, last);

@@ -21,7 +21,7 @@ import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { Task, TaskContext, TaskOptions, Turn } from "../../tasks/task.ts";
 import { heldCompare } from "../held-key.ts";
 import { isTooFarAhead, readWithTime, tooFarAhead } from "./cluster-time.ts";
-import { decodeRecord, encodeRecord, floorOf, type ScheduleRecord, type Times } from "./record.ts";
+import { decodeRecord, encodeRecord, floorOf, type ScheduleRecord, scheduleKeysOf, type Times } from "./record.ts";
 import { Ticks } from "./ticks.ts";
 
 export interface ScheduleOptions extends TaskOptions {
@@ -112,8 +112,9 @@ class Runner {
     this.#runtime = runtime;
     this.#clock = runtime.link.clock;
     this.#config = config;
-    this.#stateKey = `${config.prefix}state`;
-    this.#runningKey = `${config.prefix}running`;
+    const keys = scheduleKeysOf(config.prefix);
+    this.#stateKey = keys.state;
+    this.#runningKey = keys.running;
     this.#startedAt = this.#clock.now();
   }
 

@@ -1,11 +1,70 @@
 /**
  * @module
- * The Coordination view.
+ * The Coordination view: an overview, a tab for each recipe, and pages as in `#/coordination/queues?name=mails`.
  */
 
-import type { VNode } from "preact";
-import { Page } from "../../ui/index.ts";
+import { Fragment, type VNode } from "preact";
+import { hrefOf, Page, Tabs, useRoute } from "../../ui/index.ts";
+import { LeaseList, LeasePage } from "./leases.tsx";
+import { type Section, sectionHref } from "./listing.tsx";
+import { ContendedList, ContendedPage } from "./locks.tsx";
+import { QueueList, QueuePage } from "./queues.tsx";
+import { ScheduleList } from "./schedules.tsx";
+
+interface Part {
+  readonly section: Section;
+  readonly title: string;
+  readonly list: (isPreview: boolean) => VNode;
+  readonly page?: (name: string) => VNode;
+}
+
+function contended(kind: "lock" | "election" | "singleton", title: string): Part {
+  return {
+    section: `${kind}s`,
+    title,
+    list: (isPreview) => <ContendedList kind={kind} isPreview={isPreview} />,
+    page: (name) => <ContendedPage kind={kind} name={name} />,
+  };
+}
+
+const parts: readonly Part[] = [
+  contended("lock", "Locks"),
+  contended("election", "Elections"),
+  contended("singleton", "Singletons"),
+  { section: "schedules", title: "Schedules", list: (isPreview) => <ScheduleList isPreview={isPreview} /> },
+  {
+    section: "queues",
+    title: "Queues",
+    list: (isPreview) => <QueueList isPreview={isPreview} />,
+    page: (name) => <QueuePage name={name} />,
+  },
+  {
+    section: "leases",
+    title: "Leases",
+    list: (isPreview) => <LeaseList isPreview={isPreview} />,
+    page: (id) => <LeasePage id={id} />,
+  },
+];
 
 export function CoordinationView(): VNode {
-  return <Page title="Coordination" />;
+  const { path, params } = useRoute();
+  const current = parts.find(({ section }) => section === path[1]);
+  const name = params.get("name") ?? "";
+  const tabs = [
+    { href: hrefOf("/coordination"), text: "Overview", isCurrent: current === undefined },
+    ...parts.map((part) => ({ href: sectionHref(part.section), text: part.title, isCurrent: part === current })),
+  ];
+  return (
+    <Page title="Coordination" description="What programs hold, wait for and have queued.">
+      <Tabs label="Coordination" tabs={tabs} />
+      {/* The key discards the state of the previous page. */}
+      <div class="page coordination" key={`${current?.section}/${name}`}>
+        {current === undefined
+          ? parts.map(({ section, list }) => <Fragment key={section}>{list(true)}</Fragment>)
+          : name !== "" && current.page !== undefined
+            ? current.page(name)
+            : current.list(false)}
+      </div>
+    </Page>
+  );
 }

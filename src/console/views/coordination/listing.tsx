@@ -1,0 +1,168 @@
+/**
+ * @module
+ * What the parts of the Coordination view share: polling, paged cards and links.
+ */
+
+import type { ComponentChildren, VNode } from "preact";
+import { useState } from "preact/hooks";
+import { type Polled, useNow, usePoll, useSession } from "../../api/index.ts";
+import {
+  Button,
+  Card,
+  Empty,
+  Field,
+  Forbidden,
+  formatRelative,
+  formatTime,
+  hrefOf,
+  KeyText,
+  Loaded,
+} from "../../ui/index.ts";
+import type { PageRequest, Reader, RowPage } from "./model/scan.ts";
+
+export type Section = "locks" | "elections" | "singletons" | "schedules" | "queues" | "leases";
+
+export interface ListProps {
+  /** On the overview, a list has only its first rows, and links to its tab. */
+  readonly isPreview: boolean;
+}
+
+export interface Paged<Row> extends Polled<RowPage<Row, unknown>> {
+  readonly filter: string;
+  readonly setFilter: (filter: string) => void;
+  /** Counted from 1. */
+  readonly number: number;
+  readonly goBack: (() => void) | undefined;
+  readonly goOn: (() => void) | undefined;
+}
+
+export const pageSize = 25;
+const previewSize = 5;
+const pollMs = 2_000;
+
+export function useLoad<T>(
+  load: (reader: Reader) => Promise<T>,
+  inputs: readonly unknown[],
+  intervalMs: number = pollMs,
+): Polled<T> {
+  const { client, identity } = useSession();
+  return usePoll((signal) => load({ client, identity, signal }), intervalMs, inputs);
+}
+
+/** A new filter returns to the first page. */
+export function usePaged<Row, Position>(
+  load: (reader: Reader, request: PageRequest<Position>) => Promise<RowPage<Row, Position>>,
+  isPreview = false,
+): Paged<Row> {
+  const [{ filter, trail }, setPlace] = useState<{ filter: string; trail: readonly Position[] }>({
+    filter: "",
+    trail: [],
+  });
+  const request = { filter, from: trail.at(-1), size: isPreview ? previewSize : pageSize };
+  const polled = useLoad((reader) => load(reader, request), [filter, trail]);
+  const next = polled.data?.next;
+  return {
+    ...polled,
+    filter,
+    setFilter: (text) => setPlace({ filter: text, trail: [] }),
+    number: trail.length + 1,
+    goBack: trail.length === 0 ? undefined : () => setPlace({ filter, trail: trail.slice(0, -1) }),
+    goOn: next === undefined ? undefined : () => setPlace({ filter, trail: [...trail, next] }),
+  };
+}
+
+interface ListCardProps<Row> {
+  readonly title: string;
+  readonly paged: Paged<Row>;
+  /** The label of the filter; undefined for none. */
+  readonly filter?: string;
+  /** The tab that this card is a preview of. */
+  readonly previewOf?: Section | false;
+  /** The permission that the token lacks. */
+  readonly needs?: string | false;
+  /** What to say if there is nothing at all. */
+  readonly hint?: ComponentChildren;
+  readonly children: (rows: readonly Row[], empty: VNode) => ComponentChildren;
+}
+
+export function ListCard<Row>({ title, paged, filter, previewOf, needs, hint, children }: ListCardProps<Row>): VNode {
+  const noun = title.toLowerCase();
+  const hasMore = paged.goOn !== undefined;
+  const isWhole = !hasMore && paged.number === 1;
+  const empty = isWhole ? (
+    <Empty title={paged.filter === "" ? `No ${noun}` : `No ${noun} match`}>{paged.filter === "" && hint}</Empty>
+  ) : (
+    <Empty title={`No ${noun} on this page`}>{hasMore && "More keys remain to be searched."}</Empty>
+  );
+  const actions = previewOf
+    ? hasMore && <a href={sectionHref(previewOf)}>Show more {noun}</a>
+    : filter !== undefined && !needs && <Field label={filter} value={paged.filter} onInput={paged.setFilter} mono />;
+  return (
+    <Card title={title} actions={actions}>
+      {needs ? <Forbidden needs={needs} /> : <Loaded polled={paged}>{({ rows }) => children(rows, empty)}</Loaded>}
+      {!previewOf && !isWhole && <Pager label={`Pages of ${noun}`} paged={paged} />}
+    </Card>
+  );
+}
+
+function Pager({ label, paged }: { readonly label: string; readonly paged: Paged<unknown> }): VNode {
+  const { number, data, goBack, goOn } = paged;
+  return (
+    <nav class="row end" aria-label={label}>
+      <span class="muted small-text">Page {number}</span>
+      <Button small disabled={goBack === undefined} onClick={() => goBack?.()}>
+        Previous
+      </Button>
+      <Button small disabled={data !== undefined && goOn === undefined} onClick={() => goOn?.()}>
+        Next
+      </Button>
+    </nav>
+  );
+}
+
+/** With a name, the page of one lock, queue or lease. */
+export function sectionHref(section: Section, name?: string): string {
+  return hrefOf(`/coordination/${section}`, { name });
+}
+
+export function NameLink({ section, name }: { readonly section: Section; readonly name: string }): VNode {
+  return (
+    <a href={sectionHref(section, name)}>
+      <KeyText value={name} max={120} />
+    </a>
+  );
+}
+
+export function LeaseLink({ id }: { readonly id: string | null }): VNode {
+  if (id === null) return <span class="muted">no lease</span>;
+  return (
+    <a class="mono" href={sectionHref("leases", id)}>
+      lease {id}
+    </a>
+  );
+}
+
+/** The head of the page of one lock, queue or lease. */
+export function Subject(props: {
+  readonly kind: string;
+  readonly name: string;
+  readonly children?: ComponentChildren;
+}): VNode {
+  return (
+    <header class="section-head subject">
+      <h2>
+        <span class="muted">{props.kind}</span> <KeyText value={props.name} max={200} />
+      </h2>
+      {props.children && <div class="row">{props.children}</div>}
+    </header>
+  );
+}
+
+export function Moment({ atMs }: { readonly atMs: number }): VNode {
+  useNow();
+  return (
+    <span class="moment">
+      <span>{formatRelative(atMs, Date.now())}</span> <span class="muted small-text">{formatTime(atMs)}</span>
+    </span>
+  );
+}

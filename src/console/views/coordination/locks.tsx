@@ -1,0 +1,156 @@
+/**
+ * @module
+ * Locks, elections and singletons: who has the turn, and who waits.
+ */
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { KeyHead } from "../../../client/api/item.ts";
+import { kindPrefixOf } from "../../../client/tasks/options.ts";
+import { mayWrite, useSession } from "../../api/index.ts";
+import {
+  Badge,
+  Button,
+  type Column,
+  Confirm,
+  Empty,
+  Facts,
+  formatCount,
+  KeyText,
+  Loaded,
+  plural,
+  Table,
+} from "../../ui/index.ts";
+import { LeaseLink, ListCard, type ListProps, NameLink, Subject, useLoad, usePaged } from "./listing.tsx";
+import { type Contenders, contendersMax, loadContenders, loadElection, release } from "./model/contenders.ts";
+import { loadNamed, namedOf, nameRoots } from "./model/scan.ts";
+
+const kinds = {
+  lock: { title: "Lock", holder: "Holder", call: "client.lock(name)", load: loadContenders },
+  election: { title: "Election", holder: "Leader", call: "client.elect(name)", load: loadElection },
+  singleton: { title: "Singleton", holder: "Holder", call: "client.singleton(name, run)", load: loadContenders },
+} as const;
+
+type Kind = keyof typeof kinds;
+
+const waitersInList = 3;
+const rowsMax = 200;
+
+export function ContendedList({ kind, isPreview }: ListProps & { readonly kind: Kind }): VNode {
+  const { identity } = useSession();
+  const { title, holder, call, load } = kinds[kind];
+  const section = `${kind}s` as const;
+  const paged = usePaged<Contenders, Uint8Array>(
+    (reader, request) => loadNamed(reader, kind, request, load),
+    isPreview,
+  );
+  const value: Column<Contenders> = { header: "Value", cell: (row) => <KeyText value={row.value ?? ""} max={80} /> };
+  const columns: Column<Contenders>[] = [
+    { header: "Name", cell: ({ name }) => <NameLink section={section} name={name} /> },
+    {
+      header: holder,
+      cell: ({ line: [first] }) => (first ? <LeaseLink id={first.lease} /> : <span class="muted">unknown</span>),
+    },
+    ...(kind === "election" ? [value] : []),
+    { header: "Waiters", cell: (row) => <Waiters {...row} /> },
+    { header: "Fence", kind: "number", optional: true, cell: ({ line }) => line[0]?.createRevision },
+  ];
+  return (
+    <ListCard
+      title={`${title}s`}
+      paged={paged}
+      filter="Name starts with"
+      previewOf={isPreview && section}
+      needs={nameRoots(identity, kind).length === 0 && `read permission for ${kindPrefixOf(kind)} or a name in it`}
+      hint={
+        <>
+          One appears here while a program holds it: <code>{call}</code>
+        </>
+      }
+    >
+      {(rows, empty) => (
+        <Table label={`${title}s`} columns={columns} rows={rows} keyOf={({ name }) => name} empty={empty} />
+      )}
+    </ListCard>
+  );
+}
+
+function Waiters({ line, isTooLong }: Contenders): VNode {
+  if (isTooLong) return <Badge tone="warn">{formatCount(contendersMax)}+ waiting</Badge>;
+  const waiters = line.slice(1);
+  if (waiters.length === 0) return <span class="muted">none</span>;
+  return (
+    <span class="row">
+      <Badge tone="info">{formatCount(waiters.length)} waiting</Badge>
+      <span class="row wide-only">
+        {waiters.slice(0, waitersInList).map((waiter) => (
+          <LeaseLink key={waiter.createRevision} id={waiter.lease} />
+        ))}
+        {waiters.length > waitersInList && <span class="muted">…</span>}
+      </span>
+    </span>
+  );
+}
+
+export function ContendedPage({ kind, name }: { readonly kind: Kind; readonly name: string }): VNode {
+  const { client, identity } = useSession();
+  const named = namedOf(kind, name);
+  const polled = useLoad(async (reader) => (await kinds[kind].load(reader, named)) ?? null, []);
+  const [released, setReleased] = useState<KeyHead>();
+  const holder = polled.data?.line[0];
+  return (
+    <>
+      <Subject kind={kinds[kind].title} name={name}>
+        {holder !== undefined && mayWrite(identity, holder.key) && (
+          <Button kind="danger" onClick={() => setReleased(holder)}>
+            Release
+          </Button>
+        )}
+      </Subject>
+      <Loaded polled={polled}>
+        {(found) => (found === null ? <Empty title={`Nobody holds this ${kind}`} /> : <Line kind={kind} {...found} />)}
+      </Loaded>
+      {released !== undefined && (
+        <Confirm
+          title={`Release this ${kind}?`}
+          action="Release"
+          danger
+          onConfirm={() => release(client, released).then(polled.refresh)}
+          onClose={() => setReleased(undefined)}
+        >
+          <p>
+            This deletes <KeyText value={released.key} max={200} />, and the next waiter takes over. The former holder
+            is notified, but may keep working beside its successor.
+          </p>
+        </Confirm>
+      )}
+    </>
+  );
+}
+
+function Line({ kind, line, isTooLong, value }: Contenders & { readonly kind: Kind }): VNode {
+  if (isTooLong)
+    return <Empty title="Too many waiters to show">There are over {formatCount(contendersMax)} keys.</Empty>;
+  const rows = line.slice(0, rowsMax).map((head, place) => ({ ...head, place }));
+  const { holder } = kinds[kind];
+  return (
+    <>
+      {value !== undefined && <Facts facts={[["Value", <KeyText key="value" value={value} max={1_000} />]]} />}
+      <Table
+        label={`${holder} and waiters`}
+        rows={rows}
+        keyOf={({ place }) => place}
+        columns={[
+          {
+            header: "Place",
+            cell: ({ place }) => (place === 0 ? <Badge tone="good">{holder}</Badge> : <Badge>Waiter {place}</Badge>),
+          },
+          { header: "Lease", cell: ({ lease }) => <LeaseLink id={lease} /> },
+          { header: "Key", optional: true, cell: ({ key }) => <KeyText value={key} max={120} /> },
+          { header: "Fence", kind: "number", cell: ({ createRevision }) => createRevision },
+        ]}
+      />
+      {line.length > rowsMax && <p class="muted">And {plural(line.length - rowsMax, "more waiter")}.</p>}
+    </>
+  );
+}

@@ -1,0 +1,51 @@
+/**
+ * @module
+ * The state of a schedule, with its last and next tick.
+ */
+
+import { messageOf } from "../../../../base/errors/caught.ts";
+import { decodeRecord, floorOf, scheduleKeysOf } from "../../../../client/recipes/schedule/record.ts";
+import { Ticks } from "../../../../client/recipes/schedule/ticks.ts";
+import { type Named, type Reader, readKeys } from "./scan.ts";
+
+/** Times are in Unix milliseconds. */
+export interface Schedule extends Named {
+  readonly state: "idle" | "running" | "overdue" | "invalid";
+  readonly cron?: string;
+  readonly timezone?: string;
+  /** The last tick that was claimed. */
+  readonly last?: number | undefined;
+  readonly next?: number | undefined;
+  /** The first tick that nobody has claimed, if the state is `overdue`. */
+  readonly missed?: number;
+  /** Why the state is `invalid`. */
+  readonly problem?: string;
+}
+
+/** Allows for the claim's duration, and for the error of the browser's clock. */
+const overdueMs = 10_000;
+
+/** The next tick is computed: the stored one is in the past once a tick has been missed. */
+export async function loadSchedule(
+  reader: Reader,
+  named: Named,
+  nowMs: number = Date.now(),
+): Promise<Schedule | undefined> {
+  const keys = scheduleKeysOf(named.prefix);
+  const [state, running] = await readKeys(reader, [keys.state, keys.running]);
+  if (state === undefined) return undefined;
+  try {
+    const record = decodeRecord(state);
+    const { cron, timezone, last } = record;
+    const ticks = new Ticks(cron, timezone, nowMs);
+    const unclaimed = ticks.after(floorOf(record));
+    const next = unclaimed > nowMs ? unclaimed : ticks.after(nowMs);
+    const known = { ...named, cron, timezone, last, next: Number.isFinite(next) ? next : undefined };
+    if (running !== undefined) return { ...known, state: "running" };
+    return unclaimed < nowMs - overdueMs
+      ? { ...known, state: "overdue", missed: unclaimed }
+      : { ...known, state: "idle" };
+  } catch (cause) {
+    return { ...named, state: "invalid", problem: messageOf(cause) };
+  }
+}

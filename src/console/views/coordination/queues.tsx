@@ -1,0 +1,124 @@
+/**
+ * @module
+ * Work queues with their counts, and the page of one queue.
+ */
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { QueueCounts } from "../../../client/recipes/queue/orphans.ts";
+import { kindPrefixOf } from "../../../client/tasks/options.ts";
+import { useAction, useSession } from "../../api/index.ts";
+import {
+  Badge,
+  Button,
+  type Column,
+  Facts,
+  formatCount,
+  formatTime,
+  Loaded,
+  Notice,
+  Problem,
+  Table,
+} from "../../ui/index.ts";
+import { ListCard, type ListProps, NameLink, Subject, sectionHref, useLoad, usePaged } from "./listing.tsx";
+import { type Count, loadQueue, type Queue } from "./model/queues.ts";
+import { loadNamed, namedOf, nameRoots } from "./model/scan.ts";
+import { DeadItems, ItemDialog, RunningItems, type ViewedItem, WaitingItems } from "./queue-items.tsx";
+
+const columns: readonly Column<Queue>[] = [
+  { header: "Name", cell: ({ name }) => <NameLink section="queues" name={name} /> },
+  { header: "Workers", kind: "number", optional: true, cell: ({ workers }) => textOfCount(workers) },
+  { header: "Waiting", kind: "number", cell: ({ waiting }) => textOfCount(waiting) },
+  { header: "Running", kind: "number", cell: ({ running }) => textOfCount(running) },
+  {
+    header: "Dead",
+    kind: "number",
+    cell: ({ name, dead }) =>
+      dead.count === 0 ? (
+        "0"
+      ) : (
+        <a href={sectionHref("queues", name)}>
+          <Badge tone="bad">{textOfCount(dead)} dead</Badge>
+        </a>
+      ),
+  },
+];
+
+function textOfCount({ count, isCut }: Count): string {
+  return `${formatCount(count)}${isCut ? "+" : ""}`;
+}
+
+export function QueueList({ isPreview }: ListProps): VNode {
+  const { identity } = useSession();
+  const paged = usePaged<Queue, Uint8Array>(
+    (reader, request) => loadNamed(reader, "queue", request, loadQueue),
+    isPreview,
+  );
+  return (
+    <ListCard
+      title="Queues"
+      paged={paged}
+      filter="Name starts with"
+      previewOf={isPreview && "queues"}
+      needs={
+        nameRoots(identity, "queue").length === 0 && `read permission for ${kindPrefixOf("queue")} or a name in it`
+      }
+      hint={
+        <>
+          One appears here while it has items or workers: <code>client.queue(name)</code>
+        </>
+      }
+    >
+      {(rows, empty) => <Table label="Queues" columns={columns} rows={rows} keyOf={({ name }) => name} empty={empty} />}
+    </ListCard>
+  );
+}
+
+export function QueuePage({ name }: { readonly name: string }): VNode {
+  const polled = useLoad((reader) => loadQueue(reader, namedOf("queue", name)), []);
+  // Rows come and go while the dialog is open.
+  const [viewed, setViewed] = useState<ViewedItem>();
+  return (
+    <>
+      <Subject kind="Queue" name={name} />
+      <Loaded polled={polled}>
+        {(queue) => (
+          <>
+            <Counts queue={queue} />
+            <DeadItems queue={queue} onView={setViewed} onChange={polled.refresh} />
+            <RunningItems queue={queue} onView={setViewed} />
+            <WaitingItems queue={queue} onView={setViewed} />
+            {viewed !== undefined && <ItemDialog queue={queue} {...viewed} onClose={() => setViewed(undefined)} />}
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+/** Exact counts list every key, so they are taken only on request. */
+function Counts({ queue: { name, waiting, running, dead, workers } }: { readonly queue: Queue }): VNode {
+  const { client } = useSession();
+  const { run, isBusy, error } = useAction();
+  const [exact, setExact] = useState<QueueCounts & { readonly atMs: number }>();
+  const countAll = async (): Promise<void> => setExact({ ...(await client.queue(name).counts()), atMs: Date.now() });
+  const counts = Object.entries({ Waiting: waiting, Running: running, Dead: dead, Workers: workers });
+  return (
+    <div class="card">
+      <div class="section-head">
+        <Facts facts={counts.map(([label, count]) => [label, textOfCount(count)])} />
+        {[waiting, running, dead].some(({ isCut }) => isCut) && (
+          <Button busy={isBusy} onClick={() => run(countAll)}>
+            Count all
+          </Button>
+        )}
+      </div>
+      <Problem error={error} />
+      {exact !== undefined && (
+        <Notice title={`Counted at ${formatTime(exact.atMs)}`}>
+          {formatCount(exact.waiting)} waiting, {formatCount(exact.running)} running, {formatCount(exact.dead)} dead
+        </Notice>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,253 @@
+/**
+ * @module
+ * What the Coordination view reads, from the keys that the real recipes write in a cluster in memory.
+ */
+
+import assert from "node:assert/strict";
+import { describe, it } from "mocha";
+import { bytesOf, textOf } from "../../../../src/client/support/bytes.ts";
+import { loadContenders, loadElection, release } from "../../../../src/console/views/coordination/model/contenders.ts";
+import { loadLease, loadLeasesOfKeys } from "../../../../src/console/views/coordination/model/leases.ts";
+import {
+  countMax,
+  loadDead,
+  loadQueue,
+  loadValue,
+  loadWaiting,
+  retryItems,
+} from "../../../../src/console/views/coordination/model/queues.ts";
+import {
+  loadNamed,
+  namedOf,
+  type PageRequest,
+  type Reader,
+  type RowPage,
+} from "../../../../src/console/views/coordination/model/scan.ts";
+import { loadSchedule } from "../../../../src/console/views/coordination/model/schedules.ts";
+import { queueStage } from "../../../support/client/queue-stage.ts";
+
+const firstPage: PageRequest = { filter: "", from: undefined, size: 25 };
+
+describe("the console's Coordination view", () => {
+  const stage = queueStage();
+
+  function reader(client = stage.cluster.client, read = [""]): Reader {
+    const identity = {
+      name: null,
+      mode: "accepted",
+      admin: false,
+      observe: false,
+      read: read.map(bytesOf),
+      write: [],
+    } as const;
+    return { client, identity, signal: new AbortController().signal };
+  }
+
+  async function readerWithToken(...read: string[]): Promise<Reader> {
+    const { token } = await stage.cluster.client.tokens.create("narrow", { read });
+    return reader(stage.cluster.connect({ token }), read);
+  }
+
+  function lockNames(from: Reader, request: Partial<PageRequest> = {}): Promise<RowPage<string>> {
+    return loadNamed(from, "lock", { ...firstPage, ...request }, async (_, { name }) => name);
+  }
+
+  async function putMany(prefix: string, count: number): Promise<void> {
+    await stage.cluster.client.putAll(Object.fromEntries(Array.from({ length: count }, (_, at) => [prefix + at, ""])));
+  }
+
+  describe("names", () => {
+    it("finds each name once across pages, and filters by the start", async () => {
+      const names = ["..", "a", "a b", "a-b", "a/b", "a0", "<b>\u202e", "ü"];
+      for (const name of names) await stage.cluster.client.lock(name);
+      const found: string[] = [];
+      let from: Uint8Array | undefined;
+      do {
+        const page = await lockNames(reader(), { from, size: 3 });
+        found.push(...page.rows);
+        from = page.next;
+      } while (from !== undefined);
+      assert.deepEqual(found.toSorted(), names.toSorted());
+      assert.deepEqual((await lockNames(reader(), { filter: "a/" })).rows, ["a/b"]);
+      assert.deepEqual((await lockNames(reader(), { filter: "\ud800" })).rows, []);
+    });
+
+    it("skips the keys of a large name", async () => {
+      for (const prefix of ["app/", "balsa/lock/a/", "balsa/lock/b/"]) await putMany(prefix, 350);
+      stage.requests.length = 0;
+      assert.deepEqual(await lockNames(reader()), { rows: ["a", "b"], next: undefined });
+      assert.equal(stage.requests.length, 3);
+    });
+
+    it("ignores keys that no client wrote, and ends a page early if there are many", async () => {
+      const { client } = stage.cluster;
+      for (const name of ["/", "%zz/", "%61/", "ü/"]) await client.put(`balsa/lock/${name}1`, "");
+      await client.put(Uint8Array.of(...bytesOf("balsa/lock/"), 255, 47, 49), "");
+      await putMany("balsa/lock/stray", 250);
+      await client.lock("z");
+      const first = await lockNames(reader(), { size: 1 });
+      assert.deepEqual(first.rows, []);
+      assert.deepEqual(await lockNames(reader(), { size: 1, from: first.next }), { rows: ["z"], next: undefined });
+    });
+
+    it("continues after a key of the largest size", async () => {
+      await putMany("balsa/lock/a", 99);
+      await stage.cluster.client.put("balsa/lock/".padEnd(4_096, "b"), "");
+      await stage.cluster.client.lock("c");
+      assert.deepEqual((await lockNames(reader())).rows, ["c"]);
+    });
+
+    it("shows a narrow token the names whose keys it may all read", async () => {
+      for (const name of ["a", "ab", "b1", "b2", "c"]) await stage.cluster.client.lock(name);
+      await stage.cluster.client.put("balsa/lock/c/x", "");
+      const narrow = await readerWithToken("balsa/lock/b", "balsa/lock/a/", "balsa/lock/b1/", "balsa/lock/c/x", "app/");
+      const first = await lockNames(narrow, { size: 2 });
+      assert.deepEqual(first.rows, ["a", "b1"]);
+      assert.deepEqual(await lockNames(narrow, { from: first.next }), { rows: ["b2"], next: undefined });
+      assert.deepEqual((await lockNames(narrow, { filter: "a" })).rows, ["a"]);
+    });
+  });
+
+  describe("holders and waiters", () => {
+    it("orders them by age, and releases only the holder that was shown", async () => {
+      const { client } = stage.cluster;
+      const named = namedOf("lock", "jobs/nightly");
+      const lock = await client.lock(named.name);
+      await client.put(`${named.prefix}0`, "");
+      const { line = [] } = (await loadContenders(reader(), named)) ?? {};
+      assert.deepEqual(
+        line.map(({ key }) => textOf(key)),
+        [lock.key, `${named.prefix}0`],
+      );
+      const [holder] = line;
+      assert.ok(holder);
+      await release(client, holder);
+      await stage.settle();
+      assert.equal(lock.lost.aborted, true);
+      await client.put(holder.key, "again");
+      await release(client, holder);
+      assert.equal(await client.getText(holder.key), "again");
+    });
+
+    it("shows a leader's value and a singleton's turn, and nothing for a free name", async () => {
+      const { client } = stage.cluster;
+      await client.elect("e", { value: "host-1" });
+      let fence = 0;
+      client.singleton("s", (turn) => (fence = turn.fence));
+      await stage.settle();
+      assert.deepEqual((await loadElection(reader(), namedOf("election", "e")))?.value, bytesOf("host-1"));
+      assert.equal((await loadContenders(reader(), namedOf("singleton", "s")))?.line[0]?.createRevision, fence);
+      assert.equal(await loadElection(reader(), namedOf("election", "free")), undefined);
+    });
+  });
+
+  describe("schedules", () => {
+    const named = namedOf("schedule", "report");
+    const at = (time: string): number => Date.parse(`2030-01-01T${time}Z`);
+    const load = async (nowMs = stage.cluster.now.getTime()) => {
+      const { state, last, next, missed } = (await loadSchedule(reader(), named, nowMs)) ?? {};
+      return [state, last, next, missed];
+    };
+
+    it("shows the last and the next tick, also after ticks were missed", async () => {
+      let finish = (): void => undefined;
+      const run = () => new Promise<void>((resolve) => (finish = resolve));
+      const task = stage.cluster.client.schedule("report", "1 * * * *", run, { timezone: "Europe/Berlin" });
+      await stage.settle();
+      assert.deepEqual(await load(), ["idle", undefined, at("00:01:00"), undefined]);
+      await stage.cluster.advance("61s");
+      assert.deepEqual(await load(), ["running", at("00:01:00"), at("01:01:00"), undefined]);
+      finish();
+      await task.stop();
+      assert.deepEqual(await load(at("01:01:05")), ["idle", at("00:01:00"), at("02:01:00"), undefined]);
+      assert.deepEqual(await load(at("05:00:00")), ["overdue", at("00:01:00"), at("05:01:00"), at("01:01:00")]);
+    });
+
+    it("marks a state that it cannot read", async () => {
+      for (const value of ["[", '{"cron":"x","timezone":"UTC","since":"2030-01-01","last":null}']) {
+        await stage.cluster.client.put(`${named.prefix}state`, value);
+        assert.equal((await load())[0], "invalid");
+      }
+    });
+  });
+
+  describe("queues", () => {
+    const named = namedOf("queue", "q");
+
+    it("pages through dead items, reads their values, and retries them", async () => {
+      for (const id of ["..", "a", "b"]) await stage.queue.add({ id }, { id });
+      const worker = stage.work(() => Promise.reject(new Error("no route")), { attempts: 1 });
+      await stage.settle();
+      await worker.stop();
+      const first = await loadDead(reader(), named, { ...firstPage, size: 2 });
+      assert.deepEqual(first.rows, [
+        { id: "..", error: "no route" },
+        { id: "a", error: "no route" },
+      ]);
+      const last = { rows: [{ id: "b", error: "no route" }], next: undefined };
+      assert.deepEqual(await loadDead(reader(), named, { ...firstPage, from: first.next }), last);
+      assert.deepEqual(await loadDead(reader(), named, { ...firstPage, filter: "b" }), last);
+      assert.deepEqual(await loadValue(reader(), named, ".."), bytesOf('{"id":".."}'));
+
+      await stage.queue.retry("..");
+      await assert.rejects(retryItems(stage.cluster.client, named, first.rows.slice(0, 1)), { code: "KEY_NOT_FOUND" });
+      assert.equal(await retryItems(stage.cluster.client, named, first.rows), 1);
+      assert.deepEqual(
+        (await loadWaiting(reader(), named, firstPage)).rows.map(({ id }) => id),
+        ["..", "a"],
+      );
+    });
+
+    it("counts as the client does when a worker dies in the last attempt", async () => {
+      await stage.queue.add(1, { id: "a" });
+      const other = stage.cluster.connect();
+      const { runs } = stage.hold({ attempts: 1, ttl: "1s" }, other);
+      await stage.settle();
+      assert.deepEqual(
+        (await loadQueue(reader(), named)).held.map(({ id }) => id),
+        ["a"],
+      );
+      stage.cluster.disconnect(other);
+      await stage.cluster.advance("3s");
+      const { waiting, running, dead, held, abandoned } = await loadQueue(reader(), named);
+      assert.deepEqual(
+        { waiting: waiting.count, running: running.count, dead: dead.count },
+        await stage.queue.counts(),
+      );
+      assert.deepEqual([held, abandoned.map(({ id }) => id)], [[], ["a"]]);
+      assert.equal(await retryItems(stage.cluster.client, named, abandoned), 1);
+      runs[0]?.finish();
+    });
+
+    it("counts a long queue in one request, up to a limit", async () => {
+      await putMany(`${named.prefix}index/waiting/`, countMax + 5);
+      stage.requests.length = 0;
+      assert.deepEqual((await loadQueue(reader(), named)).waiting, { count: countMax, isCut: true });
+      assert.equal(stage.requests.length, 1);
+    });
+  });
+
+  describe("leases", () => {
+    it("shows a narrow token the leases of its keys, and only the id of a shared one", async () => {
+      const { client } = stage.cluster;
+      const [own, shared, foreign] = [
+        await client.leases.grant("1m"),
+        await client.leases.grant("1m"),
+        await client.leases.grant("1m"),
+      ];
+      const leases = { "app/1": own, "app/2": shared, "app/3": own, "other/1": shared, "other/2": foreign };
+      for (const [key, { id }] of Object.entries(leases)) await client.put(key, "", { lease: id });
+      const narrow = await readerWithToken("app/");
+      const { rows } = await loadLeasesOfKeys(narrow, firstPage);
+      assert.deepEqual(
+        rows.map(({ id, keys }) => [id, keys?.map(textOf)]),
+        [
+          [own.id, ["app/1", "app/3"]],
+          [shared.id, undefined],
+        ],
+      );
+      await client.leases.revoke(own.id);
+      assert.equal(await loadLease(narrow, own.id), undefined);
+    });
+  });
+});
