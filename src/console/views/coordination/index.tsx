@@ -7,7 +7,7 @@ import { Fragment, type VNode } from "preact";
 import { hrefOf, Page, Tabs, useRoute } from "../../ui/index.ts";
 import { LeaseList, LeasePage } from "./leases.tsx";
 import { type Section, sectionHref } from "./listing.tsx";
-import { ContendedList, ContendedPage } from "./locks.tsx";
+import { ContendedList, ContendedPage, type Kind } from "./locks.tsx";
 import { QueueList, QueuePage } from "./queues.tsx";
 import { ScheduleList } from "./schedules.tsx";
 
@@ -18,7 +18,7 @@ interface Part {
   readonly page?: (name: string) => VNode;
 }
 
-function contended(kind: "lock" | "election" | "singleton", title: string): Part {
+function contended(kind: Kind, title: string): Part {
   return {
     section: `${kind}s`,
     title,

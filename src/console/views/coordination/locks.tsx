@@ -31,7 +31,7 @@ const kinds = {
   singleton: { title: "Singleton", holder: "Holder", call: "client.singleton(name, run)", load: loadContenders },
 } as const;
 
-type Kind = keyof typeof kinds;
+export type Kind = "lock" | "election" | "singleton";
 
 const waitersInList = 3;
 const rowsMax = 200;

@@ -76,7 +76,8 @@ export async function scan(
       const last = items.at(-1)?.key;
       if (cursor === undefined || last === undefined) break;
       const skipped = skipOf?.(last);
-      start = (skipped && afterPrefix(skipped)) ?? Uint8Array.of(...last, 0);
+      // Reads the last key again, because its successor may exceed the size limit of a bound.
+      start = (skipped && afterPrefix(skipped)) ?? last;
       requests += 1;
     }
   }
