@@ -8,7 +8,7 @@ import { listMembers } from "../../actors/ingress/members/list.ts";
 import type { ReadinessCheck } from "../../actors/ingress/request.ts";
 import { spaceAlarms } from "../../actors/ingress/writes/storage-full.ts";
 import type { IngressConfig } from "../../actors/protocol/config.ts";
-import type { LeadershipChanged, StateMismatch } from "../../actors/protocol/ingress-raft.ts";
+import type { LeadershipChanged, MemberHealth, StateMismatch } from "../../actors/protocol/ingress-raft.ts";
 import { voterAlarms } from "../../actors/protocol/status.ts";
 import type { AdvertisedAddresses } from "../../actors/runtime/context.ts";
 import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
@@ -57,6 +57,8 @@ export function describeStatus(
     revision: counters.get("revisionApplied"),
     compactedRevision: counters.get("compactedRevision"),
     members: listMembers(node.leadership),
+    /** Only the leader knows it. */
+    progress: node.health.length === 0 ? undefined : node.health.map(describeProgress),
     alarms: [
       ...node.alarms.map(describeAlarm),
       ...(node.clockAlarm === null ? [] : [node.clockAlarm]),
@@ -92,6 +94,10 @@ function describePolicy(configuration: Configuration, { nodeId, incarnation }: I
   const { policy, voters } = configuration;
   if (policy === undefined) return {};
   return { policy, isVoter: voters.includes(nodeId) && incarnationOf(configuration, nodeId) === incarnation };
+}
+
+function describeProgress({ id, fault, lagEntries, lagBytes }: MemberHealth): object {
+  return { id, fault, lagEntries, lagBytes };
 }
 
 function describeAlarm({ kind, nodes, index }: StateMismatch): object {

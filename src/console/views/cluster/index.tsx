@@ -4,8 +4,62 @@
  */
 
 import type { VNode } from "preact";
-import { Page } from "../../ui/index.ts";
+import { useSession } from "../../api/index.ts";
+import { Card, Forbidden, formatCount, Loaded, Page } from "../../ui/index.ts";
+import { Charts } from "./charts.tsx";
+import { type ClusterHistory, useCluster } from "./hooks.ts";
+import { Alarms, Events, NodeTable, Summary } from "./panels.tsx";
+import { Picture } from "./picture.tsx";
 
 export function ClusterView(): VNode {
-  return <Page title="Cluster" />;
+  if (useSession().identity.observe) return <ObservedCluster />;
+  return (
+    <Page title="Cluster">
+      <Forbidden needs="the permission observe" />
+    </Page>
+  );
+}
+
+function ObservedCluster(): VNode {
+  const polled = useCluster();
+  const isLive = polled.error === undefined;
+  return (
+    <Page title="Cluster" actions={polled.data && <Summary state={polled.data.state} isLive={isLive} />}>
+      <Loaded polled={polled}>
+        {(history) => (
+          <>
+            <Overview {...history} isLive={isLive} />
+            <Charts nodeId={history.state.selfId} />
+            <NodeTable state={history.state} />
+          </>
+        )}
+      </Loaded>
+    </Page>
+  );
+}
+
+/** The picture with its alarms and events, for other views. */
+export function LiveCluster(): VNode {
+  const polled = useCluster();
+  return <Loaded polled={polled}>{(history) => <Overview {...history} isLive={polled.error === undefined} />}</Loaded>;
+}
+
+function Overview({ state, events, isLive }: ClusterHistory & { readonly isLive: boolean }): VNode {
+  return (
+    <div class={isLive ? "overview" : "overview outdated"}>
+      <Card title="Replication">
+        <Picture state={state} />
+        <ul class="legend log-legend" aria-label="Legend">
+          <li class="span">The last {formatCount(state.span)} log entries:</li>
+          <li class="applied">applied</li>
+          <li class="stored">in the log</li>
+          <li>missing</li>
+        </ul>
+      </Card>
+      <div class="stack">
+        <Alarms state={state} />
+        <Events events={events} />
+      </div>
+    </div>
+  );
 }

@@ -58,6 +58,10 @@ describe("ingress: the health of a node", () => {
     node.toIngress({ kind: "healthChanged", members: [lagging, { ...lagging, id: "n3", fault: null }] });
     const alarm = await until("an alarm", async () => JSON.parse(await text("/status")).alarms[0]);
     expect(alarm).to.deep.include({ kind: "voter-lagging", nodes: ["n2"] });
+    expect(JSON.parse(await text("/status")).progress).to.deep.equal([
+      { id: "n2", fault: "lagging", lagEntries: 3, lagBytes: 3_000_000 },
+      { id: "n3", fault: null, lagEntries: 3, lagBytes: 3_000_000 },
+    ]);
     expect((await text("/metrics")).split("\n")).to.include.members([
       'balsa_voter_alarm{member="n2",kind="voter-lagging"} 1',
       'balsa_voter_alarm{member="n2",kind="voter-unreachable"} 0',

@@ -1,0 +1,112 @@
+/**
+ * @module
+ * The alarms of all nodes, and those that only the whole picture shows, each with what to do.
+ */
+
+import { type ClusterState, healthOf, quorumOf, type StatusAlarm } from "./cluster-state.ts";
+import type { Label } from "./labels.ts";
+
+export interface Alarm extends Label {
+  /** What is wrong, then what to do. */
+  readonly detail: string;
+}
+
+/** An election that takes longer than this has a cause. */
+const electionMsMax = 5_000;
+
+/** By kind. `advice` is for alarms whose own detail has none. */
+const kinds: Readonly<Record<string, { title: (nodes: string) => string; isSevere?: true; advice?: string }>> = {
+  "voter-unreachable": { title: (id) => `${id} is unreachable` },
+  "voter-stalled": { title: (id) => `${id} is stalled` },
+  "voter-lagging": { title: (id) => `${id} is lagging` },
+  "clock-skew": { title: () => "The clocks differ" },
+  "storage-full": {
+    title: (ids) => `Disk nearly full on ${ids}`,
+    isSevere: true,
+    advice: "Free space or enlarge the disk. Or delete keys, then drop their history with balsa compact.",
+  },
+  "state-mismatch": {
+    title: (ids) => `The states of ${ids} differ`,
+    isSevere: true,
+    advice:
+      "If one member differs, it is wrong. If all do, the leader is: transfer leadership first. Then replace the wrong " +
+      "node with an empty directory.",
+  },
+  "two-clusters": {
+    title: () => "Two clusters have one name",
+    isSevere: true,
+    advice:
+      "They never merge. Stop the instances of one, and delete their directories, which loses that cluster's data.",
+  },
+};
+
+/** Severe alarms come first. */
+export function alarmsOf(state: ClusterState): Alarm[] {
+  const all = [...leaderAlarms(state), ...reportedAlarms(state), ...nodeAlarms(state)];
+  return all.toSorted((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"));
+}
+
+function leaderAlarms(state: ClusterState): Alarm[] {
+  const { voters, needed, missing } = quorumOf(state);
+  const health = healthOf(state);
+  if (health === "no-quorum") {
+    const detail =
+      `A leader needs ${needed} of ${voters} voters. Start ${missing.join(", ")}, or check the network. ` +
+      "If a majority is lost for good, balsa recover continues with one node.";
+    return [{ text: "A majority is down", tone: "bad", detail }];
+  }
+  if (health !== "electing" || state.atMs - (state.leaderlessSinceMs ?? state.atMs) < electionMsMax) return [];
+  const detail =
+    "Enough voters run, but none wins a majority. Check the network between their Raft ports, and their logs.";
+  return [{ text: "The election does not end", tone: "bad", detail }];
+}
+
+/** Several nodes may report one alarm. What a deposed leader reports about voters is outdated. */
+function reportedAlarms({ nodes, leaderId }: ClusterState): Alarm[] {
+  const reported = nodes.flatMap(({ id, status }) =>
+    (status?.alarms ?? []).filter(({ kind }) => id === leaderId || !kind.startsWith("voter-")),
+  );
+  return [...new Map(reported.map(describe).map((alarm) => [alarm.text, alarm])).values()];
+}
+
+function describe({ kind, nodes, detail }: StatusAlarm): Alarm {
+  const known = Object.hasOwn(kinds, kind) ? kinds[kind] : undefined;
+  return {
+    text: known?.title(nodes.join(", ")) ?? kind,
+    tone: known?.isSevere ? "bad" : "warn",
+    detail: `${sentence(detail)} ${known?.advice ?? ""}`.trim(),
+  };
+}
+
+function nodeAlarms({ nodes, selfId, leaderId }: ClusterState): Alarm[] {
+  const alarms: Alarm[] = [];
+  const self = nodes.find(({ id }) => id === selfId);
+  const leader = nodes.find(({ id }) => id === leaderId);
+  if (self === undefined && nodes.length > 0) {
+    const detail = `Its data is outdated. Open the console of a member, such as ${(leader ?? nodes[0])?.httpAddr}.`;
+    alarms.push({ text: `${selfId} is not a member`, tone: "bad", detail });
+  } else if (self?.link === "cut" && leader !== undefined) {
+    const detail = `It serves this page, but no reads or writes. Check its network, or use ${leader.id} at ${leader.httpAddr}.`;
+    alarms.push({ text: `${selfId} is cut off from the leader`, tone: "bad", detail });
+  }
+  for (const { id, httpAddr, status, error } of nodes) {
+    if (error?.kind === "failed") {
+      const detail = `${sentence(error.detail)} Check that ${selfId} can reach it at ${httpAddr}.`;
+      alarms.push({ text: `No status from ${id}`, tone: "warn", detail });
+    }
+    for (const { kind, detail } of status?.repairs ?? []) {
+      const advice = "Keep the other voters running until it ends.";
+      alarms.push({ text: `${id} runs a repair: ${kind}`, tone: "info", detail: `${sentence(detail)} ${advice}` });
+    }
+  }
+  return alarms;
+}
+
+/** A node's id at the start keeps its case. */
+function sentence(text: string): string {
+  const started = text.replace(
+    /^(?:the|this|it|after|another|status)\b/,
+    (word) => word[0]?.toUpperCase() + word.slice(1),
+  );
+  return started.endsWith(".") ? started : `${started}.`;
+}

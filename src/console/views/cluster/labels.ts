@@ -1,0 +1,50 @@
+/**
+ * @module
+ * The words and tones for roles, links and health, which the picture and the table share.
+ */
+
+import type { Tone } from "../../ui/controls.tsx";
+import { formatCount } from "../../ui/format.ts";
+import type { Health, Link, NodeRole, NodeState } from "./cluster-state.ts";
+
+export interface Label {
+  readonly text: string;
+  readonly tone: Tone;
+}
+
+export const roleLabels: Readonly<Record<NodeRole, Label>> = {
+  leader: { text: "Leader", tone: "accent" },
+  follower: { text: "Follower", tone: "neutral" },
+  learner: { text: "Learner", tone: "info" },
+  preCandidate: { text: "Pre-candidate", tone: "warn" },
+  candidate: { text: "Candidate", tone: "warn" },
+  repairing: { text: "Repairing", tone: "warn" },
+  stopped: { text: "Down", tone: "bad" },
+  silent: { text: "No response", tone: "bad" },
+  failed: { text: "Unknown", tone: "warn" },
+};
+
+export const healthLabels: Readonly<Record<Health, Label>> = {
+  healthy: { text: "Healthy", tone: "good" },
+  degraded: { text: "Degraded", tone: "warn" },
+  electing: { text: "Electing a leader", tone: "warn" },
+  "no-quorum": { text: "Majority down", tone: "bad" },
+};
+
+export const linkLabels: Readonly<Record<Link, Label>> = {
+  none: { text: "–", tone: "neutral" },
+  "in-sync": { text: "In sync", tone: "good" },
+  "catching-up": { text: "Catching up", tone: "info" },
+  snapshot: { text: "Snapshot", tone: "info" },
+  connecting: { text: "Connecting", tone: "warn" },
+  cut: { text: "No link", tone: "bad" },
+  unknown: { text: "Unknown", tone: "warn" },
+};
+
+export function isCampaigning({ role }: NodeState): boolean {
+  return role === "candidate" || role === "preCandidate";
+}
+
+export function formatIndex(index: number | undefined): string {
+  return index === undefined ? "–" : formatCount(index);
+}
