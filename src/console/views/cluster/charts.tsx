@@ -147,7 +147,7 @@ function optionsOf({ lines, format, steps }: ChartKind, onPoint: (at: number | n
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1] },
     },
     axes: [
-      { ...axis, size: 20, space: 80, grid: { show: false }, values: (_, times) => times.map(clock) },
+      { ...axis, size: 24, gap: 9, space: 80, grid: { show: false }, values: (_, times) => times.map(clock) },
       {
         ...axis,
         ...(steps && { incrs: steps }),

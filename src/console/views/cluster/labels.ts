@@ -3,13 +3,13 @@
  * The words and tones for roles, links and health, which the picture and the table share.
  */
 
-import type { Tone } from "../../ui/controls.tsx";
 import { formatCount } from "../../ui/format.ts";
 import type { Health, Link, NodeRole, NodeState } from "./cluster-state.ts";
 
 export interface Label {
   readonly text: string;
-  readonly tone: Tone;
+  /** Not imported from `ui`: Preact's types would bring the DOM into the tests of this logic. */
+  readonly tone: "neutral" | "accent" | "good" | "warn" | "bad" | "info";
 }
 
 export const roleLabels: Readonly<Record<NodeRole, Label>> = {

@@ -43,9 +43,12 @@ export function layoutOf(count: number, width: number): Layout {
   return { kind: "column", height: count * step - columnGap + 2 * margin, cardWidth, centres };
 }
 
-/** Clockwise from the top, stretched to fill the area. */
+/** Anticlockwise from the top, stretched to fill the area. */
 function ringOf(count: number, width: number, height: number): Point[] {
-  const angles = Array.from({ length: count }, (_, at) => (2 * Math.PI * at) / count - (count === 2 ? Math.PI / 2 : 0));
+  const angles = Array.from(
+    { length: count },
+    (_, at) => (-2 * Math.PI * at) / count - (count === 2 ? Math.PI / 2 : 0),
+  );
   const spread = (values: readonly number[], centre: number, range: number): number[] => {
     const [low, high] = [Math.min(...values), Math.max(...values)];
     return values.map((value) => (high - low < 0.01 ? centre : centre + ((value - low) / (high - low) - 0.5) * range));

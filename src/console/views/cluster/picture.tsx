@@ -26,9 +26,11 @@ export function Picture({ state }: { readonly state: ClusterState }): VNode {
     <div class="picture" ref={frame}>
       {width > 0 && (
         <svg width={width} height={Math.max(0, layout.height)} role="img" aria-label={`The cluster: ${summary}`}>
-          {placed.flatMap((a, at) =>
-            placed.slice(at + 1).map((b) => <Edge key={`${a.node.id} ${b.node.id}`} {...{ state, layout, a, b }} />),
-          )}
+          <g>
+            {placed.flatMap((a, at) =>
+              placed.slice(at + 1).map((b) => <Edge key={`${a.node.id} ${b.node.id}`} {...{ state, layout, a, b }} />),
+            )}
+          </g>
           {placed.map(({ node, centre }) => (
             <NodeCard key={node.id} {...{ state, layout, node, centre }} />
           ))}
@@ -59,9 +61,13 @@ function Edge({ state, layout, a, b }: { state: ClusterState; layout: Layout; a:
   );
 }
 
+function pillWidthOf({ text }: Label): number {
+  return 20 + 6.6 * text.length;
+}
+
 /** `align`: the share of its width that is left of `x`. */
 function Pill({ label, x, y, align }: { label: Label; x: number; y: number; align: number }): VNode {
-  const width = 18 + 6.3 * label.text.length;
+  const width = pillWidthOf(label);
   return (
     <g class={`pill ${label.tone}`} transform={`translate(${x - align * width} ${y - 10})`}>
       <rect width={width} height={20} rx={10} />
@@ -77,7 +83,7 @@ function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterStat
   const { id, known, status } = node;
   const role = roleLabels[node.role];
   const inner = cardWidth - 2 * padding;
-  const idLengthMax = Math.floor((inner - 6.3 * role.text.length - 24) / 9);
+  const idLengthMax = Math.floor((inner - pillWidthOf(role) - 4) / 9);
   const positions = { log: known?.lastLogIndex, committed: known?.commitIndex, applied: known?.appliedIndex };
   const classes = `node ${role.tone} ${node.role}${status === undefined ? " absent" : ""}`;
   return (
@@ -113,7 +119,8 @@ function NodeCard({ state, layout, node, centre }: Placed & { state: ClusterStat
 }
 
 /** A column has no space for labels on its links, so the card names the link. */
-function lagText({ link, lag = 0 }: NodeState, { kind }: Layout): string {
+function lagText({ role, link, lag = 0 }: NodeState, { kind }: Layout): string {
+  if (role === "leader" && link === "none") return "";
   if (lag > 0 && link !== "in-sync") return `${formatCount(lag)} behind`;
   if (link === "none") return "";
   return kind === "column" ? linkLabels[link].text : `lag ${formatCount(lag)}`;
