@@ -89,6 +89,8 @@ class IngressThread implements RunningActor, Backend {
   readonly #nodes: NodeCallers;
   #view: StateView | undefined;
   #stateSize: DirectorySize | undefined;
+  /** Measured before each scrape, because a scrape cannot wait. */
+  #scrapedStateBytes = 0;
   #instance: InstanceReport | undefined;
   /** The value last published in the shared counters. */
   #awaitsState = false;
@@ -344,6 +346,7 @@ class IngressThread implements RunningActor, Backend {
     this.#metrics ??= this.#createMetrics();
     const metrics = await this.#metrics;
     await this.#keyCount.refresh(this.#view, (cause) => this.fail(cause));
+    this.#scrapedStateBytes = await this.stateBytes();
     return { contentType: metrics.contentType, text: await metrics.metrics() };
   }
 
@@ -363,6 +366,7 @@ class IngressThread implements RunningActor, Backend {
       pendingRequests: () => this.#ingress.pending,
       commandsInFlight: () => this.#ingress.inFlight,
       connections: () => this.#ports.connections,
+      stateBytes: () => this.#scrapedStateBytes,
       watches: () => this.#service.watches.counts,
       caches: () => this.#service.caches.counts,
     });

@@ -29,6 +29,7 @@ export interface MetricSources {
   readonly pendingRequests: () => number;
   readonly commandsInFlight: () => number;
   readonly connections: () => number;
+  readonly stateBytes: () => number;
   readonly watches: () => WatchCounts;
   /** The metrics that other modules define. */
   readonly families: readonly Family[];
@@ -115,7 +116,7 @@ export async function createMetrics(sources: MetricSources): Promise<Registry> {
   return registry;
 }
 
-function sharedFamilies({ counters, isLeader }: MetricSources): Family[] {
+function sharedFamilies({ counters, isLeader, stateBytes }: MetricSources): Family[] {
   const single = (type: "gauge" | "counter") => {
     return ([name, cell, help]: readonly [string, CounterCell, string]): Family => {
       return { name, help, type, collect: () => [{ labels: {}, value: counters.get(cell) }] };
@@ -140,6 +141,7 @@ function sharedFamilies({ counters, isLeader }: MetricSources): Family[] {
         return ageMs === undefined ? [] : [{ labels: {}, value: (ageMs ?? Number.POSITIVE_INFINITY) / 1000 }];
       },
     },
+    gauge("balsa_state_bytes", "Bytes that the state takes on disk, with its history", stateBytes),
     gauge("balsa_is_leader", "1 while this node leads", () => (isLeader() ? 1 : 0)),
     { name: "balsa_edge_frames_total", help: "Frames sent between two actors", type: "counter", collect: frames },
     { name: "balsa_edge_depth_frames", help: "Frames between two actors", type: "gauge", collect: depths },

@@ -66,6 +66,10 @@ describe("the metrics of a cluster", () => {
     await counts(299);
   });
 
+  it("have the size of the state on disk", async () => {
+    expect((await valuesOf("balsa_state_bytes"))[0]).to.be.above(0);
+  });
+
   it("have the round-trip time to each peer", async () => {
     const seconds = await until("a ping", async () => (await valuesOf("balsa_peer_round_trip_seconds"))[0]);
     expect(seconds).to.be.above(0);

@@ -33,8 +33,9 @@ export function layoutOf(count: number, width: number): Layout {
     if (width >= 2 * ringCardWidth + gap.x && centres.every((a) => centres.every((b) => isApart(a, b))))
       return { kind: "ring", height, cardWidth: ringCardWidth, centres };
   }
-  const left = count > 1 ? columnGutter : margin;
-  const cardWidth = Math.min(width - left - margin, 420);
+  const gutter = count > 1 ? columnGutter : margin;
+  const cardWidth = Math.min(width - gutter - margin, 420);
+  const left = Math.max(gutter, (width - cardWidth) / 2);
   const step = cardHeight + columnGap;
   const centres = Array.from({ length: count }, (_, at) => ({
     x: left + cardWidth / 2,
@@ -53,13 +54,11 @@ function ringOf(count: number, width: number, height: number): Point[] {
     const [low, high] = [Math.min(...values), Math.max(...values)];
     return values.map((value) => (high - low < 0.01 ? centre : centre + ((value - low) / (high - low) - 0.5) * range));
   };
-  const xs = spread(
-    angles.map(Math.sin),
-    width / 2,
-    Math.min(width - ringCardWidth - 2 * margin, 160 * Math.max(3, count)),
-  );
-  const tops = angles.map((angle) => -Math.cos(angle));
-  const ys = spread(tops, height / 2, height - cardHeight - 2 * margin);
+  // Cards are wide, so they are pushed to the sides, in evenly spaced rows.
+  const sides = angles.map(Math.sin).map((side) => Math.sign(side) * Math.abs(side) ** 0.7);
+  const xs = spread(sides, width / 2, Math.min(width - ringCardWidth - 2 * margin, 160 * Math.max(3, count)));
+  const rows = angles.map((angle) => Math.acos(Math.cos(angle)));
+  const ys = spread(rows, height / 2, height - cardHeight - 2 * margin);
   return xs.map((x, at) => ({ x, y: ys[at] ?? 0 }));
 }
 

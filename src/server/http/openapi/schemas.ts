@@ -126,10 +126,23 @@ export const schemas: Readonly<Record<string, Schema>> = {
     appliedIndex: integer,
     revision: integer,
     compactedRevision: integer,
+    "progress?": listOf(object({ id: text, fault: orNull(text), lagEntries: integer, lagBytes: integer })),
     alarms: listOf(object({ kind: text })),
     uptimeMs: { type: "number" },
     version: text,
     level: integer,
+  }),
+  ClusterStatus: object({
+    id: text,
+    members: listOf(
+      object({
+        id: text,
+        httpAddr: text,
+        // Not `Status`: a member that waits for its resync has fewer fields.
+        "status?": object({ id: text, role: text }),
+        "error?": object({ kind: oneOf("stopped", "silent", "failed"), detail: text }),
+      }),
+    ),
   }),
   NewToken: object({
     name: text,
