@@ -1,0 +1,222 @@
+/**
+ * @module
+ * Lists, adds, promotes and removes members, and transfers leadership.
+ */
+
+import type { VNode } from "preact";
+import { useState } from "preact/hooks";
+import type { ListedMember, MemberRole } from "../../../client/api/members.ts";
+import { usePoll, useSession } from "../../api/index.ts";
+import {
+  Badge,
+  Button,
+  Card,
+  type Column,
+  Field,
+  formatCount,
+  Loaded,
+  Notice,
+  plural,
+  Select,
+  Table,
+} from "../../ui/index.ts";
+import { Change, type Changes, useChanges } from "./change.tsx";
+import { segmentOf } from "./model/paths.ts";
+
+/** Longer than the 30 s after which a node responds to a membership change. */
+const timeoutMs = 35_000;
+
+/** The API omits `joining` where it is false. */
+type Member = Omit<ListedMember, "joining"> & { readonly joining?: boolean; readonly leaving?: boolean };
+
+interface MemberProps {
+  readonly changes: Changes;
+  readonly member: Member;
+  readonly voters: number;
+}
+
+const columns: readonly Column<Member>[] = [
+  { header: "Member", cell: ({ id }) => <strong class="name">{id}</strong> },
+  { header: "Role", cell: (member) => <Role member={member} /> },
+  { header: "Health", cell: (member) => <Health member={member} /> },
+  { header: "HTTP address", optional: true, cell: ({ httpAddr }) => <span class="mono">{httpAddr}</span> },
+  { header: "Raft address", optional: true, cell: ({ raftAddr }) => <span class="mono">{raftAddr}</span> },
+  {
+    header: "Log position",
+    kind: "number",
+    optional: true,
+    cell: ({ matchIndex }) => (matchIndex === null ? "–" : formatCount(matchIndex)),
+  },
+];
+
+export function Members(): VNode {
+  const { api, identity } = useSession();
+  const polled = usePoll((signal) => api.get<{ members: readonly Member[] }>("/cluster/members", signal), 2_000);
+  const changes = useChanges(polled.refresh);
+  const voters = polled.data?.members.filter(({ role }) => role === "voter").length ?? 0;
+  const actions: Column<Member> = {
+    header: "Actions",
+    kind: "actions",
+    cell: (member) => <Actions changes={changes} member={member} voters={voters} />,
+  };
+  return (
+    <Card
+      title="Members"
+      description={voters > 0 && `The cluster has ${describeQuorum(voters)}.`}
+      actions={identity.admin && <Button onClick={() => changes.open(<Add changes={changes} />)}>Add member</Button>}
+    >
+      {changes.view}
+      <Loaded polled={polled}>
+        {({ members }) => (
+          <Table
+            label="Members"
+            columns={identity.admin ? [...columns, actions] : columns}
+            rows={members}
+            keyOf={({ id }) => id}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+function Role({ member }: { readonly member: Member }): VNode {
+  return (
+    <span class="row">
+      {member.leader ? (
+        <Badge tone="accent">Leader</Badge>
+      ) : (
+        <Badge>{member.role === "voter" ? "Voter" : "Learner"}</Badge>
+      )}
+      {member.joining === true && (
+        <Badge tone="info" title="It becomes a voter once it has caught up">
+          Joining
+        </Badge>
+      )}
+      {member.leaving === true && <Badge tone="warn">Leaving</Badge>}
+    </span>
+  );
+}
+
+/** Only a leader knows a member's health. */
+function Health({ member: { healthy, matchIndex } }: { readonly member: Member }): VNode {
+  if (matchIndex === null) return <Badge title="No leader has responded">Unknown</Badge>;
+  return healthy ? <Badge tone="good">Healthy</Badge> : <Badge tone="bad">Unhealthy</Badge>;
+}
+
+function Actions(props: MemberProps): VNode {
+  const { changes, member, voters } = props;
+  const isVoter = member.role === "voter";
+  const isLast = isVoter && voters === 1;
+  return (
+    <div class="row end">
+      {isVoter && !member.leader && (
+        <Button
+          small
+          label={`Transfer leadership to ${member.id}`}
+          onClick={() => changes.open(<Transfer {...props} />)}
+        >
+          Transfer<span class="wide-only"> leadership</span>
+        </Button>
+      )}
+      {!isVoter && (
+        <Button small label={`Promote ${member.id}`} onClick={() => changes.open(<Promote {...props} />)}>
+          Promote
+        </Button>
+      )}
+      <Button
+        small
+        kind="danger"
+        label={`Remove ${member.id}`}
+        disabled={isLast}
+        title={isLast ? "The last voter cannot be removed" : undefined}
+        onClick={() => changes.open(<Remove {...props} />)}
+      >
+        Remove
+      </Button>
+    </div>
+  );
+}
+
+function Add({ changes }: { readonly changes: Changes }): VNode {
+  const { api } = useSession();
+  const [id, setId] = useState("");
+  const [httpAddr, setHttpAddr] = useState("");
+  const [raftAddr, setRaftAddr] = useState("");
+  const [role, setRole] = useState<MemberRole>("voter");
+  const run = async (): Promise<string> => {
+    const body = { id: id.trim(), httpAddr: httpAddr.trim(), raftAddr: raftAddr.trim(), role };
+    await api.json("POST", "/cluster/members", { body, timeoutMs });
+    return `${body.id} is a ${role}.`;
+  };
+  const roles = [
+    ["voter", "Voter"],
+    ["learner", "Learner"],
+  ] as const;
+  return (
+    <Change changes={changes} title="Add a member" action="Add" run={run}>
+      <p class="muted">
+        A node that starts with <code>--join</code> adds itself. A new voter stays a learner until it is reached and has
+        caught up.
+      </p>
+      <Field label="Id" value={id} onInput={setId} placeholder="n4" mono required />
+      <Field label="HTTP address" value={httpAddr} onInput={setHttpAddr} placeholder="host:port" mono required />
+      <Field label="Raft address" value={raftAddr} onInput={setRaftAddr} placeholder="host:port" mono required />
+      <Select label="Role" value={role} options={roles} onChange={setRole} />
+    </Change>
+  );
+}
+
+function Transfer({ changes, member: { id } }: MemberProps): VNode {
+  const { api } = useSession();
+  const run = async (): Promise<string> => {
+    await api.json("POST", "/cluster/transfer", { body: { to: id }, timeoutMs });
+    return `Leadership was transferred to ${id}.`;
+  };
+  return (
+    <Change changes={changes} title={`Transfer leadership to ${id}?`} action="Transfer" run={run}>
+      <p>Writes wait briefly while {id} takes over.</p>
+    </Change>
+  );
+}
+
+function Promote({ changes, member: { id }, voters }: MemberProps): VNode {
+  const { api } = useSession();
+  const run = async (): Promise<string> => {
+    await api.json("POST", `/cluster/members/${segmentOf(id)}/promote`, { timeoutMs });
+    return `${id} is a voter.`;
+  };
+  return (
+    <Change changes={changes} title={`Promote ${id}?`} action="Promote" run={run}>
+      <p>It becomes a voter once it has caught up. The cluster then has {describeQuorum(voters + 1)}.</p>
+    </Change>
+  );
+}
+
+function Remove({ changes, member: { id, role, leader }, voters }: MemberProps): VNode {
+  const { api } = useSession();
+  const ownId = usePoll((signal) => api.get<{ id: string }>("/status", signal), Number.POSITIVE_INFINITY).data?.id;
+  const run = async (): Promise<string> => {
+    await api.json("POST", "/remove", { body: { id }, timeoutMs });
+    return `${id} was removed. Stop its process if it still runs.`;
+  };
+  return (
+    <Change changes={changes} title={`Remove ${id}?`} action="Remove" danger run={run}>
+      <p>
+        A removed node does not come back by being restarted. {leader && "It transfers its leadership first. "}
+        {role === "voter" && `The cluster then has ${describeQuorum(voters - 1)}.`}
+      </p>
+      {ownId === id && (
+        <Notice tone="warn" title="This node serves the console">
+          Afterwards, open the console at another member.
+        </Notice>
+      )}
+    </Change>
+  );
+}
+
+/** `3 voters and survives the loss of 1` */
+function describeQuorum(voters: number): string {
+  const losses = Math.floor((voters - 1) / 2);
+  return `${plural(voters, "voter")} and survives ${losses === 0 ? "no loss of a voter" : `the loss of ${losses}`}`;
+}

@@ -1,0 +1,108 @@
+/**
+ * @module
+ * Converts between a cache group, as `GET /cache` describes it, and the form that changes it.
+ */
+
+import { BalsaError } from "../../../../base/errors/balsa-error.ts";
+import { bytesIn } from "../../../../client/support/bytes.ts";
+import { visibleText } from "../../../ui/visible-text.ts";
+
+/** The body of `PUT /cache/<group>`. */
+export interface GroupSettings {
+  /** Has neither field if a program that embeds the node loads the values. */
+  readonly source: {
+    readonly store?: { readonly prefix?: string; readonly prefixBase64?: string };
+    readonly origin?: { readonly url: string };
+  };
+  readonly bytesMax?: number;
+  readonly ttl?: string;
+  readonly staleWhileRevalidate?: string;
+  readonly timeout?: string;
+  readonly followCacheControl?: boolean;
+  readonly passContentType?: boolean;
+}
+
+export interface Group extends GroupSettings {
+  readonly name: string;
+  readonly bytesMax: number;
+  readonly entries: number;
+  readonly bytes: number;
+  readonly hits: number;
+  readonly misses: number;
+  readonly loads: number;
+  readonly loadErrors: number;
+  readonly evictions: number;
+}
+
+export interface GroupForm {
+  readonly name: string;
+  readonly kind: "store" | "origin";
+  readonly prefix: string;
+  readonly url: string;
+  readonly size: string;
+  readonly ttl: string;
+  readonly staleWhileRevalidate: string;
+  readonly timeout: string;
+  readonly followCacheControl: boolean;
+  readonly passContentType: boolean;
+}
+
+const units = ["B", "KiB", "MiB", "GiB"];
+
+/** Undefined unless the group's source is the store. */
+export function prefixOf({ source: { store } }: GroupSettings): Uint8Array | undefined {
+  return store && bytesIn(store, "prefix");
+}
+
+export function isProgramGroup({ source }: GroupSettings): boolean {
+  return source.store === undefined && source.origin === undefined;
+}
+
+/** Without a group, the form is empty. */
+export function formOf(group?: Group): GroupForm {
+  return {
+    name: group?.name ?? "",
+    kind: group?.source.origin === undefined ? "store" : "origin",
+    prefix: visibleText((group && prefixOf(group)) ?? ""),
+    url: group?.source.origin?.url ?? "",
+    size: group === undefined ? "" : exactSize(group.bytesMax),
+    ttl: group?.ttl ?? "",
+    staleWhileRevalidate: group?.staleWhileRevalidate ?? "",
+    timeout: group?.timeout ?? "",
+    followCacheControl: group?.followCacheControl ?? false,
+    passContentType: group?.passContentType ?? false,
+  };
+}
+
+/**
+ * An unchanged form gives the settings of `original`, even for a prefix that a text field cannot hold. Throws
+ * BAD_REQUEST for an invalid size; the node validates the rest.
+ */
+export function settingsOf(form: GroupForm, original?: Group): GroupSettings {
+  const isPrefixKept = form.prefix === formOf(original).prefix;
+  const store = (isPrefixKept ? original?.source.store : undefined) ?? { prefix: form.prefix };
+  const source = form.kind === "store" ? { store } : { origin: { url: form.url.trim() } };
+  // The form hides the options of an origin for a group over the store.
+  const options = form.kind === "origin" ? form : formOf(original);
+  const durations = (["ttl", "staleWhileRevalidate", "timeout"] as const).map((name) => [name, options[name].trim()]);
+  return {
+    source,
+    ...(form.size.trim() !== "" && { bytesMax: parseSize(form.size) }),
+    ...Object.fromEntries(durations.filter(([, text]) => text !== "")),
+    ...(options.followCacheControl && { followCacheControl: true }),
+    ...(options.passContentType && { passContentType: true }),
+  };
+}
+
+function exactSize(bytes: number): string {
+  const power = units.findLastIndex((_, each) => bytes % 1024 ** each === 0);
+  return `${bytes / 1024 ** power} ${units[power]}`;
+}
+
+function parseSize(text: string): number {
+  const [, amount, unit = "B"] = /^(\d+(?:\.\d+)?) *([a-z]+)?$/i.exec(text.trim()) ?? [];
+  const power = units.findIndex((each) => each.toLowerCase() === unit.toLowerCase());
+  const bytes = Math.round(Number(amount) * 1024 ** power);
+  if (power >= 0 && bytes >= 1 && Number.isSafeInteger(bytes)) return bytes;
+  throw new BalsaError("BAD_REQUEST", "the memory limit takes a size in B, KiB, MiB or GiB, such as 64 MiB");
+}

@@ -1,0 +1,128 @@
+/**
+ * @module
+ * Creates a token and shows its secret, which the page keeps only while that dialog is open.
+ */
+
+import type { VNode } from "preact";
+import { useRef, useState } from "preact/hooks";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { useSession } from "../../api/index.ts";
+import { Button, Checkbox, Dialog, Field, Notice, visibleText } from "../../ui/index.ts";
+import { Change, type Changes } from "./change.tsx";
+import { isDotSegment } from "./model/paths.ts";
+import { emptyTokenForm, type PrefixesForm, prefixWarning, type TokenForm, tokenBodyOf } from "./model/token-form.ts";
+
+export interface NewToken {
+  readonly name: string;
+  /** The secret. */
+  readonly token: string;
+}
+
+interface CreateProps {
+  readonly changes: Changes;
+  readonly onCreated: (created: NewToken) => void;
+}
+
+export function CreateToken({ changes, onCreated }: CreateProps): VNode {
+  const { api } = useSession();
+  const [form, setForm] = useState(emptyTokenForm);
+  const set = (fields: Partial<TokenForm>): void => setForm((last) => ({ ...last, ...fields }));
+  const body = tokenBodyOf(form);
+  const nameError = isDotSegment(body.name) ? "A browser could not revoke a token with this name." : undefined;
+  const run = async (): Promise<string> => {
+    onCreated(await api.json<NewToken>("POST", "/token", { body }).catch(explainLostSecret));
+    return `The token ${visibleText(body.name)} was created.`;
+  };
+  return (
+    <Change changes={changes} title="Create a token" action="Create" disabled={nameError !== undefined} run={run}>
+      <Field label="Name" value={form.name} onInput={(name) => set({ name })} error={nameError} required />
+      <Checkbox label="Admin: everything" checked={form.admin} onChange={(admin) => set({ admin })} />
+      {!form.admin && (
+        <>
+          <Checkbox
+            label="Observe: status, metrics and members"
+            checked={form.observe}
+            onChange={(observe) => set({ observe })}
+          />
+          <PrefixesField verb="Read" form={form.read} onChange={(read) => set({ read })} />
+          <PrefixesField verb="Write" form={form.write} onChange={(write) => set({ write })} />
+        </>
+      )}
+      <Field
+        label="Expires after"
+        value={form.ttl}
+        onInput={(ttl) => set({ ttl })}
+        placeholder="Never"
+        hint="Such as 12h or 90d."
+      />
+    </Change>
+  );
+}
+
+function explainLostSecret(error: unknown): never {
+  if (!(error instanceof BalsaError) || error.outcome !== "unknown") throw error;
+  const advice = "If the token appears in the list, its secret is lost: revoke it, and create it again.";
+  throw new BalsaError(error.code, `${error.message}. ${advice}`, error.outcome);
+}
+
+interface PrefixesProps {
+  readonly verb: "Read" | "Write";
+  readonly form: PrefixesForm;
+  readonly onChange: (form: PrefixesForm) => void;
+}
+
+function PrefixesField({ verb, form, onChange }: PrefixesProps): VNode {
+  const warning = prefixWarning(form);
+  const hint = verb === "Read" ? "One per line, such as config/" : "One per line. Writing does not include reading.";
+  return (
+    <div class="prefixes">
+      <Checkbox label={`${verb} all keys`} checked={form.isAll} onChange={(isAll) => onChange({ ...form, isAll })} />
+      {!form.isAll && (
+        <Field
+          label={`${verb} prefixes`}
+          value={form.lines}
+          onInput={(lines) => onChange({ ...form, lines })}
+          hint={warning === undefined ? hint : <strong class="caution">{warning}</strong>}
+          rows={2}
+          mono
+        />
+      )}
+    </div>
+  );
+}
+
+export function Secret({ created, onClose }: { readonly created: NewToken; readonly onClose: () => void }): VNode {
+  const secret = useRef<HTMLPreElement>(null);
+  const [status, setStatus] = useState("");
+  const copy = async (): Promise<void> => {
+    try {
+      await navigator.clipboard.writeText(created.token);
+      setStatus("Copied.");
+    } catch {
+      // Only pages on HTTPS or loopback have a clipboard.
+      if (secret.current !== null) getSelection()?.selectAllChildren(secret.current);
+      setStatus("Selected. Copy it with the keyboard.");
+    }
+  };
+  return (
+    <Dialog title={`The secret of ${visibleText(created.name)}`} onClose={onClose}>
+      <div class="stack">
+        <Notice tone="warn" title="Copy it now">
+          It is shown only once: the cluster stores only its hash.
+        </Notice>
+        <pre ref={secret} class="secret">
+          {created.token}
+        </pre>
+        <div class="row end">
+          <span class="muted" role="status">
+            {status}
+          </span>
+          <Button onClick={() => void copy()}>Copy</Button>
+          <Button kind="primary" onClick={onClose}>
+            Done
+          </Button>
+        </div>
+      </div>
+    </Dialog>
+  );
+}
