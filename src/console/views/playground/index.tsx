@@ -4,9 +4,9 @@
  */
 
 import type { VNode } from "preact";
-import { useEffect, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 import type { PlaygroundAction, PlaygroundNode, PlaygroundState } from "../../../base/playground.ts";
-import { useAction, usePoll, useSession } from "../../api/index.ts";
+import { usePoll, useSession } from "../../api/index.ts";
 import {
   Badge,
   Button,
@@ -15,16 +15,15 @@ import {
   Facts,
   Forbidden,
   formatCount,
-  formatTime,
   Loaded,
   Page,
   Problem,
   type Tone,
 } from "../../ui/index.ts";
-import { changesBetween, leaderOf, summaryOf } from "./changes.ts";
+import { LiveCluster } from "../cluster/index.tsx";
+import { leaderOf, summaryOf } from "./summary.ts";
 
-const pollMs = 400;
-const eventsMax = 30;
+const pollMs = 500;
 /** A restart waits up to 10 s for the old process. */
 const actionTimeoutMs = 20_000;
 
@@ -66,10 +65,8 @@ function Playground(): VNode {
               <NodeCard key={node.id} node={node} isLeader={node === leaderOf(nodes)} onChange={polled.refresh} />
             ))}
           </div>
-          <div class="playground-notes">
-            <Events nodes={nodes} />
-            <Suggestions />
-          </div>
+          <LiveCluster />
+          <Suggestions />
         </>
       )}
     </Loaded>
@@ -101,13 +98,12 @@ const actions: Readonly<Record<PlaygroundAction, { readonly text: string; readon
 
 function NodeCard({ node, isLeader, onChange }: NodeCardProps): VNode {
   const { api } = useSession();
-  const { error, run } = useAction();
+  const [error, setError] = useState<unknown>();
   const { id, state, status, partitioned } = node;
-  // Not awaited by `run`, so that Kill works while a restart waits for the process.
+  // Actions may overlap, so that Kill works while a restart waits for the process.
   const act = (action: PlaygroundAction): void => {
-    const request = api.json("POST", `/playground/${id}/${action}`, { timeoutMs: actionTimeoutMs }).then(onChange);
-    const report = (): void => run(() => request);
-    void request.then(report, report);
+    setError(undefined);
+    api.json("POST", `/playground/${id}/${action}`, { timeoutMs: actionTimeoutMs }).then(onChange, setError);
   };
   const button = (action: PlaygroundAction, disabled = false): VNode => (
     <Button
@@ -152,41 +148,6 @@ function NodeCard({ node, isLeader, onChange }: NodeCardProps): VNode {
         <Problem error={error} />
       </Card>
     </div>
-  );
-}
-
-interface History {
-  readonly nodes: readonly PlaygroundNode[];
-  /** Newest first. */
-  readonly events: readonly { readonly id: number; readonly atMs: number; readonly text: string }[];
-}
-
-function Events({ nodes }: { readonly nodes: readonly PlaygroundNode[] }): VNode {
-  const [{ events }, setHistory] = useState<History>({ nodes, events: [] });
-  useEffect(() => {
-    setHistory((last) => {
-      const firstId = (last.events[0]?.id ?? 0) + 1;
-      const added = changesBetween(last.nodes, nodes).map((text, at) => ({ id: firstId + at, atMs: Date.now(), text }));
-      return { nodes, events: [...added.reverse(), ...last.events].slice(0, eventsMax) };
-    });
-  }, [nodes]);
-  return (
-    <Card title="What happened">
-      {events.length === 0 ? (
-        <Empty title="Nothing yet">Each change of a process or a role appears here.</Empty>
-      ) : (
-        <ol class="playground-events">
-          {events.map(({ id, atMs, text }) => (
-            <li key={id}>
-              <time class="muted" title={formatTime(atMs)}>
-                {new Date(atMs).toLocaleTimeString()}
-              </time>
-              {text}
-            </li>
-          ))}
-        </ol>
-      )}
-    </Card>
   );
 }
 

@@ -1,0 +1,21 @@
+/**
+ * @module
+ * Sums up what the playground's nodes report about themselves.
+ */
+
+import type { PlaygroundNode } from "../../../base/playground.ts";
+
+/** A node that another has replaced may still report itself as leader, in an older term. */
+export function leaderOf(nodes: readonly PlaygroundNode[]): PlaygroundNode | undefined {
+  const term = Math.max(...nodes.map(({ status }) => status?.term ?? 0));
+  return nodes.find(({ status }) => status?.role === "leader" && status.term === term);
+}
+
+export function summaryOf(nodes: readonly PlaygroundNode[]): string {
+  const leader = leaderOf(nodes);
+  const connected = nodes.filter(
+    ({ state, partitioned }) => (state === "running" || state === "starting") && (!partitioned || nodes.length === 1),
+  );
+  const head = leader?.status ? `The leader is ${leader.id}, in term ${leader.status.term}` : "There is no leader";
+  return `${head}. Nodes that are up and connected: ${connected.length} of ${nodes.length}.`;
+}

@@ -1,0 +1,187 @@
+/**
+ * @module
+ * The console in a real Chromium, against three node processes. The tests share the browser and the cluster.
+ */
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, afterEach, before, beforeEach, describe, it } from "mocha";
+import type { Browser, Locator, Page } from "playwright-core";
+import { freePortRange } from "../../../scripts/stage/ports.ts";
+import type { PlaygroundNode, PlaygroundState } from "../../../src/base/playground.ts";
+import { BalsaClient } from "../../../src/client/index.ts";
+import { findChromium, launchChromium, recordProblems } from "../../support/browser.ts";
+import { processExists, RunningCluster } from "../../support/cluster/running-cluster.ts";
+import { until } from "../../support/until.ts";
+
+let directory = "";
+let cluster: RunningCluster;
+let browser: Browser;
+let client: BalsaClient;
+let nodeUrls: readonly string[] = [];
+let page: Page;
+let problems: string[];
+
+async function startCluster(): Promise<void> {
+  const port = await freePortRange(6);
+  const config = join(directory, "config.json");
+  writeFileSync(config, JSON.stringify({ tokens: "accepted" }));
+  const ports = ["--http-port", String(port), "--raft-port", String(port + 3)];
+  cluster = new RunningCluster(["--playground", "--data", join(directory, "data"), "--config", config, ...ports]);
+  nodeUrls = [0, 1, 2].map((at) => `http://127.0.0.1:${port + at}`);
+  client = new BalsaClient({ endpoints: [...nodeUrls] });
+  await cluster.ready();
+}
+
+/** Waits until a connected node other than `formerId` leads. */
+function untilLeader(formerId?: string): Promise<PlaygroundNode> {
+  return until("a leader", async () => {
+    const { nodes } = (await (await fetch(`${cluster.playground}/playground`)).json()) as PlaygroundState;
+    return nodes.find(({ id, status }) => id !== formerId && status?.role === "leader");
+  });
+}
+
+const button = (name: string): Locator => page.getByRole("button", { name, exact: true });
+const link = (name: string): Locator => page.getByRole("link", { name, exact: true }).first();
+const region = (name: string): Locator => page.getByRole("region", { name, exact: true });
+const open = (route: string): Promise<unknown> => page.goto(`${cluster.playground}/ui#${route}`);
+const shows = (where: Locator | Page, text: string | RegExp): Promise<void> => where.getByText(text).first().waitFor();
+
+async function storedText(key: string): Promise<string> {
+  return await (await fetch(`${cluster.playground}/key/${key}`)).text();
+}
+
+describe("the console in Chromium", function () {
+  this.timeout(120_000);
+
+  before(async function () {
+    const path = findChromium();
+    if (path === undefined) {
+      process.stdout.write("    skipped: no Chromium is on the PATH, and CHROMIUM names none\n");
+      this.skip();
+    }
+    directory = mkdtempSync(join(tmpdir(), "balsa-browser-"));
+    await startCluster();
+    browser = await launchChromium(path);
+  });
+
+  after(async () => {
+    if (directory === "") return;
+    client.close();
+    await Promise.all([browser?.close(), cluster.end()]);
+    rmSync(directory, { recursive: true, force: true });
+  });
+
+  beforeEach(async () => {
+    page = await browser.newPage({ reducedMotion: "reduce" });
+    problems = recordProblems(page, [cluster.playground, ...nodeUrls]);
+  });
+
+  afterEach(async () => {
+    await page.close();
+    expect(problems).to.deep.equal([]);
+  });
+
+  it("edits a key, and shows a conflict instead of overwriting another writer's value", async () => {
+    await client.put("edit/colour", "red");
+    await open("/keys");
+    await link("edit/").click();
+    await link("edit/colour").click();
+    await button("Edit").click();
+    await page.getByLabel("Value", { exact: true }).fill("green");
+    await button("Save").click();
+    await shows(region("Content"), "green");
+    expect(await storedText("edit/colour")).to.equal("green");
+
+    await button("Edit").click();
+    await page.getByLabel("Value", { exact: true }).fill("mine");
+    await client.put("edit/colour", "theirs");
+    await shows(page.getByRole("table", { name: "History" }), "theirs");
+    await button("Save").click();
+    await shows(page.getByRole("alert"), /Conflict/);
+    await shows(region("Stored content"), "theirs");
+    expect(await page.getByLabel("Value", { exact: true }).inputValue()).to.equal("mine");
+    expect(await storedText("edit/colour")).to.equal("theirs");
+  });
+
+  it("shows hostile keys and values as text", async () => {
+    const markup = '<img src=x onerror="alert(1)"><script>alert(2)</script>';
+    const cases: readonly (readonly [key: string | Uint8Array, shown: string])[] = [
+      [`hostile/${markup}`, `hostile/${markup}`],
+      ["hostile/../a//b?c#d", "hostile/../a//b?c#d"],
+      ["hostile/\u202etxt.exe\n", "hostile/\\u{202e}txt.exe\\n"],
+      [Buffer.from("hostile/\xff\x00", "latin1"), "hostile/\\xff\\x00"],
+    ];
+    for (const [at, [key]] of cases.entries()) await client.put(key, `${at} ${markup}`);
+    await open("/keys?prefix=hostile/&flat=true");
+    for (const [at, [, shown]] of cases.entries()) {
+      await page.getByRole("table", { name: "Keys" }).getByRole("link").filter({ hasText: shown }).click();
+      await shows(region("Content"), `${at} ${markup}`);
+      expect(await region("Details").getByRole("heading").textContent()).to.equal(shown);
+      expect(await page.locator("main img, main script").count()).to.equal(0);
+    }
+  });
+
+  it("shows a narrow token only its keys, and offers it no edit and no playground", async () => {
+    await client.put("team/plan", "ours");
+    await client.put("private/plan", "theirs");
+    const { token } = await client.tokens.create("narrow", { read: ["team/"] });
+    await open("/keys");
+    await link("private/").waitFor();
+    await button("Sign in").click();
+    await page.getByLabel("Token").fill(token);
+    await page.keyboard.press("Enter");
+    await button("Sign out").waitFor();
+    await link("team/plan").click();
+    await shows(region("Content"), "ours");
+    expect(await page.locator("main").textContent()).not.to.include("private");
+    expect(await button("Edit").count()).to.equal(0);
+    await open("/keys?key=private/plan");
+    await shows(region("Details"), "Not allowed with this token");
+    await open("/playground");
+    await shows(page, "This needs an admin token");
+    const kill = { method: "POST", headers: { authorization: `Bearer ${token}` } };
+    expect((await fetch(`${cluster.playground}/playground/n1/kill`, kill)).status).to.equal(403);
+  });
+
+  it("kills the leader whose address was opened, sees the new one, and restarts the old one", async () => {
+    await client.put("survivor", "acknowledged");
+    const { id, url, pid } = await untilLeader();
+    await page.goto(url);
+    await link("Playground").click();
+    await shows(page, `The leader is ${id}`);
+    await button(`Kill ${id}`).click();
+    await shows(region(id), /^down$/);
+    expect(processExists(pid ?? 0)).to.equal(false);
+    const successor = await untilLeader(id);
+    await shows(page, `The leader is ${successor.id}`);
+    await shows(page.getByRole("list", { name: "Recent events" }), `${successor.id} leads in term`);
+    await link("Cluster").click();
+    const rows = page.getByRole("table", { name: "Nodes" }).getByRole("row");
+    await shows(rows.filter({ hasText: successor.id }), /^Leader$/);
+    await shows(rows.filter({ hasText: id }), /^Down$/);
+    await open("/keys?key=survivor");
+    await shows(region("Content"), "acknowledged");
+    await link("Playground").click();
+    await button(`Restart ${id}`).click();
+    await shows(region(id), /^running$/);
+  });
+
+  for (const [fault, repair] of [
+    ["Partition", "Heal"],
+    ["Pause", "Resume"],
+  ] as const) {
+    it(`replaces the leader after ${fault}, and takes it back after ${repair}`, async () => {
+      const { id } = await untilLeader();
+      await open("/playground");
+      await button(`${fault} ${id}`).click();
+      const successor = await untilLeader(id);
+      await shows(page, `The leader is ${successor.id}`);
+      expect((await fetch(`${cluster.playground}/key/${fault}`, { method: "PUT", body: "1" })).status).to.equal(204);
+      await button(`${repair} ${id}`).click();
+      await shows(region(id), new RegExp(`^(?!${id})n\\d$`));
+    });
+  }
+});
