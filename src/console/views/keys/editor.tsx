@@ -8,7 +8,7 @@ import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../../../client/api/item.ts";
 import { mayRead, mayWrite, useAction, useSession } from "../../api/index.ts";
-import { Button, Checkbox, Field, Notice, navigate, Problem, Select } from "../../ui/index.ts";
+import { Button, Checkbox, Field, KeyText, Notice, navigate, Problem, Select } from "../../ui/index.ts";
 import { type Edit, useEdit } from "./edits.ts";
 import { type Draft, draftAs, type Format, lineDraftOf, type Parsed, parseDraft } from "./model/draft.ts";
 import { readItem } from "./model/history.ts";
@@ -54,6 +54,7 @@ const hints: Readonly<Record<Format, string | undefined>> = {
 export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly onSaved: () => void }): VNode {
   const { identity } = useSession();
   const [edit = { base: undefined, draft: { format: "text", text: "" } }, setEdit] = useEdit("new");
+  const [unreadable, setUnreadable] = useState<Uint8Array>();
   const start = [folderOf(route.prefix), route.prefix, ...identity.write].find((each) => mayWrite(identity, each));
   const name = edit.name ?? lineDraftOf(start ?? route.prefix);
   const setName = (change: Partial<Draft>): void => setEdit({ ...edit, name: { ...name, ...change } });
@@ -63,16 +64,23 @@ export function NewKey({ route, onSaved }: { readonly route: KeysRoute; readonly
   };
   const open = (key: Uint8Array): void => {
     onSaved();
-    close({ key });
+    if (mayRead(identity, key)) return close({ key });
+    setEdit(undefined);
+    setUnreadable(key);
   };
   const onEdit = (next: Edit | undefined): void => (next ? setEdit(next) : close({ ...route, isNew: false }));
   return (
     <Panel title="New key">
+      {unreadable !== undefined && (
+        <Notice tone="good" title="The key was created">
+          Your token may not read <KeyText value={unreadable} max={120} />.
+        </Notice>
+      )}
       <Editor name={parseDraft(name)} edit={edit} onEdit={onEdit} onSaved={open}>
         <div class="prefix-form">
           <Field label="Key" mono required value={name.text} onInput={(text) => setName({ text })} />
           <Checkbox
-            label="Escapes, as \xff"
+            label="With escapes (\xff)"
             checked={name.format === "escaped"}
             onChange={(isEscaped) => setName({ format: isEscaped ? "escaped" : "text" })}
           />

@@ -5,7 +5,7 @@
 
 import type { VNode } from "preact";
 import { mayRead, useConnection, useSession } from "../../api/index.ts";
-import { Button, navigate, Page, useRoute } from "../../ui/index.ts";
+import { Button, Empty, navigate, Page, useRoute } from "../../ui/index.ts";
 import { Changes } from "./changes.tsx";
 import { NewKey } from "./editor.tsx";
 import { KeyList } from "./key-list.tsx";
@@ -21,6 +21,7 @@ export function KeysView(): VNode {
   const live = useLive(route);
   const isStale = useConnection().state === "no-quorum";
   const { key, isNew } = route;
+  const isReadable = mayRead(identity, route.prefix);
   const hasPanel = isNew || key !== undefined;
   const newKey = identity.write.length > 0 && (
     <Button kind={hasPanel ? "plain" : "primary"} onClick={() => navigate(keysHref({ ...route, isNew: true }))}>
@@ -37,9 +38,21 @@ export function KeysView(): VNode {
       <div class={hasPanel ? "keys has-panel" : "keys"}>
         <KeyList route={route} live={live} />
         <div class="stack">
+          {hasPanel && (
+            <a class="back" href={keysHref({ ...route, key: undefined, isNew: false })}>
+              Back to the list
+            </a>
+          )}
           {isNew && <NewKey route={route} onSaved={live.reload} />}
           {!isNew && key !== undefined && <KeyPanel key={hexOf(key)} name={key} route={route} live={live} />}
-          {mayRead(identity, route.prefix) && <Changes route={route} live={live} />}
+          {isReadable && <Changes route={route} live={live} />}
+          {!isReadable && !hasPanel && identity.read.length > 0 && (
+            <div class="card">
+              <Empty title="Choose a prefix">
+                Keys and live changes appear for the prefixes that your token may read.
+              </Empty>
+            </div>
+          )}
         </div>
       </div>
     </Page>

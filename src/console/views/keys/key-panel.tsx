@@ -14,6 +14,7 @@ import { HistoryCard } from "./history.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
 import { draftOf } from "./model/draft.ts";
 import { type History, readHistory, readItem } from "./model/history.ts";
+import { isSame } from "./model/key-bytes.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
 import { deleteKey } from "./model/writes.ts";
@@ -112,9 +113,13 @@ function useKeyState(name: Uint8Array, live: Live, saves: number): { polled: Pol
   const polled = useLiveLoad<KeyState>(
     async (options) => {
       const read = await readItem(client, name, options);
-      const known = loaded.history?.items ?? [];
-      // An unchanged item stays the same object, so its value is not rendered again.
-      const item = known.find(({ modRevision }) => modRevision === read?.modRevision) ?? read;
+      const items = loaded.history?.items ?? [];
+      const same = items.find(({ modRevision }) => modRevision === read?.modRevision);
+      // A cluster that was bootstrapped again uses the same revisions for other values.
+      const isOtherCluster = same !== undefined && read !== undefined && !isSame(same.value, read.value);
+      const known = isOtherCluster ? [] : items;
+      // An unchanged value stays the same object, so it is not rendered again.
+      const item = read && same && !isOtherCluster ? { ...read, value: same.value } : read;
       const newest = item ?? known[0];
       if (newest !== undefined)
         loaded.history = await readHistory(client, newest, { count: loaded.count, known, signal: options.signal });

@@ -78,12 +78,11 @@ export function PrefixForm({ route }: { readonly route: KeysRoute }): VNode {
   return (
     <form class="prefix-form" onSubmit={onSubmit}>
       <Field
-        label="Prefix"
+        label={draft.format === "escaped" ? "Prefix, with escapes" : "Prefix"}
         mono
         value={draft.text}
         onInput={onInput}
         placeholder="The start of a key"
-        hint={draft.format === "escaped" ? "This prefix is written with escapes." : undefined}
         error={"problem" in parsed ? parsed.problem : undefined}
       />
       <Checkbox

@@ -8,7 +8,7 @@ import type { KeyHead } from "../../../../client/api/item.ts";
 import type { Compare } from "../../../../client/api/transaction.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
 import { keyPath } from "../../../../client/support/bytes.ts";
-import { type Api, codeOf, errorOf } from "../../../api/api.ts";
+import { type Api, errorOf } from "../../../api/api.ts";
 
 interface Writer {
   readonly client: Pick<KeyClient, "txn">;
@@ -27,11 +27,11 @@ export async function saveKey(
   try {
     return (await client.txn({ if: [isAt(key, base?.modRevision ?? 0)], then: [{ put }] })).succeeded;
   } catch (cause) {
+    const rejection = cause instanceof BalsaError && cause.outcome === "not-applied" ? cause.code : undefined;
     if (base === undefined || base.lease === null) throw cause;
     // The key was deleted with its lease.
-    if (codeOf(cause) === "LEASE_NOT_FOUND") return false;
-    const isForbidden = cause instanceof BalsaError && cause.code === "FORBIDDEN" && cause.outcome === "not-applied";
-    if (!isForbidden) throw cause;
+    if (rejection === "LEASE_NOT_FOUND") return false;
+    if (rejection !== "FORBIDDEN") throw cause;
     return await putKeepingLease(api, base, value);
   }
 }
