@@ -29,11 +29,7 @@ export function KeysView(): VNode {
     </Button>
   );
   return (
-    <Page
-      title="Keys"
-      description={isStale && "This is the node's own copy, which may be out of date."}
-      actions={newKey}
-    >
+    <Page title="Keys" description={isStale && "What is shown may be out of date."} actions={newKey}>
       <Breadcrumbs route={route} />
       <div class={hasPanel ? "keys has-panel" : "keys"}>
         <KeyList route={route} live={live} />
@@ -48,9 +44,7 @@ export function KeysView(): VNode {
           {isReadable && <Changes route={route} live={live} />}
           {!isReadable && !hasPanel && identity.read.length > 0 && (
             <div class="card">
-              <Empty title="Choose a prefix">
-                Keys and live changes appear for the prefixes that your token may read.
-              </Empty>
+              <Empty title="Choose a prefix">Keys and live changes appear once one of your prefixes is open.</Empty>
             </div>
           )}
         </div>

@@ -69,14 +69,16 @@ export function useLive({ prefix, key }: KeysRoute): Live {
 
 /**
  * Like `usePoll`, but loads when `count` changes, and when the watch starts. It polls only while there is no watch.
- * Without a quorum it reads this node's own state.
+ * Without a quorum it reads this node's own state, except with a token: the node may have missed its revocation.
  */
 export function useLiveLoad<T>(
   load: (options: ScanOptions) => Promise<T>,
   { state, count }: { state: Live["state"]; count: number },
   inputs: readonly unknown[],
 ): Polled<T> {
-  const level: ScanOptions["level"] = useConnection().state === "no-quorum" ? "stale" : "linearizable";
+  const isAnonymous = useSession().identity.name === null;
+  const isCutOff = useConnection().state === "no-quorum";
+  const level: ScanOptions["level"] = isCutOff && isAnonymous ? "stale" : "linearizable";
   const latest = useRef({ load, level, count, loading: 0 }).current;
   Object.assign(latest, { load, level });
   const trackedLoad = async (signal: AbortSignal): Promise<T> => {
