@@ -7,6 +7,7 @@ import type { ComponentChildren, VNode } from "preact";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type ErrorCode, errorKinds } from "../../base/errors/codes.ts";
+import { withoutCall } from "../../client/support/call-error.ts";
 import { codeOf } from "../api/api.ts";
 import { useConnection } from "../api/session.ts";
 import type { Polled } from "../api/use-poll.ts";
@@ -66,10 +67,15 @@ export function Problem({ error, isWrite }: { readonly error: unknown; readonly 
   const isLost = code === "UNREACHABLE" || code === "CONNECTION_LOST";
   return (
     <Notice tone="bad" title={title}>
-      {!isLost && visibleText(messageOf(error))}
+      {!isLost && detailOf(error)}
       {isUnknown && <p>The change may have been applied. Check before you try again.</p>}
     </Notice>
   );
+}
+
+/** Omits the name of the client's method, which the user did not call. */
+function detailOf(error: unknown): string {
+  return visibleText(error instanceof BalsaError ? withoutCall(error) : messageOf(error));
 }
 
 interface LoadedProps<T> {
@@ -82,8 +88,7 @@ export function Loaded<T>({ polled: { data, error }, children }: LoadedProps<T>)
   const { state } = useConnection();
   // The shell's banner explains these.
   const isOutage = state === "lost" || state === "no-quorum";
-  if (codeOf(error) === "FORBIDDEN")
-    return <Empty title="Not allowed with this token">{visibleText(messageOf(error))}</Empty>;
+  if (codeOf(error) === "FORBIDDEN") return <Empty title="Not allowed with this token">{detailOf(error)}</Empty>;
   if (data !== undefined)
     return (
       <>
