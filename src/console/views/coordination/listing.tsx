@@ -162,7 +162,7 @@ export function Moment({ atMs }: { readonly atMs: number }): VNode {
   useNow();
   return (
     <span class="moment">
-      <span>{formatRelative(atMs, Date.now())}</span> <span class="muted small-text">{formatTime(atMs)}</span>
+      <span>{formatRelative(atMs, Date.now())}</span> <span class="muted small-text wide-only">{formatTime(atMs)}</span>
     </span>
   );
 }

@@ -82,7 +82,7 @@ function Waiters({ line, isTooLong }: Contenders): VNode {
   return (
     <span class="row">
       <Badge tone="info">{formatCount(waiters.length)} waiting</Badge>
-      <span class="row wide-only">
+      <span class="row waiters wide-only">
         {waiters.slice(0, waitersInList).map((waiter) => (
           <LeaseLink key={waiter.createRevision} id={waiter.lease} />
         ))}
