@@ -1,7 +1,9 @@
+import { once } from "node:events";
 import { mkdtemp, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { Agent, request } from "node:https";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { text } from "node:stream/consumers";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { secretCaPem } from "../../../src/base/tls/secret-credentials.ts";
@@ -91,6 +93,17 @@ describe("a cluster with a secret", function () {
     await until("n2 votes", async () =>
       (await admin.members.list()).every(({ role }) => role === "voter") ? true : undefined,
     );
+    const { token } = await admin.tokens.create("console", { observe: true });
+    const asObserver = {
+      agent: new Agent({ ca: await secretCaPem(secret) }),
+      servername: "localhost",
+      auth: `:${token}`,
+    };
+    await until("the status of n2 at n1", async () => {
+      const [response] = await once(request(`${first.httpUrl}/cluster/status`, asObserver).end(), "response");
+      const { members } = JSON.parse(await text(response));
+      return members?.[1]?.status?.id === "n2" ? true : undefined;
+    });
     const rounds = [[secret, next], [next, secret], [next]];
     for (const [round, list] of rounds.entries()) {
       for (const id of ["n1", "n2"])

@@ -102,9 +102,16 @@ describe("console: the state of the cluster", () => {
     expect(events).to.deep.equal([]);
   });
 
+  it("does not call it a catch-up while a follower loses ground", () => {
+    const linkAt = (leader: number, own: number): unknown =>
+      poll(leads("n1", 1, leader), follows("n1", 1, own)).nodes[1]?.link;
+    const links = [linkAt(10, 10), linkAt(50, 10), linkAt(90, 10), linkAt(130, 20), linkAt(130, 100), linkAt(130, 130)];
+    expect(links).to.deep.equal(["in-sync", "in-sync", "behind", "behind", "catching-up", "in-sync"]);
+  });
+
   it("shows a catch-up on a scale that stays until it ends", () => {
     const pollWith = (n3: Given): ClusterState => poll(leads("n1", 1, 1_010), follows("n1", 1, 1_010), n3);
-    poll(leads("n1"), follows("n1"), follows("n1"));
+    expect(poll(leads("n1"), follows("n1"), follows("n1")).span).to.equal(10);
     expect(pollWith("stopped").span).to.equal(1_000);
     pollWith({ uptimeMs: 100 });
     expect(events).to.deep.equal(["n3 has restarted"]);

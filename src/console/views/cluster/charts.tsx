@@ -6,7 +6,7 @@
 import type { VNode } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
 import UPlot from "uplot";
-import { Card, formatBytes, formatCount, formatDuration, Loaded, type Tone } from "../../ui/index.ts";
+import { Card, formatBytes, formatCount, formatDuration, formatTime, Loaded, type Tone } from "../../ui/index.ts";
 import { useChartPoints, useWidth } from "./hooks.ts";
 import { type ChartPoint, type Field, windowMs } from "./series.ts";
 
@@ -133,7 +133,6 @@ function colour(name: string): () => string {
 
 function optionsOf({ lines, format, steps }: ChartKind, onPoint: (at: number | null) => void): UPlot.Options {
   const axis = { stroke: colour("muted"), font: "11px system-ui, sans-serif", ticks: { show: false }, gap: 4 };
-  const clock = (atMs: number): string => new Date(atMs).toTimeString().slice(0, 8);
   return {
     width: 200,
     height,
@@ -147,7 +146,7 @@ function optionsOf({ lines, format, steps }: ChartKind, onPoint: (at: number | n
       y: { range: (_plot, _min, max) => [0, max > 0 ? max * 1.15 : 1] },
     },
     axes: [
-      { ...axis, size: 24, gap: 9, space: 80, grid: { show: false }, values: (_, times) => times.map(clock) },
+      { ...axis, size: 24, gap: 9, space: 80, grid: { show: false }, values: clockLabels },
       {
         ...axis,
         ...(steps && { incrs: steps }),
@@ -168,6 +167,12 @@ function optionsOf({ lines, format, steps }: ChartKind, onPoint: (at: number | n
       })),
     ],
   };
+}
+
+/** Omits a label that the right edge would clip. */
+function clockLabels(plot: UPlot, times: number[]): string[] {
+  const end = plot.bbox.width / UPlot.pxRatio - 24;
+  return times.map((atMs) => (plot.valToPos(atMs, "x") > end ? "" : formatTime(atMs).slice(-8)));
 }
 
 function timeRange(firstMs = Date.now(), lastMs = firstMs): [number, number] {

@@ -49,9 +49,9 @@ export type NodeRole = NodeStatus["role"] | "learner" | "stopped" | "silent" | "
 
 /**
  * A node's link to the leader. `none`: it leads, or no node does. `connecting`: it does not follow the leader, which is
- * `cut` if it lasts. `unknown`: neither end reports on it.
+ * `cut` if it lasts. `unknown`: neither end reports on it. `behind`: it was in sync, and has not halved its lag in any poll since.
  */
-export type Link = "none" | "in-sync" | "catching-up" | "snapshot" | "connecting" | "cut" | "unknown";
+export type Link = "none" | "in-sync" | "behind" | "catching-up" | "snapshot" | "connecting" | "cut" | "unknown";
 
 export interface NodeState extends MemberReport {
   readonly role: NodeRole;
@@ -108,11 +108,9 @@ export function nextState(previous: ClusterState | undefined, report: ClusterRep
       known,
       lag:
         applied === undefined ? progressOf(leader?.status, member.id)?.lagEntries : Math.max(0, commitIndex - applied),
-      link: linkOf(member, leader, before?.link, previous?.commitIndex ?? 0),
+      link: linkOf(member, leader, before, previous?.commitIndex ?? 0),
     };
   });
-  const lags = nodes.flatMap(({ link, lag }) => (link === "in-sync" || link === "none" ? [] : (lag ?? 0)));
-  const isBehind = lags.some((lag) => lag > logCells);
   return {
     atMs,
     selfId: report.id,
@@ -123,13 +121,15 @@ export function nextState(previous: ClusterState | undefined, report: ClusterRep
     revision: highest("revision"),
     isCommitting: previous !== undefined && commitIndex > previous.commitIndex,
     leaderlessSinceMs: leaderId === null ? (previous?.leaderlessSinceMs ?? atMs) : undefined,
-    span: Math.max(
-      isBehind ? (previous?.span ?? 0) : 0,
-      logCells,
-      // Under load, every node trails by the entries in flight. They get a part of the picture, not all of it.
-      ...nodes.map(({ link, lag = 0, status }) => (link === "in-sync" && status ? 4 * lag : lag)),
-    ),
+    span: Math.min(commitIndex, spanOf(nodes, previous?.span ?? 0)),
   };
+}
+
+function spanOf(nodes: readonly NodeState[], previousSpan: number): number {
+  const isBehind = nodes.some(({ link, lag = 0 }) => link !== "in-sync" && link !== "none" && lag > logCells);
+  // Under load, every node trails by the entries in flight. They get a part of the picture, not all of it.
+  const lags = nodes.map(({ link, role, lag = 0 }) => (link === "in-sync" || role === "leader" ? 4 * lag : lag));
+  return Math.max(logCells, isBehind ? previousSpan : 0, ...lags);
 }
 
 /**
@@ -158,7 +158,7 @@ function progressOf(leader: NodeStatus | undefined, id: string): Progress | unde
 function linkOf(
   { id, status, error }: MemberReport,
   leader: { readonly id: string; readonly status: NodeStatus | undefined } | undefined,
-  before: Link | undefined,
+  before: NodeState | undefined,
   committedBefore: number,
 ): Link {
   if (leader === undefined || leader.id === id) return "none";
@@ -166,10 +166,13 @@ function linkOf(
   if (status === undefined) return error?.kind === "stopped" || isUnreachable ? "cut" : "unknown";
   if (status.leader?.id !== leader.id || isUnreachable) {
     const isStarting = (status.uptimeMs ?? 0) < startMs;
-    return !isStarting && (before === "connecting" || before === "cut") ? "cut" : "connecting";
+    return !isStarting && (before?.link === "connecting" || before?.link === "cut") ? "cut" : "connecting";
   }
   if (status.repairs?.some(({ kind }) => kind === "snapshot-install") === true) return "snapshot";
-  return (status.appliedIndex ?? 0) < committedBefore ? "catching-up" : "in-sync";
+  const { appliedIndex = 0 } = status;
+  if (appliedIndex >= committedBefore) return "in-sync";
+  const hasGained = committedBefore - appliedIndex < (before?.lag ?? 0) / 2;
+  return before?.link === "in-sync" || (before?.link === "behind" && !hasGained) ? "behind" : "catching-up";
 }
 
 export type Health = "healthy" | "degraded" | "electing" | "no-quorum";

@@ -59,6 +59,7 @@ function roleChange(old: NodeState, node: NodeState): Label | undefined {
 function linkChange(old: NodeState, { link, lag = 0, status }: NodeState): Label | undefined {
   if (link === old.link || status === undefined) return undefined;
   if (link === "cut") return { text: "is cut off from the leader", tone: "bad" };
+  if (link === "behind") return { text: "falls behind", tone: "warn" };
   if (link === "snapshot") return { text: "installs a snapshot", tone: "info" };
   if (link === "catching-up") return { text: `catches up on ${plural(lag, "entry", "entries")}`, tone: "info" };
   return link === "in-sync" && old.link !== "none" ? { text: "is in sync", tone: "good" } : undefined;

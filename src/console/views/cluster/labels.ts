@@ -34,6 +34,7 @@ export const healthLabels: Readonly<Record<Health, Label>> = {
 export const linkLabels: Readonly<Record<Link, Label>> = {
   none: { text: "–", tone: "neutral" },
   "in-sync": { text: "In sync", tone: "good" },
+  behind: { text: "Behind", tone: "warn" },
   "catching-up": { text: "Catching up", tone: "info" },
   snapshot: { text: "Snapshot", tone: "info" },
   connecting: { text: "Connecting", tone: "warn" },

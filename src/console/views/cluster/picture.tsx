@@ -40,14 +40,15 @@ export function Picture({ state }: { readonly state: ClusterState }): VNode {
   );
 }
 
-/** Only a leader and a candidate send requests, so other pairs have an idle line. */
+/** Only a leader and a candidate send requests, so other neighbours on the ring have an idle line. */
 function Edge({ state, layout, a, b }: { state: ClusterState; layout: Layout; a: Placed; b: Placed }): VNode | null {
-  const { leaderId, isCommitting } = state;
+  const { leaderId, isCommitting, nodes } = state;
+  const areNeighbours = [1, nodes.length - 1].includes(nodes.indexOf(b.node) - nodes.indexOf(a.node));
   const isSender = ({ node }: Placed, peer: Placed): boolean =>
     leaderId === null ? isCampaigning(node) && peer.node.isVoter : node.id === leaderId;
   const [from, to] = isSender(b, a) ? [b, a] : [a, b];
   const { path, middle } = linkBetween(layout, from.centre, to.centre);
-  if (!isSender(from, to)) return layout.kind === "ring" ? <path class="edge-idle" d={path} /> : null;
+  if (!isSender(from, to)) return layout.kind === "ring" && areNeighbours ? <path class="edge-idle" d={path} /> : null;
   const { link } = to.node;
   const { text, tone } = leaderId === null ? ({ text: "Vote?", tone: "warn" } as const) : linkLabels[link];
   const isCopying = link === "catching-up" || link === "snapshot" || (link === "in-sync" && isCommitting);
