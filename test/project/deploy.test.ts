@@ -7,7 +7,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { flagOf, variableOf } from "../../src/cli/command/args/setting.ts";
-import { secretVariable, serveSettings } from "../../src/cli/command/args/settings.ts";
+import { serveSettings } from "../../src/cli/command/args/settings.ts";
+import { secretVariable } from "../../src/cli/command/args/variables.ts";
 import { findRoute } from "../../src/server/http/routes.ts";
 
 const root = new URL("../../../", import.meta.url);

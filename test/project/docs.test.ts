@@ -9,7 +9,8 @@ import type { Command } from "commander";
 import { describe, it } from "mocha";
 import { experiments } from "../../scripts/prove/main.ts";
 import { defaultTextOf, flagOf, type Setting, variableOf } from "../../src/cli/command/args/setting.ts";
-import { clientSettings, clusterSettings, knownVariables, serveSettings } from "../../src/cli/command/args/settings.ts";
+import { clientSettings, clusterSettings, serveSettings } from "../../src/cli/command/args/settings.ts";
+import { knownVariables } from "../../src/cli/command/args/variables.ts";
 import { makeProgram } from "../../src/cli/command/program.ts";
 
 const root = new URL("../../../", import.meta.url);

@@ -15,14 +15,8 @@ import { addTokenCommands } from "./admin/token-program.ts";
 import { arrange } from "./args/arrange.ts";
 import { addSettings, outputOption, yesOption } from "./args/option.ts";
 import { type Flags, pathFrom, UsageError } from "./args/resolve.ts";
-import {
-  clientSettings,
-  clusterSettings,
-  doctorSettings,
-  misspeltVariables,
-  recoverSettings,
-  serveSettings,
-} from "./args/settings.ts";
+import { clientSettings, clusterSettings, doctorSettings, recoverSettings, serveSettings } from "./args/settings.ts";
+import { misspeltVariables } from "./args/variables.ts";
 import { addBackupCommands } from "./backup/backup-program.ts";
 import type { Shell } from "./completion/completion.ts";
 import { addCacheCommands } from "./data/cache-program.ts";

@@ -1,6 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { misspeltVariables } from "../../../src/cli/command/args/settings.ts";
+import { misspeltVariables } from "../../../src/cli/command/args/variables.ts";
 
 describe("unknown environment variables", () => {
   it("are reported when they resemble a real one", () => {

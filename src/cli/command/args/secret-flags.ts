@@ -9,7 +9,7 @@ import { containsSecret, parseSecrets } from "../../../base/tls/cluster-secret.t
 import { tokenTextIn } from "../../../base/tls/token-file.ts";
 import { readSmallFile } from "./file-name.ts";
 import { type Flags, type Settings, UsageError, variableValue } from "./resolve.ts";
-import { secretVariable } from "./settings.ts";
+import { secretVariable } from "./variables.ts";
 
 /**
  * Precedence: `--secret-file`, then `BALSA_SECRET`, then the file that a variable or the config file names. Undefined

@@ -3,12 +3,11 @@
  * Defines every CLI setting: its name, type, default and help.
  */
 
-import { nearest } from "../../../base/errors/nearest.ts";
 import { tlsModes } from "../../../base/tls/mode.ts";
 import { defaults } from "../../../cluster/options/defaults.ts";
 import { backupDefaults } from "../../../cluster/options/options.ts";
 import { tokenModes } from "../../../cluster/options/token-mode.ts";
-import { type Setting, variableOf } from "./setting.ts";
+import type { Setting } from "./setting.ts";
 
 const logLevel: Setting = {
   name: "log-level",
@@ -373,30 +372,3 @@ export const clientSettings: readonly Setting[] = [
 
 /** One config file may hold the settings of several commands. Each command reads its own. */
 export const everySetting: readonly Setting[] = [...serveSettings, ...clusterSettings, ...clientSettings];
-
-/** Holds the token itself. There is no such flag, because every user of a machine can see command lines. */
-export const tokenVariable = "BALSA_TOKEN";
-
-export const secretVariable = "BALSA_SECRET";
-
-export const knownVariables: readonly string[] = [
-  "BALSA_CONFIG",
-  tokenVariable,
-  secretVariable,
-  ...everySetting.map(variableOf),
-];
-
-/**
- * Returns one warning per name that is close to a known one. Other names are ignored: Kubernetes sets variables such as
- * BALSA_SERVICE_HOST in every container if a service is called balsa.
- */
-export function misspeltVariables(names: readonly string[]): readonly string[] {
-  return names.flatMap((name) => {
-    if (!name.startsWith("BALSA_") || knownVariables.includes(name)) return [];
-    const suggestion = nearest(
-      name.slice("BALSA_".length),
-      knownVariables.map((each) => each.slice("BALSA_".length)),
-    );
-    return suggestion === undefined ? [] : [`the variable ${name} means nothing; did you mean BALSA_${suggestion}?`];
-  });
-}

@@ -11,8 +11,8 @@ import { isToken, tokenTextIn } from "../../../base/tls/token-file.ts";
 import type { TlsOptions } from "../../../client/check/client-options.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
 import { type Flags, type Settings, UsageError, variableValue } from "../args/resolve.ts";
-import { tokenVariable } from "../args/settings.ts";
 import { pemSourceOf } from "../args/tls-flags.ts";
+import { tokenVariable } from "../args/variables.ts";
 
 /** Undefined when none of the settings is given. Throws a UsageError for files that cannot be used. */
 export async function tlsOf(settings: Settings): Promise<TlsOptions | undefined> {
