@@ -165,11 +165,15 @@ function shapePairs({ order, limit }: ListOptions, values: boolean): string[] {
   return pairs;
 }
 
+const keyBytesMax = 4096;
+
 /** The part of the range that follows `key` in this order. */
 function rangeAfter(key: Uint8Array, range: KeyRange, order: Order): KeyRange {
   const { start, end } = boundsOf(range);
   if (order === "desc") return start === undefined ? { end: key } : { start, end: key };
-  const next = Uint8Array.from([...key, 0]);
+  // A bound may be no longer than a key.
+  const next = key.length < keyBytesMax ? Uint8Array.from([...key, 0]) : afterPrefix(key);
+  if (next === undefined) return { start: key, end: key };
   return end === undefined ? { start: next } : { start: next, end };
 }
 
@@ -184,7 +188,7 @@ function boundsOf(range: KeyRange): { readonly start?: KeyLike | undefined; read
 function afterPrefix(prefix: Uint8Array): Uint8Array | undefined {
   const at = prefix.findLastIndex((byte) => byte < 255);
   if (at < 0) return undefined;
-  const end = prefix.slice(0, at + 1);
+  const end = Uint8Array.from(prefix.subarray(0, at + 1));
   end[at] = (end[at] ?? 0) + 1;
   return end;
 }

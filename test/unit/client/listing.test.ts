@@ -93,6 +93,17 @@ describe("a listing of the client", () => {
     );
   });
 
+  it("resumes after a key of the largest size with a bound that is no longer", async () => {
+    const start = "p".repeat(4095);
+    await begin((_, response) =>
+      stream(response, node.requests.length === 1 ? [`${start}a`] : [], node.requests.length > 1),
+    );
+    const prefix = Buffer.from("p");
+    expect(await namesIn(client.keys({ prefix }))).to.have.length(1);
+    expect(node.requests[1]?.path).to.contain(`/keys?start=${start}b&end=q&`);
+    expect(String(prefix)).to.equal("p");
+  });
+
   it("resumes before the last item in descending order", async () => {
     let streams = 0;
     await begin((_, response) => {
