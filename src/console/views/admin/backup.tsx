@@ -54,7 +54,7 @@ export function Backup(): VNode {
         disabled={isBusy}
       />
       <Checkbox
-        label="Use this node's own state, which needs no leader but may be stale"
+        label="Use this node's own state, which may lack the latest writes"
         checked={isStale}
         onChange={setStale}
         disabled={isBusy}

@@ -42,6 +42,7 @@ const columns: readonly Column<Group>[] = [
   { header: "Hits", kind: "number", cell: ({ hits }) => formatCount(hits) },
   counter("Misses", ({ misses }) => misses),
   counter("Loads", ({ loads }) => loads),
+  counter("Peer loads", ({ peerLoads }) => peerLoads),
   {
     header: "Load errors",
     kind: "number",

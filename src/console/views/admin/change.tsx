@@ -15,6 +15,7 @@ type Outcome =
 export interface Changes {
   /** The open dialog and the last outcome, for the section to render. */
   readonly view: VNode;
+  readonly hasDialog: boolean;
   /** Null closes the dialog. */
   readonly open: (dialog: VNode | null) => void;
   readonly report: (outcome: Outcome | undefined) => void;
@@ -31,7 +32,7 @@ export function useChanges(refresh: () => void): Changes {
       {outcome !== undefined && <OutcomeNotice outcome={outcome} />}
     </>
   );
-  return { view, open, report, refresh };
+  return { view, hasDialog: dialog !== null, open, report, refresh };
 }
 
 function OutcomeNotice({ outcome }: { readonly outcome: Outcome }): VNode {

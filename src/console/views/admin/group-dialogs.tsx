@@ -6,7 +6,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import { type Api, codeOf, useSession } from "../../api/index.ts";
+import { type Api, useSession } from "../../api/index.ts";
 import { Checkbox, Field, Select, visibleText } from "../../ui/index.ts";
 import { Change, type Changes } from "./change.tsx";
 import { formOf, type Group, type GroupForm, isProgramGroup, settingsOf } from "./model/group-form.ts";
@@ -38,10 +38,10 @@ function pathOf(name: string): string {
 
 /** Reads a group before it is written. A failure here has changed nothing. */
 async function loadGroup(api: Api, name: string): Promise<Group | undefined> {
-  return await api.get<Group>(pathOf(name)).catch((error: unknown) => {
-    if (codeOf(error) === "NO_SUCH_GROUP") return undefined;
+  const { groups } = await api.get<{ groups: readonly Group[] }>("/cache").catch((error: unknown) => {
     throw error instanceof BalsaError ? new BalsaError(error.code, error.message, "not-applied") : error;
   });
+  return groups.find((group) => group.name === name);
 }
 
 /** Without a group, it creates one. */
@@ -76,7 +76,7 @@ export function EditGroup({ changes, group }: { readonly changes: Changes; reado
           label="Prefix"
           value={form.prefix}
           onInput={(prefix) => set({ prefix })}
-          hint="An empty prefix means all keys."
+          hint="An empty prefix means all keys. What you type is literal, without escapes."
           mono
         />
       ) : (

@@ -46,7 +46,10 @@ export function Tokens(): VNode {
       actions={<Button onClick={create}>Create token</Button>}
     >
       {changes.view}
-      {created !== undefined && <Secret created={created} onClose={() => setCreated(undefined)} />}
+      {/* After the form has closed, so that the focus returns to the button. */}
+      {created !== undefined && !changes.hasDialog && (
+        <Secret created={created} onClose={() => setCreated(undefined)} />
+      )}
       <Loaded polled={polled}>{({ tokens }) => <TokenTable changes={changes} tokens={tokens} />}</Loaded>
     </Card>
   );

@@ -52,7 +52,7 @@ describe("the console's token form", () => {
 });
 
 describe("the console's cache group form", () => {
-  const counters = { entries: 1, bytes: 2, hits: 3, misses: 4, loads: 5, loadErrors: 6, evictions: 7 };
+  const counters = { entries: 1, bytes: 2, hits: 3, misses: 4, loads: 5, peerLoads: 0, loadErrors: 6, evictions: 7 };
   const groupOf = (settings: GroupSettings): Group => ({ name: "g", bytesMax: 1, ...settings, ...counters });
   const stored = (settings: GroupSettings): object => groupObject(parseGroup(Buffer.from(JSON.stringify(settings))));
   const origin = { origin: { url: "http://images.example/" } };

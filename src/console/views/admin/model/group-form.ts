@@ -30,6 +30,7 @@ export interface Group extends GroupSettings {
   readonly hits: number;
   readonly misses: number;
   readonly loads: number;
+  readonly peerLoads: number;
   readonly loadErrors: number;
   readonly evictions: number;
 }
