@@ -15,7 +15,6 @@ export interface OwnStatus {
   readonly role: string;
   readonly term: number;
   readonly leader: string | null;
-  readonly appliedIndex: number;
 }
 
 export interface PlaygroundNode {

@@ -67,6 +67,14 @@ describe("balsa cluster", function () {
     }
   });
 
+  it("leaves no node behind when it is killed while that node starts", async () => {
+    const cluster = new RunningCluster(["--nodes", "1", "--data", join(directory, "data"), ...ports]);
+    running = cluster;
+    await cluster.until(() => cluster.pids.length > 0);
+    cluster.signal("SIGKILL");
+    await untilGone(cluster.pids[0] ?? 0);
+  });
+
   it("continues with more nodes, and passes its config file, --no-ui and SIGUSR2 on to them", async () => {
     await runBefore(1);
     const config = join(directory, "config.json");

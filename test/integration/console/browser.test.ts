@@ -153,7 +153,7 @@ describe("the console in Chromium", function () {
     await link("Playground").click();
     await shows(page, `The leader is ${id}`);
     await button(`Kill ${id}`).click();
-    await shows(region(id), /^down$/);
+    await shows(region(id), /^Down$/);
     expect(processExists(pid ?? 0)).to.equal(false);
     const successor = await untilLeader(id);
     await shows(page, `The leader is ${successor.id}`);
@@ -166,7 +166,7 @@ describe("the console in Chromium", function () {
     await shows(region("Content"), "acknowledged");
     await link("Playground").click();
     await button(`Restart ${id}`).click();
-    await shows(region(id), /^running$/);
+    await shows(region(id), /^Running$/);
   });
 
   for (const [fault, repair] of [
@@ -181,7 +181,7 @@ describe("the console in Chromium", function () {
       await shows(page, `The leader is ${successor.id}`);
       expect((await fetch(`${cluster.playground}/key/${fault}`, { method: "PUT", body: "1" })).status).to.equal(204);
       await button(`${repair} ${id}`).click();
-      await shows(region(id), new RegExp(`^(?!${id})n\\d$`));
+      await shows(region(id), /follows n\d/);
     });
   }
 });

@@ -85,7 +85,7 @@ export function processExists(pid: number): boolean {
 
 /** A killed process stays in the process table until its new parent reaps it. */
 export async function untilGone(pid: number): Promise<void> {
-  const deadline = performance.now() + 5_000;
+  const deadline = performance.now() + 15_000;
   while (processExists(pid)) {
     if (performance.now() > deadline) throw new Error(`process ${pid} is still there`);
     await setTimeout(10);

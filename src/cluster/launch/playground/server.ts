@@ -120,9 +120,9 @@ async function ownStatusOf(node: NodeState, token: string | undefined): Promise<
   if (node.state === "down" || node.state === "paused") return null;
   const response = await get(node, "/status", token);
   if (response?.status !== 200) return null;
-  const { role, term, leader, appliedIndex } = response.body;
-  if (typeof role !== "string" || typeof term !== "number" || typeof appliedIndex !== "number") return null;
-  return { role, term, leader: (leader as { readonly id: string } | null)?.id ?? null, appliedIndex };
+  const { role, term, leader } = response.body;
+  if (typeof role !== "string" || typeof term !== "number") return null;
+  return { role, term, leader: (leader as { readonly id: string } | null)?.id ?? null };
 }
 
 function consoleExchange(request: IncomingMessage, response: ServerResponse): ConsoleExchange {

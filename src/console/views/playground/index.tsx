@@ -7,19 +7,7 @@ import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { PlaygroundAction, PlaygroundNode, PlaygroundState } from "../../../base/playground.ts";
 import { usePoll, useSession } from "../../api/index.ts";
-import {
-  Badge,
-  Button,
-  Card,
-  Empty,
-  Facts,
-  Forbidden,
-  formatCount,
-  Loaded,
-  Page,
-  Problem,
-  type Tone,
-} from "../../ui/index.ts";
+import { Badge, Button, Card, Empty, Forbidden, Loaded, Page, Problem, type Tone } from "../../ui/index.ts";
 import { LiveCluster } from "../cluster/index.tsx";
 import { leaderOf, summaryOf } from "./summary.ts";
 
@@ -79,12 +67,12 @@ interface NodeCardProps {
   readonly onChange: () => void;
 }
 
-const stateTones: Readonly<Record<PlaygroundNode["state"], Tone>> = {
-  starting: "info",
-  running: "good",
-  paused: "warn",
-  stopping: "warn",
-  down: "bad",
+const states: Readonly<Record<PlaygroundNode["state"], { readonly text: string; readonly tone: Tone }>> = {
+  starting: { text: "Starting", tone: "info" },
+  running: { text: "Running", tone: "good" },
+  paused: { text: "Paused", tone: "warn" },
+  stopping: { text: "Stopping", tone: "warn" },
+  down: { text: "Down", tone: "bad" },
 };
 
 const actions: Readonly<Record<PlaygroundAction, { readonly text: string; readonly title: string }>> = {
@@ -119,9 +107,9 @@ function NodeCard({ node, isLeader, onChange }: NodeCardProps): VNode {
   );
   const badges = (
     <>
-      {status !== null && <Badge tone={isLeader ? "accent" : "neutral"}>{status.role}</Badge>}
-      {partitioned && <Badge tone="warn">partitioned</Badge>}
-      <Badge tone={stateTones[state]}>{state}</Badge>
+      {isLeader && <Badge tone="accent">Leader</Badge>}
+      {partitioned && <Badge tone="warn">Partitioned</Badge>}
+      {!(partitioned && state === "running") && <Badge tone={states[state].tone}>{states[state].text}</Badge>}
     </>
   );
   return (
@@ -130,14 +118,8 @@ function NodeCard({ node, isLeader, onChange }: NodeCardProps): VNode {
         <p class="muted mono">
           {new URL(node.url).host}
           {node.pid !== null && ` · pid ${node.pid}`}
+          {status?.role === "follower" && status.leader !== null && ` · follows ${status.leader}`}
         </p>
-        <Facts
-          facts={[
-            ["Term", status === null ? "–" : formatCount(status.term)],
-            ["Applied", status === null ? "–" : formatCount(status.appliedIndex)],
-            ["Follows", status === null || status.leader === id ? "–" : (status.leader ?? "nobody")],
-          ]}
-        />
         {node.failure !== null && <p class="hint invalid">{node.failure}</p>}
         <div class="row">
           {button("kill", state === "down")}

@@ -9,7 +9,7 @@ import type { PlaygroundNode } from "../../../../src/base/playground.ts";
 import { summaryOf } from "../../../../src/console/views/playground/summary.ts";
 
 function node(id: string, role: string, term: number, other: Partial<PlaygroundNode> = {}): PlaygroundNode {
-  const status = { role, term, leader: null, appliedIndex: 0 };
+  const status = { role, term, leader: null };
   return { id, url: "", state: "running", pid: 1, partitioned: false, failure: null, status, ...other };
 }
 
