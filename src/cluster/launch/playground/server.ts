@@ -132,7 +132,7 @@ function consoleExchange(request: IncomingMessage, response: ServerResponse): Co
     send(status, headers, body) {
       send(response, status, headers, body, this.contentPolicy);
     },
-    reject: (code, detail, headers = []) => sendProblem(response, code, detail, headers),
+    reject: (...problem) => sendProblem(response, ...problem),
   };
 }
 
@@ -147,7 +147,7 @@ function sendError(response: ServerResponse, cause: unknown): void {
   );
 }
 
-function sendProblem(response: ServerResponse, code: ErrorCode, detail: string, headers: readonly string[]): void {
+function sendProblem(response: ServerResponse, code: ErrorCode, detail: string, headers: readonly string[] = []): void {
   send(response, errorKinds[code].status, ["Content-Type", problemType, ...headers], problemBody(code, detail));
 }
 
