@@ -80,7 +80,7 @@ describe("the package", () => {
       ...["actors", "base", "client", "cluster"].map((folder) => `dist/src/${folder}/*.d.ts`),
       ...["dist/src/cli/*.json", "dist/threads/*.cjs"],
       ...["index.html", "console.js", "console.css", "icon.svg"].map((name) => `dist/console/${name}`),
-      ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "docs/*.mjs", "package.json"],
+      ...["CHANGELOG.md", "LICENSE", "README.md", "docs/*.md", "docs/*.mjs", "docs/*.png", "package.json"],
       ...readdirSync(posix.join(root, "scripts/deploy")).map((name) => `scripts/deploy/${name}`),
     ];
     expect([...new Set(packed.map(kindOf))]).to.have.members(kinds);
