@@ -8,8 +8,13 @@ import { type Content, operations } from "../../../src/server/http/openapi/opera
 import { everyEndpoint } from "../../../src/server/http/routes.ts";
 import { type Field, samples } from "../../model/fuzz/boundary-requests.ts";
 
+interface Described {
+  readonly operationId: string;
+  readonly responses: Record<number, { readonly headers: object }>;
+}
+
 interface Document {
-  readonly paths: Record<string, Record<string, { readonly operationId: string }>>;
+  readonly paths: Record<string, Record<string, Described>>;
   readonly components: object;
 }
 
@@ -35,6 +40,14 @@ describe("/openapi.json", () => {
     const validate = ajv.compile({ ...schema, components: document.components });
     validate(value);
     expect(validate.errors, `${what}: ${JSON.stringify(value)}`).to.equal(null);
+  }
+
+  function expectHeadersDescribed(name: string, { status, headers }: Response): void {
+    const [method = "", path = ""] = name.split(" ");
+    const described = document.paths[templateOf(path)]?.[method.toLowerCase()]?.responses[status]?.headers ?? {};
+    const sent = [...headers.keys()].filter((header) => /^(?:balsa-.*|etag|location|content-range)$/.test(header));
+    const known = Object.keys(described).map((header) => header.toLowerCase());
+    expect(known, name).to.include.members(sent);
   }
 
   it("is valid OpenAPI", async () => {
@@ -73,6 +86,7 @@ describe("/openapi.json", () => {
         const type = response.headers.get("content-type")?.split(";")[0];
         if (response.ok) {
           successes.add(name);
+          expectHeadersDescribed(name, response);
           const content = operation.responses[response.status];
           expect(content, `${name}: ${response.status}`).to.not.equal(undefined);
           if (type !== undefined) expect(content, name).to.have.property(type);
@@ -84,6 +98,18 @@ describe("/openapi.json", () => {
     expect([...successes])
       .to.have.length.above(30)
       .and.include.members(["POST /txn", "POST /session"]);
+  });
+
+  it("has redirect and its response wherever the node takes it", async () => {
+    for (const [name, { parameters = [] }] of Object.entries(operations)) {
+      const [method = "", path = ""] = name.split(" ");
+      const target = path.replace(":id", "1").replace("*", "a/b");
+      const response = await fetch(`${node.httpUrl}${target}?redirect&surplus`, { method });
+      const takesRedirect = (await response.text()).includes("surplus");
+      expect(parameters.includes("redirect"), name).to.equal(takesRedirect);
+      const responses = document.paths[templateOf(path)]?.[method.toLowerCase()]?.responses ?? {};
+      expect(307 in responses, name).to.equal(takesRedirect);
+    }
   });
 
   it("lists only query parameters that the node knows", async () => {

@@ -7,7 +7,7 @@ import { STATUS_CODES } from "node:http";
 import type { Scope } from "../../service/auth/access.ts";
 import { problemType } from "../exchange/problem.ts";
 import { type Content, operations } from "./operations.ts";
-import { common, parameters } from "./parameters.ts";
+import { common, parameters, responseHeaders } from "./parameters.ts";
 import { ref, schemas, text } from "./schemas.ts";
 
 export interface ListedEndpoint {
@@ -42,7 +42,15 @@ export function openApiDocument(endpoints: readonly ListedEndpoint[]): object {
       parameters: mapValues(parameters, ([schema, description], name) => {
         return { name, in: /^[A-Z]/.test(name) ? "header" : "query", description, schema };
       }),
-      responses: { Problem: { description: "An error", content: contentOf({ [problemType]: ref("Problem") }) } },
+      headers: mapValues(responseHeaders, ([schema, description]) => ({ description, schema })),
+      responses: {
+        Redirect: { description: "With redirect: another node leads", headers: headersOf(["Location"]) },
+        Problem: {
+          description: "An error",
+          headers: headersOf(["Balsa-Cluster-Id", "Balsa-Revision", "ETag", "Retry-After"]),
+          content: contentOf({ [problemType]: ref("Problem") }),
+        },
+      },
       securitySchemes: { token: { type: "http", scheme: "bearer" } },
     },
   };
@@ -59,6 +67,8 @@ function operationOf({ path, method, scope }: ListedEndpoint, template: string):
   const { summary, body, responses } = operation;
   const inPath = [...template.matchAll(/\{(\w+)\}/g)].map(([, name]) => name);
   const shared = new Set([...(operation.parameters ?? []), ...(scope === "none" ? [] : common)]);
+  const ofReads = shared.has("max-age") ? ["Balsa-Revision", "Balsa-Age-Ms"] : [];
+  const headers = headersOf([...ofReads, ...(operation.headers ?? []), "Balsa-Cluster-Id"]);
   return {
     operationId: idOf(summary),
     summary,
@@ -72,8 +82,10 @@ function operationOf({ path, method, scope }: ListedEndpoint, template: string):
     responses: {
       ...mapValues(responses, (content, status) => ({
         description: STATUS_CODES[status],
+        headers,
         content: contentOf(content),
       })),
+      ...(shared.has("redirect") && { 307: { $ref: "#/components/responses/Redirect" } }),
       default: { $ref: "#/components/responses/Problem" },
     },
   };
@@ -85,6 +97,10 @@ function idOf(summary: string): string {
     .toLowerCase()
     .replaceAll(/ (?:a|the|this)\b/g, "")
     .replaceAll(/ (\w)/g, (_, letter: string) => letter.toUpperCase());
+}
+
+function headersOf(names: readonly string[]): object {
+  return Object.fromEntries(names.map((name) => [name, { $ref: `#/components/headers/${name}` }]));
 }
 
 function contentOf(content: Content): object | undefined {

@@ -5,7 +5,7 @@
 
 import { rangeParameters } from "../keys/key.ts";
 import { conditions, lifetime, read, watch, write } from "./parameters.ts";
-import { duration, flag, integer, listOf, object, ref, type Schema, text } from "./schemas.ts";
+import { duration, flag, integer, listOf, object, oneOf, ref, type Schema, text } from "./schemas.ts";
 
 /** Schemas by media type. Empty if there is no body. */
 export type Content = Readonly<Record<string, Schema>>;
@@ -14,6 +14,8 @@ export interface Operation {
   readonly summary: string;
   readonly parameters?: readonly string[];
   readonly body?: Content;
+  /** Response headers in addition to those that its parameters imply. */
+  readonly headers?: readonly string[];
   readonly responses: Readonly<Record<number, Content>>;
 }
 
@@ -25,24 +27,35 @@ const events: Content = { "text/event-stream": text };
 const anyObject = json({ type: "object" });
 const lease = json(ref("Lease"));
 const newMember = json(ref("NewMember"));
+const readiness = fields({ ready: flag, "checks?": listOf(object({ name: text, ok: flag, detail: text })) });
+const revision = ["Balsa-Revision"];
+const deletion = ["Balsa-Revision", "Balsa-Deleted"];
 
 /** Keyed by the method and the path in the route table. */
 export const operations: Readonly<Record<string, Operation>> = {
   "GET /key/*": {
     summary: "Read a key",
-    parameters: [...read, "revision", ...conditions],
+    parameters: [...read, "revision", ...conditions, "Range", "If-Range"],
+    headers: ["ETag", "Balsa-Expires", "Content-Range"],
     responses: { 200: { ...bytes, ...json(ref("Item")) }, 206: bytes, 304: {} },
   },
   "PUT /key/*": {
     summary: "Write a key",
     parameters: [...write, ...lifetime, "keep-expiry", ...conditions],
+    headers: ["Balsa-Revision", "ETag", "Balsa-Lease"],
     body: bytes,
     responses: { 204: {} },
   },
-  "DELETE /key/*": { summary: "Delete a key", parameters: [...write, "If-Match"], responses: { 204: {} } },
+  "DELETE /key/*": {
+    summary: "Delete a key",
+    parameters: [...write, "If-Match"],
+    headers: deletion,
+    responses: { 204: {} },
+  },
   "POST /key": {
     summary: "Write several keys",
     parameters: write,
+    headers: revision,
     body: json({ type: "object", additionalProperties: text }),
     responses: { 200: fields({ revision: integer }) },
   },
@@ -54,11 +67,13 @@ export const operations: Readonly<Record<string, Operation>> = {
   "DELETE /keys": {
     summary: "Delete a range",
     parameters: [...write, ...rangeParameters],
+    headers: revision,
     responses: { 200: fields({ deleted: integer, revision: integer }) },
   },
   "POST /increment/*": {
     summary: "Increment a counter",
     parameters: [...write, ...lifetime, "by", ...conditions],
+    headers: ["Balsa-Revision", "ETag"],
     responses: { 200: fields({ value: integer, revision: integer }) },
   },
   "POST /txn": {
@@ -71,6 +86,7 @@ export const operations: Readonly<Record<string, Operation>> = {
   "POST /compact": {
     summary: "Drop old revisions",
     parameters: write,
+    headers: revision,
     body: fields({ revision: integer }),
     responses: { 200: fields({ compactedRevision: integer }) },
   },
@@ -82,15 +98,22 @@ export const operations: Readonly<Record<string, Operation>> = {
   "POST /lease": {
     summary: "Grant a lease",
     parameters: write,
+    headers: ["Balsa-Revision", "Location"],
     body: fields({ ttl: duration }),
     responses: { 201: lease },
   },
   "GET /lease/:id": { summary: "Read a lease", parameters: read, responses: { 200: lease } },
-  "DELETE /lease/:id": { summary: "Revoke a lease", parameters: write, responses: { 204: {} } },
-  "POST /lease/:id/keepalive": { summary: "Renew a lease", parameters: write, responses: { 200: lease } },
+  "DELETE /lease/:id": { summary: "Revoke a lease", parameters: write, headers: deletion, responses: { 204: {} } },
+  "POST /lease/:id/keepalive": {
+    summary: "Renew a lease",
+    parameters: write,
+    headers: revision,
+    responses: { 200: lease },
+  },
   "POST /session": {
     summary: "Open a write session",
     parameters: ["redirect", "Balsa-Session"],
+    headers: revision,
     responses: { 201: fields({ id: text }) },
   },
   "GET /watch": {
@@ -107,10 +130,15 @@ export const operations: Readonly<Record<string, Operation>> = {
   "POST /join": { summary: "Join the cluster", body: newMember, responses: { 200: anyObject } },
   "POST /remove": { summary: "Leave the cluster", body: fields({ id: text }), responses: { 200: anyObject } },
   "GET /cluster/members": { summary: "List members", responses: { 200: fields({ members: listOf(ref("Member")) }) } },
-  "POST /cluster/members": { summary: "Add a member", body: newMember, responses: { 200: anyObject, 201: anyObject } },
+  "POST /cluster/members": {
+    summary: "Add a member",
+    body: newMember,
+    headers: ["Location"],
+    responses: { 200: anyObject, 201: anyObject },
+  },
   "PATCH /cluster/members/:id": {
-    summary: "Move a member",
-    body: fields({ "httpAddr?": text, "raftAddr?": text }),
+    summary: "Update a member",
+    body: fields({ "httpAddr?": text, "raftAddr?": text, "intent?": oneOf("stay", "leave") }),
     responses: { 200: anyObject },
   },
   "DELETE /cluster/members/:id": { summary: "Remove a member", responses: { 204: {} } },
@@ -126,28 +154,39 @@ export const operations: Readonly<Record<string, Operation>> = {
   "GET /status": { summary: "Read the status", responses: { 200: json(ref("Status")) } },
   "GET /livez": {
     summary: "Check liveness",
-    responses: { 200: fields({ live: flag }), 503: fields({ live: flag, detail: text }) },
+    responses: { 200: fields({ live: flag }), 503: fields({ live: flag, hung: { type: "array" }, detail: text }) },
   },
   "GET /readyz": {
     summary: "Check readiness",
     parameters: ["verbose"],
-    responses: { 200: fields({ ready: flag }), 503: fields({ ready: flag }) },
+    responses: { 200: readiness, 503: readiness },
   },
   "GET /metrics": { summary: "Read the metrics", responses: { 200: { "text/plain": text } } },
   "GET /openapi.json": { summary: "Read this description", responses: { 200: anyObject } },
   "GET /snapshot": { summary: "Download a backup", parameters: [...read, "tokens"], responses: { 200: bytes } },
   "GET /token": { summary: "List tokens", responses: { 200: fields({ tokens: listOf(ref("Token")) }) } },
-  "POST /token": { summary: "Create a token", body: json(ref("NewToken")), responses: { 201: json(ref("Token")) } },
+  "POST /token": {
+    summary: "Create a token",
+    body: json(ref("NewToken")),
+    headers: ["Location"],
+    responses: { 201: json(ref("Token")) },
+  },
   "DELETE /token/:id": { summary: "Revoke a token", responses: { 204: {} } },
   "GET /whoami": { summary: "Identify the caller", responses: { 200: json(ref("Identity")) } },
-  "GET /_geecache/*": { summary: "Read a cached value", responses: { 200: bytes } },
+  "GET /_geecache/*": {
+    summary: "Read a cached value",
+    headers: revision,
+    responses: { 200: { ...bytes, "*/*": {} } },
+  },
   "DELETE /_geecache/*": { summary: "Invalidate a cached value", responses: { 204: {} } },
   "GET /cache": { summary: "List cache groups", responses: { 200: fields({ groups: listOf(ref("CacheGroup")) }) } },
   "GET /cache/:id": { summary: "Read a cache group", responses: { 200: json(ref("CacheGroup")) } },
   "PUT /cache/:id": {
     summary: "Set a cache group",
+    parameters: write,
+    headers: ["Location"],
     body: json(ref("CacheSettings")),
     responses: { 201: {}, 204: {} },
   },
-  "DELETE /cache/:id": { summary: "Delete a cache group", responses: { 204: {} } },
+  "DELETE /cache/:id": { summary: "Delete a cache group", parameters: write, responses: { 204: {} } },
 };

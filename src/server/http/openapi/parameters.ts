@@ -1,6 +1,6 @@
 /**
  * @module
- * The query parameters and request headers of the HTTP API.
+ * The query parameters, request headers and response headers of the HTTP API.
  */
 
 import { base64, duration, flag, integer, oneOf, type Schema, text, time } from "./schemas.ts";
@@ -36,6 +36,8 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   verbose: [flag, "List every check"],
   "If-Match": [text, "Only if the key has this ETag; * if it exists"],
   "If-None-Match": [text, "Only if the key does not have this ETag; * if it does not exist"],
+  Range: [text, "One part of the value, such as bytes=5-"],
+  "If-Range": [text, "The part only if the key has this ETag, and otherwise the whole value"],
   "Idempotency-Key": [text, "The write is executed once, however often it is retried"],
   "Balsa-Session": [text, "The write's place in a write session; `new` to open one"],
   "Balsa-Min-Revision": [integer, "Respond only after the node has applied this revision"],
@@ -44,10 +46,23 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   "Last-Event-ID": [text, "Resume after this event"],
 };
 
+export const responseHeaders: Readonly<Record<string, Parameter>> = {
+  ETag: [text, "The revision of the key's last change, in quotes"],
+  Location: [text, "The URL of what was created, or of the request at the leader"],
+  "Content-Range": [text, "The part of the value that the body has"],
+  "Retry-After": [integer, "The seconds to wait before a retry"],
+  "Balsa-Revision": [integer, "The store's revision at which the request was served"],
+  "Balsa-Age-Ms": [integer, "After a stale read: an upper bound on the state's age"],
+  "Balsa-Expires": [time, "When the key is deleted, if it has an expiry"],
+  "Balsa-Lease": [text, "The lease that ttl granted"],
+  "Balsa-Deleted": [integer, "The number of deleted keys"],
+  "Balsa-Cluster-Id": [text, "The cluster that responded"],
+};
+
 export const read: readonly string[] = ["level", "max-age", "redirect", "Balsa-Min-Revision"];
 export const write: readonly string[] = ["redirect", "Idempotency-Key", "Balsa-Session"];
 export const conditions: readonly string[] = ["If-Match", "If-None-Match"];
 export const lifetime: readonly string[] = ["ttl", "lease", "expires"];
-export const watch: readonly string[] = ["since", "prev", "max-age", "Last-Event-ID"];
+export const watch: readonly string[] = ["since", "prev", "max-age", "Last-Event-ID", "Balsa-Min-Revision"];
 /** Of every request that is authenticated. */
 export const common: readonly string[] = ["Balsa-Timeout", "Balsa-Cluster-Id"];

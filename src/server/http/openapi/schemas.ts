@@ -103,7 +103,12 @@ export const schemas: Readonly<Record<string, Schema>> = {
   },
   TransactionResult: object({ succeeded: flag, revision: integer, results: orNull(listOf(ref("OperationResult"))) }),
   WatchRanges: object({ ranges: listOf(keyOrRange) }),
-  Lease: object({ id: text, ttlMs: integer, "remainingMs?": integer, "keys?": { type: "array" } }),
+  Lease: object({
+    id: text,
+    ttlMs: integer,
+    "remainingMs?": integer,
+    "keys?": listOf({ anyOf: [text, object({ keyBase64: base64 })] }),
+  }),
   NewMember: object({ id: text, httpAddr: text, raftAddr: text, "role?": role }),
   Member: object({
     id: text,
