@@ -55,7 +55,7 @@ export class KeyCount {
       this.#keys = await this.#counts.count({ view, pause }, allKeys, view.revision);
     } finally {
       const tookMs = this.#clock.monotonic() - startedMs;
-      this.#nextAtMs = tookMs < waitMsMax ? 0 : startedMs + restFactor * tookMs;
+      this.#nextAtMs = tookMs < waitMsMax ? 0 : startedMs + tookMs + restFactor * tookMs;
       await view.close();
     }
   }

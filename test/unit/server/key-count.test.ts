@@ -1,0 +1,69 @@
+import { expect } from "chai";
+import { beforeEach, describe, it } from "mocha";
+import { type ServerClock, systemServerClock } from "../../../src/base/async/server-clock.ts";
+import type { Operation } from "../../../src/kv/command.ts";
+import { KeyCount } from "../../../src/server/key-count.ts";
+import { MemoryView } from "../../support/server/memory-view.ts";
+
+describe("the metric balsa_keys", () => {
+  let state: MemoryView;
+  let count: KeyCount;
+  let nowMs: number;
+  let errors: unknown[];
+  /** Runs between two steps of a count. */
+  let onPause: () => void;
+
+  const clock: ServerClock = {
+    ...systemServerClock,
+    monotonic: () => nowMs,
+    // A scrape waits for the whole count, however busy the machine is.
+    setTimer: (_ms, callback) => systemServerClock.setTimer(60_000, callback),
+    defer: (callback) => {
+      onPause();
+      setImmediate(callback);
+    },
+  };
+  const apply = (operation: Operation): number => state.apply({ origin: 1, sequence: 1, operation }).revision;
+  const remove = (key: string): number =>
+    apply({ kind: "deleteRange", range: { from: Buffer.from(key), to: Buffer.from(`${key}\0`) } });
+
+  async function scrape(): Promise<number | undefined> {
+    await count.refresh(state, (cause) => errors.push(cause));
+    return [...count.family.collect()][0]?.value;
+  }
+
+  beforeEach(() => {
+    [state, count, nowMs, errors] = [new MemoryView(), new KeyCount(clock), 0, []];
+    onPause = () => undefined;
+    const pairs = Array.from({ length: 600 }, (_, at) => ({ key: Buffer.from(`k${at}`), value: Buffer.from("v") }));
+    apply({ kind: "putAll", pairs });
+  });
+
+  it("is correct after the changes since the last count were compacted", async () => {
+    expect(await scrape()).to.equal(600);
+    remove("k1");
+    apply({ kind: "compact", revision: remove("k2") });
+    expect(await scrape()).to.equal(598);
+  });
+
+  it("starts again if the state is replaced or closed during a count", async () => {
+    onPause = () => state.cutScans();
+    expect(await scrape()).to.equal(undefined);
+    expect(state.openViews).to.equal(0);
+    onPause = () => undefined;
+    expect(await scrape()).to.equal(600);
+    expect(errors).to.deep.equal([]);
+  });
+
+  it("waits ten times as long as a slow count took", async () => {
+    onPause = () => {
+      nowMs = 1_000;
+    };
+    expect(await scrape()).to.equal(600);
+    remove("k1");
+    nowMs = 10_999;
+    expect(await scrape()).to.equal(600);
+    nowMs = 11_000;
+    expect(await scrape()).to.equal(599);
+  });
+});
