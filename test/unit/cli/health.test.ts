@@ -125,7 +125,7 @@ describe("the commands that inspect a cluster", () => {
     it("is 1 if no endpoint responds", async () => {
       const { result, stdout } = await run("health", { endpoints: [await unusedEndpoint()] });
       expect(result).to.equal(1);
-      expect(stdout).to.match(/^unavailable: .*\nunreachable: /);
+      expect(stdout).to.match(/^unavailable: the cluster cannot be reached from here\nunreachable: /);
     });
 
     it("gives no verdict without permission", async () => {

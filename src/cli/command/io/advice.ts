@@ -12,7 +12,7 @@ export function adviceOn(error: BalsaError, endpoints: readonly URL[], flags: Fl
   if (error.code === "UNAUTHENTICATED") return adviceOnToken(flags);
   // The node's error already explains a forbidden origin.
   if (error.code === "FORBIDDEN" && flags["origin"] === undefined)
-    return "balsa token whoami shows what this token may do, and balsa token list what each one may";
+    return "balsa token whoami shows this token's permissions; an admin sees all tokens with balsa token list";
   if (error.code === "UNREACHABLE" || error.code === "CONNECTION_LOST")
     return adviceOnConnection(error, endpoints, flags);
   return undefined;

@@ -48,7 +48,9 @@ export async function runHealth(client: BalsaClient, flags: Flags): Promise<numb
   return healthCodes[health];
 }
 
-function summaryOf({ leader, members }: Health): string {
+function summaryOf({ leader, members, problems }: Health): string {
+  // A wrong address or CA says nothing about the cluster's other clients.
+  if (problems.some(({ kind }) => kind === "unreachable")) return "the cluster cannot be reached from here";
   if (leader === null) return "writes and linearizable reads fail";
   return `${leader} leads; healthy members: ${members.filter(({ healthy }) => healthy).length} of ${members.length}`;
 }
