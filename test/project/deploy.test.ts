@@ -103,6 +103,7 @@ describe("the deployment files", () => {
     "--wait",
     "--from-file",
     "--admin",
+    "--observe",
     "--host",
     "--dir",
     "--yes",
