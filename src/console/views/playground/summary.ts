@@ -13,9 +13,10 @@ export function leaderOf(nodes: readonly PlaygroundNode[]): PlaygroundNode | und
 
 export function summaryOf(nodes: readonly PlaygroundNode[]): string {
   const leader = leaderOf(nodes);
-  const connected = nodes.filter(
-    ({ state, partitioned }) => (state === "running" || state === "starting") && (!partitioned || nodes.length === 1),
-  );
+  // A process that has just started takes no part in the cluster until it responds.
+  const isUp = ({ state, status }: PlaygroundNode): boolean =>
+    state === "running" || (state === "starting" && status !== null);
+  const connected = nodes.filter((node) => isUp(node) && (!node.partitioned || nodes.length === 1));
   const head = leader?.status ? `The leader is ${leader.id}, in term ${leader.status.term}` : "There is no leader";
   return `${head}. Nodes that are up and connected: ${connected.length} of ${nodes.length}.`;
 }

@@ -19,6 +19,12 @@ describe("the playground's summary", () => {
     expect(summaryOf(nodes)).to.equal("The leader is n2, in term 3. Nodes that are up and connected: 2 of 3.");
   });
 
+  it("counts a starting node once it responds", () => {
+    const starting = node("n2", "follower", 2, { state: "starting" });
+    const nodes = [node("n1", "leader", 2), starting, { ...starting, id: "n3", status: null }];
+    expect(summaryOf(nodes)).to.include("2 of 3");
+  });
+
   it("names no leader during the election that replaces one", () => {
     const paused = node("n3", "", 0, { state: "paused", status: null });
     const nodes = [node("n1", "leader", 2), node("n2", "candidate", 3), paused];
