@@ -77,7 +77,7 @@ describe("console: the state of the cluster", () => {
     const state = poll(...given);
     expect(events).to.deep.equal(["n1 is cut off from the leader"]);
     expect(state.leaderId).to.equal("n3");
-    expect(titlesOf(state)).to.deep.equal([]);
+    expect(titlesOf(state)).to.deep.equal(["n1 is unreachable"]);
   });
 
   it("believes a voter that follows a leader without a status, but not a learner", () => {
@@ -127,6 +127,17 @@ describe("console: the state of the cluster", () => {
     const state = poll("stopped", campaigns, "silent", {});
     expect(healthOf(state)).to.equal("no-quorum");
     expect(alarmsOf(state)[0]?.detail).to.include("needs 2 of 3 voters. Start n1, n3");
+  });
+
+  it("raises an alarm for a node that is down, silent or cut off, until the leader's replaces it", () => {
+    expect(titlesOf(poll(leads("n1"), follows("n1"), follows("n1"), "stopped"))).to.deep.equal(["n4 is unreachable"]);
+    expect(titlesOf(poll(leads("n1"), follows("n1"), "silent"))).to.deep.equal(["n3 is unreachable"]);
+    expect(titlesOf(poll(leads("n1"), follows("n1"), campaigns))).to.deep.equal([]);
+    expect(alarmsOf(poll(leads("n1"), follows("n1"), campaigns))[0]?.detail).to.include("no link to the leader");
+    const alarms = [{ kind: "voter-unreachable", nodes: ["n3"], detail: "the leader's advice" }];
+    const state = poll({ ...leads("n1"), alarms }, follows("n1"), "stopped");
+    expect(alarmsOf(state).map(({ detail }) => detail)).to.deep.equal(["The leader's advice."]);
+    expect(titlesOf(poll("stopped", campaigns, "silent"))).to.deep.equal(["A majority is down"]);
   });
 
   it("raises an alarm only for an election that lasts", () => {

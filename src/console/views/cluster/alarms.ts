@@ -16,7 +16,7 @@ const electionMsMax = 5_000;
 
 /** By kind. `advice` is for alarms whose own detail has none. */
 const kinds: Readonly<Record<string, { title: (nodes: string) => string; isSevere?: true; advice?: string }>> = {
-  "voter-unreachable": { title: (id) => `${id} is unreachable` },
+  "voter-unreachable": { title: unreachableTitle },
   "voter-stalled": { title: (id) => `${id} is stalled` },
   "voter-lagging": { title: (id) => `${id} is lagging` },
   "clock-skew": { title: () => "The clocks differ" },
@@ -42,7 +42,9 @@ const kinds: Readonly<Record<string, { title: (nodes: string) => string; isSever
 
 /** Severe alarms come first. */
 export function alarmsOf(state: ClusterState): Alarm[] {
-  const all = [...leaderAlarms(state), ...reportedAlarms(state), ...nodeAlarms(state)];
+  const reported = reportedAlarms(state);
+  const unreported = unreachableAlarms(state).filter(({ text }) => !reported.some((alarm) => alarm.text === text));
+  const all = [...leaderAlarms(state), ...reported, ...unreported, ...nodeAlarms(state)];
   return all.toSorted((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad"));
 }
 
@@ -67,6 +69,22 @@ function reportedAlarms({ nodes, leaderId }: ClusterState): Alarm[] {
     (status?.alarms ?? []).filter(({ kind }) => id === leaderId || !kind.startsWith("voter-")),
   );
   return [...new Map(reported.map(describe).map((alarm) => [alarm.text, alarm])).values()];
+}
+
+function unreachableTitle(id: string): string {
+  return `${id} is unreachable`;
+}
+
+/** A leader reports a voter only after some seconds, and never a learner or a closed HTTP port. */
+function unreachableAlarms(state: ClusterState): Alarm[] {
+  if (healthOf(state) === "no-quorum") return [];
+  return state.nodes.flatMap(({ id, httpAddr, role, link }): Alarm[] => {
+    const alarm = (detail: string): Alarm[] => [{ text: unreachableTitle(id), tone: "warn", detail }];
+    if (role === "stopped") return alarm(`Nothing listens on ${httpAddr}. Start it, or check that address.`);
+    if (role === "silent") return alarm(`It does not respond at ${httpAddr}. Check its process and its network.`);
+    if (link !== "cut" || id === state.selfId || role === "repairing") return [];
+    return alarm("It has no link to the leader. Check the network between their Raft ports.");
+  });
 }
 
 function describe({ kind, nodes, detail }: StatusAlarm): Alarm {
