@@ -8,7 +8,7 @@ import { useEffect, useErrorBoundary } from "preact/hooks";
 import { type Identity, useSession } from "../api/index.ts";
 import { Button, Empty, Problem, useRoute } from "../ui/index.ts";
 import { AdminView } from "../views/admin/index.tsx";
-import { ClusterView } from "../views/cluster/index.tsx";
+import { ChartRecorder, ClusterView } from "../views/cluster/index.tsx";
 import { CoordinationView } from "../views/coordination/index.tsx";
 import { KeysView } from "../views/keys/index.tsx";
 import { PlaygroundView, useHasPlayground } from "../views/playground/index.tsx";
@@ -54,6 +54,7 @@ export function Views({ account }: { readonly account: ComponentChildren }): VNo
   );
   return (
     <Frame navigation={navigation} account={account}>
+      {identity.observe && path !== "cluster" && <ChartRecorder />}
       {current === undefined ? (
         <Empty title="There is no such page">
           <a href="#/">Go to the start</a>

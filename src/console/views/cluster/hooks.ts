@@ -41,14 +41,24 @@ export function useCluster(): Polled<ClusterHistory> {
 /** Starts over when another node responds, as one behind a proxy may. */
 export function useChartPoints(nodeId: string): Polled<readonly ChartPoint[]> {
   const { api } = useSession();
-  const load = async (signal: AbortSignal): Promise<readonly ChartPoint[]> => {
-    const scrape = { metrics: parseMetrics(await api.text("GET", "/metrics", { signal })), atMs: Date.now() };
-    const before = charts.get(api)?.nodeId === nodeId ? charts.get(api) : undefined;
-    const points = withScrape(before?.points ?? [], before?.scrape, scrape);
-    charts.set(api, { nodeId, scrape, points });
-    return points;
+  return usePoll((signal) => recordPoint(api, nodeId, signal), metricsIntervalMs, [nodeId]);
+}
+
+/** Continues the charts while another view is open, so that they show what was done there. */
+export function useChartRecording(): void {
+  const { api } = useSession();
+  const record = async (signal: AbortSignal): Promise<void> => {
+    await recordPoint(api, (await api.get<{ id: string }>("/status", signal)).id, signal);
   };
-  return usePoll(load, metricsIntervalMs, [nodeId]);
+  usePoll(record, metricsIntervalMs);
+}
+
+async function recordPoint(api: Api, nodeId: string, signal: AbortSignal): Promise<readonly ChartPoint[]> {
+  const scrape = { metrics: parseMetrics(await api.text("GET", "/metrics", { signal })), atMs: Date.now() };
+  const before = charts.get(api)?.nodeId === nodeId ? charts.get(api) : undefined;
+  const points = withScrape(before?.points ?? [], before?.scrape, scrape);
+  charts.set(api, { nodeId, scrape, points });
+  return points;
 }
 
 /** The width of the element that gets the reference; 0 until it is measured. */

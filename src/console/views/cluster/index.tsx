@@ -7,7 +7,7 @@ import type { VNode } from "preact";
 import { useSession } from "../../api/index.ts";
 import { Card, Forbidden, formatCount, Loaded, Page } from "../../ui/index.ts";
 import { Charts } from "./charts.tsx";
-import { type ClusterHistory, useCluster } from "./hooks.ts";
+import { type ClusterHistory, useChartRecording, useCluster } from "./hooks.ts";
 import { Alarms, Events, NodeTable, Summary } from "./panels.tsx";
 import { Picture } from "./picture.tsx";
 
@@ -15,7 +15,7 @@ export function ClusterView(): VNode {
   if (useSession().identity.observe) return <ObservedCluster />;
   return (
     <Page title="Cluster">
-      <Forbidden needs="the permission observe" />
+      <Forbidden needs="the observe permission" />
     </Page>
   );
 }
@@ -36,6 +36,12 @@ function ObservedCluster(): VNode {
       </Loaded>
     </Page>
   );
+}
+
+/** For the time that another view is open. It is a component so that its polls render nothing else again. */
+export function ChartRecorder(): null {
+  useChartRecording();
+  return null;
 }
 
 /** The picture with its alarms and events, for other views. */
