@@ -87,6 +87,8 @@ export class HistoryDouble {
         if (generation !== this.#generation) throw new ReadViewClosedError();
         return this.#read(request, revision);
       },
+      // It has only a history, so a scrape of the metrics counts no keys.
+      range: () => ({ next: async () => ({ items: [], done: true }), close: async () => undefined }),
       close: async () => undefined,
     };
     return view as Partial<ReadView> as ReadView;
