@@ -164,6 +164,13 @@ describe("balsa serve", function () {
     expect(existsSync(join(directory, "n3")), "an empty directory is not left behind").to.equal(false);
   });
 
+  it("exits after a failed start, although its parent's IPC channel is open", async () => {
+    await start("n1", []).ready;
+    const second = start("n1", []);
+    second.ready.catch(() => undefined);
+    expect(await second.ended).to.deep.equal({ code: 1, signal: null });
+  });
+
   it("stalls an actor on its parent's IPC request, and then continues", async () => {
     const stallMs = 700;
     const args = ["--id", "n1", "--data", join(directory, "n1"), ...addresses];

@@ -13,6 +13,8 @@ export function onParentEnd(requestStop: (reason: string) => void): void {
   const stop = (): void => requestStop("the end of the parent process");
   if (process.connected) process.on("disconnect", stop);
   else stop();
+  // The listener would keep the process alive after a failed start.
+  process.channel?.unref();
 }
 
 /** With `BALSA_FAULTS=ipc`, the parent can stall an actor and cut links. `node` returns null for `--auto`. */
