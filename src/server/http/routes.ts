@@ -19,7 +19,7 @@ import {
   updateMember,
 } from "./admin/members.ts";
 import { getInstance, getLiveness, getMetrics, getReadiness, getStatus } from "./admin/status.ts";
-import { createToken, getIdentity, getNobody, listTokens, revokeToken } from "./admin/tokens.ts";
+import { createToken, getIdentity, getUnauthenticated, listTokens, revokeToken } from "./admin/tokens.ts";
 import { runBatch } from "./batch/batch.ts";
 import { deleteGroup, getGroup, listGroups, putGroup } from "./cache/groups.ts";
 import { getCacheValue, invalidateCacheValue } from "./cache/reads.ts";
@@ -98,7 +98,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/snapshot": { methods: { GET: admin(getBackup) } },
   "/token": { methods: { GET: admin(listTokens), POST: admin(createToken) } },
   "/token/:id": { methods: { DELETE: admin(revokeToken) } },
-  "/whoami": { methods: { GET: { scope: "data", handler: getIdentity, withoutCredentials: getNobody } } },
+  "/whoami": { methods: { GET: { scope: "data", handler: getIdentity, withoutCredentials: getUnauthenticated } } },
   "/_geecache/*": { methods: { GET: data(getCacheValue), DELETE: data(invalidateCacheValue) } },
   "/cache": { methods: { GET: observe(listGroups) } },
   "/cache/:id": { methods: { GET: observe(getGroup), PUT: admin(putGroup), DELETE: admin(deleteGroup) } },

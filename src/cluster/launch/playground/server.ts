@@ -86,7 +86,7 @@ export class PlaygroundServer {
     }
   }
 
-  /** Asks a node. If none can tell, its last response counts: whoever stopped the last node must be able to start it. */
+  /** Queries a node. If none responds, the last result applies, so that an admin can restart the last node. */
   async #requireAdmin(token: string | undefined): Promise<void> {
     for (const node of bestOf(this.#faults.nodes())) {
       const identity = await get(node, "/whoami", token);

@@ -8,7 +8,7 @@ import type { LogFields } from "../../../actors/runtime/context.ts";
 import { badRequest } from "../../parse/fields.ts";
 import { textOrBase64 } from "../../parse/item-json.ts";
 import { parseEmptyBody } from "../../parse/json-text.ts";
-import { type Identity, nobody } from "../../service/auth/identity.ts";
+import { type Identity, unauthenticated } from "../../service/auth/identity.ts";
 import { type TokenInfo, unknownToken } from "../../service/tokens.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
@@ -54,8 +54,8 @@ export function getIdentity(context: Context, call: ExchangeCall, { query }: Tar
   sendIdentity(context, call.request, query, call.identity);
 }
 
-export function getNobody(context: Context, exchange: Exchange, query: string): void {
-  sendIdentity(context, exchange, query, nobody);
+export function getUnauthenticated(context: Context, exchange: Exchange, query: string): void {
+  sendIdentity(context, exchange, query, unauthenticated);
 }
 
 function sendIdentity({ service }: Context, exchange: Exchange, query: string, identity: Identity): void {

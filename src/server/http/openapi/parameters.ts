@@ -64,5 +64,5 @@ export const write: readonly string[] = ["redirect", "Idempotency-Key", "Balsa-S
 export const conditions: readonly string[] = ["If-Match", "If-None-Match"];
 export const lifetime: readonly string[] = ["ttl", "lease", "expires"];
 export const watch: readonly string[] = ["since", "prev", "max-age", "Last-Event-ID", "Balsa-Min-Revision"];
-/** Of every request that is authenticated. */
+/** The headers that every authenticated request accepts. */
 export const common: readonly string[] = ["Balsa-Timeout", "Balsa-Cluster-Id"];

@@ -21,7 +21,7 @@ const everyKey = [new Uint8Array(0)];
 const allPermissions: Permissions = { read: everyKey, write: everyKey, observe: true, admin: true };
 
 /** A caller without credentials, where tokens are required. */
-export const nobody: Identity = {
+export const unauthenticated: Identity = {
   kind: "anonymous",
   name: null,
   endsAtMs: 0,

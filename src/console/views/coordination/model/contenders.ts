@@ -18,7 +18,7 @@ export interface Contenders extends Named {
 
 export const contendersMax = 10_000;
 
-/** Undefined if nobody holds it. */
+/** Undefined if it has no holder. */
 export async function loadContenders({ client, signal }: Reader, named: Named): Promise<Contenders | undefined> {
   const { items, cursor } = await client.keysPage({ prefix: named.prefix }, { limit: contendersMax, signal });
   if (cursor !== undefined) return { ...named, line: [], isTooLong: true };

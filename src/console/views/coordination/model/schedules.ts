@@ -16,7 +16,7 @@ export interface Schedule extends Named {
   /** The last tick that was claimed. */
   readonly last?: number | undefined;
   readonly next?: number | undefined;
-  /** The first tick that nobody has claimed, if the state is `overdue`. */
+  /** The first unclaimed tick, if the state is `overdue`. */
   readonly missed?: number;
   /** Why the state is `invalid`. */
   readonly problem?: string;
