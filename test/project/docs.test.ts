@@ -117,7 +117,7 @@ describe("versions in the docs", () => {
     const hashes = texts.flatMap(({ page, text }) =>
       (text.match(/`(?=\d*[a-f])[0-9a-f]{7}`/g) ?? []).map((hash) => `${page} ${hash}`),
     );
-    expect(hashes).to.deep.equal(["docs/formats.md `2e3d62e`", "docs/formats.md `dbe1cd9`"]);
+    expect(hashes).to.deep.equal(["2e3d62e", "dbe1cd9", "33f8503"].map((hash) => `docs/formats.md \`${hash}\``));
   });
 });
 
