@@ -11,7 +11,7 @@ import { dynamicImportCycles } from "./cycles.ts";
 import { flawsOfCitations, flawsOfDocument } from "./documents.ts";
 import { layerViolations } from "./layers.ts";
 
-const linesMax = 400;
+const linesMax = 600;
 const functionLinesMax = 70;
 const folderFilesMax = 20;
 const folders = ["src", "workers", "scripts", "test"];

@@ -26,9 +26,9 @@ describe("the tidy check", () => {
   });
 
   it("finds a file that is too long, and one without a header", () => {
-    expect(findingsOf("src/kv/a.ts", header + "\n".repeat(396))).to.deep.equal([]);
-    expect(findingsOf("src/kv/a.ts", header + "\n".repeat(397))).to.deep.equal([
-      "401: 401 lines; a file has at most 400",
+    expect(findingsOf("src/kv/a.ts", header + "\n".repeat(596))).to.deep.equal([]);
+    expect(findingsOf("src/kv/a.ts", header + "\n".repeat(597))).to.deep.equal([
+      "601: 601 lines; a file has at most 600",
     ]);
     expect(findingsOf("src/kv/a.ts", "const a = 1;\n")).to.have.length(1);
     expect(findingsOf("test/kv/a.test.ts", "const a = 1;\n")).to.deep.equal([]);
