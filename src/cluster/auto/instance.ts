@@ -14,7 +14,7 @@ import { RemovedError } from "../heal/lost-member.ts";
 import { isLoss, operatorErrorIn } from "../host/end-cause.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
 import { isTestRunner } from "../host/process.ts";
-import { localUrl } from "../options/addresses.ts";
+import { etcdListenOf, localUrl } from "../options/addresses.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
 import type { NodeEnvironment } from "../start-node-in.ts";
 import { alarmOf, decide, statusOf } from "./decide/decide.ts";
@@ -47,6 +47,9 @@ export interface InstanceConfig {
 const eagerMs = 5_000;
 const listReadMs = 250;
 const retryMsMax = 30_000;
+const noEtcdPortWarning =
+  `etcd's port (--etcd) stays closed while this instance is a client: at most ${votersMax} instances run a node. ` +
+  "Give etcd's clients the addresses of all instances";
 
 export class Instance implements NodeHost {
   readonly environment: NodeEnvironment;
@@ -314,6 +317,7 @@ export class Instance implements NodeHost {
       if (role !== this.#announced.role) {
         if (role === "voter") await directory.removeRetiredNodes();
         this.#log("info", `this instance of "${cluster.name}" is a ${role}, at ${cluster.httpAddr}`);
+        if (this.#node === null && etcdListenOf(options) !== undefined) this.#log("warn", noEtcdPortWarning);
       }
       const { name, expect, httpAddr, raftAddr } = cluster;
       const [id, url] = [this.#node?.id ?? this.#record.id, localUrl(options.http, credentials.of("http").mode)];

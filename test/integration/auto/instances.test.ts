@@ -103,7 +103,7 @@ describe("instances of auto", () => {
 
   it("make the sixth a client, promote it when a voter closes, and take that one back as a client", async () => {
     const slots = [0, 1, 2, 3, 4, 5];
-    const options = { peers: instances.addresses(...slots), expect: 5 } as const;
+    const options = { peers: instances.addresses(...slots), expect: 5, etcd: true } as const;
     const all = await instances.startAll(slots, options);
     const [clientSlot, voterSlot] = [
       all.findIndex(({ role }) => role === "client"),
@@ -112,6 +112,8 @@ describe("instances of auto", () => {
     const [client, voter] = [all[clientSlot] as AutoInstance, all[voterSlot] as AutoInstance];
     expect(all.filter(({ role }) => role === "voter")).to.have.length(5);
     expect(await nodeFilesOf(clientSlot)).to.eql([]);
+    const warned = instances.lines.flatMap((line) => /^(\d) warn etcd's port .* stays closed/.exec(line)?.[1] ?? []);
+    expect(warned).to.include(String(clientSlot));
     await client.client.put("greeting", "hello");
 
     await voter.close();
