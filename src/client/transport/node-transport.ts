@@ -9,6 +9,7 @@ import type { SecureContext } from "node:tls";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../../base/errors/secret.ts";
+import { guardRequest } from "../../base/http/guard-request.ts";
 import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import type { TlsOptions } from "../check/client-options.ts";
 import { Batcher } from "./batcher.ts";
@@ -131,6 +132,8 @@ function isPath(source: string | Uint8Array | undefined): source is string {
 
 export function send(options: TransportRequest, agent: Agent, usesSecret = false): Promise<TransportResponse> {
   return new Promise((resolve, reject) => {
+    // The agent would open a connection all the same, and keep it, even after the client was closed.
+    if (options.ending.reason !== undefined) throw new TransportError(options.ending.reason.message, false);
     const isSecure = options.endpoint.protocol === "https:";
     const request = start(options, agent);
     let sent = false;
@@ -173,7 +176,7 @@ function start({ endpoint, method, path, headers, body }: TransportRequest, agen
   const length = body === undefined ? {} : { "content-length": String(body.byteLength) };
   const to = { protocol, host: hostOf(endpoint), port: portOf(endpoint), path: `${prefixOf(endpoint)}${path}` };
   try {
-    return startRequest({ agent, ...to, method, headers: { ...headers, ...length } });
+    return guardRequest(startRequest({ agent, ...to, method, headers: { ...headers, ...length } }));
   } catch (cause) {
     throw new BalsaError("BAD_REQUEST", `the request cannot be sent: ${String(cause)}`);
   }

@@ -4,11 +4,11 @@
  */
 
 import { getEventListeners } from "node:events";
-import type { IncomingMessage } from "node:http";
+import { Agent, type IncomingMessage } from "node:http";
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { StoreClient } from "../../../../src/client/store-client.ts";
-import { NodeTransport } from "../../../../src/client/transport/node-transport.ts";
+import { NodeTransport, send } from "../../../../src/client/transport/node-transport.ts";
 import { Cancellation, TransportError, type TransportRequest } from "../../../../src/client/transport/transport.ts";
 import { type FakeNode, startFakeNode } from "../../../support/client/fake-node.ts";
 import { startProgram } from "../../../support/client/program.ts";
@@ -72,6 +72,37 @@ describe("the transport over node:http", () => {
     const body = response.chunks as IncomingMessage;
     await untilTrue("the end of the connection", () => body.destroyed);
     expect(await response.whole(100).catch((cause: unknown) => cause)).to.be.instanceOf(TransportError);
+  });
+
+  it("raises no uncaught error if a request is cancelled at the last chunk of its response", async () => {
+    const node = await startFakeNode((_, response) => response.end("complete"));
+    const transport = new NodeTransport();
+    open.push(node, transport);
+    const request = requestTo(node);
+    const body = (await transport.request(request)).chunks as IncomingMessage;
+    await untilTrue("the complete response", () => body.complete);
+    for await (const _ of body) request.ending.end(new Error("cancelled"));
+    await untilTrue("the end of the response", () => body.destroyed);
+    expect(await transport.request(requestTo(node))).to.include({ status: 200 });
+  });
+
+  it("fails if the server switches to another protocol", async () => {
+    const node = await startFakeNode((_, response) => {
+      response.writeHead(101, { connection: "upgrade", upgrade: "websocket" }).end();
+    });
+    open.push(node);
+    const failure = await new NodeTransport().request(requestTo(node)).catch((cause: unknown) => cause);
+    expect(failure).to.be.instanceOf(TransportError).and.include({ sent: true });
+  });
+
+  it("opens no connection for a request that is already cancelled", async () => {
+    const node = await silentNode();
+    const agent = new Agent({ keepAlive: true });
+    const request = requestTo(node);
+    request.ending.end(new Error("cancelled"));
+    const failure = await send(request, agent).catch((cause: unknown) => cause);
+    expect(failure).to.be.instanceOf(TransportError).and.include({ sent: false });
+    expect([agent.sockets, agent.freeSockets].flatMap(Object.keys)).to.deep.equal([]);
   });
 });
 
