@@ -42,19 +42,27 @@ function fire(this: AbortSignal): void {
 export interface JoinedSignal {
   readonly signal: AbortSignal;
   /** Removes the listeners from the source signals. */
-  release(): void;
+  readonly release: () => void;
 }
 
-/** Like AbortSignal.any, but leaks nothing on long-lived source signals once it is released. */
+/**
+ * Replaces AbortSignal.any, which on Node.js 20 leaves an entry in each source signal for as long as that lives. This
+ * leaves nothing once it has fired or is released.
+ */
 export function joinSignals(signals: readonly (AbortSignal | null | undefined)[]): JoinedSignal {
   const joined = new AbortController();
-  const unsubscribers = signals.map((signal) => onAbort(signal, () => joined.abort(signal?.reason)));
-  return {
-    signal: joined.signal,
-    release: () => {
-      for (const unsubscribe of unsubscribers) unsubscribe();
-    },
+  const unsubscribers: (() => void)[] = [];
+  const release = (): void => {
+    for (const unsubscribe of unsubscribers) unsubscribe();
   };
+  const abort = (reason: unknown): void => {
+    release();
+    joined.abort(reason);
+  };
+  for (const signal of signals) {
+    if (!joined.signal.aborted) unsubscribers.push(onAbort(signal, () => abort(signal?.reason)));
+  }
+  return { signal: joined.signal, release };
 }
 
 /** Whether this is the listener that all client calls share. */

@@ -5,6 +5,7 @@
 
 import { type Agent, request as startRequest } from "node:http";
 import { request as startSecureRequest } from "node:https";
+import { joinSignals } from "../../base/async/abort.ts";
 
 export interface JsonResponse {
   readonly status: number;
@@ -32,9 +33,8 @@ export function exchangeJson(
   body: unknown,
   { timeoutMs, signal: callerSignal, token, clusterId, agent }: ExchangeOptions,
 ): Promise<JsonResponse> {
-  const timeout = AbortSignal.timeout(timeoutMs);
-  const signal = callerSignal === undefined ? timeout : AbortSignal.any([timeout, callerSignal]);
-  return new Promise((resolve, reject) => {
+  const { signal, release } = joinSignals([AbortSignal.timeout(timeoutMs), callerSignal]);
+  return new Promise<JsonResponse>((resolve, reject) => {
     const text = body === undefined ? undefined : JSON.stringify(body);
     const headers = {
       ...(text === undefined ? {} : { "content-type": "application/json" }),
@@ -55,7 +55,7 @@ export function exchangeJson(
     });
     request.on("error", reject);
     request.end(text);
-  });
+  }).finally(release);
 }
 
 /** Returns an error response's `detail`, or its status if it has none. */

@@ -8,6 +8,7 @@
  */
 
 import type { MemberIntent } from "../../actors/ingress/request.ts";
+import { joinSignals } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { Policy } from "../../raft/types.ts";
@@ -90,11 +91,15 @@ export class ManagedMember {
     let isConfirmed = false;
     while (!stopped.aborted && this.#outcome === null) {
       this.#interruption = new AbortController();
-      const signal = AbortSignal.any([stopped, this.#interruption.signal]);
+      const { signal, release } = joinSignals([stopped, this.#interruption.signal]);
       const isStaying = this.#intent === "stay";
-      if (isStaying && joinUrl !== null && (await hasNeverJoined())) await this.#join(signal);
-      else if (!isStaying || !isConfirmed || !(await this.#isReady())) isConfirmed = await this.#sendIntent(signal);
-      if (this.#outcome === null) await sleep(isStaying && isConfirmed ? checkMs : retryMs, signal);
+      try {
+        if (isStaying && joinUrl !== null && (await hasNeverJoined())) await this.#join(signal);
+        else if (!isStaying || !isConfirmed || !(await this.#isReady())) isConfirmed = await this.#sendIntent(signal);
+        if (this.#outcome === null) await sleep(isStaying && isConfirmed ? checkMs : retryMs, signal);
+      } finally {
+        release();
+      }
     }
   }
 

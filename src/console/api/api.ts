@@ -3,6 +3,7 @@
  * Requests to the public HTTP API of the node that served the page, for routes that `balsa/client` does not cover.
  */
 
+import { joinSignals } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isErrorCode } from "../../base/errors/codes.ts";
 
@@ -54,8 +55,9 @@ export class Api {
       ...(body !== undefined && { "Content-Type": "application/json" }),
       ...options.headers,
     };
-    const signals = [signal ?? [], Number.isFinite(timeoutMs) ? AbortSignal.timeout(timeoutMs) : []].flat();
-    const request = { method, headers, cache: "no-store", signal: AbortSignal.any(signals) } as const;
+    // The caller reads the body later, so only the timeout releases the joined signal.
+    const limited = Number.isFinite(timeoutMs) ? joinSignals([signal, AbortSignal.timeout(timeoutMs)]).signal : signal;
+    const request = { method, headers, cache: "no-store", signal: limited ?? null } as const;
     return await fetch(this.#origin + path, {
       ...request,
       ...(body !== undefined && { body: JSON.stringify(body) }),

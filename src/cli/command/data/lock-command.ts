@@ -3,6 +3,7 @@
  * `balsa lock`: acquires a lock, runs a command while holding it, and returns the command's exit code.
  */
 
+import { joinSignals } from "../../../base/async/abort.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
@@ -59,7 +60,7 @@ async function acquire(
   const waitMs = numberFlag(flags, "wait");
   const deadlineMs = performance.now() + (waitMs ?? Number.POSITIVE_INFINITY);
   const acquired = new AbortController();
-  void reportOutages(client, AbortSignal.any([signal, acquired.signal]));
+  void reportOutages(client, joinSignals([signal, acquired.signal]).signal);
   try {
     for (;;) {
       const remainingMs = waitMs === undefined ? undefined : Math.max(0, Math.round(deadlineMs - performance.now()));
@@ -129,9 +130,8 @@ async function hold(lock: Lock, flags: Flags, interrupted: AbortSignal): Promise
 
 /** Waits for the first abort. The timer keeps the process alive, which a lock's signals do not. */
 async function firstOf(signals: readonly AbortSignal[]): Promise<void> {
-  const first = AbortSignal.any([...signals]);
-  await sleep(2 ** 31 - 1, first);
-  if (!first.aborted) await firstOf(signals);
+  const first = joinSignals(signals).signal;
+  while (!first.aborted) await sleep(2 ** 31 - 1, first);
 }
 
 function lostText({ name, lost }: Lock): string {

@@ -4,6 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
+import { joinSignals } from "../../../base/async/abort.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import type { Change } from "../../../client/api/change.ts";
 import { base64Of } from "../../../client/support/base64.ts";
@@ -34,7 +35,7 @@ export async function runWatchCommand(
     const since = sinceIn(flags);
     const changes = client.watch(range, { since, previous: flags["prev"] === true, signal });
     const ended = new AbortController();
-    void reportOutages(client, AbortSignal.any([signal, ended.signal]));
+    void reportOutages(client, joinSignals([signal, ended.signal]).signal);
     const printer = new ChangePrinter(outputOf(flags));
     const runner = command.length === 0 ? undefined : new ChangeRunner(command, flags, foreground);
     try {

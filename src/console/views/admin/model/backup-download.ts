@@ -4,6 +4,7 @@
  * the end is found by the file's own framing (storage/backup/format.ts).
  */
 
+import { joinSignals } from "../../../../base/async/abort.ts";
 import { type Api, errorOf } from "../../../api/api.ts";
 
 const magic = "balsa backup ";
@@ -72,7 +73,7 @@ export async function downloadBackup(api: Pick<Api, "send">, options: DownloadOp
   const { withTokens, isStale, onProgress, stallMs = stallMsDefault } = options;
   const query = new URLSearchParams({ ...(withTokens && { tokens: "true" }), ...(isStale && { level: "stale" }) });
   const failure = new AbortController();
-  const signal = AbortSignal.any([options.signal, failure.signal]);
+  const { signal } = joinSignals([options.signal, failure.signal]);
   const onStall = (): void => failure.abort(new Error("The node has stopped sending."));
   let timer = setTimeout(onStall, stallMs);
   try {
