@@ -12,7 +12,7 @@ import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
-import { makeDirectoryDurably, openModeWarning } from "../../storage/disk/files.ts";
+import { makeDirectoryDurably, openModeWarning, syncParents } from "../../storage/disk/files.ts";
 import type { BackupPlan, BalsaNode, LogLine } from "../options/options.ts";
 import { saveBackup, unfinishedPattern } from "./save-backup.ts";
 
@@ -124,6 +124,7 @@ async function msUntilDue(
 
 async function backUp({ directory, keep }: BackupPlan, source: BackupSource, clock: WallClock): Promise<void> {
   const { nodeId, request, logMessage } = source;
+  await syncParents(directory);
   await removeUnfinished(directory, nodeId);
   const path = join(directory, nameOf(nodeId, clock.now()));
   const { revision, keys, bytes } = await saveBackup(path, request);

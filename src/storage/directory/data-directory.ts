@@ -25,6 +25,7 @@ import {
   makeDirectoryDurably,
   privateFileMode,
   syncDirectory,
+  syncParents,
   writeFileDurably,
   writeSyncedFile,
 } from "../disk/files.ts";
@@ -75,9 +76,13 @@ export function newIncarnation(): string {
   return randomBytes(16).toString("hex");
 }
 
-/** Creates the directory if it is missing, and returns its real path. Throws `StartError` if it cannot be written to. */
+/**
+ * Creates the directory if it is missing, and returns its real path. The path is durable, whichever program created it.
+ * Throws `StartError` if it cannot be written to.
+ */
 export async function makeDataDirectory(path: string): Promise<string> {
   await makeWritable(resolve(path));
+  await syncParents(path);
   return await realpath(path);
 }
 

@@ -8,7 +8,7 @@
  */
 
 import { constants, type Stats } from "node:fs";
-import { access, cp, mkdir, open, readFile, rename, rm, stat } from "node:fs/promises";
+import { access, cp, mkdir, open, readFile, realpath, rename, rm, stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { StorageError } from "../../base/errors/balsa-error.ts";
@@ -105,6 +105,24 @@ export async function removeDurably(path: string): Promise<void> {
  */
 export async function syncDirectory(path: string): Promise<void> {
   if (process.platform !== "win32") await syncPath(path);
+}
+
+/** The errors for a directory that this process may not read, or whose file system does not sync directories. */
+const unsyncableCodes: readonly string[] = ["EACCES", "EPERM", "EINVAL", "ENOTSUP", "EROFS", "ERR_ACCESS_DENIED"];
+
+/**
+ * Makes the path to a directory durable, up to its mount point. The directory or a parent may be new and unsynced even
+ * if it already existed: an operator, a launcher, another node or a process that crashed may have created it.
+ */
+export async function syncParents(path: string): Promise<void> {
+  const deviceOf = async (of: string): Promise<number | undefined> => (await stat(of).catch(() => undefined))?.dev;
+  let child = await orStorageError(`cannot sync ${path}`, () => realpath(path));
+  const device = await deviceOf(child);
+  for (; dirname(child) !== child && (await deviceOf(dirname(child))) === device; child = dirname(child)) {
+    await syncDirectory(dirname(child)).catch((error: unknown) => {
+      if (!isError(error) || !unsyncableCodes.includes(errorCode(error.cause))) throw error;
+    });
+  }
 }
 
 /** False also if the path cannot be reached. */

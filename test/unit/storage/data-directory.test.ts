@@ -1,4 +1,16 @@
-import { mkdir, mkdtemp, readdir, readFile, realpath, rm, symlink, writeFile } from "node:fs/promises";
+import {
+  type FileHandle,
+  mkdir,
+  mkdtemp,
+  open,
+  readdir,
+  readFile,
+  realpath,
+  rm,
+  stat,
+  symlink,
+  writeFile,
+} from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -189,6 +201,38 @@ describe("a database that does not open", () => {
       expect(explained).to.be.instanceOf(StorageError);
       expect(explained.message).to.equal(`/data/log cannot be opened: ${why}`);
     }
+  });
+});
+
+/** The inodes of the files and directories that `call` syncs. */
+async function syncedBy(call: () => Promise<unknown>): Promise<readonly number[]> {
+  const probe = await open(tmpdir(), "r");
+  const prototype: { sync: (this: FileHandle) => Promise<void> } = Object.getPrototypeOf(probe);
+  await probe.close();
+  const { sync } = prototype;
+  const inodes: number[] = [];
+  prototype.sync = async function () {
+    inodes.push((await this.stat()).ino);
+    await sync.call(this);
+  };
+  await call().finally(() => {
+    prototype.sync = sync;
+  });
+  return inodes;
+}
+
+describe("the path of a data directory", () => {
+  it("is synced at every level, also if another program created it or a link leads to it", async function () {
+    if (process.platform === "win32") this.skip();
+    const root = await mkdtemp(join(tmpdir(), "balsa-parents-"));
+    await mkdir(join(root, "a", "b", "n1"), { recursive: true });
+    await symlink(join(root, "a", "b"), join(root, "link"));
+    const parents = await Promise.all(["", "a", "a/b"].map(async (path) => (await stat(join(root, path))).ino));
+    for (const path of ["a/b/n1", "a/b/n2", "link/n1"]) {
+      const synced = await syncedBy(() => openDataDirectory(join(root, path), { nodeId: "n1" }));
+      expect(synced, path).to.include.members(parents);
+    }
+    await rm(root, { recursive: true });
   });
 });
 

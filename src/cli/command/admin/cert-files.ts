@@ -4,11 +4,12 @@
  */
 
 import { X509Certificate } from "node:crypto";
-import { mkdir, readFile, rename, rm, writeFile } from "node:fs/promises";
+import { mkdir, readFile, rm, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import type { KeyPair } from "../../../base/tls/certificate-authority.ts";
+import { renameDurably, syncParents } from "../../../storage/disk/files.ts";
 import { followLinks } from "../args/file-name.ts";
 
 export interface PairFiles {
@@ -48,9 +49,11 @@ export function hostsOf(certificate: X509Certificate): readonly string[] {
 
 /**
  * The key is readable only by its owner at all times. Each file is replaced atomically, and links to it are preserved.
+ * Durable when it resolves.
  */
 export async function writePair(files: PairFiles, { certificate, key }: KeyPair): Promise<void> {
   await mkdir(dirname(files.cert), { recursive: true });
+  await syncParents(dirname(files.cert));
   const parts = [
     { path: followLinks(files.key), text: key, mode: 0o600 },
     { path: followLinks(files.cert), text: certificate, mode: 0o644 },
@@ -63,7 +66,7 @@ export async function writePair(files: PairFiles, { certificate, key }: KeyPair)
       await writeFile(part, text, { flag: "wx", mode, flush: true });
       written.push(part);
     }
-    for (const { path } of parts) await rename(`${path}.new`, path);
+    for (const { path } of parts) await renameDurably(`${path}.new`, path);
   } finally {
     for (const part of written) await rm(part, { force: true });
   }
