@@ -8,7 +8,7 @@ import type { StateMeta } from "../../kv/rows/meta.ts";
 import type { WantedRows } from "../../kv/rows/read-ahead.ts";
 import type { Row, RowChanges, RowReader } from "../../kv/rows/row.ts";
 import type { WriteSessionCounters } from "../../kv/rows/write-session-row.ts";
-import type { ClusterTime, Configuration, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
+import type { Configuration, LogIndex, SnapshotMetadata } from "../../raft/types.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { RowRange } from "../../storage/state/state-storage.ts";
 import type {
@@ -20,6 +20,7 @@ import type {
   StoreToRaft,
 } from "../protocol/raft-store.ts";
 import type { BatchApplied, IngressToStore, StoreToIngress } from "../protocol/store-ingress.ts";
+import type { LeaseRead } from "./lease-search.ts";
 
 /** A generation of the state, as the actor uses it. */
 export interface Generation {
@@ -66,16 +67,8 @@ export type StoreTask =
   | { readonly kind: "rest" }
   /** Rows that the next batch needs; nothing is written before they are read. */
   | { readonly kind: "readRows"; readonly wanted: readonly WantedRows[] }
-  /**
-   * Reads the next rows in order of due time, starting at `from` (null: the first), and the leases that are due by
-   * `time`.
-   */
-  | {
-      readonly kind: "readDue";
-      readonly from: Uint8Array | null;
-      readonly rowsMax: number;
-      readonly time: ClusterTime;
-    }
+  /** Reads rows of the index of leases, if there is a range, and the leases that the read names. */
+  | ({ readonly kind: "readDue" } & LeaseRead)
   /** Reads the next rows of the index of expiring keys. */
   | { readonly kind: "readExpiring"; readonly range: RowRange }
   /**

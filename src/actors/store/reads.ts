@@ -10,6 +10,7 @@ import type { Row } from "../../kv/rows/row.ts";
 import type { ScannedRows, ScatteredScan } from "../../storage/state/scattered-rows.ts";
 import type { StateStorage } from "../../storage/state/state-storage.ts";
 import type { ReadPiece, StoreInput, StoreTask } from "./input.ts";
+import type { LeaseRead } from "./lease-search.ts";
 
 export type ReadTask = Extract<StoreTask, { kind: "readHistory" | "rest" | "readRows" | "readDue" | "readExpiring" }>;
 
@@ -65,16 +66,14 @@ async function readRows(storage: ReadableRows, [first, ...readAhead]: readonly W
   return { kind: "rowsRead", pieces };
 }
 
-async function readDue(
-  storage: ReadableRows,
-  { from, rowsMax, time }: Extract<StoreTask, { kind: "readDue" }>,
-): Promise<StoreInput> {
-  const due = rangeOf(rowPrefixes.due);
-  const rows = await storage.read({ from: from ?? due.from, to: due.to, rowsMax, bytesMax: scanBytesMax });
-  const ids = rows.map(({ key }) => dueOfKey(key)).flatMap((each) => (each.time <= time ? [each.leaseId] : []));
+async function readDue(storage: ReadableRows, { range, leaseIds, time }: LeaseRead): Promise<StoreInput> {
+  const rows = range === null ? [] : await storage.read(range);
+  const passed = rows.map(({ key }) => dueOfKey(key)).filter((each) => each.time <= time);
+  const ids = [...leaseIds, ...passed.map(({ leaseId }) => leaseId)];
   const scans = ids.map((id) => ({ scan: leaseScan(id), rowsMax: 1 }));
   scans.sort((one, other) => compareBytes(one.scan.from, other.scan.from));
-  const leases = await storage.readScattered(scans, scanBytesMax);
+  // No limit of bytes: a lease that is left out counts as ended.
+  const leases = await storage.readScattered(scans, Number.POSITIVE_INFINITY);
   return { kind: "dueRead", rows, leases: leases.flatMap((each) => each.rows) };
 }
 

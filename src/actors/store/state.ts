@@ -4,7 +4,7 @@
  */
 
 import { crc32 } from "node:zlib";
-import type { Operation } from "../../kv/command.ts";
+import type { DueLease, Operation } from "../../kv/command.ts";
 import type { AppliedBatch, MachineEntry } from "../../kv/machine/machine.ts";
 import type { HistoryLimits, OldestChunk, Trim } from "../../kv/machine/trim.ts";
 import { readCounters } from "../../kv/machine/write-session.ts";
@@ -21,6 +21,7 @@ import type { RedoBatch } from "../../storage/state/redo-file.ts";
 import type { StoreToRaft } from "../protocol/raft-store.ts";
 import type { BatchApplied, MetadataChanged, StoreToIngress } from "../protocol/store-ingress.ts";
 import type { Generation, StoreEffects, StoreTask } from "./input.ts";
+import type { LeaseRead, LeaseSearch } from "./lease-search.ts";
 
 export interface StoreOptions {
   /** Identifies the commands that this process proposed. */
@@ -59,34 +60,20 @@ export interface Expiry {
   term: number | null;
   /** The cluster time, as last sent by the leader's raft actor. */
   now: number;
-  /** Whether a time update has arrived since the last read. */
-  hasNewTime: boolean;
-  /** The time up to which leases are being read; null if no read is in flight. */
-  readingTo: number | null;
-  /** Whether raft has yet to report on the last proposal. */
-  isProposing: boolean;
-  /** The last entries of proposals that are not applied yet, ascending. */
-  proposedTo: number[];
-  /** The key at which the current scan continues; null if there is no scan. */
-  from: Uint8Array | null;
-  /** The earliest due time among the leases that this scan has seen. */
-  earliest: number;
-  /** No lease is due before this time. */
-  nextScanTime: number;
+  /** Set by a rejected proposal, until the next time update. */
+  isPaused: boolean;
+  /** Null until this term has a lease. */
+  search: LeaseSearch | null;
+  /** The read in flight. `stale`: the term has changed since it started. */
+  reading: LeaseRead | "stale" | null;
+  /** The proposal on which raft has yet to report. */
+  proposing: readonly DueLease[] | null;
+  /** The accepted proposals that are not applied yet, oldest first. */
+  readonly proposed: { readonly lastIndex: LogIndex; readonly leases: readonly DueLease[] }[];
 }
 
-function createExpiry(): Expiry {
-  return {
-    term: null,
-    now: 0,
-    hasNewTime: false,
-    readingTo: null,
-    isProposing: false,
-    proposedTo: [],
-    from: null,
-    earliest: Number.POSITIVE_INFINITY,
-    nextScanTime: 0,
-  };
+export function createExpiry(): Expiry {
+  return { term: null, now: 0, isPaused: false, search: null, reading: null, proposing: null, proposed: [] };
 }
 
 /** The progress of the leader's search for expired keys. Times are of the wall clock. */
@@ -143,7 +130,7 @@ export interface StoreState {
   oldest: OldestChunk | null;
   /** The last compaction that this store proposed as leader, with its cluster time; null if none in this term. */
   compaction: { readonly revision: number; readonly time: number } | null;
-  readonly expiry: Expiry;
+  expiry: Expiry;
   keyExpiry: KeyExpiry;
   /** Raft requests one snapshot at a time. */
   isSnapshotRequested: boolean;

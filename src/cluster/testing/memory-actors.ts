@@ -206,7 +206,7 @@ export class MemoryActors {
     const { meta, expiry } = this.#store;
     const clusterTime = startedCore(this.#raft).electedAt + (this.#tickOffset ?? 0) + this.#clock.monotonic();
     return Math.min(
-      meta.leases > 0 ? expiry.nextScanTime - clusterTime : Number.POSITIVE_INFINITY,
+      meta.leases > 0 ? (expiry.search?.nextTime ?? 0) - clusterTime : Number.POSITIVE_INFINITY,
       this.#raft.wallClocks.nextKeyExpiry - this.#clock.now(),
       this.ingress.isWaiting ? ingressDefaults.tickMs : Number.POSITIVE_INFINITY,
     );

@@ -138,10 +138,11 @@ export class SimulatedStoreActor {
       case "readRows":
         return this.#readRows(task.wanted);
       case "readDue": {
-        const due = rangeOf(rowPrefixes.due);
-        const rows = this.current().rows(task.from ?? due.from, due.to, task.rowsMax);
-        const leases = rows.flatMap(({ key }) => {
-          const { from, to } = leaseScan(dueOfKey(key).leaseId);
+        const { range, leaseIds } = task;
+        const all = range === null ? [] : this.current().rows(range.from, range.to);
+        const rows = (range?.order === "desc" ? all.toReversed() : all).slice(0, range?.rowsMax);
+        const leases = [...leaseIds, ...rows.map(({ key }) => dueOfKey(key).leaseId)].flatMap((leaseId) => {
+          const { from, to } = leaseScan(leaseId);
           return this.current().rows(from, to);
         });
         return this.#later("reads", () => ({ kind: "dueRead", rows, leases }));

@@ -27,8 +27,9 @@ async function at(store: SteppedStore, time: number, term = 1): Promise<void> {
 
 /** The number of leases that the store proposes to expire after its pending lease read. 0 if it reads none. */
 async function proposals(store: SteppedStore): Promise<number> {
-  if (!store.effects.tasks.some(({ kind }) => kind === "readDue")) return 0;
-  const { toRaft } = await store.readDue();
+  const read = store.effects.tasks.find((task) => task.kind === "readDue");
+  if (read === undefined) return 0;
+  const { toRaft } = await store.readDue(read);
   return toRaft.reduce((sum, message) => sum + (message.kind === "storeProposal" ? message.commands.length : 0), 0);
 }
 
@@ -128,6 +129,26 @@ describe("the leader's store expires leases", () => {
     expect(await proposals(store)).to.equal(1);
   });
 
+  it("again after a second if the applied proposal has left one", async () => {
+    const store = await withLease();
+    store.lead(10_000);
+    // An earlier timestamp makes the command do nothing.
+    await store.settle({ time: 9_999 });
+    await at(store, 10_999);
+    expect(holds(store)).to.equal(true);
+    await at(store, 11_000);
+    expect(holds(store)).to.equal(false);
+  });
+
+  it("also one that is applied so late that the search has passed its time", async () => {
+    const store = await withLease();
+    store.lead(10_000);
+    await store.settle({ time: 10_000 });
+    store.raft(applyMessage([command({ kind: "leaseGrant", ttlMs: 1000 }, store.state.receivedIndex + 1, 0)]));
+    await store.settle({ time: 10_000 });
+    expect(store.state.meta.leases).to.equal(0);
+  });
+
   it("however many there are, some with each proposal, so that others can write in between", async () => {
     const store = new SteppedStore();
     const count = dueRowsMax * 2 + 5;
@@ -182,4 +203,61 @@ describe("the leader's store expires leases", () => {
       expect(store.effects.tasks).to.deep.equal([]);
     }
   });
+});
+
+describe("leases that an election has extended", () => {
+  const count = 50 * dueRowsMax;
+
+  /** A store with many leases of 60 s and more, granted at 0, that leads term 2 from `startTime` on. */
+  async function afterElection(startTime: number): Promise<SteppedStore> {
+    const store = new SteppedStore();
+    const grants = Array.from({ length: count }, (_, place) => {
+      return command({ kind: "leaseGrant", ttlMs: 60_000 + ((place * 37) % count) }, place + 1, 0);
+    });
+    store.raft(applyMessage([...grants, { kind: "noop", index: count + 1, term: 2, time: startTime }]));
+    await store.settle();
+    return store;
+  }
+
+  async function grantShort(store: SteppedStore, time: number): Promise<void> {
+    store.raft(applyMessage([command({ kind: "leaseGrant", ttlMs: 1000 }, store.state.receivedIndex + 1, time, 2)]));
+    await store.settle({ time, term: 2 });
+  }
+
+  it("are not read again when another lease is due", async () => {
+    const store = await afterElection(50_000);
+    store.lead(61_000, 2);
+    await store.settle();
+    for (const time of [62_000, 64_000]) {
+      await grantShort(store, time);
+      store.expiryReads = 0;
+      await at(store, time + 1000, 2);
+      expect(store.state.meta.leases).to.equal(count);
+      expect(store.expiryReads).to.equal(1);
+    }
+  });
+
+  it("do not come before a due lease if all were past their first time at the election", async () => {
+    const store = await afterElection(70_000);
+    await grantShort(store, 70_000);
+    store.lead(71_000, 2);
+    await store.settle({ time: 71_000, term: 2 });
+    expect(store.state.meta.leases).to.equal(count);
+    expect(store.readsBeforeProposal).to.have.lengthOf(1);
+    expect(store.readsBeforeProposal[0]).to.be.at.most(3);
+  });
+
+  for (const startTime of [50_000, 60_200, 70_000]) {
+    it(`each end at their new time, and are read twice in all (election at ${startTime})`, async () => {
+      const store = await afterElection(startTime);
+      store.lead(startTime + 59_999, 2);
+      await store.settle();
+      for (let ended = 0; ended <= count; ended += dueRowsMax) {
+        await at(store, startTime + 59_999 + ended, 2);
+        expect(store.state.meta.leases).to.equal(count - ended);
+      }
+      expect(store.proposed).to.have.lengthOf(count);
+      expect(store.expiryReads).to.be.at.most((2 * count) / dueRowsMax + 2);
+    });
+  }
 });

@@ -59,6 +59,16 @@ describe("the store's expiry of keys", () => {
     expect(indexed()).to.equal(0);
   });
 
+  it("reads only the start of the index after an election, however many keys are not due", async () => {
+    await apply(...Array.from({ length: 3000 }, (_, place) => put(`later/${place}`, 60_000)), put("due", 10));
+    store.raft({ kind: "leading", leading: false, term: 1 });
+    store.lead(0);
+    await at(10);
+    await at(20);
+    expect(proposals()).to.deep.equal([["due"]]);
+    expect(store.expiryReads).to.equal(1);
+  });
+
   it("keeps one index row per key, through puts and deletions of every kind", async () => {
     await apply(...["a", "b", "c", "d", "e", "f"].map((key) => put(key, 10)));
     await apply(

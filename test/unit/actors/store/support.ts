@@ -6,6 +6,7 @@
 import type { RaftToStore } from "../../../../src/actors/protocol/raft-store.ts";
 import type { StoreToIngress } from "../../../../src/actors/protocol/store-ingress.ts";
 import type { Generation, ReadPiece, StoreEffects, StoreInput, StoreTask } from "../../../../src/actors/store/input.ts";
+import type { LeaseRead } from "../../../../src/actors/store/lease-search.ts";
 import { createStore, type StoreState } from "../../../../src/actors/store/state.ts";
 import { stepStore } from "../../../../src/actors/store/step.ts";
 import type { Operation } from "../../../../src/kv/command.ts";
@@ -89,6 +90,10 @@ export class SteppedStore {
   readonly proposed: Operation[] = [];
   /** The number of operations in each proposal. */
   readonly proposedAtOnce: number[] = [];
+  /** The number of reads of leases or expiring keys so far. */
+  expiryReads = 0;
+  /** That number at the time of each proposal. */
+  readonly readsBeforeProposal: number[] = [];
   /** Effects that `settle` has not executed yet. */
   #unsettled: StoreEffects[] = [];
 
@@ -163,6 +168,7 @@ export class SteppedStore {
       const last = entries.at(-1);
       if (last === undefined) continue;
       this.proposedAtOnce.push(entries.length);
+      this.readsBeforeProposal.push(this.expiryReads);
       const responses = toRaft.flatMap((message): RaftToStore[] => {
         const response = { kind: "storeProposalResponse", term, lastIndex: last.index } as const;
         if (message.kind !== "storeProposal") return [];
@@ -173,13 +179,13 @@ export class SteppedStore {
     return reported;
   }
 
-  async readDue(from: Uint8Array = rangeOf(rowPrefixes.due).from): Promise<StoreEffects> {
-    const { to } = rangeOf(rowPrefixes.due);
-    const rows = await this.storage.read({ from, to, rowsMax: dueRowsMax, bytesMax: 1e9 });
-    const leases = rows.flatMap(({ key }) => {
-      const scan = leaseScan(dueOfKey(key).leaseId);
+  async readDue({ range, leaseIds }: LeaseRead): Promise<StoreEffects> {
+    const rows = range === null ? [] : await this.storage.read(range);
+    const leases = [...leaseIds, ...rows.map(({ key }) => dueOfKey(key).leaseId)].flatMap((leaseId) => {
+      const scan = leaseScan(leaseId);
       return this.storage.rows(scan.from, scan.to);
     });
+    this.expiryReads += 1;
     return this.step({ kind: "dueRead", rows, leases });
   }
 
@@ -199,8 +205,9 @@ export class SteppedStore {
         return this.step({ kind: "rowsRead", pieces });
       }
       case "readDue":
-        return this.readDue(task.from ?? undefined);
+        return this.readDue(task);
       case "readExpiring":
+        this.expiryReads += 1;
         return this.step({ kind: "expiringRead", rows: await this.storage.read(task.range) });
       case "reclaim":
         return this.effects;

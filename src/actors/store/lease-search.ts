@@ -1,0 +1,121 @@
+/**
+ * @module
+ * Decides which leases the leader reads next, in one term.
+ *
+ * The index orders leases by their due time, ignoring that a new term extends them. The search reads each row once, when
+ * its time has come, and postpones a lease that turns out to be extended. Three sources take turns, so that a long
+ * backlog in one does not delay the others.
+ */
+
+import { compareBytes, dueKey, dueOfKey, rangeOf, rowPrefixes, successorOf } from "../../kv/rows/keys.ts";
+import type { LeaseId } from "../../kv/rows/lease-id.ts";
+import type { Row } from "../../kv/rows/row.ts";
+import type { RowRange } from "../../storage/state/state-storage.ts";
+import { LeaseQueue } from "./lease-queue.ts";
+
+/**
+ * - `ahead`: the index from the start of the term on, in order.
+ * - `postponed`: leases that were read before.
+ * - `behind`: the index before the start of the term, backwards. These leases outlasted their time in earlier terms.
+ */
+const sources = ["ahead", "postponed", "behind"] as const;
+
+/** Names leases by a range of the index, or else by their ids. Rows after `time` do not count. */
+export interface LeaseRead {
+  readonly range: RowRange | null;
+  readonly leaseIds: readonly LeaseId[];
+  readonly time: number;
+}
+
+export interface FoundLease {
+  readonly leaseId: LeaseId;
+  /** Whether the search has moved back, and had found this lease before. */
+  readonly isRepeated: boolean;
+}
+
+const index = rangeOf(rowPrefixes.due);
+
+export class LeaseSearch {
+  readonly #termStartTime: number;
+  readonly #rowsMax: number;
+  readonly #postponed = new LeaseQueue();
+  /** The key at which `ahead` continues. Null at the end of the index. */
+  #ahead: Uint8Array | null;
+  /** The key after the furthest row that `ahead` has passed. */
+  #furthest: Uint8Array;
+  /** The key below which `behind` continues. Null when it is done. */
+  #behind: Uint8Array | null;
+  /** The earliest time that was added to the index since the last read started. */
+  #earliestAdded = Number.POSITIVE_INFINITY;
+  #turn = 0;
+
+  constructor(termStartTime: number, rowsMax: number) {
+    const start = dueKey(termStartTime, 0);
+    this.#termStartTime = termStartTime;
+    this.#rowsMax = rowsMax;
+    this.#ahead = start;
+    this.#furthest = start;
+    this.#behind = termStartTime === 0 ? null : start;
+  }
+
+  /** There is nothing to read before this time. */
+  get nextTime(): number {
+    return Math.min(this.#earliestAdded, ...sources.map((source) => this.#timeOf(source)));
+  }
+
+  onAdded(earliestDue: number): void {
+    this.#earliestAdded = Math.min(this.#earliestAdded, earliestDue);
+  }
+
+  /** Has the lease read again at `time`. */
+  postpone(time: number, leaseId: LeaseId): void {
+    this.#postponed.add(time, leaseId);
+  }
+
+  /** Null if no lease can be due. Pass the result to `onRead` before the next call. */
+  nextRead(now: number): LeaseRead | null {
+    if (this.#earliestAdded < Number.POSITIVE_INFINITY && this.#earliestAdded <= this.#timeOf("ahead"))
+      this.#ahead = dueKey(this.#earliestAdded, 0);
+    this.#earliestAdded = Number.POSITIVE_INFINITY;
+    const time = Math.max(now, this.#termStartTime);
+    const inTurn = [...sources.slice(this.#turn), ...sources.slice(0, this.#turn)];
+    const source = inTurn.find((each) => this.#timeOf(each) <= time);
+    if (source === undefined) return null;
+    this.#turn = sources.indexOf(source) + 1;
+    if (source === "postponed") return { range: null, leaseIds: this.#postponed.take(time, this.#rowsMax), time };
+    const limits = { rowsMax: this.#rowsMax, bytesMax: Number.POSITIVE_INFINITY };
+    const range: RowRange =
+      source === "ahead"
+        ? { from: this.#ahead ?? index.to, to: index.to, ...limits }
+        : { from: index.from, to: this.#behind ?? index.from, order: "desc", ...limits };
+    return { range, leaseIds: [], time };
+  }
+
+  /** Moves past the index rows that the read returned, and returns the leases that it named. */
+  onRead({ range, leaseIds, time }: LeaseRead, rows: readonly Row[]): readonly FoundLease[] {
+    if (range === null) return leaseIds.map((leaseId) => ({ leaseId, isRepeated: false }));
+    const last = rows.length < this.#rowsMax ? undefined : rows.at(-1);
+    if (range.order === "desc") {
+      this.#behind = last?.key ?? null;
+      return rows.map(({ key }) => ({ leaseId: dueOfKey(key).leaseId, isRepeated: false }));
+    }
+    const passed = rows.filter(({ key }) => dueOfKey(key).time <= time);
+    this.#ahead = rows[passed.length]?.key ?? (last === undefined ? null : successorOf(last.key));
+    const isRepeated = ({ key }: Row): boolean => compareBytes(key, this.#furthest) < 0;
+    const found = passed.map((row) => ({ leaseId: dueOfKey(row.key).leaseId, isRepeated: isRepeated(row) }));
+    const lastPassed = passed.at(-1);
+    if (lastPassed !== undefined && !isRepeated(lastPassed)) this.#furthest = successorOf(lastPassed.key);
+    return found;
+  }
+
+  #timeOf(source: (typeof sources)[number]): number {
+    switch (source) {
+      case "ahead":
+        return this.#ahead === null ? Number.POSITIVE_INFINITY : dueOfKey(this.#ahead).time;
+      case "postponed":
+        return this.#postponed.firstTime;
+      case "behind":
+        return this.#behind === null ? Number.POSITIVE_INFINITY : 0;
+    }
+  }
+}
