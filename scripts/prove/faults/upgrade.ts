@@ -6,6 +6,7 @@
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { messageOf } from "../../../src/base/errors/caught.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { type Build, buildOf } from "../../stage/build.ts";
 import { Load, longestGap } from "../../stage/load/load.ts";
 import { now } from "../../stage/load/load-protocol.ts";
@@ -15,8 +16,18 @@ import { formatCount } from "../../stage/table.ts";
 import { type Check, check, type Experiment, same, withinMs } from "../experiment.ts";
 import { lossChecks } from "./load-checks.ts";
 
+interface Release {
+  readonly commit: string;
+  /** The highest that it supports. */
+  readonly clusterVersion: number;
+}
+
 /** Every release whose nodes can share a cluster with this build (docs/formats.md). */
-const releases = ["2e3d62e", "dbe1cd9"];
+const releases: readonly Release[] = [
+  { commit: "2e3d62e", clusterVersion: 1 },
+  { commit: "dbe1cd9", clusterVersion: 4 },
+  { commit: "33f8503", clusterVersion: 8 },
+];
 const writers = 16;
 const gapMsMax = 5_000;
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
@@ -25,21 +36,21 @@ export const upgrade: Experiment = {
   name: "upgrade",
   claim: "A cluster of an earlier release is upgraded node by node under load, and nothing acknowledged is lost.",
   does:
-    `For each of ${releases.join(" and ")}: three nodes under load of ${writers} connections; one after the other is stopped and started as ` +
+    `For each of ${releases.map(({ commit }) => commit).join(", ")}: three nodes under load of ${writers} connections; one after the other is stopped and started as ` +
     "today's build, and before and after each of these steps every node leads once; then the old build is started on an " +
     "upgraded directory.",
   async run(stage: Stage) {
     const checks: Check[] = [];
     for (const release of releases) {
       const ofRelease = await upgradeFrom(release, stage);
-      checks.push(...ofRelease.map((check) => ({ ...check, what: `from ${release}: ${check.what}` })));
+      checks.push(...ofRelease.map((check) => ({ ...check, what: `from ${release.commit}: ${check.what}` })));
     }
     return checks;
   },
 };
 
-async function upgradeFrom(release: string, stage: Stage): Promise<readonly Check[]> {
-  const old = await buildOf(release, { root, directory: join(stage.directory, release) });
+async function upgradeFrom(release: Release, stage: Stage): Promise<readonly Check[]> {
+  const old = await buildOf(release.commit, { root, directory: join(stage.directory, release.commit) });
   const nodes = await stage.createNodes(3);
   await startAll(nodes, old.binary);
   const load = new Load(nodes, { writers, prefix: "upgrade" });
@@ -51,7 +62,7 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
       await node.start();
       led.push(await leadInRotation(nodes));
     }
-    const startError = await startErrorOf(old, nodes);
+    const downgraded = await downgrade(old, nodes);
     led.push(await leadInRotation(nodes));
     const stoppedAt = now();
     const report = await load.stop();
@@ -62,15 +73,7 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
         led.map(() => nodes.length).join(", "),
         led.join(", "),
       ),
-      {
-        what: "the old build on an upgraded directory",
-        wanted: "rejects its format",
-        measured: startError,
-        holds:
-          /has format version \d+, this node reads \d+|has (?:formats of level|cluster version) \d+, and this release reads/.test(
-            startError,
-          ),
-      },
+      checkDowngrade(release, downgraded),
       check("acknowledged writes", "> 0", formatCount(report.writer.length), report.writer.length > 0),
       withinMs("longest time without one", gapMsMax, gap.ms),
       ...(await lossChecks(nodes, report)),
@@ -81,12 +84,21 @@ async function upgradeFrom(release: string, stage: Stage): Promise<readonly Chec
   }
 }
 
-/** Starts the old build on an upgraded directory and returns its error. Then restarts the node with this build. */
-async function startErrorOf(old: Build, [node]: readonly StagedNode[]): Promise<string> {
+/** A release can go back to its directory as long as it supports the cluster version. Otherwise it must reject it. */
+function checkDowngrade({ clusterVersion }: Release, outcome: string): Check {
+  const what = "the old build on an upgraded directory";
+  if (clusterVersion === clusterVersionMax) return same(what, "starts", outcome);
+  const rejection =
+    /has format version \d+, this node reads \d+|has (?:formats of level|cluster version) \d+, and this release reads/;
+  return check(what, "rejects its format", outcome, rejection.test(outcome));
+}
+
+/** Starts the old build on an upgraded directory, and returns "starts" or its error. Then restarts this build. */
+async function downgrade(old: Build, [node]: readonly StagedNode[]): Promise<string> {
   if (node === undefined) return "there is no node";
   await node.stop();
   const message = await node.start([], old.binary).then(
-    () => "it started",
+    () => "starts",
     (cause: unknown) => messageOf(cause),
   );
   await node.stop();
