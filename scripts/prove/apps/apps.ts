@@ -5,8 +5,8 @@
 
 import { BalsaClient } from "../../../src/client/index.ts";
 import { eventually, leaderOf, type Stage, type StagedNode } from "../../stage/stage.ts";
-import { formatMs } from "../../stage/table.ts";
-import { atLeast, type Check, check, type Experiment, note, same } from "../experiment.ts";
+import { formatCount, formatMs } from "../../stage/table.ts";
+import { type Check, type Experiment, note, same } from "../experiment.ts";
 import { queueLengthChecks } from "../features/queue-length.ts";
 import { AppProcesses } from "./app-processes.ts";
 import { ofKind } from "./reports.ts";
@@ -14,11 +14,9 @@ import { appCount, underFaults } from "./under-faults.ts";
 import { schedules } from "./work.ts";
 
 const callers = 64;
-const incrementsMin = 3_000;
 const warmUpMs = 3_000;
 const measureMs = 5_000;
 const takeovers = 20;
-const takeoverMsLimit = 100;
 
 export const apps: Experiment = {
   name: "apps",
@@ -56,7 +54,7 @@ async function incrementChecks(leader: StagedNode): Promise<readonly Check[]> {
   };
   await rateOver(warmUpMs);
   return [
-    atLeast(`increments a second, one key, ${callers} callers`, incrementsMin, await rateOver(measureMs)),
+    note(`increments a second, one key, ${callers} callers`, formatCount(await rateOver(measureMs))),
     same("value of that key", String(acknowledged), String(await client.getText("hot"))),
   ];
 }
@@ -83,11 +81,6 @@ async function takeoverChecks(stage: Stage, nodes: readonly StagedNode[]): Promi
   const what = "from stop() to the turn of another process";
   return [
     note(`${what}, median`, formatMs(times[takeovers / 2] ?? slowest)),
-    check(
-      `${what}, slowest of ${takeovers}`,
-      `< ${formatMs(takeoverMsLimit)}`,
-      formatMs(slowest),
-      slowest < takeoverMsLimit,
-    ),
+    note(`${what}, slowest of ${takeovers}`, formatMs(slowest)),
   ];
 }

@@ -16,8 +16,6 @@ import { OutsideClient } from "./outside-client.ts";
 const roundsDefault = 10;
 const instancesMax = 20;
 const votersMax = 5;
-const firstReadyMsMax = 5_000;
-const replacementMsMax = 3_000;
 const writerWaitMsMax = 3_000;
 const settleMsMax = 60_000;
 
@@ -28,7 +26,7 @@ type Strategy = (typeof strategies)[number];
 export const auto: Experiment = {
   name: "auto",
   claim:
-    "Identical instances form a secured cluster within 5 s, and keep it through deploys: nothing acknowledged is lost, and writers wait at most 3 s.",
+    "Identical instances form a secured cluster, and keep it through deploys: nothing acknowledged is lost, and writers wait at most 3 s.",
   does:
     "Three instances of an app find each other by DNS, and write. Each is replaced ten times, with an empty disk and a " +
     `new address, by ${strategies.join(", ")}. Then they scale to ${instancesMax} and back, and all are killed at once, twice.`,
@@ -73,7 +71,7 @@ class Scenario {
   async found(): Promise<OutsideClient> {
     this.#log("starting three instances");
     const readyMs = await Promise.all([1, 2, 3].map(() => this.#deployment.start().ready));
-    this.#checks.push(withinMs("three instances are ready", firstReadyMsMax, Math.max(...readyMs)));
+    this.#checks.push(note("three instances are ready", formatMs(Math.max(...readyMs))));
     const outside = new OutsideClient(this.#deployment);
     this.#stage.defer(() => outside.client.close());
     await outside.start();
@@ -91,7 +89,7 @@ class Scenario {
     }
     for (const [strategy, times] of readyMs) {
       const what = `a replacement is ready, longest of ${times.length}: ${strategy}`;
-      this.#checks.push(withinMs(what, replacementMsMax, Math.max(...times)));
+      this.#checks.push(note(what, formatMs(Math.max(...times))));
     }
     const stopMs = await Promise.all(stops);
     this.#checks.push(

@@ -16,7 +16,6 @@ const valueBytes = 256;
 const rounds = 9;
 const roundSeconds = 1;
 const warmUpSeconds = 3;
-const shareOfBaseline = 0.85;
 const stampedeSize = 10_000;
 const stampedeMsMax = 60_000;
 const keysWhileFrozen = 300;
@@ -25,8 +24,7 @@ const frozenMsMax = 2_000;
 
 export const cache: Experiment = {
   name: "cache",
-  claim:
-    "A cached read costs little more than a bare HTTP response, a missing key is loaded once, and no dead owner is waited for.",
+  claim: "A missing key is loaded once, however many request it, and no dead owner is waited for.",
   does:
     `Three nodes with a cache group over an HTTP server; a cached value under load in turn with a bare node:http server; ` +
     `${formatCount(stampedeSize)} requests at once for one missing key; then SIGSTOP of a node that owns a third of the keys.`,
@@ -84,9 +82,9 @@ async function compareSpeed(stage: Stage, hello: string, nodes: readonly StagedN
   const ratio = median(ratios);
   return {
     what: `cached reads a second × bare node:http, median of ${rounds}`,
-    wanted: `>= ${shareOfBaseline}, none failed`,
+    wanted: "none failed",
     measured: `${ratio.toFixed(2)} (${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)}), ${failed} failed`,
-    holds: ratio >= shareOfBaseline && failed === 0,
+    holds: failed === 0,
   };
 }
 

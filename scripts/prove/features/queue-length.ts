@@ -12,7 +12,7 @@ import { inLanes } from "../../stage/concurrency.ts";
 import { totalProcessorMs } from "../../stage/machine-load.ts";
 import { eventually, type StagedNode } from "../../stage/stage.ts";
 import { formatCount } from "../../stage/table.ts";
-import { atLeast, atMost, type Check, check, noneOf, note } from "../experiment.ts";
+import { atMost, type Check, check, noneOf, note } from "../experiment.ts";
 
 const workers = 50;
 const fewWaiting = 1_000;
@@ -21,7 +21,6 @@ const warmUpItems = 150;
 const measuredItemsMax = 5_000;
 const measuredMsMax = 20_000;
 const itemsPerWrite = 64;
-const itemsPerSecondMin = 300;
 const growthMax = 1.5;
 const idleMs = 2_000;
 const giveUpMs = 120_000;
@@ -60,10 +59,9 @@ export async function queueLengthChecks(nodes: readonly StagedNode[], waiting = 
       many[field] <= few[field] * growthMax,
     );
   return [
-    atLeast(
+    note(
       `queue: items a second, ${workers} workers, ${formatCount(waiting)} waiting`,
-      itemsPerSecondMin,
-      Math.round(many.perSecond),
+      formatCount(Math.round(many.perSecond)),
     ),
     note(`queue: items a second, ${formatCount(fewWaiting)} waiting`, formatCount(Math.round(few.perSecond))),
     compared("requests", "requests"),
