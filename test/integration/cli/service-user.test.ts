@@ -11,6 +11,7 @@ import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { startNode } from "../../../src/cluster/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 
 const binary = fileURLToPath(new URL("../../../src/cli/main.js", import.meta.url));
 /** Root ignores file modes unless it drops these capabilities. */
@@ -19,6 +20,13 @@ const unprivileged = process.getuid?.() === 0 ? ["setpriv", "--bounding-set=-dac
 function run(command: readonly string[], env: NodeJS.ProcessEnv = {}): { status: number | null; stderr: string } {
   const [program = "", ...args] = [...unprivileged, ...command];
   return spawnSync(program, args, { encoding: "utf8", env: { ...process.env, ...env } });
+}
+
+/** Starts the node of a directory without any other, and reads a key. */
+async function readAlone(data: string, key: string): Promise<string | undefined> {
+  await using node = await startNode({ id: "n1", data, begin: { kind: "continue" } });
+  await node.ready();
+  return await node.client.getText(key);
 }
 
 describe("a service user", function () {
@@ -65,11 +73,21 @@ describe("a service user", function () {
     expect(readdirSync(data)).to.deep.equal(names);
   });
 
-  it("saves a backup", () => {
-    succeeds(["snapshot", "save", join(data, "backup.balsa")]);
+  it("saves a backup that restores the data", async () => {
+    const backup = join(data, "backup.balsa");
+    succeeds(["snapshot", "save", backup]);
+    const restored = mkdtempSync(join(tmpdir(), "balsa-restored-"));
+    try {
+      const { code, stderr } = await callCli(["snapshot", "restore", backup, "--id", "n1", "--data", restored]);
+      expect(code, stderr).to.equal(0);
+      expect(await readAlone(restored, "a")).to.equal("1");
+    } finally {
+      rmSync(restored, { recursive: true });
+    }
   });
 
-  it("recovers", () => {
+  it("recovers a node that then serves the data alone", async () => {
     succeeds(["recover", "--yes"]);
+    expect(await readAlone(data, "a")).to.equal("1");
   });
 });

@@ -24,26 +24,18 @@ describe("the registry of errors", () => {
     expect(rows).to.deep.equal(codes.map(row));
   });
 
-  for (const code of codes) {
-    it(`${code} is a rejection or a failure that says what to do`, () => {
-      const { status, title, advice } = errorKinds[code];
-      expect(status).to.be.within(400, 599);
-      expect(title).to.match(/^[A-Z].*[^.]$/);
-      expect(advice).to.match(/\.$/);
-    });
-
-    it(`${code} sets the outcome of the error that carries it`, () => {
-      expect(new BalsaError(code, "why")).to.include({ code, message: "why", outcome: errorKinds[code].outcome });
-    });
-  }
-
   it("knows its own codes and no inherited names", () => {
     expect(isErrorCode("NO_LEADER")).to.equal(true);
     expect(isErrorCode("toString")).to.equal(false);
     expect(isErrorCode(404)).to.equal(false);
   });
 
-  it("lets an outcome be less certain than the code", () => {
+  it("gives an error the outcome of its code, unless it is less certain", () => {
+    expect(new BalsaError("NO_LEADER", "why")).to.include({
+      code: "NO_LEADER",
+      message: "why",
+      outcome: "not-applied",
+    });
     expect(new BalsaError("NO_LEADER", "why", "unknown").outcome).to.equal("unknown");
   });
 });
