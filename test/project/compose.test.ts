@@ -13,7 +13,7 @@ import { after, before, describe, it } from "mocha";
 import { freePorts } from "../../scripts/stage/ports.ts";
 import { onOutputLine } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
-import { runCli } from "../support/cluster/run-cli.ts";
+import { callCli } from "../support/cluster/call-cli.ts";
 
 const recipe = readFileSync(new URL("../../../scripts/deploy/manual.compose.yaml", import.meta.url), "utf8");
 
@@ -96,8 +96,8 @@ describe("the commands for Docker Compose with fixed members", function () {
     await run("certificates");
 
     const client = ["--endpoints", `127.0.0.1:${ports[2]}`, "--tls-ca", join(directory, "tls/n2/ca.crt")];
-    const listed = await runCli(["member", "list", ...client], { env: { BALSA_TOKEN: token } });
+    const listed = await callCli(["member", "list", ...client], { env: { BALSA_TOKEN: token } });
     expect(listed.stdout.toString(), listed.stderr).to.match(/^n1 role=voter .*\nn2 role=voter /);
-    expect((await runCli(["get", "a", ...client])).stderr).to.include("UNAUTHENTICATED");
+    expect((await callCli(["get", "a", ...client])).stderr).to.include("UNAUTHENTICATED");
   });
 });

@@ -13,7 +13,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePorts } from "../../scripts/stage/ports.ts";
 import { onOutputLine } from "../../src/cluster/launch/node-process.ts";
 import { binaryPath } from "../../src/cluster/package-files.ts";
-import { runCli } from "../support/cluster/run-cli.ts";
+import { callCli } from "../support/cluster/call-cli.ts";
 
 const recipe = readFileSync(new URL("../../../scripts/deploy/manual.kubernetes.yaml", import.meta.url), "utf8");
 /** The block below `args:`, up to the next key. */
@@ -40,7 +40,7 @@ describe("the start command for Kubernetes with fixed members", function () {
     chmodSync(command, 0o755);
     ports = await freePorts(4);
     const made = [["init"], ...[0, 1].map((ordinal) => ["node", `balsa-${ordinal}`])];
-    for (const args of made) await runCli(["cert", ...args, "--dir", join(directory, "tls")]);
+    for (const args of made) await callCli(["cert", ...args, "--dir", join(directory, "tls")]);
     pods = [];
   });
 
@@ -108,14 +108,14 @@ describe("the start command for Kubernetes with fixed members", function () {
     const endpoints = ["--endpoints", addressesOf(0).http];
     // As `kubectl exec` does.
     const env = tlsOf(0);
-    expect(await runCli(["member", "remove", "balsa-1", ...endpoints], { env })).to.include({ code: 0 });
+    expect(await callCli(["member", "remove", "balsa-1", ...endpoints], { env })).to.include({ code: 0 });
     await end(early, "SIGTERM");
     const returned = start(1);
     const { http, raft } = addressesOf(1);
     const add = ["member", "add", "balsa-1", "--http", http, "--raft", raft, "--timeout-ms", "60000", ...endpoints];
-    expect(await runCli(add, { env })).to.include({ code: 0 });
+    expect(await callCli(add, { env })).to.include({ code: 0 });
     await returned.ready;
-    const { stdout } = await runCli(["member", "list", ...endpoints], { env });
+    const { stdout } = await callCli(["member", "list", ...endpoints], { env });
     expect(stdout.toString()).to.match(/^balsa-1 role=voter /m);
   });
 });

@@ -10,7 +10,7 @@ import { secretCaPem } from "../../../src/base/tls/secret-credentials.ts";
 import type { ClientOptions } from "../../../src/client/index.ts";
 import { BalsaClient, type BalsaNode, type StartOptions, startCluster, startNode } from "../../../src/cluster/index.ts";
 import { exchangeJson } from "../../../src/cluster/join/http-exchange.ts";
-import { runCli } from "../../support/cluster/run-cli.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { failureOf, until } from "../../support/until.ts";
 
 const secret = `balsa-secret-${"ab".repeat(32)}`;
@@ -144,20 +144,20 @@ describe("a cluster with a secret", function () {
   });
 
   it("works with the secret and the CA that commands print, from a file as Windows saves it", async () => {
-    const printed = (await runCli(["secret"])).stdout.toString();
+    const printed = (await callCli(["secret"])).stdout.toString();
     const node = await start("n1", { secret: printed, begin: { kind: "bootstrap" } });
     const file = join(directory, "balsa.secret");
     await writeFile(file, `\ufeff${printed.trim().toUpperCase()}\r\n${next}\r\n`, "utf16le");
     const endpoints = ["--endpoints", new URL(node.httpUrl).host];
     // The flag takes precedence over the variable.
-    const created = await runCli(["token", "create", "ops", "--admin", "--secret-file", file, ...endpoints], {
+    const created = await callCli(["token", "create", "ops", "--admin", "--secret-file", file, ...endpoints], {
       env: { BALSA_SECRET: next },
     });
     expect(created.code, created.stderr).to.equal(0);
-    const { stdout: ca } = await runCli(["cert", "ca"], { env: { BALSA_SECRET: printed } });
+    const { stdout: ca } = await callCli(["cert", "ca"], { env: { BALSA_SECRET: printed } });
     await clientOf(node, { tls: { ca }, token: created.stdout.toString() }).put("a", "1");
 
-    const misplaced = await runCli(["get", "a", "--secret-file", secret]);
+    const misplaced = await callCli(["get", "a", "--secret-file", secret]);
     expect(misplaced.code).to.equal(2);
     expect(misplaced.stderr).to.contain("BALSA_SECRET").and.not.contain("abab");
   });

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { startNode } from "../../../src/cluster/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 
 describe("balsa doctor", function () {
@@ -18,20 +19,20 @@ describe("balsa doctor", function () {
     expect(sound.code).to.equal(0);
     expect(sound.stdout.toString()).to.match(/^identity {2}sound {2}node n1 of cluster [^]*\nnothing is wrong: start/);
     writeFileSync(join(data, "identity.json"), "{");
-    const damaged = await runCli(["doctor", "--data", data, "-o", "json"]);
+    const damaged = await callCli(["doctor", "--data", data, "-o", "json"]);
     expect(damaged.code).to.equal(1);
     const { findings, advice } = JSON.parse(damaged.stdout.toString());
     expect(findings).to.have.length(1);
     expect(findings[0]).to.include({ part: "identity", isDamaged: true });
     expect(advice).to.match(/it restores identity.json/);
     rmSync(join(data, "watermark"));
-    const lost = await runCli(["doctor", "--data", data]);
+    const lost = await callCli(["doctor", "--data", data]);
     expect(lost.stdout.toString()).to.match(/balsa member replace/);
     rmSync(data, { recursive: true });
   });
 
   it("is rejected without a directory", async () => {
-    expect((await runCli(["doctor"])).code).to.equal(2);
-    expect(await runCli(["doctor", "--data", "/nowhere/at/all"])).to.include({ code: 1 });
+    expect((await callCli(["doctor"])).code).to.equal(2);
+    expect(await callCli(["doctor", "--data", "/nowhere/at/all"])).to.include({ code: 1 });
   });
 });

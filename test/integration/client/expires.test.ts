@@ -11,6 +11,7 @@ import { after, before, describe, it } from "mocha";
 import { saveBackup } from "../../../src/cluster/backup/save-backup.ts";
 import { type BalsaClient, type Cluster, startCluster, startNode } from "../../../src/cluster/index.ts";
 import { restoreCluster } from "../../../src/cluster/offline/restore.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
 import { until } from "../../support/until.ts";
 
@@ -109,8 +110,8 @@ describe("expires", function () {
 
   it("is set on the command line, and survives export and import", async () => {
     const env = { BALSA_ENDPOINTS: url };
-    expect(await runCli(["put", "cli", "1", "--expires", text], { env })).to.include({ code: 0 });
-    const { stdout } = await runCli(["export", "cli"], { env });
+    expect(await callCli(["put", "cli", "1", "--expires", text], { env })).to.include({ code: 0 });
+    const { stdout } = await callCli(["export", "cli"], { env });
     await client.delete("cli");
     expect(await runCli(["import"], { env, stdin: stdout })).to.include({ code: 0 });
     expect(await expiryOf("cli")).to.deep.equal(expires);
@@ -129,7 +130,7 @@ describe("expires", function () {
     await node.ready();
     await until("the deletion", async () => ((await node.client.get("saved/soon")) === undefined ? true : undefined));
     expect(await node.client.getItem("saved/late")).to.deep.include({ expires });
-    expect(await runCli(["snapshot", "restore", backup, "--into", url, "--prefix", "copy/"])).to.include({ code: 0 });
+    expect(await callCli(["snapshot", "restore", backup, "--into", url, "--prefix", "copy/"])).to.include({ code: 0 });
     expect(await expiryOf("copy/saved/late")).to.deep.equal(expires);
   });
 });

@@ -11,7 +11,7 @@ import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts"
 import type { StoreClient } from "../../../src/client/store-client.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
 import { type Cluster, startCluster } from "../../../src/cluster/index.ts";
-import { runCli } from "../../support/cluster/run-cli.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 
 const failureOf = (call: Promise<unknown>): Promise<unknown> => call.catch((cause: unknown) => cause);
 const badRequest = { code: "BAD_REQUEST", outcome: "not-applied" };
@@ -160,7 +160,7 @@ describe("values", function () {
       const rejected = await fetch(`${httpUrl}/increment/plain?${query}`, { method: "POST", body: body ?? null });
       expect(await rejected.json(), query).to.include(badRequest);
     }
-    const { stdout, stderr } = await runCli(["increment", "plain", "-5", "--endpoints", httpUrl]);
+    const { stdout, stderr } = await callCli(["increment", "plain", "-5", "--endpoints", httpUrl]);
     expect(String(stdout), String(stderr)).to.equal("-4\n");
   });
 });

@@ -3,7 +3,6 @@ import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "../../support/cluster/node-process.ts";
-import { runCli } from "../../support/cluster/run-cli.ts";
 
 interface Member {
   readonly id: string;
@@ -52,12 +51,12 @@ describe("members of real clusters", function () {
     await fourth.start("--join", second.url, "--learner");
     const learner = await memberAt(third, "n4");
     expect(learner).to.include({ role: "learner" }).and.not.have.property("joining");
-    const promoted = await runCli(["member", "promote", "n4", "--endpoints", third.url]);
+    const promoted = await callCli(["member", "promote", "n4", "--endpoints", third.url]);
     expect(promoted).to.deep.include({ code: 0, stderr: "" });
     expect(await memberAt(second, "n4")).to.include({ role: "voter", healthy: true });
     const replaced = await callCli(["member", "replace", "n4", "--endpoints", second.url]);
     expect(replaced.stderr).to.include("the old n4 is still running, and can take the new one's place");
-    const removed = await runCli(["member", "remove", "n4", "-o", "json", "--endpoints", second.url]);
+    const removed = await callCli(["member", "remove", "n4", "-o", "json", "--endpoints", second.url]);
     expect(JSON.parse(removed.stdout.toString())).to.deep.equal({ id: "n4" });
     await fourth.end("SIGKILL");
     expect(await memberAt(third, "n4")).to.equal(undefined);
