@@ -1,23 +1,28 @@
 /**
  * @module
- * `npm test [-- PATH...]`: runs the tests in these files or folders of `test`, or all of them. Other arguments go to
- * mocha, as in `npm test -- test/unit/kv --grep lease`. Files run in parallel, unless `--no-parallel` is given.
+ * `npm test` runs the quick suite, and `npm run test:slow`, which passes `--slow`, the slow one (test-suites.ts).
+ * `npm test -- PATH...` runs all tests in these files or folders of `test`, whatever their suite. With `--slow`, they
+ * run in addition to that suite. Other arguments go to mocha, as in `npm test -- test/unit/kv --grep lease`.
+ * Files run in parallel, unless `--no-parallel` is given.
  * `--reverse` runs the tests of each file from last to first, which exposes tests that depend on earlier ones.
  */
 
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, statSync } from "node:fs";
+import { existsSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { availableParallelism } from "node:os";
 import { join, normalize } from "node:path";
+import { listTests, suiteOf } from "./test-suites.ts";
 
 /** Long files start first, so that the short ones keep all cores busy until the end. */
-const startOrder = ["model/sim", "integration", "model", "project", "unit"].map((folder) => join("dist/test", folder));
+const startOrder = ["model/sim", "features", "integration", "model", "project", "unit"].map((folder) =>
+  join("dist/test", folder),
+);
 
 const args = process.argv.slice(2);
 const paths = args.filter(isTestPath);
-const forMocha = args.filter((argument) => !isTestPath(argument) && argument !== "--reverse");
-const files = (paths.length === 0 ? ["test"] : paths).flatMap(testsIn).sort((a, b) => rankOf(a) - rankOf(b));
+const forMocha = args.filter((argument) => !isTestPath(argument) && !["--reverse", "--slow"].includes(argument));
+const files = [...new Set(selectSources().map(compiledPath))].sort((a, b) => rankOf(a) - rankOf(b));
 const mocha = createRequire(import.meta.url).resolve("mocha/bin/mocha.js");
 // Tests with real nodes mostly wait for timers, so one extra process keeps the cores busy.
 const jobs = Math.min(availableParallelism() + 1, 8);
@@ -40,13 +45,13 @@ function rankOf(file: string): number {
   return startOrder.findIndex((folder) => file.startsWith(folder));
 }
 
-/** The compiled tests. It lists the sources, because `dist` keeps the output of deleted files. */
-function testsIn(path: string): string[] {
-  const sources = statSync(path).isDirectory()
-    ? readdirSync(path, { encoding: "utf8", recursive: true })
-        .filter((name) => name.endsWith(".test.ts"))
-        .sort()
-        .map((name) => join(path, name))
-    : [path];
-  return sources.map((source) => join("dist", source.replace(/\.ts$/, ".js")));
+function selectSources(): string[] {
+  const named = paths.flatMap((path) => (statSync(path).isDirectory() ? listTests(path) : [path]));
+  const suite = args.includes("--slow") ? "slow" : "quick";
+  if (suite === "quick" && paths.length > 0) return named;
+  return [...named, ...listTests("test").filter((file) => suiteOf(file) === suite)];
+}
+
+function compiledPath(source: string): string {
+  return join("dist", source.replace(/\.ts$/, ".js"));
 }

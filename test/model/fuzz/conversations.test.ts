@@ -8,7 +8,7 @@ import { baseConfig, FakeNode } from "../../support/server/fake-node.ts";
 import { type Conversation, conversation } from "./conversations.ts";
 import { fuzzSeed } from "./random.ts";
 
-const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 200);
+const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 400);
 
 const lastResponse = "\r\nConnection: close\r\n";
 

@@ -8,7 +8,7 @@ import { acceptedPeer, closeRawPeers, RawPeer } from "../../unit/actors/transpor
 import { sampleMessages, sampleServices } from "../../unit/actors/transport/sample.ts";
 import { fuzzSeed, mutated } from "./random.ts";
 
-const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 3_200);
+const cases = Number(process.env["BALSA_FUZZ_CASES"] ?? 10_000);
 
 function validFrames(from: string): readonly Uint8Array[] {
   const messages: PeerMessage[] = [

@@ -4,7 +4,7 @@ import { fuzzSeed } from "./random.ts";
 import { fuzzOnce, rejected } from "./target.ts";
 import { targets } from "./targets.ts";
 
-const cases = { ofMemory: 1_000, ofFiles: 200 };
+const cases = { ofMemory: 2_000, ofFiles: 200 };
 
 describe(`fuzzed parsers (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
   for (const target of targets) {

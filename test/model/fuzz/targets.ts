@@ -1,6 +1,6 @@
 /**
  * @module
- * Every parser of this project: the one table behind `npm test` and `npm run fuzz`.
+ * Every parser of this project: the one table behind `npm run test:slow` and `npm run fuzz`.
  */
 
 import { diskTargets } from "./disk-targets.ts";

@@ -15,8 +15,6 @@ export interface CampaignOptions {
   /** Every n-th seed runs a second time, and must produce the same trace. */
   readonly repeatEvery: number;
   readonly onProgress: (done: Progress) => void;
-  /** Ends the campaign before all `seeds` have run. */
-  readonly isEnough?: (seeds: number, coverage: Coverage) => boolean;
 }
 
 export interface Progress {
@@ -66,7 +64,6 @@ export async function runCampaign(options: CampaignOptions): Promise<CampaignRes
       failure = differenceOf(result, again);
     }
     options.onProgress(progress());
-    if (options.isEnough?.(seeds, coverage) === true) break;
   }
   return { ...progress(), events, repeated, coverage, failure };
 }

@@ -3,49 +3,24 @@ import { expect } from "chai";
 import { describe, it } from "mocha";
 import { mutationsOf } from "./bugs/mutants.ts";
 import { allPlanted, plantIn } from "./bugs/planted.ts";
-import { coveringSeeds, runCampaign } from "./campaign.ts";
+import { runCampaign } from "./campaign.ts";
 import { simulate } from "./simulation.ts";
 import { managedSeedsFrom } from "./swarm.ts";
 
-/** The seeds differ on every run. A failure is reproduced by its seed. */
-const freshSeeds = 100;
-const managedSeeds = 10;
-/** More seeds run while more coverage points than this were never hit. */
-const missingMax = 2;
+/** Eight clusters with fixed members, and two managed ones. fresh/seeds.test.ts draws others on every run. */
+const fixedSeeds = [1, 2, 3, 4, 5, 6, 7, 8, managedSeedsFrom + 1, managedSeedsFrom + 2];
 
 describe("simulated clusters", function () {
   // A seed is bounded in simulated time, and one may cost fifty times another. No real timer fires while seeds run, so a
   // timeout would end no hang: it would only fail a slow machine afterwards.
   this.timeout(0);
 
-  it("keep every invariant under all faults, and recover afterwards", async () => {
-    const firstSeed = Date.now() % 2 ** 31;
-    const { failure, coverage, seeds } = await runCampaign({
-      firstSeed,
-      seeds: coveringSeeds,
-      isEnough: (done, hit) => done >= freshSeeds && hit.missing().length <= missingMax,
-      wallMsMax: Number.POSITIVE_INFINITY,
-      repeatEvery: 20,
-      onProgress: () => undefined,
+  for (const seed of fixedSeeds) {
+    it(`keep every invariant under faults, and recover afterwards (npm run sim -- --seed ${seed})`, async () => {
+      const campaign = { firstSeed: seed, seeds: 1, wallMsMax: Number.POSITIVE_INFINITY, repeatEvery: 10 };
+      expect(await runCampaign({ ...campaign, onProgress: () => undefined })).to.include({ failure: null, seeds: 1 });
     });
-    expect(failure, `npm run sim -- --seed ${failure?.seed ?? 0}`).to.equal(null);
-    expect(seeds, "seeds run").to.be.at.least(freshSeeds);
-    expect(coverage.missing(), `npm run sim -- --first ${firstSeed} --seeds ${seeds}`).to.have.lengthOf.at.most(
-      missingMax,
-    );
-  });
-
-  it("follow the policy if they are managed", async () => {
-    const { failure, seeds } = await runCampaign({
-      firstSeed: managedSeedsFrom + (Date.now() % 2 ** 30),
-      seeds: managedSeeds,
-      wallMsMax: Number.POSITIVE_INFINITY,
-      repeatEvery: 10,
-      onProgress: () => undefined,
-    });
-    expect(failure, `npm run sim -- --seed ${failure?.seed ?? 0}`).to.equal(null);
-    expect(seeds, "seeds run").to.equal(managedSeeds);
-  });
+  }
 
   it("produce the same trace for the same seed", async () => {
     const lines: string[][] = [[], []];

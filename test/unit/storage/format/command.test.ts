@@ -70,7 +70,7 @@ describe("commands as bytes", () => {
         expect(hex(encoded)).to.equal(hex(encode(wireOf(command))));
         expect(decodeCommand(encoded)).to.deep.equal(command);
       }),
-      { numRuns: 500 },
+      { numRuns: 1000 },
     );
   });
 
@@ -175,7 +175,7 @@ describe("bytes that are not a command", () => {
           expect(decode(encode(wireOf(decoded)))).to.deep.equal(decode(changed));
         },
       ),
-      { numRuns: 1000 },
+      { numRuns: 2000 },
     );
   });
 

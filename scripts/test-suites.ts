@@ -1,0 +1,45 @@
+/**
+ * @module
+ * Which test files `npm test` runs, and which `npm run test:slow` runs. Every file belongs to exactly one of them.
+ */
+
+import { readdirSync } from "node:fs";
+import { join, sep } from "node:path";
+
+export type Suite = "quick" | "slow";
+
+/** The folders and files of `npm run test:slow`. `npm test` runs all others. */
+export const slowPaths: readonly string[] = [
+  // Real nodes in every variant. `test/features` has one test for each feature.
+  "test/integration",
+  // Fresh seeds, fuzzing and long searches.
+  "test/model/auto",
+  "test/model/etcd",
+  "test/model/fuzz",
+  "test/model/properties",
+  "test/model/sim/fresh",
+  // Deployments, the package, and the tools that start nodes or builds.
+  "test/project/app-examples.test.ts",
+  "test/project/bench",
+  "test/project/compose.test.ts",
+  "test/project/deploy-auto.test.ts",
+  "test/project/install",
+  "test/project/kubernetes.test.ts",
+  "test/project/monitoring",
+  "test/project/prove",
+  "test/project/torture",
+];
+
+/** The suite of a file, given by its path from the project's root. */
+export function suiteOf(file: string): Suite {
+  const path = file.replaceAll(sep, "/");
+  return slowPaths.some((slow) => path === slow || path.startsWith(`${slow}/`)) ? "slow" : "quick";
+}
+
+/** The test files below a folder. These are the sources, because `dist` keeps the output of deleted files. */
+export function listTests(folder: string): string[] {
+  return readdirSync(folder, { encoding: "utf8", recursive: true })
+    .filter((name) => name.endsWith(".test.ts"))
+    .sort()
+    .map((name) => join(folder, name));
+}
