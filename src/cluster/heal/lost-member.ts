@@ -203,7 +203,7 @@ export class LostMember {
   }
 
   #limits(timeoutMs: number): CallLimits {
-    return { timeoutMs, signal: this.#dependencies.signal };
+    return { timeoutMs, signal: this.#dependencies.signal, memberOf: this.#identity.clusterId };
   }
 
   #logIfChanged(message: string): void {

@@ -103,7 +103,7 @@ export async function dialMovedPeers(
 ): Promise<void> {
   const { calls, clusterId, peerUrls, expectPeers, signal } = dependencies;
   const peerAddresses: PeerAddress[] = [];
-  for (const response of await Promise.all(peerUrls.map((url) => tryGet(calls, url, "/status", signal)))) {
+  for (const response of await Promise.all(peerUrls.map((url) => tryGet(calls, url, "/status", signal, clusterId)))) {
     if (response?.body["clusterId"] !== clusterId) continue;
     const { id, raftAddr } = response.body;
     const configured = members.find((member) => member.id === id);
@@ -114,8 +114,16 @@ export async function dialMovedPeers(
 }
 
 /** Null if the request fails. */
-function tryGet(calls: NodeCalls, node: NodeEndpoint, path: string, signal: AbortSignal): Promise<JsonResponse | null> {
-  return calls.request("GET", node, path, undefined, { timeoutMs: requestTimeoutMs, signal }).catch(() => null);
+function tryGet(
+  calls: NodeCalls,
+  node: NodeEndpoint,
+  path: string,
+  signal: AbortSignal,
+  memberOf?: string,
+): Promise<JsonResponse | null> {
+  return calls
+    .request("GET", node, path, undefined, { timeoutMs: requestTimeoutMs, signal, memberOf })
+    .catch(() => null);
 }
 
 /**
@@ -125,7 +133,7 @@ function tryGet(calls: NodeCalls, node: NodeEndpoint, path: string, signal: Abor
 async function trySendAddresses(
   nodes: readonly NodeEndpoint[],
   localNode: NodeLocation,
-  { calls, signal, logMessage }: AnnounceDependencies,
+  { calls, clusterId, signal, logMessage }: AnnounceDependencies,
 ): Promise<string | null> {
   const { id, httpAddr, raftAddr, incarnation } = localNode;
   const failures: string[] = [];
@@ -135,7 +143,7 @@ async function trySendAddresses(
       node,
       `/cluster/members/${id}`,
       { httpAddr, raftAddr, incarnation },
-      { timeoutMs: requestTimeoutMs, signal },
+      { timeoutMs: requestTimeoutMs, signal, memberOf: clusterId },
     );
     const response = await pending.catch((cause: Error): string => cause.message);
     if (typeof response === "object" && response.status === 200) {

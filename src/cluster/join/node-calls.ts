@@ -2,11 +2,12 @@
  * @module
  * The main thread's HTTP requests to nodes, including its own: to join, update addresses, find the cluster and resync.
  *
- * This node authenticates to others with its certificate or a configured token.
+ * This node authenticates to others with its certificate or a configured token. The token is sent only to nodes.
  */
 
 import { Agent } from "node:https";
 import { isError } from "../../base/errors/caught.ts";
+import { fingerprintPath, mayReceiveToken } from "../../base/tls/fingerprint.ts";
 import { hasSecret } from "../../base/tls/mode.ts";
 import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
@@ -27,6 +28,8 @@ export interface CallLimits {
   readonly signal?: AbortSignal | undefined;
   /** If given, a node of another cluster rejects the request. */
   readonly clusterId?: string;
+  /** If given, only a node of this cluster gets the token. Default: `clusterId`. */
+  readonly memberOf?: string | undefined;
 }
 
 /** The server is reachable, but TLS failed. */
@@ -115,16 +118,23 @@ export class NodeCalls {
     url: string,
     path: string,
     body: unknown,
-    { timeoutMs, signal, clusterId, isOwn }: CallLimits & { readonly isOwn: boolean },
+    { timeoutMs, signal, clusterId, memberOf = clusterId, isOwn }: CallLimits & { readonly isOwn: boolean },
   ): Promise<NodeResponse> {
-    const response = await exchangeJson(method, `${url}${path}`, body, {
+    const options = {
       timeoutMs,
-      clusterId,
       ...(signal === undefined ? {} : { signal }),
-      token: isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token),
       ...(url.startsWith("https:") ? { agent: isOwn ? this.#ownAgent : this.#agents.agent } : {}),
-    });
-    return { ...response, url };
+    };
+    let token = isOwn ? this.#own?.token : ((await this.#tokenFile?.read()) ?? this.#token);
+    if (token !== undefined && !isOwn) {
+      const probe = await exchangeJson("GET", `${url}${fingerprintPath}`, undefined, options);
+      if (!mayReceiveToken(probe.body, memberOf)) {
+        // A proxy's backend may be up by the next request, and would reject it for good without the token.
+        if (probe.status >= 500) return { ...probe, url };
+        token = undefined;
+      }
+    }
+    return { ...(await exchangeJson(method, `${url}${path}`, body, { ...options, clusterId, token })), url };
   }
 
   #urlsOf(node: NodeEndpoint, isOwn: boolean): readonly string[] {

@@ -52,21 +52,22 @@ export async function watchForReplacement(check: ReplacementCheck): Promise<void
  * incarnation differs.
  */
 async function isReplacedAt(node: NodeEndpoint, check: ReplacementCheck): Promise<boolean> {
-  const { calls, id, incarnation, signal } = check;
+  const { calls, id, clusterId, incarnation, signal } = check;
   const listed = membersIn(await tryGet(check, node, "cluster/members")).find((member) => member.id === id);
   if (listed === undefined) return false;
   const { httpAddr, raftAddr } = listed;
   const body = { httpAddr, raftAddr, incarnation };
-  const pending = calls.request("PATCH", node, `/cluster/members/${id}`, body, { timeoutMs: requestTimeoutMs, signal });
+  const limits = { timeoutMs: requestTimeoutMs, signal, memberOf: clusterId };
+  const pending = calls.request("PATCH", node, `/cluster/members/${id}`, body, limits);
   return (await pending.catch(() => null))?.body["code"] === "MEMBER_EXISTS";
 }
 
 async function tryGet(
-  { calls, signal }: ReplacementCheck,
+  { calls, clusterId, signal }: ReplacementCheck,
   node: NodeEndpoint,
   path: string,
 ): Promise<JsonResponse | null> {
   return await calls
-    .request("GET", node, `/${path}`, undefined, { timeoutMs: requestTimeoutMs, signal })
+    .request("GET", node, `/${path}`, undefined, { timeoutMs: requestTimeoutMs, signal, memberOf: clusterId })
     .catch(() => null);
 }

@@ -1,28 +1,42 @@
 /**
  * @module
- * HTTP requests to other members, with the scheme and the certificate that their ports expect.
+ * HTTP requests to other members, with the scheme and the certificate that their ports expect. A token is sent only
+ * to a node of this cluster.
  */
 
 import { parseAddress } from "../../base/address/address.ts";
+import { fingerprintPath, mayReceiveToken } from "../../base/tls/fingerprint.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
 import { CallError, type HttpCall, HttpCaller, type HttpCallResponse, keepAliveOptions } from "./http-call.ts";
 
+type MemberRequest = Omit<HttpCall, "protocol" | "hostname" | "port" | "agent">;
+
 export class MemberCaller {
+  readonly #clusterId: string;
   readonly #caller: HttpCaller;
   readonly #agents: NodeAgents;
 
   /** `credentialsOf` returns the TLS settings of this node's ports. It calls other nodes the way that they call it. */
-  constructor(credentialsOf: (port: TlsPort) => PortTls, connectionsMax: number) {
+  constructor(clusterId: string, credentialsOf: (port: TlsPort) => PortTls, connectionsMax: number) {
+    this.#clusterId = clusterId;
     this.#caller = new HttpCaller(connectionsMax);
     this.#agents = new NodeAgents(credentialsOf, keepAliveOptions(connectionsMax));
   }
 
   /** Throws a CallError and nothing else. */
-  async call(
-    httpAddr: string,
-    options: Omit<HttpCall, "protocol" | "hostname" | "port" | "agent">,
-  ): Promise<HttpCallResponse> {
+  async call(httpAddr: string, options: MemberRequest): Promise<HttpCallResponse> {
+    if (options.headers["authorization"] === undefined) return await this.#send(httpAddr, options);
+    // The result is not cached: the member may stop at any time.
+    const probe = await this.#send(httpAddr, { ...options, method: "GET", path: fingerprintPath, headers: {} });
+    const body = objectIn(probe.body);
+    if (mayReceiveToken(body, this.#clusterId)) return await this.#send(httpAddr, options);
+    // A node's error, such as for a plain request to a TLS port, applies to the request too.
+    if (String(body["type"]).startsWith("urn:balsa:error:")) return probe;
+    throw new CallError("broken", `the server at ${httpAddr} is not a node of this cluster`);
+  }
+
+  async #send(httpAddr: string, options: MemberRequest): Promise<HttpCallResponse> {
     const address = parseAddress(httpAddr);
     if (address === null) throw new CallError("broken", `${httpAddr} is not an address`);
     const call = { hostname: address.host, port: address.port, ...options };
@@ -41,5 +55,15 @@ export class MemberCaller {
   close(): void {
     this.#agents.close();
     this.#caller.close();
+  }
+}
+
+/** Empty unless the body is a JSON object. */
+export function objectIn(body: Uint8Array): Readonly<Record<string, unknown>> {
+  try {
+    const parsed: unknown = JSON.parse(Buffer.from(body).toString());
+    return typeof parsed === "object" ? { ...parsed } : {};
+  } catch {
+    return {};
   }
 }

@@ -1,9 +1,10 @@
 /**
  * @module
- * The credentials with which a cache authenticates to the caches of other members.
+ * The credentials with which a node authenticates its cache and status requests to other members.
  */
 
 import type { TokenMode } from "../../actors/protocol/config.ts";
+import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
 import type { HttpCallResponse } from "./http-call.ts";
 
@@ -11,6 +12,8 @@ export interface PeerCredentialOptions {
   readonly tokens: TokenMode;
   readonly nodeToken?: string | undefined;
   readonly nodeTokenFile?: string | undefined;
+  /** The TLS settings of this node's ports. It calls other nodes the same way that they call it. */
+  readonly credentialsOf: (port: TlsPort) => PortTls;
   readonly warn: (message: string) => void;
 }
 
@@ -24,28 +27,34 @@ export function isRejected({ status }: HttpCallResponse): boolean {
 export class PeerCredentials {
   readonly #warn: (message: string) => void;
   readonly #isTokenFirst: boolean;
+  readonly #credentialsOf: PeerCredentialOptions["credentialsOf"];
   readonly #tokenFile: TokenFile | undefined;
   #token: string | undefined;
   /** Ids of the members that rejected the last request. Each is logged once. */
   readonly #rejecting = new Set<string>();
 
-  constructor({ tokens, nodeToken, nodeTokenFile, warn }: PeerCredentialOptions) {
+  constructor({ tokens, nodeToken, nodeTokenFile, credentialsOf, warn }: PeerCredentialOptions) {
     this.#warn = warn;
+    this.#credentialsOf = credentialsOf;
     this.#token = nodeToken;
     this.#tokenFile = TokenFile.of(nodeTokenFile, nodeToken);
     // Members usually have the same mode, so the first value usually works.
     this.#isTokenFirst = tokens === "required";
   }
 
-  /** This node's own `Authorization` values. Without the header, a member checks the certificate, if anything. */
-  get #own(): readonly (string | undefined)[] {
+  /** The `Authorization` values to try. Without the header, a member checks the certificate, if anything. */
+  #candidates(callerAuthorization: string | undefined): readonly (string | undefined)[] {
+    const caller = callerAuthorization === undefined ? [] : [callerAuthorization];
     const bearer = this.#token === undefined ? [] : [`Bearer ${this.#token}`];
-    return this.#isTokenFirst ? [...bearer, undefined] : [undefined, ...bearer];
+    const hasCertificate =
+      this.#credentialsOf("http").mode === "required" && this.#credentialsOf("peer").mode !== "off";
+    if (hasCertificate) return [undefined, ...caller, ...bearer];
+    return this.#isTokenFirst ? [...caller, ...bearer, undefined] : [...caller, undefined, ...bearer];
   }
 
   /**
-   * Sends a request with the caller's token, then with each of this node's credentials, until the member accepts one.
-   * This node has authorized the caller already. Resolves with the last response.
+   * Sends a request with this node's certificate, the caller's token and this node's token, until the member accepts
+   * one. This node has authorized the caller already. Resolves with the last response.
    */
   async send(
     memberId: string,
@@ -53,7 +62,7 @@ export class PeerCredentials {
     request: (authorization: string | undefined) => Promise<HttpCallResponse>,
   ): Promise<HttpCallResponse> {
     const sentToken = this.#token;
-    const [first, ...others] = callerAuthorization === undefined ? this.#own : [callerAuthorization, ...this.#own];
+    const [first, ...others] = this.#candidates(callerAuthorization);
     let response = await request(first);
     for (const authorization of others) if (isRejected(response)) response = await request(authorization);
     if (isRejected(response) && this.#tokenFile !== undefined) {

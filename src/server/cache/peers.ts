@@ -7,7 +7,6 @@
 import { ownerOf } from "../../base/cache/owners.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isErrorCode } from "../../base/errors/codes.ts";
-import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { type ProbeResult, UnreachableMembers } from "./down-members.ts";
 import type { CacheMember, InvalidateRequest, PeerRequest } from "./group.ts";
 import { CallError, type HttpCall, type HttpCallResponse } from "./http-call.ts";
@@ -17,12 +16,11 @@ import { credentialAdvice, isRejected, type PeerCredentialOptions, PeerCredentia
 import { defaultContentType, type ValueMetadata } from "./source.ts";
 
 export interface PeerOptions extends PeerCredentialOptions {
+  readonly clusterId: string;
   readonly nodeId: string;
   readonly valueBytesMax: number;
   readonly connectionsMax: number;
   readonly members: () => readonly CacheMember[];
-  /** The TLS settings of this node's ports. It calls other nodes the same way that they call it. */
-  readonly credentialsOf: (port: TlsPort) => PortTls;
 }
 
 /** A load from a key's owner. */
@@ -66,7 +64,7 @@ export class Peers {
   constructor(options: PeerOptions) {
     this.#options = options;
     this.#credentials = new PeerCredentials(options);
-    this.#caller = new MemberCaller(options.credentialsOf, options.connectionsMax);
+    this.#caller = new MemberCaller(options.clusterId, options.credentialsOf, options.connectionsMax);
     this.#unreachable = new UnreachableMembers({
       members: options.members,
       probe: (member) => this.#probe(member),

@@ -5,7 +5,7 @@
 
 import type { CacheMember } from "../cache/group.ts";
 import { CallError, type HttpCallResponse } from "../cache/http-call.ts";
-import { MemberCaller } from "../cache/member-caller.ts";
+import { MemberCaller, objectIn } from "../cache/member-caller.ts";
 import { credentialAdvice, isRejected, PeerCredentials } from "../cache/peer-credentials.ts";
 import type { Dispatcher } from "./dispatcher.ts";
 
@@ -35,9 +35,10 @@ export class MemberStatuses {
   constructor(dispatcher: Dispatcher) {
     const { backend, options } = dispatcher;
     this.#dispatcher = dispatcher;
-    this.#caller = new MemberCaller((port) => backend.credentialsOf(port), connectionsMax);
+    const credentialsOf = backend.credentialsOf.bind(backend);
+    this.#caller = new MemberCaller(options.clusterId, credentialsOf, connectionsMax);
     // A rejection is part of the response, so it is not logged.
-    this.#credentials = new PeerCredentials({ ...options, warn: () => undefined });
+    this.#credentials = new PeerCredentials({ ...options, credentialsOf, warn: () => undefined });
   }
 
   /** Sorted by id. The caller must have the permission to observe. */
@@ -93,16 +94,6 @@ function reportOf(response: HttpCallResponse, id: string, clusterId: string): Re
   // A node that waits for its resync has no cluster id.
   const isMember = body["id"] === id && (body["clusterId"] === clusterId || body["clusterId"] === null);
   return isMember ? { status: body } : failure("failed", `the server at its address is not ${id} of this cluster`);
-}
-
-/** Empty unless the body is a JSON object. */
-function objectIn(body: Uint8Array): Readonly<Record<string, unknown>> {
-  try {
-    const parsed: unknown = JSON.parse(Buffer.from(body).toString());
-    return typeof parsed === "object" ? { ...parsed } : {};
-  } catch {
-    return {};
-  }
 }
 
 function failure(kind: Failure, detail: string): Report {

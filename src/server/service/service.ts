@@ -8,6 +8,7 @@
  */
 
 import type { ServerClock } from "../../base/async/server-clock.ts";
+import { fingerprintOf } from "../../base/tls/fingerprint.ts";
 import { Access } from "./auth/access.ts";
 import type { Backend } from "./backend.ts";
 import { CacheService } from "./caches.ts";
@@ -73,6 +74,11 @@ export class Service {
   get clusterId(): string | null {
     const { backend, options } = this.#dispatcher;
     return backend.isBootstrapping() ? null : options.clusterId;
+  }
+
+  /** Public, unlike the cluster id. */
+  get fingerprint(): string {
+    return fingerprintOf(this.#dispatcher.options.clusterId);
   }
 
   /** The Raft term of this node. */

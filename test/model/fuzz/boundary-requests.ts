@@ -126,6 +126,7 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
   "POST /cluster/transfer": [(f) => ({ target: "/cluster/transfer", body: { to: f("n1") } })],
   "GET /status": [plain("/status")],
   "GET /openapi.json": [plain("/openapi.json")],
+  "GET /cluster/fingerprint": [plain("/cluster/fingerprint")],
   "GET /livez": [plain("/livez")],
   "GET /readyz": [plain("/readyz?verbose")],
   "GET /metrics": [plain("/metrics")],

@@ -5,6 +5,7 @@ import { type AddressInfo, createServer as createTcpServer, type Server } from "
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
 import { StartError } from "../../../src/base/errors/balsa-error.ts";
+import { fingerprintOf, fingerprintPath } from "../../../src/base/tls/fingerprint.ts";
 import type { PortTls, TlsMode } from "../../../src/base/tls/mode.ts";
 import { NodeCallers } from "../../../src/base/tls/node-callers.ts";
 import { onFirstByte } from "../../../src/base/tls/secure-server.ts";
@@ -105,10 +106,36 @@ describe("a node's calls to nodes", () => {
     expect((await callsWith("required").request("GET", address, "/status", undefined, limits)).status).to.equal(200);
   });
 
-  it("send the node token to other nodes, and the local token only to this one", async () => {
-    const address = await listening(
-      createServer(({ headers }, response) => response.end(JSON.stringify({ sent: headers.authorization ?? "" }))),
+  /** A server with this response at `fingerprintPath`. Other responses have the request's token. */
+  function echoingToken(status: number, body: object): Promise<string> {
+    return listening(
+      createServer(({ url, headers }, response) => {
+        const sent = headers.authorization ?? "";
+        const isProbe = url === fingerprintPath && sent === "";
+        response.writeHead(isProbe ? status : 200).end(JSON.stringify(isProbe ? body : { sent }));
+      }),
     );
+  }
+
+  const servings: readonly (readonly [name: string, status: number, body: object, sent: string | undefined])[] = [
+    ["a member", 200, { fingerprint: fingerprintOf("c1") }, "Bearer balsa_1"],
+    ["a node of release 0.3.0", 404, { type: "urn:balsa:error:ROUTE_NOT_FOUND" }, "Bearer balsa_1"],
+    ["a node of another cluster", 200, { fingerprint: fingerprintOf("c2") }, ""],
+    ["a node that requires TLS, in plain text", 400, { type: "urn:balsa:error:BAD_REQUEST" }, ""],
+    ["a service that requires a login", 401, {}, ""],
+    ["a service that serves every path", 200, {}, ""],
+    ["a proxy without a backend", 502, {}, undefined],
+  ];
+  for (const [name, status, body, sent] of servings) {
+    it(`send ${sent ? "the" : "no"} token to ${name}`, async () => {
+      const [calls, address] = [callsWith("off", "off", "balsa_1"), await echoingToken(status, body)];
+      const response = await calls.request("GET", address, "/", undefined, { ...limits, memberOf: "c1" });
+      expect(response.body["sent"]).to.equal(sent);
+    });
+  }
+
+  it("send the node token to other nodes, and the local token only to this one", async () => {
+    const address = await echoingToken(200, { fingerprint: fingerprintOf("c1") });
     const calls = callsWith("off", "off", "balsa_1");
     const sent = async (): Promise<unknown> =>
       (await calls.request("GET", address, "/", undefined, limits)).body["sent"];

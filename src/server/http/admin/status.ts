@@ -27,6 +27,11 @@ export function getLiveness({ service }: Context, exchange: Exchange, query: str
   else exchange.json(503, { live: false, hung, detail: hangDetail(hung) });
 }
 
+export function getFingerprint({ service }: Context, exchange: Exchange, query: string): void {
+  validate(exchange, query);
+  exchange.json(200, { fingerprint: service.fingerprint });
+}
+
 export function getStatus({ service }: Context, call: ExchangeCall, { query }: Target): void {
   validate(call.request, query);
   service.maintenance.status(call, (status) => call.request.json(200, status));

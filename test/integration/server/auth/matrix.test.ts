@@ -148,6 +148,7 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
   "GET /cluster/instance": [{ target: "/cluster/instance", allowed: observers }],
   "GET /status": [{ target: "/status", allowed: observers }],
   "GET /openapi.json": [{ target: "/openapi.json", allowed: allSenders }],
+  "GET /cluster/fingerprint": [{ target: "/cluster/fingerprint", allowed: allSenders }],
   "GET /livez": [{ target: "/livez", allowed: allSenders }],
   "GET /readyz": [{ target: "/readyz", allowed: allSenders }],
   "GET /metrics": [{ target: "/metrics", allowed: observers }],

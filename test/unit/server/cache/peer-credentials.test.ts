@@ -59,6 +59,19 @@ describe("http: a cache whose peers require tokens", () => {
     expect(seen.slice(0, 3)).to.deep.equal(["Bearer expired", undefined, "Bearer node"]);
   });
 
+  it("sends no token to another service that has taken a member's port", async () => {
+    const node = await start("node");
+    const sent: (string | undefined)[] = [];
+    await cluster.addServer("n3", ({ headers }, response) => {
+      sent.push(headers.authorization);
+      response.writeHead(401).end();
+    });
+    const headers = { authorization: "Bearer caller" };
+    expect((await node.get(`g/${cluster.keyOf("n3")}`, headers)).body.toString()).to.equal("from the source");
+    expect((await node.forget("g/a")).status).to.not.equal(204);
+    expect([...new Set(sent)]).to.deep.equal([undefined]);
+  });
+
   it("names the missing credential in the error and once in the log, and loads from the source", async () => {
     const node = await start(undefined);
     const { code, detail } = problemOf(await node.forget("g/a"));

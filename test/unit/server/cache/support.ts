@@ -9,8 +9,10 @@ import type { IngressRequest, Ticket } from "../../../../src/actors/ingress/requ
 import type { IngressInput } from "../../../../src/actors/ingress/step.ts";
 import type { WireMetadataItem } from "../../../../src/actors/protocol/store-ingress.ts";
 import { ownerOf } from "../../../../src/base/cache/owners.ts";
+import { fingerprintPath } from "../../../../src/base/tls/fingerprint.ts";
 import type { PortTls } from "../../../../src/base/tls/mode.ts";
 import type { CacheMember, GroupCounts } from "../../../../src/server/cache/group.ts";
+import { problemBody } from "../../../../src/server/http/exchange/problem.ts";
 import { type Reply, sendRequest } from "../../../support/server/client.ts";
 import {
   ManualBackend,
@@ -133,8 +135,16 @@ export class CacheCluster {
     return server;
   }
 
-  /** Adds a mock member. */
-  async addMock(id: string, handler: RequestHandler): Promise<MockServer> {
+  /** Adds a mock member. Like release 0.3.0, it has no fingerprint. */
+  addMock(id: string, handler: RequestHandler): Promise<MockServer> {
+    return this.addServer(id, (request, response) => {
+      if (request.url !== fingerprintPath) handler(request, response);
+      else response.writeHead(404).end(problemBody("ROUTE_NOT_FOUND", "there is nothing at this path"));
+    });
+  }
+
+  /** Adds a member whose port any server may have. */
+  async addServer(id: string, handler: RequestHandler): Promise<MockServer> {
     const server = await this.addOrigin(handler);
     this.members.push({ id, httpAddr: server.host });
     return server;

@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { fingerprintOf } from "../../../../src/base/tls/fingerprint.ts";
 import { type MemberStatus, statusTimeoutMs } from "../../../../src/server/service/member-statuses.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
 import { sendRequest } from "../../../support/server/client.ts";
@@ -66,6 +67,23 @@ describe("http: the status of all members", () => {
       response.end(JSON.stringify({ id: "n2", clusterId, token: headers.authorization }));
     });
     expect((await reports({ authorization: "Bearer mine" }))["n2"]).to.include({ token: "Bearer mine" });
+  });
+
+  it("sends no token to another service or cluster that has taken a member's port", async () => {
+    const sent: (string | undefined)[] = [];
+    const member = responding({ id: "n2", clusterId, fingerprint: fingerprintOf(clusterId) });
+    const server = await cluster.addServer("n2", member);
+    const headers = { authorization: "Bearer mine" };
+    expect((await reports(headers))["n2"]).to.include({ id: "n2" });
+    for (const other of [responding({}, 401), responding({}), responding({ fingerprint: fingerprintOf("c2") })]) {
+      server.handler = (request, response) => {
+        sent.push(request.headers.authorization);
+        other(request, response);
+      };
+      const detail = `the server at ${server.host} is not a node of this cluster`;
+      expect((await reports(headers))["n2"]).to.deep.equal({ kind: "failed", detail });
+    }
+    expect(sent).to.deep.equal([undefined, undefined, undefined]);
   });
 
   it("waits only once for a paused member, sends it one request at a time, and notices its return", async () => {
