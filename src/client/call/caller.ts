@@ -36,7 +36,7 @@ import {
 } from "./failures.ts";
 import { ClusterTracker, clusterIdHeader } from "./known-cluster.ts";
 import { type RetryPolicy, withGeneratedKey } from "./request-ids.ts";
-import { errorOf, gatewayFailureOf } from "./response.ts";
+import { errorOf, gatewayFailureOf, isRejectedToken } from "./response.ts";
 
 export interface CallerOptions {
   readonly transport: Transport;
@@ -82,6 +82,8 @@ export class Caller {
   readonly #roundsMax: number;
   readonly #transport: Transport;
   readonly #credentials: Readonly<Record<string, string>>;
+  /** The endpoints that serve requests only without their `user:password@`. */
+  readonly #passwordless = new Set<string>();
   readonly #onEndpointFailure: (() => void) | undefined;
   readonly #closing = new AbortController();
   readonly #semaphore = new Semaphore(callsMax);
@@ -303,7 +305,9 @@ export class Caller {
     let endpoint = at;
     let { path } = call;
     for (let redirects = 0; ; redirects++) {
-      const response = await this.#sendRequest(endpoint, { ...call, path }, timeouts, send);
+      const response = await (hasCredentials(endpoint)
+        ? this.#sendWithPassword(endpoint, { ...call, path }, timeouts, send)
+        : this.#sendRequest(endpoint, { ...call, path }, this.#credentialsFor(endpoint, call), timeouts, send));
       const failure = "body" in response ? gatewayFailureOf(response, endpoint) : undefined;
       if (failure !== undefined) throw failure;
       const location =
@@ -324,13 +328,40 @@ export class Caller {
     endpoint: URL,
     { credentials = this.#credentials, trustedEndpoint }: AuthorizedCall,
   ): Readonly<Record<string, string>> {
-    if (hasCredentials(endpoint)) return { authorization: basicAuthorization(endpoint) };
     return endpoint === trustedEndpoint || this.#endpoints.includes(endpoint) ? credentials : {};
+  }
+
+  /**
+   * Sends the endpoint's `user:password@`. A node that checks tokens rejects a password that was meant for a proxy, even
+   * if it serves callers without credentials. The request is then repeated without it.
+   */
+  async #sendWithPassword<A extends BufferedResponse | StreamingResponse>(
+    endpoint: URL,
+    call: Call,
+    timeouts: Timeouts,
+    send: Send<A>,
+  ): Promise<A> {
+    let rejected: A | undefined;
+    if (!this.#passwordless.has(endpoint.href)) {
+      const credentials = { authorization: basicAuthorization(endpoint) };
+      const response = await this.#sendRequest(endpoint, call, credentials, timeouts, send);
+      // A token that is wrong or revoked must fail.
+      if (!isRejectedToken(response) || endpoint.password.startsWith("balsa_")) return response;
+      rejected = response;
+    }
+    const response = await this.#sendRequest(endpoint, call, {}, timeouts, send);
+    if (response.status === 401) {
+      this.#passwordless.delete(endpoint.href);
+      return rejected ?? response;
+    }
+    this.#passwordless.add(endpoint.href);
+    return response;
   }
 
   async #sendRequest<A>(
     endpoint: URL,
     call: AuthorizedCall,
+    credentials: Readonly<Record<string, string>>,
     { attemptMs, remainingMs }: Timeouts,
     send: Send<A>,
   ): Promise<A> {
@@ -338,7 +369,6 @@ export class Caller {
     signal?.throwIfAborted();
     if (leavesPrefix(endpoint, path))
       throw new BalsaError("BAD_REQUEST", `the .. segments of the key would lead out of ${baseOf(endpoint)}/`);
-    const credentials = this.#credentialsFor(endpoint, call);
     const expected = expectationHeaders(call, this.clusters.current, call.memberOf);
     const request: Exchange = {
       method,

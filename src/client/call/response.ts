@@ -6,7 +6,7 @@
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ErrorCode, isErrorCode } from "../../base/errors/codes.ts";
 import { baseOf } from "../transport/endpoints.ts";
-import type { BufferedResponse } from "../transport/exchange.ts";
+import type { BufferedResponse, StreamingResponse } from "../transport/exchange.ts";
 
 export type JsonObject = Readonly<Record<string, unknown>>;
 
@@ -53,6 +53,12 @@ export function gatewayFailureOf({ status, body }: BufferedResponse, endpoint: U
   if (isObject(problem) && (isErrorCode(problem["code"]) || "outcome" in problem)) return undefined;
   const detail = `${baseOf(endpoint)}: a proxy responded ${status} in place of the node`;
   return new BalsaError(status === 504 ? "TIMEOUT" : "CONNECTION_LOST", detail);
+}
+
+/** Whether this is a node's 401, and not a proxy's. */
+export function isRejectedToken(response: BufferedResponse | StreamingResponse): boolean {
+  const problem = response.status === 401 && "body" in response ? parseJson(response.body) : undefined;
+  return isObject(problem) && problem["code"] === "UNAUTHENTICATED" && problem["outcome"] === "not-applied";
 }
 
 /** Rewords a node's message for a caller of the client, which never sees the parts of the HTTP request. */

@@ -24,7 +24,7 @@ export interface ClientOptions {
   /**
    * URLs of nodes, as `http://127.0.0.1:8091`. The default scheme is `http://`, or `https://` with `tls` or with a
    * `token` for another machine. A path is a prefix for all requests, as behind a proxy. `user:password@` is sent as
-   * Basic authentication.
+   * Basic authentication, unless there is a `token`. A query is ignored.
    */
   readonly endpoints: readonly string[];
   /**

@@ -190,13 +190,13 @@ interface Access {
   readonly token?: unknown;
 }
 
-const loopback = /^(?:[^/]*@)?(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d*)?(?:\/|$)/i;
+const loopback = /^(?:[^/?#]*@)?(?:localhost|127(?:\.\d{1,3}){3}|\[::1\])(?::\d*)?(?:[/?#]|$)/i;
 
 function parseEndpoint(given: string, protocols: readonly string[], { tls, secret, token }: Access): URL {
   // Also accepts a URL object.
   const text = String(given);
   // A missing scheme must not expose a token or a password on the network.
-  const hasSecret = token !== undefined || /^[^/]*@/.test(text);
+  const hasSecret = token !== undefined || /^[^/?#]*@/.test(text);
   const isSecure = tls !== undefined || secret !== undefined || (hasSecret && !loopback.test(text));
   const full = text.includes("://") ? text : `${isSecure ? "https" : "http"}://${text}`;
   const url = URL.canParse(full) ? new URL(full) : undefined;
@@ -206,15 +206,13 @@ function parseEndpoint(given: string, protocols: readonly string[], { tls, secre
     throw new OptionError(`${name} is not an endpoint as http://127.0.0.1:8091`);
   // A cluster with a secret always has TLS, and a plain response could come from anyone.
   if (secret !== undefined) url.protocol = "https:";
-  if (url.search !== "" || url.hash !== "")
-    throw new OptionError(`the endpoint ${name} has a query or a fragment; only a path may follow the port`);
+  url.search = "";
+  url.hash = "";
   // The route of keys is no prefix: below it, a node would take the path of every request for a key.
   url.pathname = url.pathname.replace(/\/key\/*$/, "/");
   if (url.pathname.startsWith("/key/"))
     throw new OptionError(`the endpoint ${name} is the URL of a key; remove /key and what follows it`);
-  if (token !== undefined && hasCredentials(url))
-    throw new OptionError(
-      `the endpoint ${baseOf(url)} has user:password@, and a token is given too; the Authorization header takes only one`,
-    );
+  // The Authorization header takes only one of them.
+  if (token !== undefined) [url.username, url.password] = ["", ""];
   return url;
 }

@@ -10,7 +10,6 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { containsSecret, parseSecrets } from "../../base/tls/cluster-secret.ts";
 import { tlsModes } from "../../base/tls/mode.ts";
 import { isObject } from "../../client/call/response.ts";
-import { hasCredentials } from "../../client/transport/endpoints.ts";
 import type { ClusterOptions, OfEachNode } from "./cluster-options.ts";
 import { nodeLimits } from "./defaults.ts";
 import {
@@ -125,17 +124,7 @@ export function checkNodeOptions(
   checkTls("tls", options.tls, ["cert", "key"]);
   checkTls("peerTls", options.peerTls, ["cert", "key", "ca"]);
   checkSecret(options);
-  checkCredentials(options);
   checkData(options);
-}
-
-/** The `user:password@` of a URL is sent as Basic authentication, which a token would replace. */
-function checkCredentials({ begin, peers = [], nodeToken }: StartOptions): void {
-  const others = begin?.kind === "join" ? [begin.url, ...peers] : peers;
-  if (nodeToken === undefined || !others.some((url) => hasCredentials(new URL(url)))) return;
-  throw new StartError(
-    "a URL in begin or peers has user:password@, and nodeToken is given too; the Authorization header takes only one",
-  );
 }
 
 /** Throws a StartError. Checks that span several node options run when each node starts. */

@@ -23,15 +23,15 @@ describe("the URL of another node", () => {
     expect(peers).to.deep.equal(["http://127.0.0.1:2/eu/n3"]);
   });
 
-  it("is rejected with credentials or a query", () => {
-    const plain = "http://127.0.0.1:1";
-    expect(() => optionsOf("http://u:p@127.0.0.1:1", plain)).to.throw("--join: the URL cannot have user:password@");
-    expect(() => optionsOf(plain, `${plain}/?cluster=staging`)).to.throw("--peer: the URL has a query");
+  it("loses its credentials and its query", () => {
+    const { begin, peers } = optionsOf("http://u:p@127.0.0.1:1", "http://127.0.0.1:2/?cluster=staging#n3");
+    expect(begin).to.include({ url: "http://127.0.0.1:1" });
+    expect(peers).to.deep.equal(["http://127.0.0.1:2"]);
   });
 
-  it("has credentials in a program only without a token", () => {
+  it("may have credentials in a program, with or without a token", () => {
     const peers = ["http://u:p@127.0.0.1:1"];
     expect(() => checkNodeOptions({ peers })).not.to.throw();
-    expect(() => checkNodeOptions({ peers, nodeToken: "secret" })).to.throw("nodeToken is given too");
+    expect(() => checkNodeOptions({ peers, nodeToken: "secret" })).not.to.throw();
   });
 });

@@ -8,7 +8,7 @@ import { isLoopback, isUnspecified, parseAddress } from "../../../base/address/a
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { originUrl } from "../../../base/cache/group-rules.ts";
 import { isError } from "../../../base/errors/caught.ts";
-import { baseOf, hasCredentials } from "../../../client/transport/endpoints.ts";
+import { baseOf } from "../../../client/transport/endpoints.ts";
 import type { AutoOptions } from "../../../cluster/auto/options.ts";
 import { securedPorts } from "../../../cluster/options/addresses.ts";
 import { nodeLimits } from "../../../cluster/options/defaults.ts";
@@ -227,15 +227,11 @@ function beginOf(settings: Settings, data: string): Begin {
   );
 }
 
-/** Keeps the path prefix and drops a trailing slash, so that routes can be appended. */
+/** Keeps the path prefix. Drops credentials, a query and a trailing slash, so that routes can be appended. */
 function urlOf(flag: string, text: string): string {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol !== "http:" && url?.protocol !== "https:")
     throw new UsageError(`${flag}: ${JSON.stringify(text)} is not a URL as http://127.0.0.1:8091`);
-  if (hasCredentials(url))
-    throw new UsageError(`${flag}: the URL cannot have user:password@; a node authenticates with --token-file`);
-  if (url.search !== "" || url.hash !== "")
-    throw new UsageError(`${flag}: the URL has a query or a fragment; only a path may follow the port`);
   return baseOf(url);
 }
 

@@ -16,12 +16,19 @@ const accept: Respond = ({ method, path }, response) => {
   response.writeHead(method === "GET" ? 200 : 204, { etag: '"7"', "balsa-revision": "9" }).end();
 };
 
+/** A node with `--tokens accepted` that has no tokens. */
+const acceptAnonymous: Respond = (request, response) => {
+  if (request.headers.authorization === undefined) accept(request, response);
+  else problem(response, 401, "UNAUTHENTICATED", "not-applied");
+};
+
 function page(status: number): Respond {
   return (_, response) => response.writeHead(status, { "content-type": "text/html" }).end(`<h1>${status}</h1>`);
 }
 
 const failureOf = (call: Promise<unknown>): Promise<unknown> => call.catch((cause: unknown) => cause);
 const pathsAt = ({ requests }: FakeNode): string[] => requests.map(({ path }) => path);
+const authorizationsAt = ({ requests }: FakeNode): unknown[] => requests.map(({ headers }) => headers.authorization);
 
 for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch", FetchClient] as const]) {
   describe(`a client behind a proxy, over ${transport}`, () => {
@@ -122,13 +129,34 @@ for (const [transport, Client] of [["node:http", BalsaClient] as const, ["fetch"
       expect(endpoints.map(({ protocol }) => protocol)).to.deep.equal(["https:", "http:", "http:"]);
     });
 
-    it("rejects the parts of an endpoint that it cannot send", () => {
-      expect(() => clientOf(["http://127.0.0.1:1/?cluster=staging"])).to.throw(RangeError, "has a query");
-      expect(() => clientOf(["http://127.0.0.1:1/#staging"])).to.throw(RangeError, "or a fragment");
-      expect(() => clientOf(["http://ops:hunter2@127.0.0.1:1"], { token: "secret" }))
-        .to.throw(RangeError, "a token is given too")
-        .with.property("message")
-        .that.does.not.contain("hunter2");
+    it("ignores a query and a fragment, and shows them in no error", async () => {
+      const proxy = await start(page(502));
+      const failure = await failureOf(clientOf([`${proxy.endpoint}/x?pass=hunter2#staging`]).put("a", "1"));
+      expect(pathsAt(proxy)).to.deep.equal(["/x/key/a"]);
+      expect(String(failure)).to.contain(`${proxy.endpoint}/x: a proxy responded 502`);
+    });
+
+    it("sends a token instead of user:password@", async () => {
+      const node = await start(accept);
+      await clientOf([node.endpoint.replace("//", "//ops:hunter2@")], { token: "secret" }).put("a", "1");
+      expect(authorizationsAt(node)).to.deep.equal(["Bearer secret"]);
+    });
+
+    it("stops sending a password that a node rejects, if the node serves callers without one", async () => {
+      const node = await start(acceptAnonymous);
+      const client = clientOf([node.endpoint.replace("//", "//u:p@")]);
+      await client.put("a", "1");
+      await client.put("b", "1");
+      expect(authorizationsAt(node)).to.deep.equal([`Basic ${btoa("u:p")}`, undefined, undefined]);
+    });
+
+    it("keeps sending a password that is a token, or that a proxy rejects", async () => {
+      for (const [password, respond] of [["balsa_revoked", acceptAnonymous] as const, ["p", page(401)] as const]) {
+        const server = await start(respond);
+        const failure = await failureOf(clientOf([server.endpoint.replace("//", `//u:${password}@`)]).put("a", "1"));
+        expect(failure).to.include({ code: "UNAUTHENTICATED", outcome: "not-applied" });
+        expect(authorizationsAt(server)).to.deep.equal([`Basic ${btoa(`u:${password}`)}`]);
+      }
     });
 
     for (const status of [502, 503, 504]) {
