@@ -137,9 +137,13 @@ export function send(options: TransportRequest, agent: Agent, usesSecret = false
     const isSecure = options.endpoint.protocol === "https:";
     const request = start(options, agent);
     let sent = false;
+    let response: IncomingMessage | undefined;
     // Both listeners stay for the life of the request, so that a late error is still handled.
     request.on("error", (error) => reject(failureOf(error, options.endpoint, sent, usesSecret)));
-    request.on("response", (response) => resolve(new NodeResponse(response)));
+    request.on("response", (incoming) => {
+      response = incoming;
+      resolve(new NodeResponse(incoming));
+    });
     const connecting = setTimeout(() => {
       if (!sent) request.destroy(new Error(`no connection within ${connectMsMax} ms`));
     }, connectMsMax);
@@ -161,7 +165,8 @@ export function send(options: TransportRequest, agent: Agent, usesSecret = false
       // A socket that failed immediately, for example without a network, was never connected.
       else if (!socket.destroyed) connected();
     });
-    options.ending.onEnd(() => void request.destroy(options.ending.reason));
+    // Destroying the request would discard the unread part of its response, which may then end as if it were complete.
+    options.ending.onEnd(() => void (response ?? request).destroy(options.ending.reason));
     try {
       request.end(options.body);
     } catch (cause) {

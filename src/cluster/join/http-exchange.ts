@@ -6,6 +6,7 @@
 import { type Agent, request as startRequest } from "node:http";
 import { request as startSecureRequest } from "node:https";
 import { joinSignals } from "../../base/async/abort.ts";
+import { guardRequest } from "../../base/http/guard-request.ts";
 
 export interface JsonResponse {
   readonly status: number;
@@ -53,7 +54,7 @@ export function exchangeJson(
       response.on("end", () => resolve({ status: response.statusCode ?? 0, body: parseObject(Buffer.concat(chunks)) }));
       response.on("error", reject);
     });
-    request.on("error", reject);
+    guardRequest(request).on("error", reject);
     request.end(text);
   }).finally(release);
 }

@@ -13,6 +13,7 @@ import {
 import { Agent as HttpsAgent, request as httpsRequest } from "node:https";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
+import { guardRequest } from "../../base/http/guard-request.ts";
 
 export interface HttpCall {
   readonly protocol: "http:" | "https:";
@@ -131,10 +132,6 @@ export class HttpCaller {
         else timeouts.startIdleTimer();
       });
       request.on("information", () => timeouts.renew());
-      request.on("upgrade", (_, socket) => {
-        socket.destroy();
-        abort("broken", "the server switched to another protocol");
-      });
       request.on("response", (response) => {
         responded = true;
         collect(response, call.bodyBytesMax, timeouts).then((body) => {
@@ -142,7 +139,7 @@ export class HttpCaller {
           resolve({ status: response.statusCode ?? 0, headers: response.headers, body });
         }, fail);
       });
-      request.on("error", fail);
+      guardRequest(request).on("error", fail);
       request.end();
     });
   }

@@ -19,6 +19,7 @@ describe("exchangeJson", () => {
     server = createServer((request, response) => {
       if (request.url === "/responds") response.end("{}");
       else if (request.url === "/resets") request.socket.destroy();
+      else if (request.url === "/upgrades") response.writeHead(101, { connection: "upgrade", upgrade: "other" }).end();
     }).listen(0, "127.0.0.1");
     await once(server, "listening");
     url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -32,6 +33,7 @@ describe("exchangeJson", () => {
   for (const [path, timeoutMs, outcome] of [
     ["/responds", 600_000, "fulfilled"],
     ["/resets", 600_000, "rejected"],
+    ["/upgrades", 600_000, "rejected"],
     ["/hangs", 1, "rejected"],
   ] as const) {
     it(`leaves nothing on the caller's signal after a request to a server that ${path.slice(1)}`, async () => {

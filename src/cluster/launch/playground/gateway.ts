@@ -6,6 +6,7 @@
 import { Agent, type ClientRequest, type IncomingMessage, request, type ServerResponse } from "node:http";
 import { pipeline } from "node:stream";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { guardRequest } from "../../../base/http/guard-request.ts";
 import type { NodeState } from "./faults.ts";
 
 /** Longer than any request head that a node accepts. */
@@ -84,7 +85,7 @@ export class Gateway {
           else incoming.pipe(outgoing);
         }),
       );
-      outgoing.on("error", () => resolve(isSent ? "lost" : "refused"));
+      guardRequest(outgoing).on("error", () => resolve(isSent ? "lost" : "refused"));
       outgoing.once("response", (result) => {
         relay(result, response);
         resolve("responded");

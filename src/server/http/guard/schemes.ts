@@ -9,6 +9,7 @@ import { request as requestSecure } from "node:https";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { parseDialledAddress } from "../../../base/address/address.ts";
+import { guardRequest } from "../../../base/http/guard-request.ts";
 
 export type Scheme = "http" | "https";
 
@@ -67,7 +68,7 @@ function isUnsupported(scheme: Scheme, address: string): Promise<boolean> {
       resolve(scheme === "http" && response.statusCode !== 200 && response.statusCode !== 503);
     });
     // A port without TLS responds to a handshake in plain text.
-    request.on("error", (error: NodeJS.ErrnoException) => resolve(notTls.test(error.message)));
+    guardRequest(request).on("error", (error: NodeJS.ErrnoException) => resolve(notTls.test(error.message)));
     request.end();
   });
 }

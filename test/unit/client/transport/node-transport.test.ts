@@ -12,7 +12,7 @@ import { NodeTransport, send } from "../../../../src/client/transport/node-trans
 import { Cancellation, TransportError, type TransportRequest } from "../../../../src/client/transport/transport.ts";
 import { type FakeNode, startFakeNode } from "../../../support/client/fake-node.ts";
 import { startProgram } from "../../../support/client/program.ts";
-import { untilTrue } from "../../../support/until.ts";
+import { failureOf, untilTrue } from "../../../support/until.ts";
 
 describe("the transport over node:http", () => {
   const open: { close(): unknown }[] = [];
@@ -81,10 +81,25 @@ describe("the transport over node:http", () => {
     const request = requestTo(node);
     const body = (await transport.request(request)).chunks as IncomingMessage;
     await untilTrue("the complete response", () => body.complete);
-    for await (const _ of body) request.ending.end(new Error("cancelled"));
+    expect(String(body.read())).to.equal("complete");
+    request.ending.end(new Error("cancelled"));
     await untilTrue("the end of the response", () => body.destroyed);
     expect(await transport.request(requestTo(node))).to.include({ status: 200 });
   });
+
+  for (const way of ["whole", "chunks"] as const) {
+    it(`never passes off a cancelled response as complete (${way})`, async () => {
+      const node = await startFakeNode((_, response) => response.end("complete"));
+      const transport = new NodeTransport();
+      open.push(node, transport);
+      const request = requestTo(node);
+      const response = await transport.request(request);
+      await untilTrue("the complete response", () => (response.chunks as IncomingMessage).complete);
+      request.ending.end(new Error("cancelled"));
+      const read = way === "whole" ? response.whole(100) : response.chunks[Symbol.asyncIterator]().next();
+      expect(await failureOf(read)).to.be.instanceOf(Error);
+    });
+  }
 
   it("fails if the server switches to another protocol", async () => {
     const node = await startFakeNode((_, response) => {
