@@ -214,4 +214,4 @@ await untilTrue("the requests and timers to end", () => fetches.size + timers.si
   );
 });
 await Promise.all(proxies.map((proxy) => proxy.close()));
-console.log(JSON.stringify({ batches, results }));
+process.stdout.write(JSON.stringify({ batches, results }));
