@@ -13,6 +13,7 @@ import {
   type ServerHttp2Stream,
 } from "node:http2";
 import { type Socket, Server as TcpServer } from "node:net";
+import type { Duplex } from "node:stream";
 import { sleep } from "../../../base/async/timer.ts";
 import type { Credentials } from "../../../base/tls/credentials.ts";
 import { onFirstByte } from "../../../base/tls/secure-server.ts";
@@ -54,7 +55,6 @@ const connectionWindowBytes = 4 * 1024 * 1024;
  * these options, and allows 1000 at once and 33 a second.
  */
 const cancellationLimits = { streamResetBurst: 10_000, streamResetRate: 1_000 };
-const firstRequestWaitMs = 2_000;
 const drainPollMs = 10;
 const browserHost = /^(\[[\da-f:.]+\]|[^:/?#@[\]%]+)(:\d*)?$/i;
 const ignore = (): void => undefined;
@@ -186,9 +186,10 @@ export class EtcdListener {
     const timer = setTimeout(() => socket.destroy(), this.#options.handshakeTimeoutMs).unref();
     const serve = (ready: Socket, isHttp2: boolean): void => {
       if (isHttp2) {
-        const waitMs = Math.min(firstRequestWaitMs, this.#options.handshakeTimeoutMs / 2);
         const settings = { maxConcurrentStreams: this.#port.limits.streamsMax };
-        return awaitFirstRequest(ready, settings, waitMs, () => this.#serveHttp2(ready, () => clearTimeout(timer)));
+        const onHandshake = (): void => clearTimeout(timer);
+        const onReady = (stream: Duplex): void => this.#serveHttp2(ready, stream, onHandshake);
+        return awaitFirstRequest(ready, settings, { onHandshake, onReady });
       }
       clearTimeout(timer);
       this.#serveHttp1(ready);
@@ -208,7 +209,7 @@ export class EtcdListener {
     });
   }
 
-  #serveHttp2(socket: Socket, onPreface: () => void): void {
+  #serveHttp2(socket: Socket, frames: Duplex, onPreface: () => void): void {
     // `session.socket` is only a proxy, and authentication needs the socket itself. The event is emitted synchronously.
     this.#http2.once("session", (session) => {
       this.#sessions.add(session);
@@ -220,7 +221,7 @@ export class EtcdListener {
       session.on("stream", (stream, headers) => this.#onHttp2(socket, stream, headers));
       if (this.#port.service.stopping) session.close();
     });
-    this.#http2.emit("connection", socket);
+    this.#http2.emit("connection", frames);
   }
 
   #onHttp2(socket: Socket, stream: ServerHttp2Stream, headers: IncomingHttpHeaders): void {
