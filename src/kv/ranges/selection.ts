@@ -81,13 +81,17 @@ export class Selector {
   }
 
   #sortAndLimit(): void {
-    const { sortBy, order, limit } = this.#selection;
-    const sign = order === "asc" ? 1 : -1;
-    this.#items.sort((one, other) => sign * difference(one, other, sortBy) || compareBytes(one.key, other.key));
+    const { limit } = this.#selection;
+    this.#items.sort((one, other) => compareItems(one, other, this.#selection));
     if (limit === 0 || this.#items.length <= limit) return;
     this.#more = true;
     for (const dropped of this.#items.splice(limit)) this.bytes -= itemBytes(dropped);
   }
+}
+
+/** Negative if `one` comes first in the selection. */
+export function compareItems(one: KeyItem, other: KeyItem, { sortBy, order }: Selection): number {
+  return (order === "asc" ? 1 : -1) * difference(one, other, sortBy) || compareBytes(one.key, other.key);
 }
 
 function isWithin(revision: number, { min, max }: RevisionBounds): boolean {

@@ -69,6 +69,18 @@ export function operationsIn({ success, failure }: RangeTransaction): readonly (
   return [...success, ...failure].flatMap((each) => (each.kind === "txn" ? operationsIn(each.transaction) : each));
 }
 
+/** A result, as far as it shows changes. */
+type Outline =
+  | { readonly kind: "put" | "range" }
+  | { readonly kind: "delete"; readonly deleted: number }
+  | { readonly kind: "txn"; readonly results: readonly Outline[] };
+
+/** Whether the operation changed a key. The transaction then has a new revision. */
+export function changesKeys(result: Outline): boolean {
+  if (result.kind === "txn") return result.results.some(changesKeys);
+  return result.kind === "put" || (result.kind === "delete" && result.deleted > 0);
+}
+
 /** The longest of its three lists, plus the greatest width of a nested transaction. */
 export function widthOf({ compares, success, failure }: RangeTransaction): number {
   let nested = 0;

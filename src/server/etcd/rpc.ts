@@ -30,6 +30,13 @@ export interface RpcBase extends ServiceRequest {
 /** A call with one response. */
 export interface Rpc<Response> extends RpcBase {
   respond(response: Response): void;
+  /** For a large response: encodes it over several event-loop iterations. Its lists of keys may be iterables. */
+  respondInSteps(response: Response): void;
+  /**
+   * A read calls this as its result grows. If it returns false, the handler must drop its work without ending the call:
+   * it is called again when the memory is free.
+   */
+  reserve(bytes: number): boolean;
 }
 
 /** A call with many responses. It ends when its credentials become invalid. */

@@ -7,12 +7,7 @@ import type { Outcome } from "../../actors/ingress/request.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import type { Operation } from "../../kv/command.ts";
 import { type AccessRequest, rangeOfKey } from "../../kv/permission.ts";
-import {
-  operationsIn,
-  type RangeOperationResult,
-  type RangeRead,
-  type RangeTransaction,
-} from "../../kv/ranges/transaction.ts";
+import { operationsIn, type RangeRead, type RangeTransaction } from "../../kv/ranges/transaction.ts";
 import type { Result } from "../../kv/result.ts";
 import type { KeyItem } from "../../kv/rows/record.ts";
 import type { KeyRead, RangeCursor, RangeQuery, ReadView } from "../../kv/state-view.ts";
@@ -22,7 +17,7 @@ import type { Call } from "./auth/access.ts";
 import { type Dispatcher, type OnApplied, type WriteOptions } from "./dispatcher.ts";
 import { ageOf } from "./freshness.ts";
 import { RangeCounts } from "./ranges/counts.ts";
-import { type BadRevision, Query, type QueryMemory, type TxnResults } from "./ranges/query.ts";
+import { type BadRevision, Query, QueryPostponedError, type RangeListed, type TxnResults } from "./ranges/query.ts";
 import {
   barrierFor,
   openView,
@@ -78,19 +73,23 @@ type OnRange = (reader: RangeReader) => Promise<void>;
 /** `store` has the current revisions, also for a read of the past. */
 type OnQuery<Found> = (store: Pick<ReadView, "revision" | "compactedRevision">, result: Found | BadRevision) => void;
 
+/** A request that bounds the memory of its results. */
+export interface QueryRequest extends ServiceRequest {
+  /** Called as the results grow. False ends the query without any callback: the protocol repeats it later. */
+  reserve?(bytes: number): boolean;
+}
+
 export class KvService {
   readonly #dispatcher: Dispatcher;
   readonly #reads: ViewReads;
   readonly #streams = new Semaphore(streamsMax, 0);
   readonly #counts = new RangeCounts();
-  readonly #queryMemory: QueryMemory;
   /** The stale reads of this event-loop iteration. */
   #stale: PendingGet[] = [];
 
   constructor(dispatcher: Dispatcher, reads: ViewReads) {
     this.#dispatcher = dispatcher;
     this.#reads = reads;
-    this.#queryMemory = { queryBytesMax: dispatcher.options.queryBytesMax, heldBytes: 0 };
   }
 
   get<Request extends ServiceRequest, Options extends GetOptions>(
@@ -119,19 +118,19 @@ export class KvService {
   }
 
   /** Counts the keys of a range, and filters, sorts and limits them. */
-  query(
-    call: Call,
-    read: RangeRead,
-    level: ReadLevel,
-    onQuery: OnQuery<Extract<RangeOperationResult, { kind: "range" }>>,
-  ): void {
+  query(call: Call<QueryRequest>, read: RangeRead, level: ReadLevel, onQuery: OnQuery<RangeListed>): void {
     this.#query(call, { kind: "read", range: read.range }, this.#levelFor([read], level), async (query) => {
       onQuery(query.view, query.checkRevision(read) ?? { kind: "range", ...(await query.select(read)) });
     });
   }
 
   /** Executes a read-only range transaction on one read view. Throws BAD_REQUEST for any other. */
-  queryTxn(call: Call, transaction: RangeTransaction, level: ReadLevel, onQuery: OnQuery<TxnResults>): void {
+  queryTxn(
+    call: Call<QueryRequest>,
+    transaction: RangeTransaction,
+    level: ReadLevel,
+    onQuery: OnQuery<TxnResults>,
+  ): void {
     const reads = operationsIn(transaction);
     if (!reads.every((operation) => operation.kind === "range")) throw badRequest(notReadOnlyDetail);
     const accessRequest = { kind: "operation", operation: { kind: "rangeTxn", transaction } } as const;
@@ -219,18 +218,24 @@ export class KvService {
     return level.stale && reads.some(({ revision }) => revision > applied) ? { ...level, stale: false } : level;
   }
 
-  #query(call: Call, accessRequest: AccessRequest, level: ReadLevel, run: (query: Query) => Promise<void>): void {
-    this.#reads.submit(call, { level, accessRequest }, async (view) => {
+  #query(
+    call: Call<QueryRequest>,
+    accessRequest: AccessRequest,
+    level: ReadLevel,
+    run: (query: Query) => Promise<void>,
+  ): void {
+    this.#reads.submit(call, { level, accessRequest, waitsWithClient: true }, async (view) => {
       const query = new Query(view, {
         counts: this.#counts,
-        memory: this.#queryMemory,
+        bytesMax: this.#dispatcher.options.queryBytesMax,
+        reserve: (bytes) => call.request.reserve?.(bytes) ?? true,
         isWanted: () => call.request.isOpen,
         yieldToOthers: () => yieldToOthers(this.#dispatcher),
       });
       try {
         await run(query);
-      } finally {
-        query.release();
+      } catch (error) {
+        if (!(error instanceof QueryPostponedError)) throw error;
       }
     });
   }

@@ -56,6 +56,8 @@ interface ViewRead {
   readonly accessRequest: AccessRequest;
   /** For a stream: the semaphore that limits streams of its kind. Other reads share one semaphore. */
   readonly streams?: Semaphore | undefined;
+  /** Whether it waits behind other reads for as long as its client does. Default: until its timeout. */
+  readonly waitsWithClient?: boolean;
 }
 
 export class ViewReads {
@@ -75,7 +77,8 @@ export class ViewReads {
     // Without the leader, this node cannot tell a future revision from one that it has not applied yet.
     const minRevision = Math.max(call.request.minRevision(), level.stale ? revision : 0);
     this.#dispatcher.assertOpen();
-    const start = (): void => this.#start(call, read, call.request.startedAtMs + timeoutMs, onView);
+    const deadlineMs = read.waitsWithClient === true ? Number.POSITIVE_INFINITY : call.request.startedAtMs + timeoutMs;
+    const start = (): void => this.#start(call, read, deadlineMs, onView);
     const barrier = barrierFor(this.#dispatcher.backend, level, minRevision);
     if (barrier === undefined) start();
     else this.#dispatcher.wait(call, barrier, timeoutMs, start);

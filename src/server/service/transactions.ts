@@ -4,33 +4,49 @@
  *
  * The state machine does not read past revisions: it only validates them. The past never changes, so this node reads it
  * before it proposes the transaction, for both branches. Nothing can then fail after the transaction was applied.
+ *
+ * Long reads of the current state are kept out of the state machine too (`ranges/deferred-reads.ts`). They run after the
+ * transaction was applied, so their failure never reports it as not applied.
  */
 
+import { Semaphore } from "../../base/async/semaphore.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { machineLimits } from "../../kv/limits.ts";
 import { itemBytes, needsValues, type Selected, Selector } from "../../kv/ranges/selection.ts";
 import {
   type BranchResults,
+  changesKeys,
   operationsIn,
   type RangeOperation,
   type RangeOperationResult,
   type RangeRead,
   type RangeTransaction,
 } from "../../kv/ranges/transaction.ts";
-import type { ReadView } from "../../kv/state-view.ts";
+import { type ReadView, ReadViewClosedError } from "../../kv/state-view.ts";
 import { badRequest } from "../parse/fields.ts";
 import type { Call } from "./auth/access.ts";
 import type { Dispatcher, OnApplied, WriteOptions } from "./dispatcher.ts";
-import { type ReadLevel, type ViewReads, yieldToOthers } from "./reads.ts";
+import { RangeCounts } from "./ranges/counts.ts";
+import { type DeferredReads, deferrableReads, longReads, withoutDeferred } from "./ranges/deferred-reads.ts";
+import { Query } from "./ranges/query.ts";
+import { openView, type ReadLevel, type ViewReads, yieldToOthers } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
 
 const linearizable: ReadLevel = { stale: false, byLease: false, maxAgeMs: Number.POSITIVE_INFINITY, redirect: false };
+const nothing: Selected = { items: [], count: 0, more: false };
 const step = { rowsMax: 128, bytesMax: 128 * 1024 };
+/** Transactions whose reads are measured at once, and whose deferred reads run at once. Each buffers rows. */
+const measuringMax = 8;
+const completingMax = 2;
 
 type PastResults = ReadonlyMap<RangeOperation, Selected>;
 
 export class TransactionService {
   readonly #dispatcher: Dispatcher;
   readonly #reads: ViewReads;
+  readonly #counts = new RangeCounts();
+  readonly #measuring = new Semaphore(measuringMax);
+  readonly #completing = new Semaphore(completingMax);
 
   constructor(dispatcher: Dispatcher, reads: ViewReads) {
     this.#dispatcher = dispatcher;
@@ -39,6 +55,85 @@ export class TransactionService {
 
   /** The result is `rangeTxn` or a rejection. `options.idempotency` must be undefined. */
   write<Request extends ServiceRequest>(
+    call: Call<Request>,
+    transaction: RangeTransaction,
+    options: WriteOptions,
+    onApplied: OnApplied<Request>,
+  ): void {
+    const deferrable = deferrableReads(transaction, this.#dispatcher.options);
+    if (deferrable.size === 0) return this.#propose(call, transaction, options, onApplied);
+    call.authorize({ kind: "operation", operation: { kind: "rangeTxn", transaction } });
+    const fail = (error: unknown): void => this.#dispatcher.fail(call.request, error);
+    const propose = (deferred: DeferredReads): void => {
+      if (!call.request.isOpen) return;
+      this.#propose(call, withoutDeferred(transaction, deferred), options, (request, revision, result) => {
+        if (result.kind !== "rangeTxn" || deferred.size === 0) return onApplied(request, revision, result);
+        const revisions = { before: result.results.some(changesKeys) ? revision - 1 : revision, after: revision };
+        const reads = readsOnPath(result, transaction).flatMap((read) => {
+          const side = deferred.get(read);
+          return side === undefined ? [] : [[read, revisions[side]] as const];
+        });
+        this.#readDeferred(request, reads)
+          .then((found) => onApplied(request, revision, { ...result, ...withPast(result, transaction, found) }))
+          .catch(fail);
+      });
+    };
+    this.#longReads(deferrable).then(propose).catch(fail);
+  }
+
+  /** Needs no barrier, because its result only chooses where the reads run. */
+  async #longReads(reads: DeferredReads): Promise<DeferredReads> {
+    await this.#measuring.acquire();
+    let view: ReadView | undefined;
+    try {
+      view = this.#dispatcher.backend.view()?.readView();
+      return view === undefined ? new Map() : await longReads(view, reads);
+    } catch (error) {
+      if (error instanceof ReadViewClosedError) return new Map();
+      throw error;
+    } finally {
+      this.#measuring.release();
+      await view?.close();
+    }
+  }
+
+  /** Opens its view at once, so that later compactions do not matter. Rejects with INTERNAL if it cannot read. */
+  async #readDeferred(
+    request: ServiceRequest,
+    reads: readonly (readonly [RangeRead, revision: number])[],
+  ): Promise<PastResults> {
+    const found = new Map<RangeOperation, Selected>();
+    if (reads.length === 0) return found;
+    const acquired = this.#completing.acquire();
+    let view: ReadView | undefined;
+    try {
+      view = openView(this.#dispatcher.backend.view()).readView();
+      await acquired;
+      const query = new Query(view, {
+        counts: this.#counts,
+        bytesMax: this.#dispatcher.options.queryBytesMax,
+        reserve: () => true,
+        isWanted: () => request.isOpen,
+        yieldToOthers: () => yieldToOthers(this.#dispatcher),
+      });
+      for (const [read, revision] of reads) {
+        if (view.availabilityOf(revision) !== "readable") throw badRequest(`revision ${revision} is compacted`);
+        // A query takes revision 0 for the current one. The store was empty then.
+        const { items, count, more } = revision === 0 ? nothing : await query.select({ ...read, revision });
+        found.set(read, { items: [...items], count, more });
+      }
+      return found;
+    } catch (error) {
+      if (!(error instanceof ReadViewClosedError || error instanceof BalsaError)) throw error;
+      throw new BalsaError("INTERNAL", `the transaction was applied, but its range was not read: ${error.message}`);
+    } finally {
+      await acquired;
+      this.#completing.release();
+      await view?.close();
+    }
+  }
+
+  #propose<Request extends ServiceRequest>(
     call: Call<Request>,
     transaction: RangeTransaction,
     options: WriteOptions,
@@ -89,6 +184,14 @@ export class TransactionService {
 
 function isPastRead(operation: RangeOperation): operation is RangeRead {
   return operation.kind === "range" && operation.revision > 0;
+}
+
+function readsOnPath({ succeeded, results }: BranchResults, { success, failure }: RangeTransaction): RangeRead[] {
+  return (succeeded ? success : failure).flatMap((operation, at) => {
+    const result = results[at];
+    if (operation.kind === "txn" && result?.kind === "txn") return readsOnPath(result, operation.transaction);
+    return operation.kind === "range" ? [operation] : [];
+  });
 }
 
 function assertWithinLimits(scannedKeys: number, resultBytes: number): void {

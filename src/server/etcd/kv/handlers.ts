@@ -24,8 +24,18 @@ import type { ReadLevel } from "../../service/reads.ts";
 import type { EtcdContext } from "../context.ts";
 import { etcdError } from "../errors.ts";
 import type { Handlers, RequestOf, UnaryCall } from "../methods.ts";
+import type { Rpc } from "../rpc.ts";
 import { checkKeySize, hasFilter, parseDelete, parsePut, parseRange, parseTxn } from "./requests.ts";
-import { deleteResponse, keyValueOf, putResponse, rangeResponse, rejectionError, txnResponse } from "./responses.ts";
+import {
+  type Branch,
+  deleteResponse,
+  isLarge,
+  keyValueOf,
+  putResponse,
+  rangeResponse,
+  rejectionError,
+  txnResponse,
+} from "./responses.ts";
 
 const linearizable: ReadLevel = { stale: false, byLease: false, maxAgeMs: Infinity, redirect: false };
 const serializable: ReadLevel = { ...linearizable, stale: true };
@@ -45,7 +55,7 @@ function range(context: EtcdContext, call: UnaryCall<"Range">, request: RequestO
     });
   context.service.kv.query(call, read, level, ({ revision }, result) => {
     if (result.kind !== "range") throw rejectionError(result);
-    call.request.respond(rangeResponse(context.header(revision), request, result));
+    respondWith(call.request, [result], rangeResponse(context.header(revision), request, result));
   });
 }
 
@@ -79,7 +89,7 @@ function deleteRange(context: EtcdContext, call: UnaryCall<"DeleteRange">, reque
   if (operation.previous)
     return transact(context, call, transactionOf(operation), (revision, { results: [result] }) => {
       assert(result?.kind === "delete", "a deletion has the result of a deletion");
-      call.request.respond(deleteResponse(context.header(revision), result));
+      respondWith(call.request, [result], deleteResponse(context.header(revision), result));
     });
   const plain: Operation =
     request.rangeEnd.length === 0
@@ -95,13 +105,14 @@ function txn(context: EtcdContext, call: UnaryCall<"Txn">, request: RequestOf<"T
   const transaction = parseTxn(request);
   if (partsOf(transaction) > rangeTransactionPartsMax) throw etcdError("tooManyOps");
   const operations = operationsIn(transaction);
-  const respond = (revision: number, outcome: BranchResults): void =>
-    call.request.respond(txnResponse(context.header(revision), request, outcome, revision));
+  const respond = (revision: number, outcome: Branch): void =>
+    respondWith(call.request, outcome.results, txnResponse(context.header(revision), request, outcome, revision));
   if (operations.every(({ kind }) => kind === "range")) {
     const level = isSerializable(request) ? serializable : linearizable;
-    return context.service.kv.queryTxn(call, transaction, level, ({ revision }, result) =>
-      respond(revision, outcomeOf(result)),
-    );
+    return context.service.kv.queryTxn(call, transaction, level, ({ revision }, result) => {
+      if (result.kind !== "rangeTxn") throw rejectionError(result);
+      respond(revision, result);
+    });
   }
   if (hasConflictingWrites(transaction)) throw etcdError("duplicateKey");
   for (const operation of operations)
@@ -137,6 +148,11 @@ function compact(context: EtcdContext, call: UnaryCall<"Compact">, { revision }:
       respond(current);
     },
   );
+}
+
+function respondWith<Response>(rpc: Rpc<Response>, results: Branch["results"], response: Response): void {
+  if (isLarge(results)) rpc.respondInSteps(response);
+  else rpc.respond(response);
 }
 
 function transactionOf(operation: RangeOperation): RangeTransaction {

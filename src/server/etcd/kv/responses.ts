@@ -4,17 +4,56 @@
  */
 
 import { assert } from "../../../base/errors/assert.ts";
-import { type Selected, Selector } from "../../../kv/ranges/selection.ts";
-import type { BranchResults, RangeOperationResult } from "../../../kv/ranges/transaction.ts";
+import { itemBytes, type Selected, Selector } from "../../../kv/ranges/selection.ts";
+import { changesKeys, type RangeOperationResult } from "../../../kv/ranges/transaction.ts";
 import type { Result } from "../../../kv/result.ts";
 import type { KeyItem } from "../../../kv/rows/record.ts";
 import { errorOfResult } from "../../service/errors.ts";
+import type { Listed } from "../../service/ranges/packed-selector.ts";
+import type { RangeListed } from "../../service/ranges/query.ts";
 import { type EtcdError, etcdError, fromServiceError } from "../errors.ts";
 import type { Decoded, Encodable } from "../schema/types.ts";
 import { parseSelection, sortsFirstKeys } from "./requests.ts";
 
 type Header = Encodable<"ResponseHeader">;
 type ResultOf<Kind> = Extract<RangeOperationResult, { kind: Kind }>;
+/** From the state machine or from a query. */
+type OperationResult = ResultOf<"put" | "delete"> | RangeListed | ({ readonly kind: "txn" } & Branch);
+
+export interface Branch {
+  readonly succeeded: boolean;
+  readonly results: readonly OperationResult[];
+}
+
+/** Larger results are encoded in steps. */
+const stepBytesMax = 256 * 1024;
+
+export function isLarge(results: readonly OperationResult[]): boolean {
+  return bytesOf(results) > stepBytesMax;
+}
+
+/** Infinite if there are packed items, which can be iterated only once. */
+function bytesOf(results: readonly OperationResult[]): number {
+  let bytes = 0;
+  for (const result of results) {
+    if (result.kind === "txn") bytes += bytesOf(result.results);
+    else if (result.kind === "put") bytes += result.previous === null ? 0 : itemBytes(result.previous);
+    else {
+      const items = result.kind === "range" ? result.items : result.previous;
+      if (!isArray(items)) return Number.POSITIVE_INFINITY;
+      for (const item of items) bytes += itemBytes(item);
+    }
+  }
+  return bytes;
+}
+
+function isArray(items: Iterable<KeyItem>): items is readonly KeyItem[] {
+  return Array.isArray(items);
+}
+
+function* keyValuesOf(items: Iterable<KeyItem>): Generator<Encodable<"KeyValue">> {
+  for (const item of items) yield keyValueOf(item);
+}
 
 export function keyValueOf({
   key,
@@ -30,13 +69,13 @@ export function keyValueOf({
 export function rangeResponse(
   header: Header,
   request: Decoded<"RangeRequest">,
-  selected: Selected,
+  selected: Listed,
 ): Encodable<"RangeResponse"> {
   const { items, more } = sortsFirstKeys(request) ? sorted(selected.items, request) : selected;
-  return { header, kvs: items.map(keyValueOf), more, count: selected.count };
+  return { header, kvs: isArray(items) ? items.map(keyValueOf) : keyValuesOf(items), more, count: selected.count };
 }
 
-function sorted(items: readonly KeyItem[], request: Decoded<"RangeRequest">): Selected {
+function sorted(items: Iterable<KeyItem>, request: Decoded<"RangeRequest">): Selected {
   const selector = new Selector(parseSelection(request));
   for (const item of items) selector.add(item);
   return selector.finish();
@@ -60,23 +99,20 @@ export function deleteResponse(
 export function txnResponse(
   header: Header,
   request: Decoded<"TxnRequest">,
-  outcome: BranchResults,
+  outcome: Branch,
   revision: number,
 ): Encodable<"TxnResponse"> {
   let current = outcome.results.some(changesKeys) ? revision - 1 : revision;
 
   function branch(
     { success, failure }: Decoded<"TxnRequest">,
-    { succeeded, results }: BranchResults,
+    { succeeded, results }: Branch,
   ): Encodable<"TxnResponse"> {
     const operations = succeeded ? success : failure;
     return { header: {}, succeeded, responses: results.map((result, at) => operation(operations[at], result)) };
   }
 
-  function operation(
-    requested: Decoded<"RequestOp"> | undefined,
-    result: RangeOperationResult,
-  ): Encodable<"ResponseOp"> {
+  function operation(requested: Decoded<"RequestOp"> | undefined, result: OperationResult): Encodable<"ResponseOp"> {
     if (result.kind === "txn") {
       assert(requested?.requestTxn !== undefined, "results are in the order of their operations");
       return { responseTxn: branch(requested.requestTxn, result) };
@@ -89,11 +125,6 @@ export function txnResponse(
   }
 
   return { ...branch(request, outcome), header };
-}
-
-function changesKeys(result: RangeOperationResult): boolean {
-  if (result.kind === "txn") return result.results.some(changesKeys);
-  return result.kind === "put" || (result.kind === "delete" && result.deleted > 0);
 }
 
 /** The error for a result that changed nothing. */

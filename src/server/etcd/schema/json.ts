@@ -8,6 +8,7 @@ import { messageOf } from "../../../base/errors/caught.ts";
 import { EtcdError } from "../errors.ts";
 import { type Field, type Fields, isBytes, isDefault, isFields, type Layout } from "./layout.ts";
 import { encodeMessage } from "./protobuf.ts";
+import { containsLists, pieceBytes, valuesOf } from "./steps.ts";
 
 /** 64-bit integers become text, bytes become base64, and defaults are omitted. */
 export function messageToJson({ fields }: Layout, message: unknown): Fields {
@@ -21,6 +22,39 @@ export function messageToJson({ fields }: Layout, message: unknown): Fields {
       : valueToJson(field, value);
   }
   return json;
+}
+
+/** The text of `messageToJson`, in pieces. Yields after each. */
+export function* messageToJsonInSteps(layout: Layout, message: unknown): Generator<void, Buffer[]> {
+  const pieces: Buffer[] = [];
+  let text = "";
+  for (const part of textOf(layout, message)) {
+    text += part;
+    if (text.length < pieceBytes) continue;
+    pieces.push(Buffer.from(text));
+    text = "";
+    yield;
+  }
+  pieces.push(Buffer.from(text));
+  return pieces;
+}
+
+function* textOf({ fields }: Layout, message: unknown): Generator<string, void> {
+  yield "{";
+  let comma = "";
+  for (const field of fields) {
+    let before = `${comma}"${field.jsonName}":${field.isRepeated ? "[" : ""}`;
+    for (const value of valuesOf(field, isFields(message) ? message[field.name] : undefined)) {
+      if (containsLists(field)) {
+        yield before;
+        yield* textOf(field.message, value);
+      } else yield before + JSON.stringify(valueToJson(field, value));
+      before = ",";
+      comma = ",";
+    }
+    if (field.isRepeated && before === ",") yield "]";
+  }
+  yield "}";
 }
 
 function valueToJson({ kind, message, enumNames }: Field, value: unknown): unknown {

@@ -7,6 +7,7 @@ import protobuf, { type Long, type Reader, type Writer } from "protobufjs/minima
 import { messageOf } from "../../../base/errors/caught.ts";
 import { EtcdError, etcdError } from "../errors.ts";
 import { delimitedType, type Field, type Fields, isBytes, isDefault, isFields, type Layout } from "./layout.ts";
+import { containsLists, pieceBytes, valuesOf } from "./steps.ts";
 
 /** Only transactions nest, two messages a level, and etcd's limit of 128 operations allows 128 levels. */
 export const nestingMax = 260;
@@ -25,8 +26,50 @@ export function encodeMessage(layout: Layout, message: object, prefixBytes = 0):
   scratch = undefined;
   for (let at = 0; at < prefixBytes; at++) writer.bool(false);
   writeFields(writer, layout, message);
-  const bytes = writer.finish();
+  const bytes = bytesOf(writer);
   if (bytes.length <= scratchBytesMax) scratch = writer.reset();
+  return bytes;
+}
+
+/** Appends the message to `pieces`, and yields after each large piece. Returns the size of the message. */
+export function* encodeMessageInSteps(layout: Layout, message: unknown, pieces: Buffer[]): Generator<void, number> {
+  const writer = protobuf.Writer.create();
+  let [size, stepEnd] = [0, pieceBytes];
+  const flush = (): void => {
+    size += writer.pos;
+    if (writer.pos > 0) pieces.push(bytesOf(writer));
+    writer.reset();
+  };
+  function* write({ fields }: Layout, values: unknown): Generator<void, void> {
+    if (!isFields(values)) throw new TypeError("a message is not an object");
+    for (const field of fields)
+      for (const value of valuesOf(field, values[field.name])) {
+        if (containsLists(field)) yield* writeNested(field, value);
+        else writeValue(writer, field, value);
+        if (size + writer.pos < stepEnd) continue;
+        flush();
+        stepEnd = size + pieceBytes;
+        yield;
+      }
+  }
+  /** The length precedes the message, so its piece is filled in afterwards. */
+  function* writeNested(field: Field, value: unknown): Generator<void, void> {
+    flush();
+    const [at, start] = [pieces.push(Buffer.alloc(0)) - 1, size];
+    yield* write(field.message, value);
+    flush();
+    const prefix = bytesOf(writer.uint32(field.tag).uint32(size - start));
+    writer.reset();
+    pieces[at] = prefix;
+    size += prefix.length;
+  }
+  yield* write(layout, message);
+  flush();
+  return size;
+}
+
+function bytesOf(writer: Writer): Buffer {
+  const bytes = writer.finish();
   return Buffer.isBuffer(bytes) ? bytes : Buffer.from(bytes);
 }
 

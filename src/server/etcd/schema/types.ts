@@ -41,7 +41,12 @@ export type Encodable<Name extends MessageName> = {
   readonly [Field in keyof Table[Name]]?: EncodableField<TypeOf<Table[Name][Field]>> | undefined;
 };
 
-type EncodableField<Type> = Type extends `${infer Item}[]` ? readonly EncodableValue<Item>[] : EncodableValue<Type>;
+/** A list of keys must be an array, unless the message is encoded in steps. */
+type EncodableField<Type> = Type extends "KeyValue[]"
+  ? Iterable<Encodable<"KeyValue">>
+  : Type extends `${infer Item}[]`
+    ? readonly EncodableValue<Item>[]
+    : EncodableValue<Type>;
 
 type EncodableValue<Type> = Type extends MessageName
   ? Encodable<Type>

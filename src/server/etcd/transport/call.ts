@@ -17,6 +17,8 @@ import type { TransportLimits } from "./limits.ts";
 import type { OpenCall, OpenCalls } from "./open-calls.ts";
 import { deadlineExceeded, EtcdRequest, Operation } from "./operation.ts";
 import type { Pacer } from "./pacer.ts";
+import { burstBytes, writePieces } from "./pieces.ts";
+import { Shares } from "./shares.ts";
 import type { Wire } from "./wire.ts";
 
 /** Receives the metrics of calls that have ended. */
@@ -43,6 +45,9 @@ export interface Signature {
   readonly hasManyRequests: boolean;
   readonly hasManyResponses: boolean;
 }
+
+/** What a request does to keys. A read can be repeated. */
+export type Effect = "read" | "write" | "other";
 
 /** For pages, and calls that are rejected before their method is known. */
 const noMessages: Signature = {
@@ -81,6 +86,11 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   /** Ends `abortOnRevocation`. */
   stopWatchingCredentials: (() => void) | undefined = undefined;
   readonly #port: Port;
+  readonly #shares: Shares;
+  /** Calls the handler of a read again. */
+  #repeat: (() => void) | undefined;
+  /** When the client last took a part of a large final response. */
+  #progressAtMs = 0;
   #hasBegun = false;
   #isPaused = false;
   #isReading = false;
@@ -97,6 +107,7 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
     this.path = wire.path;
     this.from = wire.socket.remoteAddress ?? "";
     this.#port = port;
+    this.#shares = new Shares(port);
     port.calls.all.add(this);
     wire.onClose(() => this.#release());
     wire.input.on("data", (chunk: Buffer) => {
@@ -126,8 +137,40 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
     new Operation(this.service, this, authorization ?? this.authorization, onFailed).authenticate(onCall);
   }
 
+  /** Calls the handler of a single request. A write first waits for those ahead of it. */
+  schedule(effect: Effect, handle: () => void): void {
+    const start = (): void => {
+      this.queuedMs = this.service.clock.monotonic() - this.startedAtMs;
+      this.#controlInput();
+      if (this.isOpen) this.#notify(handle);
+    };
+    if (effect === "read") this.#repeat = start;
+    if (effect === "write") this.#shares.write(this.requestBytes, start);
+    else start();
+  }
+
+  reserve(bytes: number): boolean {
+    if (this.#repeat === undefined || this.#shares.reserveResponse(bytes, this.#repeat)) return this.isOpen;
+    // Counts the request, which stays in memory while the call waits.
+    this.#controlInput();
+    return false;
+  }
+
   respond(response: object): void {
-    if (this.isOpen) this.endWith(this.wire.encode(this.signature.response, response, false));
+    if (!this.isOpen) return;
+    const bytes = this.wire.encode(this.signature.response, response, false);
+    if (this.reserve(bytes.length)) this.endWith(bytes);
+  }
+
+  respondInSteps(response: object): void {
+    const steps = this.wire.encodeInSteps(this.signature.response, response);
+    const advance = (): void => {
+      if (!this.isOpen) return;
+      const step = steps.next();
+      if (step.done === true) this.#endWithPieces(step.value);
+      else this.service.clock.defer(() => this.#notify(advance));
+    };
+    advance();
   }
 
   send(response: object): boolean {
@@ -145,9 +188,18 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   /** Ends the call successfully, after these last bytes. */
   endWith(last: Buffer | undefined): void {
     if (!this.isOpen) return;
+    if (last !== undefined && last.length > burstBytes) return this.#endWithPieces([last]);
     this.#port.pacer.run(() => this.wire.end(last));
-    this.#finish(undefined);
-    if (last !== undefined) this.#addUnsent(last.length);
+    this.#finish(undefined, last?.length);
+  }
+
+  #endWithPieces(pieces: Buffer[]): void {
+    const bytes = pieces.reduce((sum, { length }) => sum + length, 0);
+    this.wire.setLength(bytes);
+    writePieces(this.wire, pieces, () => {
+      this.#progressAtMs = this.service.clock.monotonic();
+    });
+    this.#finish(undefined, bytes);
   }
 
   protected onError(error: EtcdError): void {
@@ -180,12 +232,30 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
     // A response that is pipelined behind another has no `close` event.
     if (this.connection.destroyed) this.#release();
     else if (!this.isOpen) {
-      if (waitedMs >= (this.backlog > 0 ? limits.lingerMs : restOfRequestMs)) this.reset();
+      if (waitedMs >= (this.backlog > 0 ? limits.lingerMs : restOfRequestMs) || this.#blocksReads(nowMs)) this.reset();
     } else if (nowMs >= this.deadlineMs) this.onError(deadlineExceeded());
+    else if (this.#shares.awaited !== undefined) this.#sweepQueued(nowMs, leaderlessMs);
     else if (waitedMs >= limits.messageTimeoutMs)
       this.onError(new EtcdError("deadlineExceeded", "balsa: the request took too long to arrive", "REQUEST_TIMEOUT"));
     else if (this.needsLeader && this.signature.hasManyResponses && leaderlessMs >= limits.leaderlessMsMax)
       this.onError(etcdError("noLeader", "NO_LEADER"));
+  }
+
+  /** A call that waits has changed nothing. */
+  #sweepQueued(nowMs: number, leaderlessMs: number): void {
+    const { limits, calls } = this.#port;
+    const { awaited, awaitedSinceMs } = this.#shares;
+    const queuedMs = nowMs - awaitedSinceMs;
+    if (awaited === calls.writes && Math.min(queuedMs, leaderlessMs) >= limits.leaderlessMsMax)
+      this.onError(etcdError("noLeader", "NO_LEADER"));
+    else if (this.deadlineMs === Number.POSITIVE_INFINITY && queuedMs >= limits.queuedMsMax)
+      this.onError(etcdError("tooManyRequests", "OVERLOADED"));
+  }
+
+  /** Whether reads wait for memory that this call holds for a client that does not read. */
+  #blocksReads(nowMs: number): boolean {
+    const { limits, calls } = this.#port;
+    return calls.responses.hasWaiters && this.#shares.holdsResponse && nowMs - this.#progressAtMs >= limits.stallMsMax;
   }
 
   get #takesMessages(): boolean {
@@ -240,8 +310,11 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   #controlInput(): void {
     const { input, splitter } = this.wire;
     if (!this.#expectsMessages && splitter.size > 0) splitter.clear();
-    const isWaitingForClient = this.#takesMessages && !this.#isReading;
-    const mustPause = !isWaitingForClient && splitter.size >= readAheadBytes;
+    const isLarge = splitter.size >= readAheadBytes;
+    let isWaitingForClient = this.#takesMessages && !this.#isReading;
+    if (isWaitingForClient && isLarge) isWaitingForClient = this.#shares.mayUpload(() => this.#read());
+    else this.#shares.endUpload();
+    const mustPause = !isWaitingForClient && isLarge;
     if (mustPause !== this.#isInputPaused) {
       this.#isInputPaused = mustPause;
       if (mustPause) input.pause();
@@ -251,7 +324,8 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
       const isIncomplete = isWaitingForClient && (splitter.size > 0 || !this.signature.hasManyRequests);
       this.#waitingSinceMs = isIncomplete ? (this.#waitingSinceMs ?? this.service.clock.monotonic()) : undefined;
     }
-    const change = splitter.size + (mustPause ? pausedInputBytes : 0) - this.#heldBytes;
+    const queuedBytes = this.#shares.awaited === undefined ? 0 : this.requestBytes;
+    const change = splitter.size + queuedBytes + (mustPause ? pausedInputBytes : 0) - this.#heldBytes;
     this.#heldBytes += change;
     if (!this.#port.calls.addReceived(change)) this.onError(etcdError("tooManyRequests", "OVERLOADED"));
   }
@@ -259,7 +333,7 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
   #addUnsent(bytes: number): void {
     if (!this.#port.calls.all.has(this)) return;
     this.backlog += bytes;
-    this.#port.calls.addUnsent(this, bytes);
+    if (!this.#shares.holdsResponse) this.#port.calls.addUnsent(this, bytes);
   }
 
   #onSent(bytes: number): void {
@@ -270,8 +344,8 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
     if (this.isOpen) this.#notify(this.onDrained);
   }
 
-  /** Every call ends here once. `error` is undefined if it succeeded. */
-  #finish(error: EtcdError | undefined): void {
+  /** Every call ends here once. `error` is undefined if it succeeded. `lastBytes` are still to be sent. */
+  #finish(error: EtcdError | undefined, lastBytes = 0): void {
     this.isOpen = false;
     const { audit, meter } = this.#port;
     const { name, hasManyResponses } = this.signature;
@@ -281,16 +355,21 @@ export class EtcdCall extends EtcdRequest implements Rpc<object>, RpcStream<Fiel
     if (!hasManyResponses) meter.record(name, nowMs - this.startedAtMs);
     this.#expectsMessages = false;
     this.#waitingSinceMs = nowMs;
-    this.#controlInput();
+    this.#progressAtMs = nowMs;
+    this.#repeat = undefined;
     this.service.cancel(this);
+    this.#shares.end(lastBytes);
+    this.#controlInput();
     this.stopWatchingCredentials?.();
     this.#notify(this.onClosed);
+    if (lastBytes > 0) this.#addUnsent(lastBytes);
   }
 
   #release(): void {
     this.#addUnsent(-this.backlog);
     this.#port.calls.all.delete(this);
     if (this.isOpen) this.#finish(new EtcdError("canceled", "context canceled", "CONNECTION_LOST"));
+    else this.#shares.end(0);
   }
 
   #notify(callback: (() => void) | undefined): void {

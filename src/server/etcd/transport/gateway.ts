@@ -8,7 +8,7 @@ import type { Socket } from "node:net";
 import type { Readable, Writable } from "node:stream";
 import { withoutSecrets } from "../../../base/errors/secret.ts";
 import { type EtcdError, type GrpcCode, grpcCodes } from "../errors.ts";
-import { jsonToProtobuf, messageToJson } from "../schema/json.ts";
+import { jsonToProtobuf, messageToJson, messageToJsonInSteps } from "../schema/json.ts";
 import type { Layout } from "../schema/layout.ts";
 import { JsonSplitter, messageTooLarge } from "./framing.ts";
 import type { Wire } from "./wire.ts";
@@ -89,6 +89,14 @@ export class GatewayWire implements Wire {
   encode(layout: Layout, message: object, isStream: boolean): Buffer {
     const text = JSON.stringify(messageToJson(layout, message));
     return Buffer.from(isStream ? `{"result":${text}}\n` : text);
+  }
+
+  encodeInSteps(layout: Layout, message: object): Generator<void, Buffer[]> {
+    return messageToJsonInSteps(layout, message);
+  }
+
+  setLength(bytes: number): void {
+    this.responseHeaders["content-length"] = bytes;
   }
 
   write(bytes: Buffer, onSent: () => void): void {

@@ -8,7 +8,7 @@ import type { Socket } from "node:net";
 import { withoutSecrets } from "../../../base/errors/secret.ts";
 import { type EtcdError, grpcCodes } from "../errors.ts";
 import type { Layout } from "../schema/layout.ts";
-import { encodeMessage } from "../schema/protobuf.ts";
+import { encodeMessage, encodeMessageInSteps } from "../schema/protobuf.ts";
 import { FrameSplitter, framePrefixBytes } from "./framing.ts";
 import type { Wire } from "./wire.ts";
 
@@ -54,6 +54,16 @@ export class GrpcWire implements Wire {
     frame.writeUInt32BE(frame.length - framePrefixBytes, 1);
     return frame;
   }
+
+  *encodeInSteps(layout: Layout, message: object): Generator<void, Buffer[]> {
+    const prefix = Buffer.alloc(framePrefixBytes);
+    const pieces: Buffer[] = [prefix];
+    prefix.writeUInt32BE(yield* encodeMessageInSteps(layout, message, pieces), 1);
+    return pieces;
+  }
+
+  /** The frame's prefix has the length. */
+  setLength(): void {}
 
   write(bytes: Buffer, onSent: () => void): void {
     if (this.#begin()) this.input.write(bytes, onSent);

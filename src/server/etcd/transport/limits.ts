@@ -15,7 +15,20 @@ export interface TransportLimits {
   readonly callsMax: number;
   /** Received bytes of all calls that no handler has got yet. The call that exceeds it is rejected. */
   readonly receivedBytesMax: number;
-  /** Unsent bytes of all calls. Above it, the calls that have waited longest for their clients are reset. */
+  /** Above this many received bytes, only `uploadsMax` calls go on receiving a large message. The others wait. */
+  readonly freelyReceivedBytesMax: number;
+  readonly uploadsMax: number;
+  /** The size of the writes in progress. Ingress proposes this much at once, and rejects what queues for long. */
+  readonly writingBytesMax: number;
+  /** The size of the large responses of reads, from their first key until they are sent. Further reads wait. */
+  readonly responseBytesMax: number;
+  /** The most that a postponed read waits for, unless it had reached more. The rest is left to slow clients. */
+  readonly retryBytesMax: number;
+  /** How long a call without a deadline waits for one of these limits. */
+  readonly queuedMsMax: number;
+  /** While reads wait, a large response is reset if its client reads nothing for this long. */
+  readonly stallMsMax: number;
+  /** Unsent bytes of all other responses. Above it, the calls that have waited longest for their clients are reset. */
   readonly unsentBytesMax: number;
   /** Above this backlog, a stream reads no more requests, and `send` returns false. */
   readonly backlogBytesMax: number;
@@ -23,7 +36,7 @@ export interface TransportLimits {
   readonly messageTimeoutMs: number;
   /** How long a client may take to read the rest of a call that has ended. */
   readonly lingerMs: number;
-  /** A stream with the metadata `hasleader` ends after this long without a leader. */
+  /** A stream with the metadata `hasleader`, and a write that waits, end after this long without a leader. */
   readonly leaderlessMsMax: number;
   /** TCP keepalive probes start after this long without traffic, and close the connections of vanished clients. */
   readonly keepAliveDelayMs: number;
@@ -35,7 +48,14 @@ export const transportLimits: TransportLimits = {
   messageSlackBytes: 512 * kib,
   streamsMax: 4_096,
   callsMax: 32_768,
-  receivedBytesMax: 128 * mib,
+  receivedBytesMax: 256 * mib,
+  freelyReceivedBytesMax: 16 * mib,
+  uploadsMax: 16,
+  writingBytesMax: 4 * mib,
+  responseBytesMax: 256 * mib,
+  retryBytesMax: 192 * mib,
+  queuedMsMax: 60_000,
+  stallMsMax: 10_000,
   unsentBytesMax: 256 * mib,
   backlogBytesMax: 256 * kib,
   messageTimeoutMs: 30_000,

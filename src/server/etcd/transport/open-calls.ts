@@ -3,6 +3,7 @@
  * The open calls of a port, and the memory that they hold together.
  */
 
+import { Budget } from "./budget.ts";
 import type { TransportLimits } from "./limits.ts";
 
 export interface OpenCall {
@@ -19,6 +20,11 @@ export interface OpenCall {
 
 export class OpenCalls {
   readonly all: Set<OpenCall> = new Set();
+  /** One permit for each call that receives a large message. */
+  readonly uploads: Budget;
+  /** In bytes. */
+  readonly writes: Budget;
+  readonly responses: Budget;
   readonly #limits: TransportLimits;
   /** In the order in which their backlogs began. */
   readonly #backlogged = new Set<OpenCall>();
@@ -27,10 +33,18 @@ export class OpenCalls {
 
   constructor(limits: TransportLimits) {
     this.#limits = limits;
+    this.uploads = new Budget(limits.uploadsMax);
+    this.writes = new Budget(limits.writingBytesMax);
+    this.responses = new Budget(limits.responseBytesMax);
   }
 
   get heldBytes(): number {
-    return this.#unsentBytes + this.#receivedBytes;
+    return this.#unsentBytes + this.#receivedBytes + this.responses.used;
+  }
+
+  /** Whether a large message needs a permit of `uploads`. */
+  get holdsManyRequests(): boolean {
+    return this.#receivedBytes > this.#limits.freelyReceivedBytesMax;
   }
 
   /** Whether a response is pending, or not fully sent. */

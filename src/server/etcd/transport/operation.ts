@@ -21,6 +21,8 @@ export abstract class EtcdRequest implements ServiceRequest {
   milestones: Milestones | null = null;
   /** By the service's monotonic clock. */
   deadlineMs: number = Number.POSITIVE_INFINITY;
+  /** The time before the handler started, which does not count towards the node's own timeout. */
+  protected queuedMs = 0;
   protected readonly service: Service;
   abstract readonly isOpen: boolean;
 
@@ -33,7 +35,7 @@ export abstract class EtcdRequest implements ServiceRequest {
 
   /** As in etcd, a deadline can only shorten the node's own timeout. */
   timeoutMs(defaultMs: number): number {
-    return Math.max(1, Math.min(defaultMs, Math.ceil(this.deadlineMs - this.startedAtMs)));
+    return Math.max(1, Math.ceil(Math.min(this.queuedMs + defaultMs, this.deadlineMs - this.startedAtMs)));
   }
 
   minRevision(): number {

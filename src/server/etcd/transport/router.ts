@@ -12,7 +12,7 @@ import { notOffered } from "../not-offered.ts";
 import type { Page } from "../rpc.ts";
 import { type Fields, isFields, layoutOf } from "../schema/layout.ts";
 import { enums } from "../schema/table.ts";
-import { EtcdCall, type Port, type Signature } from "./call.ts";
+import { type Effect, EtcdCall, type Port, type Signature } from "./call.ts";
 import type { GatewayWire } from "./gateway.ts";
 import { type GrpcWire, parseGrpcTimeoutMs } from "./grpc.ts";
 
@@ -164,7 +164,7 @@ export class Router {
       call.onMessage = (request): void => {
         if (call.requestBytes > context.options.requestBytesMax && !onlyReads(route, request))
           throw etcdError("requestTooLarge", "VALUE_TOO_LARGE");
-        route.handler(context, argument, request);
+        call.schedule(effectOf(route, request), () => route.handler(context, argument, request));
       };
     call.begin();
   }
@@ -174,6 +174,20 @@ export class Router {
 function onlyReads({ name }: Route, { success, failure }: Fields): boolean {
   if (name !== "Txn") return name === "Range";
   return [success, failure].flat().every((operation) => isFields(operation) && operation["requestRange"] !== undefined);
+}
+
+function effectOf({ name }: Route, request: Fields): Effect {
+  if (name === "Txn") return changesKeys(request) ? "write" : "read";
+  if (name === "Put" || name === "DeleteRange") return "write";
+  return name === "Range" ? "read" : "other";
+}
+
+function changesKeys({ success, failure }: Fields): boolean {
+  return [success, failure].flat().some((operation) => {
+    if (!isFields(operation) || operation["requestRange"] !== undefined) return false;
+    const nested = operation["requestTxn"];
+    return !isFields(nested) || changesKeys(nested);
+  });
 }
 
 function requireMethod(wire: GatewayWire, allowed: readonly string[]): void {

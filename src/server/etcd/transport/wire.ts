@@ -21,6 +21,10 @@ export interface Wire {
   /** Converts a message of the splitter. Throws an EtcdError. */
   toProtobuf(layout: Layout, message: Buffer): Buffer;
   encode(layout: Layout, message: object, isStream: boolean): Buffer;
+  /** Encodes a call's only response, and yields between its pieces. */
+  encodeInSteps(layout: Layout, message: object): Generator<void, Buffer[]>;
+  /** Announces the size of the whole response, before its first byte. */
+  setLength(bytes: number): void;
   /** `onSent` may never be called if the call is reset. */
   write(bytes: Buffer, onSent: () => void): void;
   /** Ends the response, after the last message if there is one. */

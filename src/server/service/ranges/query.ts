@@ -6,42 +6,42 @@
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { itemOf } from "../../../kv/machine/transaction-run.ts";
 import { holdsFor, type RangeCompare } from "../../../kv/ranges/compare.ts";
-import { itemBytes, needsValues, type Selected, type Selection, Selector } from "../../../kv/ranges/selection.ts";
-import {
-  type BranchResults,
-  isCompacted,
-  isSingleKey,
-  type RangeOperationResult,
-  type RangeRead,
-  type RangeTransaction,
-} from "../../../kv/ranges/transaction.ts";
+import { needsValues, type Selection } from "../../../kv/ranges/selection.ts";
+import { isCompacted, isSingleKey, type RangeRead, type RangeTransaction } from "../../../kv/ranges/transaction.ts";
 import type { Result } from "../../../kv/result.ts";
 import { type KeyRange, successorOf } from "../../../kv/rows/keys.ts";
 import type { KeyItem } from "../../../kv/rows/record.ts";
 import type { RangeQuery, ReadView } from "../../../kv/state-view.ts";
 import { badRequest } from "../../parse/fields.ts";
 import type { RangeCounts, SteppedView } from "./counts.ts";
+import { type Listed, PackedSelector } from "./packed-selector.ts";
 
 const scanStep = { rowsMax: 256, bytesMax: 128 * 1024 };
 /** Reading a little beyond a small limit often reaches the end of the range, which saves counting it. */
 const scanRowsMin = 16;
-/** What an item occupies in memory beyond `itemBytes`. */
+/** What an item counts beyond `itemBytes`: its object while it is not packed, and its share of the encoded response. */
 const itemOverheadBytes = 192;
 
 /** A revision that is compacted, or lies in the future. */
 export type BadRevision = Extract<Result, { kind: "alreadyCompacted" | "wrongRevision" }>;
 
-export type TxnResults = { readonly kind: "rangeTxn" } & BranchResults;
+export type RangeListed = { readonly kind: "range" } & Listed;
 
-/** The memory of the items that queries hold. All together may hold twice as much as one. */
-export interface QueryMemory {
-  readonly queryBytesMax: number;
-  heldBytes: number;
+export interface BranchListed {
+  readonly succeeded: boolean;
+  readonly results: readonly (RangeListed | ({ readonly kind: "txn" } & BranchListed))[];
 }
+
+export type TxnResults = { readonly kind: "rangeTxn" } & BranchListed;
+
+/** Ends a query whose memory was not reserved. */
+export class QueryPostponedError extends Error {}
 
 export interface QueryDependencies {
   readonly counts: RangeCounts;
-  readonly memory: QueryMemory;
+  readonly bytesMax: number;
+  /** Called with the memory that the query holds, as it grows. False ends the query with a `QueryPostponedError`. */
+  readonly reserve: (bytes: number) => boolean;
   /** Whether the client still waits. */
   readonly isWanted: () => boolean;
   yieldToOthers(): Promise<void>;
@@ -54,13 +54,12 @@ interface Path {
   readonly operations: readonly (RangeRead | Path)[];
 }
 
-/** The reads of one request. Call `release` when its results are no longer needed. */
+/** The reads of one request. */
 export class Query implements SteppedView {
   readonly view: ReadView;
   readonly #dependencies: QueryDependencies;
-  /** The memory of the finished results, and of those plus the selection in progress. */
+  /** The memory of the finished results. */
   #resultBytes = 0;
-  #heldBytes = 0;
   /** Keys and bytes read since the last pause. */
   #step = { rows: 0, bytes: 0 };
 
@@ -83,27 +82,33 @@ export class Query implements SteppedView {
     return this.#checkPath(path) ?? { kind: "rangeTxn", ...(await this.#run(path)) };
   }
 
-  /** The read's revision must be readable. Throws BAD_REQUEST or OVERLOADED if the items exceed the memory limit. */
-  async select(read: RangeRead): Promise<Selected> {
+  /** The read's revision must be readable. Throws BAD_REQUEST if the items exceed the memory limit. */
+  async select(read: RangeRead): Promise<Listed> {
     const { range, limit } = read;
     const { counts } = this.#dependencies;
     const revision = read.revision <= 0 ? this.view.revision : read.revision;
     if (read.returns === "count" && !isSingleKey(range))
       return { items: [], count: await counts.count(this, range, revision), more: false };
 
-    const isPage = limit > 0 && read.sortBy === "key" && !isFiltered(read);
-    const selector = new Selector(read);
-    const query: RangeQuery = { range, revision, order: isPage ? read.order : "asc", values: needsValues(read) };
+    const isByKey = read.sortBy === "key";
+    const isPage = limit > 0 && isByKey && !isFiltered(read);
+    const selector = new PackedSelector(read);
+    const heldBytes = (): number => this.#resultBytes + selector.bytes + selector.size * itemOverheadBytes;
+    const query: RangeQuery = { range, revision, order: isByKey ? read.order : "asc", values: needsValues(read) };
+    let visited = 0;
+    let last: KeyItem | undefined;
     // One item beyond the page shows that more follow.
-    const isComplete = await this.#scan(query, isPage ? limit + 1 : Infinity, (items) => {
+    const isComplete = await this.#scan(query, isPage ? limit + 1 : Infinity, async (items) => {
       for (const item of items) selector.add(item);
-      this.#hold(this.#resultBytes + selector.bytes + selector.size * itemOverheadBytes);
+      last ??= items[limit - 1 - visited];
+      visited += items.length;
+      this.#hold(heldBytes());
+      if (selector.needsTrim) await selector.trim(() => this.pause());
       return true;
     });
     const { items, more, count: scanned } = selector.finish();
-    for (const item of items) this.#resultBytes += itemBytes(item) + itemOverheadBytes;
+    this.#resultBytes = heldBytes();
     const count = isComplete ? scanned : await counts.count(this, range, revision);
-    const last = items.at(-1);
     if (isPage && more && last !== undefined) counts.remember(rangeAfter(read, last.key), revision, count - limit);
     return { items, count, more };
   }
@@ -112,11 +117,6 @@ export class Query implements SteppedView {
     this.#step = { rows: 0, bytes: 0 };
     await this.#dependencies.yieldToOthers();
     this.#assertWanted();
-  }
-
-  release(): void {
-    this.#dependencies.memory.heldBytes -= this.#heldBytes;
-    this.#heldBytes = 0;
   }
 
   async #choosePath({ compares, success, failure }: RangeTransaction): Promise<Path> {
@@ -136,8 +136,8 @@ export class Query implements SteppedView {
     return bad;
   }
 
-  async #run({ succeeded, operations }: Path): Promise<BranchResults> {
-    const results: RangeOperationResult[] = [];
+  async #run({ succeeded, operations }: Path): Promise<BranchListed> {
+    const results: BranchListed["results"][number][] = [];
     for (const each of operations) {
       if (each.kind === "txn") results.push({ kind: "txn", ...(await this.#run(each)) });
       else results.push({ kind: "range", ...(await this.select(each)) });
@@ -160,10 +160,14 @@ export class Query implements SteppedView {
   }
 
   /** Visits the items in batches, until `visit` returns false or has got `itemsMin`. Returns whether it has got all. */
-  async #scan(query: RangeQuery, itemsMin: number, visit: (items: readonly KeyItem[]) => boolean): Promise<boolean> {
+  async #scan(
+    query: RangeQuery,
+    itemsMin: number,
+    visit: (items: readonly KeyItem[]) => boolean | Promise<boolean>,
+  ): Promise<boolean> {
     if (this.#step.rows >= scanStep.rowsMax || this.#step.bytes >= scanStep.bytesMax) await this.pause();
     if (isSingleKey(query.range)) {
-      visit(await this.#get(query));
+      await visit(await this.#get(query));
       return true;
     }
     const cursor = this.view.range(query);
@@ -172,7 +176,7 @@ export class Query implements SteppedView {
         const rowsMax = Math.min(scanStep.rowsMax, Math.max(remaining, scanRowsMin));
         const { items, done } = await cursor.next({ ...scanStep, rowsMax });
         remaining -= items.length;
-        if (!visit(items) || done || remaining <= 0) return done;
+        if (!(await visit(items)) || done || remaining <= 0) return done;
       }
     } finally {
       await cursor.close();
@@ -189,15 +193,12 @@ export class Query implements SteppedView {
   }
 
   #hold(bytes: number): void {
-    const { memory } = this.#dependencies;
-    memory.heldBytes += bytes - this.#heldBytes;
-    this.#heldBytes = bytes;
-    if (bytes > memory.queryBytesMax)
+    const { bytesMax, reserve } = this.#dependencies;
+    if (bytes > bytesMax)
       throw badRequest(
-        `the keys and values of this read exceed ${memory.queryBytesMax} bytes: set a lower limit and read in pages, or read only keys`,
+        `the keys and values of this read exceed ${bytesMax} bytes: set a lower limit and read in pages, or read only keys`,
       );
-    if (memory.heldBytes > 2 * memory.queryBytesMax)
-      throw new BalsaError("OVERLOADED", "other large reads occupy this node's memory");
+    if (!reserve(bytes)) throw new QueryPostponedError();
   }
 
   #assertWanted(): void {

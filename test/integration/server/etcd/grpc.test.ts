@@ -53,6 +53,15 @@ describe("gRPC calls", () => {
     expect([await health.finish(), health.responses]).to.deep.equal(["0", [{ status: 1 }]]);
   });
 
+  for (const authority of ["#initially=[http://a:1;https://b:2]", "#i", "https://a:1"])
+    it(`are served with the authority ${authority}, also after it has left HPACK's table`, async () => {
+      const session = (await open(echo)).connect();
+      for (let call = 0; call < 8; call++) {
+        const headers = { ":authority": authority, filler: String(call).repeat(1_500) };
+        expect(await new RawCall(session, "Range", headers).finish({ key: Buffer.alloc(90_000) })).to.equal("0");
+      }
+    });
+
   it("carry an EtcdError that a callback of the service throws, and any text", async () => {
     const onWritten = (): never => {
       throw Object.assign(etcdError("leaseExists"), { message: "100% é\n!" });
@@ -132,12 +141,12 @@ describe("gRPC under load", () => {
     expect([await call.status, call.responses.length]).to.deep.equal(["0", count]);
   });
 
-  it("resets the oldest unread response at the limit, and any after its timeout", async () => {
+  it("resets the oldest unread response of a write at the limit, and any after its timeout", async () => {
     const value = Buffer.alloc(1_000_000);
-    const Range: Handlers["Range"] = (_, call) => call.request.respond({ kvs: [{ value }] });
-    const { connect: connectPort, listener, advance } = await open({ Range }, { unsentBytesMax: 2_500_000 });
+    const Put: Handlers["Put"] = (_, call) => call.request.respond({ prevKv: { value } });
+    const { connect: connectPort, listener, advance } = await open({ Put }, { unsentBytesMax: 2_500_000 });
     const session = connectPort();
-    const calls = [0, 1, 2].map(() => new RawCall(session, "Range"));
+    const calls = [0, 1, 2].map(() => new RawCall(session, "Put"));
     for (const call of calls) call.send({}).stream.pause().end();
     await untilTrue("the first is reset", () => calls[0]?.stream.closed === true);
     expect(listener.load.calls).to.equal(2);

@@ -6,11 +6,13 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { Random } from "../../../../scripts/stage/random.ts";
-import type { Selected } from "../../../../src/kv/ranges/selection.ts";
+import { type Selected, Selector, sortTargets } from "../../../../src/kv/ranges/selection.ts";
 import type { RangeRead } from "../../../../src/kv/ranges/transaction.ts";
 import { successorOf } from "../../../../src/kv/rows/keys.ts";
 import type { ServiceOptions } from "../../../../src/server/service/options.ts";
+import { PackedSelector } from "../../../../src/server/service/ranges/packed-selector.ts";
 import type { ReadLevel } from "../../../../src/server/service/reads.ts";
+import { untilTrue } from "../../../support/until.ts";
 import { type Invoke, putOperation, rangeRead, stale, TestNode, textOf } from "./support.ts";
 
 const keys = 5000;
@@ -29,7 +31,10 @@ function filledNode(count: number, options: Partial<ServiceOptions> = {}): TestN
 }
 
 function query(read: RangeRead, level: ReadLevel = stale): Invoke {
-  return ({ kv }, call, send) => kv.query(call, read, level, (_, result) => send(result));
+  return ({ kv }, call, send) =>
+    kv.query(call, read, level, (_, result) =>
+      send(result.kind === "range" ? { ...result, items: [...result.items] } : result),
+    );
 }
 
 async function select(node: TestNode, read: RangeRead): Promise<Selected> {
@@ -133,11 +138,56 @@ describe("service: range queries", () => {
     expect([items.map(({ key }) => textOf(key)), count]).to.deep.equal([["k/00777", "k/00000"], 2000]);
   });
 
-  it("share a memory limit, which is free again afterwards", async () => {
-    const node = filledNode(700, { queryBytesMax: 200_000 });
-    const replies = await Promise.all(Array.from({ length: 6 }, () => node.run(query(rangeRead("k/")))));
-    expect(new Set(replies.map((reply) => ("error" in reply ? reply.error : "ok")))).to.have.keys("ok", "OVERLOADED");
-    expect((await select(node, rangeRead("k/"))).items).to.have.length(700);
+  it("end without a response when their memory is not reserved", async () => {
+    const node = filledNode(keys);
+    const request = node.start((service, call, send) => {
+      Object.assign(call.request, { reserve: (bytes: number) => bytes < 100_000 });
+      query(rangeRead("k/"))(service, call, send);
+    });
+    await untilTrue("the query has ended", () => node.state.scannedRows > 0 && node.state.openViews === 0);
+    expect(node.state.scannedRows).to.be.below(1000);
+    expect([request.replies, node.failures]).to.deep.equal([[], []]);
+  });
+
+  it("wait behind other reads beyond their timeout", async () => {
+    const node = filledNode(1);
+    expect(await node.run(query(rangeRead("k/")), { timeoutMs: -1 })).to.have.nested.property("value.count", 1);
+  });
+
+  it("select the same from packed items as from all at once (seed 44)", async () => {
+    const random = new Random(44);
+    const all = Array.from({ length: 7000 }, (_, at) => ({
+      key: new Uint8Array(keyAt(at)),
+      value: new Uint8Array(random.below(3)).fill(random.below(256)),
+      createRevision: 1 + random.below(50),
+      modRevision: 1 + random.below(2 ** 31),
+      version: 1 + random.below(3),
+      leaseId: random.pick([0, 7, -(2n ** 62n)]),
+      ...(at % 5 === 0 ? { expiresAt: 9 } : {}),
+    }));
+    const text = (items: Iterable<object>): string => [...items].map((item) => Object.values(item).join()).join("\n");
+    for (const sortBy of sortTargets)
+      for (const limit of [0, 3, 1500, 2100, 6999]) {
+        const [order, returns] = [random.pick(["asc", "desc"] as const), random.pick(["keys", "values"] as const)];
+        const read = rangeRead("k/", {
+          sortBy,
+          order,
+          limit,
+          returns,
+          createRevision: { min: random.below(3), max: 0 },
+        });
+        const [whole, packed] = [new Selector(read), new PackedSelector(read)];
+        for (const item of sortBy === "key" && order === "desc" ? all.toReversed() : all) {
+          whole.add(item);
+          packed.add(item);
+          if (packed.needsTrim) await packed.trim(() => Promise.resolve());
+        }
+        const [expected, actual] = [whole.finish(), packed.finish()].map((each) => ({
+          ...each,
+          items: text(each.items),
+        }));
+        expect(actual, `${sortBy} ${order} ${limit} ${returns}`).to.deep.equal(expected);
+      }
   });
 
   it("stop reading when the client is gone", async () => {

@@ -1,6 +1,11 @@
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import type { RangeOperation, RangeTransaction } from "../../../../src/kv/ranges/transaction.ts";
+import {
+  isSingleKey,
+  operationsIn,
+  type RangeOperation,
+  type RangeTransaction,
+} from "../../../../src/kv/ranges/transaction.ts";
 import { untilTrue } from "../../../support/until.ts";
 import { plain as plainValue } from "../../kv/plain.ts";
 import { always, deleteKeys, keys, nested, putKey, readKeys } from "../../kv/range-commands.ts";
@@ -76,6 +81,76 @@ describe("service: range transactions", () => {
     const reads = Array.from({ length: 16 }, () => readKeys("large", { revision: 4 }));
     expect(await node.run(transact(always(putKey("a/3"), ...reads)))).to.deep.equal({ error: "BAD_REQUEST" });
     expect(submitted()).to.deep.equal(["read"]);
+  });
+
+  describe("with a long read", () => {
+    const count = readKeys("b/*", { returns: "count" });
+    const newest = readKeys("b/*", { sortBy: "modRevision", order: "desc", limit: 1 });
+    const fill = (each: TestNode): void => {
+      const value = Buffer.from("v");
+      const pairs = Array.from({ length: 1100 }, (_, at) => ({ key: Buffer.from(`b/${at}`), value }));
+      each.apply({ kind: "putAll", pairs });
+    };
+    const scansInMachine = (): number =>
+      node.submitted
+        .flatMap(({ request }) =>
+          request.kind === "write" && request.operation.kind === "rangeTxn"
+            ? operationsIn(request.operation.transaction)
+            : [],
+        )
+        .filter((operation) => operation.kind === "range" && !isSingleKey(operation.range)).length;
+
+    for (const [what, transaction, scans] of [
+      ["after a put", always(putKey("b/new"), count, nested(always(newest))), 0],
+      ["before a deletion", always(newest, count, deleteKeys("b/1*")), 0],
+      ["before a deletion of nothing", always(count, deleteKeys("b/x*")), 0],
+      ["between writes to other keys", always(putKey("a/3"), count, putKey("c")), 0],
+      ["between writes to its range", always({ ...count }, putKey("b/x"), { ...count }, putKey("b/y"), count), 1],
+      [
+        "beside a short one, and one without a limit",
+        always(putKey("b/x"), readKeys("b/*"), count, readKeys("a/*", { limit: 1 })),
+        2,
+      ],
+      ["in a branch that does not run", { ...always(putKey("b/x"), readKeys("b/x")), failure: [count] }, 0],
+    ] as const)
+      it(`has the state machine's results, but keeps the read out of it: ${what}`, async () => {
+        const reference = new TestNode();
+        for (const [key, value] of [
+          ["a/1", "old"],
+          ["a/2", "old"],
+          ["a/1", "newer"],
+        ] as const)
+          reference.apply(putOperation(key, value));
+        fill(reference);
+        fill(node);
+        const expected = plainValue(reference.apply({ kind: "rangeTxn", transaction }).result);
+        expect(await node.run(transact(transaction))).to.deep.equal({ value: expected });
+        expect(scansInMachine()).to.equal(scans);
+      });
+
+    for (const [what, compacts, reply] of [
+      ["does not see later writes", false, { "value.results[1].count": 1101 }],
+      ["does not report a rejection if its revision is compacted at once", true, { error: "INTERNAL" }],
+    ] as const)
+      it(what, async () => {
+        fill(node);
+        const apply = node.apply.bind(node);
+        node.apply = (operation, origin) => {
+          const applied = apply(operation, origin);
+          const { revision } = apply(putOperation("b/later"));
+          if (compacts) apply({ kind: "compact", revision });
+          return applied;
+        };
+        expect(await node.run(transact(always(putKey("b/new"), count)))).to.nested.include(reply);
+      });
+
+    it("needs the permission for its whole range", async () => {
+      fill(node);
+      node.addToken("narrow", { read: ["b/0"], write: ["b/0"] });
+      const wide = { ...count, range: { from: Buffer.from("b/0"), to: Buffer.from("c") } };
+      const reply = await node.run(transact(always(putKey("b/0"), wide)), { token: "narrow" });
+      expect([reply, submitted()]).to.deep.equal([{ error: "FORBIDDEN" }, []]);
+    });
   });
 
   describe("permissions", () => {
