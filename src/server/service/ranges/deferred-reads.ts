@@ -62,10 +62,14 @@ export async function longReads(view: ReadView, reads: DeferredReads): Promise<D
   let { rowsMax } = inlineScan;
   for (const read of reads.keys()) {
     const cursor = view.range({ range: read.range, revision: view.revision, order: "asc", values: false });
-    const { items, done } = await cursor.next({ ...inlineScan, rowsMax }).finally(() => cursor.close());
-    if (!done) continue;
-    long.delete(read);
-    rowsMax -= items.length;
+    try {
+      const { items, done } = await cursor.next({ ...inlineScan, rowsMax });
+      if (!done) continue;
+      long.delete(read);
+      rowsMax -= items.length;
+    } finally {
+      await cursor.close();
+    }
   }
   return long;
 }
