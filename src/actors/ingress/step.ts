@@ -225,6 +225,7 @@ export class Ingress {
   #admit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {
     switch (request.kind) {
       case "write":
+        this.#keepAlives.flushBefore(request.operation);
         return this.#writes.onRequest(ticket, request, deadlineMs);
       case "keepAlive":
         return this.#keepAlives.onRequest(ticket, request.leaseId, deadlineMs);

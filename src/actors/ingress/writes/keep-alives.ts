@@ -3,6 +3,7 @@
  * Combines the lease keep-alives of one step into one command.
  */
 
+import type { Operation } from "../../../kv/command.ts";
 import { keepAliveLeasesMax } from "../../../kv/limits.ts";
 import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import type { IngressContext } from "../context.ts";
@@ -39,6 +40,12 @@ export class KeepAlives implements Holder {
 
   /** Does nothing: other keep-alives share this command. */
   onCancelled(): void {}
+
+  /** Keeps a write that ends a lease, or grants a chosen id, behind the keep-alives that arrived before it. */
+  flushBefore(operation: Operation): void {
+    if (operation.kind === "leaseRevoke" || (operation.kind === "leaseGrant" && operation.leaseId !== undefined))
+      this.flush();
+  }
 
   /** Turns the batched keep-alives into commands. Must be called before the writes are flushed. */
   flush(): void {

@@ -138,6 +138,23 @@ describe("ingress: keep-alives", () => {
     expect([stepper.ingress.inFlight, stepper.ingress.pending]).to.deep.equal([0, 0]);
   });
 
+  for (const operation of [
+    { kind: "leaseRevoke", leaseId: 7 },
+    { kind: "leaseGrant", ttlMs: 5000, leaseId: 7 },
+  ] as const) {
+    it(`keeps their order with a ${operation.kind} of the same step`, () => {
+      const stepper = new Stepper({ pendingBytesMax: 100_000, slabBytesMax: 100_000 });
+      const { configuration, ...others } = leadership(1, "n1");
+      stepper.lead();
+      stepper.step({ kind: "raft", messages: [{ ...others, configuration: { ...configuration, level: 8 } }] });
+      const write = stepper.request({ kind: "write", operation, redirect: false }, 1000);
+      const kinds = proposals(stepper.step(request(stepper, 7), write, request(stepper, 7))).flatMap(({ slab, ends }) =>
+        ends.map((end, at) => decodeCommand(slab.subarray(ends[at - 1] ?? 0, end)).operation.kind),
+      );
+      expect(kinds).to.deep.equal(["leaseKeepAlive", operation.kind, "leaseKeepAlive"]);
+    });
+  }
+
   it("starts another command beyond the limit of one", () => {
     const stepper = new Stepper({ pendingRequestsMax: 2000, pendingBytesMax: 100_000, slabBytesMax: 100_000 });
     stepper.lead();
