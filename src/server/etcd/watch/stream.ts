@@ -1,14 +1,14 @@
 /**
  * @module
  * One Watch stream: creates and cancels its watches. Requests are handled one at a time, because clients match `created`
- * responses to requests by their order.
+ * responses to requests by their order. Those that queue up meanwhile share the next read barrier.
  */
 
 import { rangeOfKey } from "../../../kv/permission.ts";
 import { afterRevision, compareBytes } from "../../../kv/rows/keys.ts";
 import type { Call } from "../../service/auth/access.ts";
 import type { WatchableRevisions } from "../../service/watch/hub.ts";
-import type { WatchedRange } from "../../service/watch/watcher.ts";
+import type { WatchedRange, WatchOptions } from "../../service/watch/watcher.ts";
 import type { EtcdContext } from "../context.ts";
 import { type EtcdError, etcdError } from "../errors.ts";
 import type { RequestOf } from "../methods.ts";
@@ -20,7 +20,18 @@ import { ResponseSink } from "./sink.ts";
 
 export const watchesPerStreamMax = 10_000;
 
+/** The stream is not read while its queue has this many requests, or this many bytes. */
+const queuedMax = 256;
+const queuedBytesMax = 64 * 1024;
+
 type CreateRequest = Decoded<"WatchCreateRequest">;
+
+type Barrier = Required<Pick<WatchOptions, "stale" | "hasPassedBarrier">>;
+
+interface QueuedRequest {
+  readonly request: RequestOf<"Watch">;
+  readonly bytes: number;
+}
 
 export class WatchStream {
   readonly #context: EtcdContext;
@@ -32,6 +43,12 @@ export class WatchStream {
   readonly #compacted = new Set<bigint>();
   readonly #progress: WatchProgress;
   #nextId = 0n;
+  readonly #queue: QueuedRequest[] = [];
+  #queuedBytes = 0;
+  /** How many requests at the head of the queue had arrived before the last passed read barrier began. */
+  #covered = 0;
+  #isStarting = false;
+  #isDraining = false;
 
   constructor(context: EtcdContext, rpc: WatchRpc, largeRevisions: LargeRevisions) {
     this.#context = context;
@@ -41,19 +58,49 @@ export class WatchStream {
     this.#progress = new WatchProgress(this.#output, this.#watches);
   }
 
-  /** An empty request is ignored. */
-  onMessage({ createRequest, cancelRequest, progressRequest }: RequestOf<"Watch">): void {
-    if (createRequest !== undefined) this.#create(createRequest);
-    else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
-    else if (progressRequest !== undefined) this.#progress.request();
+  onMessage(request: RequestOf<"Watch">): void {
+    const bytes = this.#rpc.requestBytes;
+    this.#queue.push({ request, bytes });
+    this.#queuedBytes += bytes;
+    this.#drain();
   }
 
   close(): void {
+    this.#queue.length = 0;
     this.#progress.close();
     for (const watchId of [...this.#watches.keys()]) this.#remove(watchId);
   }
 
-  #create(request: CreateRequest): void {
+  /** Handles queued requests until a watch has to wait. */
+  #drain(): void {
+    if (this.#isDraining) return;
+    this.#isDraining = true;
+    try {
+      while (!this.#isStarting) {
+        const next = this.#queue.shift();
+        if (next === undefined) break;
+        this.#queuedBytes -= next.bytes;
+        const isCovered = this.#covered > 0;
+        if (isCovered) this.#covered--;
+        this.#handle(next.request, isCovered);
+      }
+    } catch (error) {
+      // The caller may be the previous watch, which must not get this error.
+      this.#rpc.fail(error);
+    }
+    this.#isDraining = false;
+    if (this.#queue.length >= queuedMax || this.#queuedBytes >= queuedBytesMax) this.#rpc.pause();
+    else this.#rpc.resume();
+  }
+
+  /** An empty request is ignored. */
+  #handle({ createRequest, cancelRequest, progressRequest }: RequestOf<"Watch">, isCovered: boolean): void {
+    if (createRequest !== undefined) this.#create(createRequest, isCovered);
+    else if (cancelRequest !== undefined) this.#cancel(cancelRequest.watchId);
+    else if (progressRequest !== undefined) this.#progress.request();
+  }
+
+  #create(request: CreateRequest, isCovered: boolean): void {
     const watched = watchedRangeOf(request);
     const { keyBytesMax } = this.#context.options;
     // The end of a range may be the longest key with a zero appended.
@@ -65,31 +112,40 @@ export class WatchStream {
     if (request.watchId === noWatchId) return this.#reject("balsa: -1 is not a watch ID");
     if (this.#watches.size >= watchesPerStreamMax)
       return this.#reject(`balsa: a stream has at most ${watchesPerStreamMax} watches`);
-    this.#rpc.pause();
-    this.#start(request, watched, !this.#context.service.hasLeader);
+    this.#isStarting = true;
+    this.#start(request, watched, { stale: !this.#context.service.hasLeader, hasPassedBarrier: isCovered });
   }
 
   /**
    * A watch starts with a read barrier, so that it knows of every acknowledged write and compaction. Without a leader it
    * starts from this node's state, as in etcd.
    */
-  #start(request: CreateRequest, watched: WatchedRange, stale: boolean): void {
+  #start(request: CreateRequest, watched: WatchedRange, barrier: Barrier): void {
+    const covered = barrier.hasPassedBarrier ? this.#covered : this.#queue.length;
+    const onDone = (hasPassedBarrier: boolean): void => {
+      if (hasPassedBarrier) this.#covered = covered;
+      this.#isStarting = false;
+      this.#drain();
+    };
     const onError = (error: EtcdError): void => {
-      if (error.status === "unavailable") return stale ? this.#rpc.fail(error) : this.#start(request, watched, true);
+      if (error.status === "unavailable") {
+        if (barrier.hasPassedBarrier) return this.#start(request, watched, { ...barrier, hasPassedBarrier: false });
+        return barrier.stale ? this.#rpc.fail(error) : this.#start(request, watched, { ...barrier, stale: true });
+      }
       if (error.code === "COMPACTED") this.#createCompacted(this.#takeId(request));
       else this.#reject(reasonOf(error));
-      this.#rpc.resume();
+      onDone(error.code === "COMPACTED");
     };
-    this.#rpc.operation((call) => this.#watch(call, request, watched, stale), onError);
+    this.#rpc.operation((call) => this.#watch(call, request, watched, barrier, () => onDone(true)), onError);
   }
 
-  #watch(call: Call, request: CreateRequest, watched: WatchedRange, stale: boolean): void {
+  #watch(call: Call, request: CreateRequest, watched: WatchedRange, barrier: Barrier, onStarted: () => void): void {
     const after = request.startRevision === 0 ? null : afterRevision(request.startRevision - 1);
     const options = {
       ranges: [watched],
       after,
       maxAgeMs: Infinity,
-      stale,
+      ...barrier,
       includesCompacted: true,
       waitsForClient: true,
     };
@@ -107,7 +163,7 @@ export class WatchStream {
       this.#watches.set(watchId, { handle: start(sink), sink, after: after?.revision ?? revision, progressNotify });
       // The stream may have closed during the read barrier.
       if (!this.#rpc.isOpen) this.#remove(watchId);
-      this.#rpc.resume();
+      onStarted();
     });
   }
 

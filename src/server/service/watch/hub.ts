@@ -130,6 +130,7 @@ export class WatchHub {
       request.ranges.length > 0 && request.ranges.every(({ key, range }) => key === null || isInRange(key, range)),
       "there are ranges to authorize, and each contains its key",
     );
+    if (request.hasPassedBarrier === true) return this.#accept(call, request, onWatch);
     const minRevision = call.request.minRevision();
     const timeoutMs = this.#dispatcher.timeoutMsOf(call);
     this.#check(call, request);

@@ -23,6 +23,8 @@ export interface WatchOptions {
   readonly maxAgeMs: number;
   /** Whether the watch starts without a read barrier. Default: only if it has a start position. */
   readonly stale?: boolean;
+  /** Whether the caller has passed a read barrier since this request arrived. The watch then starts at once. */
+  readonly hasPassedBarrier?: boolean;
   /** Whether the watch may start with the changes of the compacted revision itself. Default: false. */
   readonly includesCompacted?: boolean;
   /** Whether a slow client continues from the history at its own pace, instead of getting `lagged`. Default: false. */

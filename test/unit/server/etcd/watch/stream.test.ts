@@ -81,6 +81,31 @@ describe("a Watch stream of etcd's API", () => {
     expect(await stream.take(1)).to.deep.equal(["1@1 z1"]);
   });
 
+  it("shares a read barrier among the watches that were requested before it began, and no others", () => {
+    const stream = start();
+    const passBarrier = (at: number): number => {
+      node.submitted[at]?.ticket.onOutcome({ kind: "readable" }, null);
+      return stream.responses.splice(0).length;
+    };
+    node.isPaused = true;
+    stream.create("a").create("b").create("c");
+    expect(passBarrier(0)).to.equal(1);
+    stream.create("d");
+    expect([passBarrier(1), passBarrier(2)]).to.deep.equal([2, 1]);
+    expect(node.submitted.map(({ request }) => "stale" in request && request.stale)).to.eql([false, false, false]);
+  });
+
+  it("starts many watches with few read barriers, and queues a bounded number of requests", async () => {
+    const stream = start();
+    for (let count = 0; count < 1000; count++) stream.create("a");
+    expect(stream.unread).to.equal(1000 - 1 - 256);
+    expect(await stream.take(1000)).to.deep.equal(Array.from({ length: 1000 }, (_, id) => `${id}@0 created`));
+    expect(node.submitted.length).to.be.at.most(8);
+    stream.requestBytes = 64 * 1024;
+    expect(stream.create("a").create("a").create("a").unread).to.equal(1);
+    await stream.take(3);
+  });
+
   it("waits for a start revision in the future, and reports no progress before it", async () => {
     const stream = start().create("a", { startRevision: 3 }).request({ progressRequest: {} });
     expect(await stream.take(1)).to.deep.equal(["0@0 created"]);

@@ -24,6 +24,7 @@ export class TestStream {
   /** The text of the error that ended the stream, or "aborted". */
   endedWith: string | undefined;
   backlog = 0;
+  requestBytes = 10;
   onDrained: (() => void) | undefined;
   isStalled = false;
   readonly #node: TestNode;
@@ -31,6 +32,7 @@ export class TestStream {
   readonly #stream: WatchStream;
   readonly #requests: Partial<RequestOf<"Watch">>[] = [];
   #isPaused = false;
+  #isReading = false;
 
   constructor(node: TestNode, options: { readonly token?: string; readonly largeRevisions?: LargeRevisions } = {}) {
     this.#node = node;
@@ -94,8 +96,16 @@ export class TestStream {
 
   resume(): void {
     this.#isPaused = false;
+    if (this.#isReading) return;
+    this.#isReading = true;
     while (!this.#isPaused && this.isOpen && this.#requests.length > 0)
       this.#stream.onMessage(this.#requests.shift() as RequestOf<"Watch">);
+    this.#isReading = false;
+  }
+
+  /** The requests that the stream has not taken yet. */
+  get unread(): number {
+    return this.#requests.length;
   }
 
   operation(onCall: (call: Call) => void, onError: (error: EtcdError) => void = (error) => this.fail(error)): void {
