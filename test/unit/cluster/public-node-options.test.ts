@@ -37,6 +37,25 @@ describe("the public NodeOptions", () => {
     expect((await completeOptions(given)).options).to.include({ heal: true, snapshotLogBytes: bytes });
   });
 
+  it("gives heal and snapshotLogBytes as required properties through Pick", () => {
+    type Picked = Pick<NodeOptions, "heal" | "snapshotLogBytes">;
+    const isRequired: Picked extends { heal: boolean; snapshotLogBytes: number } ? true : false = true;
+    expect(isRequired).to.equal(true);
+  });
+
+  it("can be copied into required properties, and runs with an undefined snapshotLogBytes", async () => {
+    const options: NodeOptions = { ...common, snapshotLogBytes: 65_536 };
+    const parts: { heal: boolean; snapshotLogBytes: number } = {
+      heal: options["heal"] ?? true,
+      snapshotLogBytes: options["snapshotLogBytes"] ?? 0,
+    };
+    expect(parts).to.eql({ heal: true, snapshotLogBytes: 65_536 });
+    // A program that was compiled with 0.2 still runs.
+    const compiled: object = { ...common, snapshotLogBytes: undefined };
+    checkNodeOptions(compiled);
+    expect((await completeOptions(compiled)).options).not.to.have.property("snapshotLogBytes");
+  });
+
   it("may omit snapshotLogBytes, and gives heal as a boolean", async () => {
     const given: NodeOptions = { ...common, heal: false };
     const isBoolean: NodeOptions["heal"] extends boolean ? true : false = true;
