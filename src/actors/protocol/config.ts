@@ -10,6 +10,11 @@ import type { Founding, NodeId } from "../../raft/types.ts";
 /** Whether requests need tokens. With `accepted`, a request without a token is served as if tokens were off. */
 export type TokenMode = "off" | "accepted" | "required";
 
+/** etcd's default limit for a request. */
+export const etcdRequestBytes: number = 1.5 * 1024 * 1024;
+/** The largest value in such a request: a key of one byte and the framing take the rest. */
+export const etcdValueBytes: number = etcdRequestBytes - 7;
+
 /** This node's identity, which the main thread reads from the data directory. */
 export interface Identity {
   readonly nodeId: NodeId;

@@ -3,6 +3,7 @@
  * A node's defaults and limits. Each name includes its unit.
  */
 
+import { etcdValueBytes } from "../../actors/protocol/config.ts";
 import type { RaftOptions } from "../../raft/options.ts";
 import { clusterVersionMax } from "../../storage/format/cluster-version.ts";
 
@@ -44,6 +45,11 @@ export const defaults: Defaults = {
   snapshotLogBytes: 64 * mebibyte,
   slowRequestMs: 1_000,
 };
+
+/** A node with etcd's port accepts the same values over HTTP, so that all of them can be imported and rewritten. */
+export function defaultValueBytesMax(hasEtcdPort: boolean): number {
+  return hasEtcdPort ? etcdValueBytes : defaults.valueBytesMax;
+}
 
 export const nodeLimits: NodeLimits = {
   keyBytesMax: 4096,

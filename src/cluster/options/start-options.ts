@@ -6,7 +6,8 @@
 import { withoutSecrets } from "../../base/errors/secret.ts";
 import { type PemSource, pathOf } from "../../base/tls/source.ts";
 import { temporaryDirectory } from "../host/temporary-directory.ts";
-import { defaults } from "./defaults.ts";
+import { etcdListenOf } from "./addresses.ts";
+import { defaults, defaultValueBytesMax } from "./defaults.ts";
 import type { LogLine, NodeOptions, StartOptions, TlsOptions } from "./options.ts";
 import { intendedPath, isLiteralPath } from "./user-path.ts";
 
@@ -27,7 +28,7 @@ export async function completeOptions(
     insecure: false,
     allowedHosts: [],
     corsOrigins: [],
-    valueBytesMax: defaults.valueBytesMax,
+    valueBytesMax: defaultValueBytesMax(etcdListenOf(defined) !== undefined),
     tickMs: defaults.tickMs,
     electionTimeoutTicks: defaults.electionTimeoutTicks,
     leaseReads: false,

@@ -3,14 +3,12 @@
  * Puts etcd's API together: the listener, the handlers, and what they share.
  */
 
-import type { IngressConfig } from "../../actors/protocol/config.ts";
+import { etcdRequestBytes, etcdValueBytes, type IngressConfig } from "../../actors/protocol/config.ts";
 import type { Service } from "../service/service.ts";
 import { createContext } from "./context.ts";
 import { handlers } from "./handlers.ts";
 import { EtcdListener, type ListenerOptions } from "./transport/listener.ts";
 
-/** etcd's default. */
-const requestBytesMin = 1.5 * 1024 * 1024;
 /** The space in a request for a key and the other fields, beside the largest value. */
 const overheadBytes = 8 * 1024;
 
@@ -19,8 +17,9 @@ export function createEtcdListener(
   options: ListenerOptions & { readonly opened: Promise<void> },
   { identity, keyBytesMax, valueBytesMax }: IngressConfig,
 ): EtcdListener {
-  // Every value that the HTTP port accepts can also be written here.
-  const requestBytesMax = Math.max(requestBytesMin, valueBytesMax + overheadBytes);
+  // The default is etcd's own limit. With another setting, every value that the HTTP port accepts fits here too.
+  const requestBytesMax =
+    valueBytesMax === etcdValueBytes ? etcdRequestBytes : Math.max(etcdRequestBytes, valueBytesMax + overheadBytes);
   const context = createContext(service, identity, { keyBytesMax, requestBytesMax });
   context.opening = options.opened.then(() => {
     context.opening = undefined;

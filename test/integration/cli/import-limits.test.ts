@@ -1,0 +1,72 @@
+/**
+ * @module
+ * `balsa import` at the limits for keys and values.
+ */
+
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, before, describe, it } from "mocha";
+import { etcdValueBytes } from "../../../src/actors/protocol/config.ts";
+import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
+import type { CliResult } from "../../support/cluster/run-cli.ts";
+
+describe("an import into a node with etcd's port", () => {
+  let directory: string;
+  let node: BalsaNode;
+
+  before(async () => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-import-"));
+    node = await startNode({ etcd: true });
+    await node.ready();
+  });
+
+  after(async () => {
+    await node.close();
+    rmSync(directory, { recursive: true });
+  });
+
+  function importInto({ httpUrl }: BalsaNode, values: Readonly<Record<string, string>>): Promise<CliResult> {
+    const file = join(directory, "keys.jsonl");
+    const lines = Object.entries(values).map(([key, value]) => JSON.stringify({ key, value }));
+    writeFileSync(file, lines.join("\n"));
+    return callCli(["import", file, "--endpoints", httpUrl]);
+  }
+
+  async function putThroughEtcd(bytes: number): Promise<number> {
+    const body = JSON.stringify({ key: btoa("e"), value: Buffer.alloc(bytes).toString("base64") });
+    const response = await fetch(`${node.etcdUrl}/v3/kv/put`, { method: "POST", body });
+    await response.arrayBuffer();
+    return response.status;
+  }
+
+  it("takes the largest value that this port takes", async () => {
+    expect([await putThroughEtcd(etcdValueBytes), await putThroughEtcd(etcdValueBytes + 1)]).to.eql([200, 400]);
+    const { code, stderr } = await importInto(node, { largest: "v".repeat(etcdValueBytes) });
+    expect(code, stderr).to.equal(0);
+    expect(await node.client.getText("largest")).to.have.length(etcdValueBytes);
+  });
+
+  it("names the key of a larger value, and the setting", async () => {
+    const { code, stderr } = await importInto(node, { larger: "v".repeat(etcdValueBytes + 1) });
+    expect(code).to.equal(1);
+    expect(stderr).to.match(/key "larger": .* has 1572858 bytes, .*--value-bytes-max/);
+  });
+
+  it("names a key that is too long, and stores those before it", async () => {
+    const { code, stderr } = await importInto(node, { before: "1", ["k".repeat(5_000)]: "2", after: "3" });
+    expect(code).not.to.equal(0);
+    expect(stderr).to.match(/key "k{200}…": .*4096/);
+    expect([await node.client.getText("before"), await node.client.getText("after")]).to.eql(["1", undefined]);
+  });
+
+  it("keeps a limit that was set, and finds the key within a transaction", async () => {
+    await using strict = await startNode({ etcd: true, valueBytesMax: 10 });
+    await strict.ready();
+    const { code, stderr } = await importInto(strict, { a: "1", b: "v".repeat(11), c: "3" });
+    expect(code).to.equal(1);
+    expect(stderr).to.match(/key "b": .* has 11 bytes, .*--value-bytes-max/);
+  });
+});
