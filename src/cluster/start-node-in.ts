@@ -20,7 +20,7 @@ import { claimDirectory } from "./host/directory-claim.ts";
 import { newLocalToken } from "./host/local-access.ts";
 import { NodeCredentials } from "./host/node-credentials.ts";
 import { chooseBounds } from "./host/open-files.ts";
-import { requireNodeJs } from "./host/process.ts";
+import { requireSupportedByRuntime } from "./host/runtime.ts";
 import { removeDirectory } from "./host/temporary-directory.ts";
 import { renewVoteHold } from "./host/vote-hold.ts";
 import { identify } from "./join/identify.ts";
@@ -62,7 +62,7 @@ export const singleNodeEnvironment: NodeEnvironment = {
 export async function startNodeIn(environment: NodeEnvironment, startOptions: StartOptions): Promise<RunningNode> {
   const { signal } = startOptions;
   signal?.throwIfAborted();
-  requireNodeJs();
+  requireSupportedByRuntime(startOptions);
   requireNotActorThread();
   loadLevel(); // Throws before anything is created if the files or the database are missing.
   const { options, temporary } = await completeOptions(startOptions);

@@ -43,6 +43,8 @@ export async function trialFaultOf(
   for (const role of roles) {
     const code = codes[role];
     if (code === undefined || timeCodes.has(code)) continue;
+    // Deno ignores `allowPartialTrustChain`, so it misses the root of every chain that a file leaves out.
+    if (code === "UNABLE_TO_GET_ISSUER_CERT_LOCALLY" && process.versions["deno"] !== undefined) continue;
     return code === "INVALID_PURPOSE" ? wrongUsage[role] : `others reject this certificate or its chain (${code})`;
   }
   return undefined;

@@ -13,7 +13,8 @@ import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { stopTasksOf } from "../../client/tasks/runtime.ts";
 import { NodeCredentials } from "../host/node-credentials.ts";
-import { isTestRunner, requireNodeJs } from "../host/process.ts";
+import { isTestRunner } from "../host/process.ts";
+import { requireSupportedByRuntime } from "../host/runtime.ts";
 import { removeDirectory } from "../host/temporary-directory.ts";
 import { exchangeJson } from "../join/http-exchange.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
@@ -70,7 +71,7 @@ export class AutoProcess {
   /** Resolves when the instance is ready. Everything has stopped if it rejects. */
   static async start(checked: CheckedOptions, overrides: Partial<NodeEnvironment> = {}): Promise<StartedInstance> {
     checked.node.signal?.throwIfAborted();
-    requireNodeJs();
+    requireSupportedByRuntime(checked.node);
     loadLevel(); // A client may need it at any time.
     const { options, temporary } = await completeOptions(checked.node);
     const directory = await InstanceDirectory.open(options.data);

@@ -1,22 +1,9 @@
 /**
  * @module
- * The process that hosts nodes: which runtime it is, whether it runs tests, and how it exits.
+ * The process that hosts nodes: whether it runs tests, and how it exits.
  */
 
 import { terminateAllThreads } from "../../actors/runtime/terminate.ts";
-import { StartError } from "../../base/errors/balsa-error.ts";
-
-// Bun and Deno implement worker threads and native addons only in part, and some versions crash.
-
-/** Throws a StartError under Bun and Deno. Call it before the native database is loaded. */
-export function requireNodeJs(): void {
-  const runtime = ["Bun", "Deno"].find((name) => process.versions[name.toLowerCase()] !== undefined);
-  if (runtime === undefined) return;
-  throw new StartError(
-    `a Balsa node needs Node.js, and this is ${runtime}. The client works here: start the node with Node.js ` +
-      '(npx balsa serve), and import { BalsaClient } from "balsa/client"',
-  );
-}
 
 // Under a test runner, nodes do not keep the process alive: a test whose hook timed out while a node started never gets
 // that node, so it cannot close it. Elsewhere a node keeps its process alive, as a server does.

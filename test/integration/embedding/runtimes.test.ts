@@ -1,6 +1,6 @@
 /**
  * @module
- * Other runtimes and platforms, simulated on Node.js.
+ * Other runtimes and platforms. Bun and Deno run where they are on the PATH; the rest is simulated on Node.js.
  */
 
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -11,21 +11,59 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { run } from "../../../scripts/stage/child.ts";
 import { withStoppedNode } from "../../../src/cluster/host/directory-claim.ts";
-import { startCluster, startNode } from "../../../src/cluster/index.ts";
+import { requireSupportedByRuntime } from "../../../src/cluster/host/runtime.ts";
+import { auto, startCluster, startNode } from "../../../src/cluster/index.ts";
 import { writeFileDurably } from "../../../src/storage/disk/files.ts";
 import { failureOf } from "../../support/until.ts";
 
 describe("Bun and Deno", () => {
-  for (const runtime of ["Bun", "Deno"]) {
-    it(`${runtime} gets a StartError that names the client`, async () => {
-      process.versions[runtime.toLowerCase()] = "1.0.0";
-      try {
-        for (const start of [startNode, startCluster])
-          expect(String(await failureOf(start()))).to.match(new RegExp(`^StartError: .*${runtime}.*"balsa/client"`));
-      } finally {
-        delete process.versions[runtime.toLowerCase()];
+  const secret = `balsa-secret-${"ab".repeat(32)}`;
+  const tls = { cert: "node.crt", key: "node.key" };
+
+  it("under Bun 1.5, the options that fail there get a StartError that names them", async () => {
+    const instance = { name: "shop", peers: ["127.0.0.1:1"], expect: 1, secret } as const;
+    const starts = [
+      ["secret", () => startNode({ secret })],
+      ["secret", () => auto(instance)],
+      ["tls", () => startNode({ tls })],
+      ["etcd", () => startCluster({ nodes: 1, etcd: true })],
+    ] as const;
+    process.versions["bun"] = "1.5.0";
+    try {
+      for (const [option, start] of starts)
+        expect(String(await failureOf(start()))).to.match(new RegExp(`^StartError: under Bun 1.5.0, .*\`${option}\``));
+    } finally {
+      delete process.versions["bun"];
+    }
+  });
+
+  it("Deno 2.5 gets a StartError that names a version that works", () => {
+    expect(() => requireSupportedByRuntime({}, { deno: "2.5.7" })).to.throw(/Deno 2\.5\.7\. Use Deno 2\.9/);
+  });
+
+  it("other options and versions are not rejected", () => {
+    const off = { etcd: false, tls: { ...tls, mode: "off" } } as const;
+    expect(() => requireSupportedByRuntime(off, { bun: "1.5.0" })).not.to.throw();
+    for (const versions of [{ bun: "1.50.0" }, { deno: "2.9.6" }])
+      expect(() => requireSupportedByRuntime({ secret, etcd: true }, versions)).not.to.throw();
+  });
+
+  for (const [program, ...args] of [
+    ["bun", "--no-install"],
+    ["deno", "run", "--allow-all"],
+  ] as const) {
+    it(`${program} runs three nodes, which survive the crash of their leader`, async function () {
+      this.timeout(180_000);
+      const env = { ...process.env, DENO_NO_UPDATE_CHECK: "1", DO_NOT_TRACK: "1" };
+      const missing = await run(program, ["--version"], { env }).catch((cause: unknown) => cause);
+      if (missing instanceof Error) {
+        process.stdout.write(`    skipped: no \`${program}\` on the PATH runs (${missing.message})\n`);
+        this.skip();
       }
+      const path = fileURLToPath(new URL("../../support/cluster/failover-program.js", import.meta.url));
+      expect((await run(program, [...args, path], { env, timeoutMs: 170_000 })).stdout).to.equal("hello\n");
     });
   }
 

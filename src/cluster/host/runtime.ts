@@ -1,0 +1,31 @@
+/**
+ * @module
+ * What a node cannot do under Bun and Deno. Only what is known to fail is rejected (docs/installation.md).
+ */
+
+import { StartError } from "../../base/errors/balsa-error.ts";
+import { etcdListenOf } from "../options/addresses.ts";
+import type { StartOptions } from "../options/options.ts";
+
+type RuntimeOptions = Pick<StartOptions, "secret" | "tls" | "etcd">;
+
+/** Throws a StartError if this runtime cannot run a node with these options. Call it before the database is loaded. */
+export function requireSupportedByRuntime(
+  options: RuntimeOptions,
+  { bun, deno }: Readonly<Record<string, string | undefined>> = process.versions,
+): void {
+  // Its timers lack `unref`.
+  if (deno?.startsWith("2.5.") === true)
+    throw new StartError(`a node cannot start under Deno ${deno}. Use Deno 2.9 or Node.js (npx balsa serve)`);
+  const fault = /^1\.[3-5]\./.test(bun ?? "") ? faultUnderBun(options) : undefined;
+  if (fault === undefined) return;
+  throw new StartError(`under Bun ${bun}, ${fault}. Start the node with Node.js (npx balsa serve), or omit the option`);
+}
+
+function faultUnderBun(options: RuntimeOptions): string | undefined {
+  const { secret, tls } = options;
+  if (secret !== undefined) return "a node cannot use `secret`: TLS handshakes on its HTTP port fail";
+  if (tls !== undefined && tls.mode !== "off") return "a node cannot use `tls`: TLS handshakes on its HTTP port fail";
+  if (etcdListenOf(options) !== undefined) return "a node cannot use `etcd`: gRPC connections fail";
+  return undefined;
+}
