@@ -13,6 +13,7 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
 import { stateDatabaseOptions } from "./generation.ts";
+import { outlived, pinnedIterator } from "./pinned-iterator.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
 import type { ReclaimableRows } from "./space-reclaimer.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "./state-storage.ts";
@@ -85,7 +86,8 @@ export class LevelStateStorage implements StateStorage, ReclaimableRows {
       const reverse = order === "desc";
       // Also limits each native read, because rows may be large.
       const highWaterMarkBytes = Math.min(bytesMax, readAheadBytes);
-      const iterator = this.#database.iterator({ gte: from, lt: to, reverse, highWaterMarkBytes });
+      const range = { gte: from, lt: to, reverse, highWaterMarkBytes };
+      const iterator = pinnedIterator(this.#database, (snapshot) => this.#database.iterator({ ...range, snapshot }));
       try {
         const found: Row[] = [];
         for (let bytes = 0; found.length < rowsMax && bytes < bytesMax; ) {
@@ -110,7 +112,7 @@ export class LevelStateStorage implements StateStorage, ReclaimableRows {
     if (first === undefined || last === undefined) return [];
     return orStorageError(`cannot read the state in ${this.#database.location}`, async () => {
       const range = { gte: first.scan.from, lt: last.scan.to, highWaterMarkBytes: readAheadBytes };
-      const iterator = this.#database.iterator(range);
+      const iterator = pinnedIterator(this.#database, (snapshot) => this.#database.iterator({ ...range, snapshot }));
       try {
         return await readScattered(iterator, scans, bytesMax);
       } finally {
@@ -121,7 +123,8 @@ export class LevelStateStorage implements StateStorage, ReclaimableRows {
 
   async *keys(from: Uint8Array, to: Uint8Array): AsyncIterable<readonly Uint8Array[]> {
     const what = `cannot read the state in ${this.#database.location}`;
-    const iterator = this.#database.keys({ gte: from, lt: to, highWaterMarkBytes: readAheadBytes });
+    const range = { gte: from, lt: to, highWaterMarkBytes: readAheadBytes };
+    const iterator = pinnedIterator(this.#database, (snapshot) => this.#database.keys({ ...range, snapshot }));
     try {
       for (;;) {
         const keys = await orStorageError(what, () => iterator.nextv(rowsPerRead * 4));
@@ -228,7 +231,7 @@ class LevelStateSnapshot implements StateSnapshot {
   constructor(database: StateDatabase) {
     this.#database = database;
     this.#snapshot = database.snapshot();
-    this.#iterator = database.iterator({ snapshot: this.#snapshot, highWaterMarkBytes: snapshotStepBytes });
+    this.#iterator = database.iterator({ snapshot: outlived(this.#snapshot), highWaterMarkBytes: snapshotStepBytes });
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -237,6 +240,7 @@ class LevelStateSnapshot implements StateSnapshot {
 
   async next(): Promise<readonly Row[]> {
     return orStorageError(`cannot read the state in ${this.#database.location}`, async () => {
+      await this.#snapshot.close(); // See pinned-iterator.ts.
       const entries = await this.#iterator.nextv(rowsPerRead);
       return entries.map(([key, value]) => ({ key, value }));
     });

@@ -34,7 +34,7 @@ export interface StateStorage extends RowReader {
   close(): Promise<void>;
 }
 
-/** Must be closed, before its storage. */
+/** Must be closed, before its storage. `get` works only until the first `next`. */
 export interface StateSnapshot extends RowReader {
   /** The next rows in key order, about `snapshotStepBytes` of them; none at the end. */
   next(): Promise<readonly Row[]>;

@@ -1,0 +1,35 @@
+/**
+ * @module
+ * Iterators that hold no LevelDB snapshot.
+ *
+ * classic-level bundles LevelDB 1.20, which can bring back an overwritten or deleted row after it has merged tables while
+ * a snapshot was open (https://github.com/google/leveldb/issues/320). The merge keeps several versions of a key and may
+ * split them between two tables. A later merge then moves the newer version below the older one.
+ *
+ * classic-level holds a snapshot for as long as an iterator is open. LevelDB needs it only to create the iterator, which
+ * then pins the tables that it reads.
+ */
+
+import type { Level } from "level";
+
+export type LevelSnapshot = ReturnType<Level["snapshot"]>;
+
+/** The `snapshot` option for an iterator that outlives the snapshot. The iterator does not check that it is open. */
+export function outlived(snapshot: LevelSnapshot): LevelSnapshot {
+  const ignored = { value: () => undefined };
+  return Object.create(snapshot, { ref: ignored, unref: ignored });
+}
+
+/** Calls `create` with a snapshot that is released at once. `create` must create its iterator synchronously. */
+export function pinnedIterator<Iterator>(
+  database: Pick<Level, "snapshot">,
+  create: (snapshot: LevelSnapshot) => Iterator,
+): Iterator {
+  const snapshot = database.snapshot();
+  try {
+    return create(outlived(snapshot));
+  } finally {
+    // Nothing refers to it, so this releases it before it returns, and cannot fail.
+    void snapshot.close();
+  }
+}
