@@ -76,6 +76,11 @@ export interface ReadView {
   hasExpiringKeys(): Promise<boolean>;
   /** All tokens and cache groups of the cluster. Synchronous. */
   metadata(): readonly MetadataItem[];
+  /**
+   * Call it early in a long read, so that the storage need not keep old rows. Afterwards only these work: open ranges at
+   * the view's revision; and, one at a time, ascending ranges at that revision and `leases`.
+   */
+  limitToScans(): void;
   close(): Promise<void>;
 }
 

@@ -23,7 +23,7 @@ export interface BackupSource {
   readonly withTokens: boolean;
 }
 
-/** Yields the whole file in chunks. */
+/** Yields the whole file in chunks. Afterwards the view can only be closed. */
 export async function* backupChunks(
   view: ReadView,
   { clusterId, withTokens }: BackupSource,
@@ -35,6 +35,7 @@ export async function* backupChunks(
   const encoder = new BackupEncoder();
   const { revision, appliedIndex } = view;
   const version = await formatVersionOf(view, metadataItems.length > 0);
+  view.limitToScans();
   yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, version);
   const cursor = view.range({ range: everything, order: "asc", revision, values: true });
   try {

@@ -57,6 +57,7 @@ export class PendingRows implements ReadableRows {
     return {
       get: (key) => getOverlaid(written, pending, key),
       scan: (scan) => overlaidCursor(written.scan(scan), changesWithin(scan, pending.changes.values()), scan),
+      limitToScans: () => written.limitToScans?.(),
       close: () => written.close(),
     };
   }

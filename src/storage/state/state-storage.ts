@@ -51,6 +51,8 @@ export const snapshotStepBytes: number = 64 * 1024;
 export interface RowView extends RowReader {
   /** The cursor must be closed, before this view. */
   scan(scan: Scan): RowCursor;
+  /** Afterwards `get` may fail. Open cursors continue, and new ones must be ascending and used one after the other. */
+  limitToScans?(): void;
   close(): Promise<void>;
 }
 

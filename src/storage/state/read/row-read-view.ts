@@ -165,6 +165,10 @@ export class RowReadView implements ReadView {
     return (await this.#read({ ...rangeOf(rowPrefixes.expiry), order: "asc" }, 1)).length > 0;
   }
 
+  limitToScans(): void {
+    this.#rows.limitToScans?.();
+  }
+
   async close(): Promise<void> {
     await this.#rows.close();
   }

@@ -3,13 +3,20 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { LevelStateStorage } from "../../../../src/storage/state/level-state-storage.ts";
+import { LevelRowView } from "../../../../src/storage/state/level-row-view.ts";
+import {
+  LevelStateStorage,
+  openStateDatabase,
+  type StateDatabase,
+} from "../../../../src/storage/state/level-state-storage.ts";
+import type { RowCursor } from "../../../../src/storage/state/state-storage.ts";
 
 describe("rows that are overwritten during a long scan", function () {
   this.timeout(60_000);
   const keys = Array.from({ length: 20 }, (_, at) => Uint8Array.of(1, at));
   const [from, to] = [Uint8Array.of(1), Uint8Array.of(2)];
   let directory: string;
+  let database: StateDatabase;
   let storage: LevelStateStorage;
 
   const writeRound = (round: number): Promise<void> =>
@@ -17,7 +24,8 @@ describe("rows that are overwritten during a long scan", function () {
 
   beforeEach(async () => {
     directory = await realpath(await mkdtemp(join(tmpdir(), "balsa-pinned-")));
-    storage = await LevelStateStorage.open(directory);
+    database = await openStateDatabase(directory);
+    storage = new LevelStateStorage(database);
     await writeRound(0);
   });
 
@@ -42,6 +50,26 @@ describe("rows that are overwritten during a long scan", function () {
     for (let read = await snapshot.next(); read.length > 0; read = await snapshot.next()) rows.push(...read);
     await snapshot.close();
     expect(rows.map(({ value }) => value[0])).to.deep.equal(keys.map(() => 0));
+  });
+
+  it("are merged into one version under a view that only scans, whose scans still get the old ones", async () => {
+    const view = new LevelRowView(database);
+    const openBefore = view.scan({ from, to, order: "desc" });
+    view.limitToScans();
+    await expectOneVersionAfterMerges();
+    const readAll = async (cursor: RowCursor): Promise<unknown[]> => {
+      const found: unknown[] = [];
+      for (let rows = await cursor.next(3); rows.length > 0; rows = await cursor.next(3))
+        found.push(...rows.map(({ key, value }) => [key[1], value[0]]));
+      await cursor.close();
+      return found;
+    };
+    const old = keys.map((key) => [key[1], 0]);
+    expect(await readAll(openBefore)).to.deep.equal(old.toReversed());
+    expect(await readAll(view.scan({ from, to, order: "asc" }))).to.deep.equal(old);
+    const part = view.scan({ from: Uint8Array.of(1, 5), to: Uint8Array.of(1, 9), order: "asc" });
+    expect(await readAll(part)).to.deep.equal(old.slice(5, 9));
+    await view.close();
   });
 
   it("are merged into one version while keys are scanned", async () => {
