@@ -36,7 +36,7 @@ export type Input =
   /** The response to `readEntries`: contiguous from `from`, and at least one entry. Empty if they are compacted. */
   | { readonly kind: "entriesRead"; readonly from: LogIndex; readonly entries: readonly Entry[] }
   /** A snapshot of this node's state is durable: it can be sent, and the entries that it covers can be removed. */
-  | { readonly kind: "snapshotTaken"; readonly snapshot: SnapshotMetadata }
+  | { readonly kind: "snapshotTaken"; readonly snapshot: SnapshotMetadata; readonly isLogTooLarge?: boolean }
   /** `installSnapshot` is complete: log and state are both durably at the snapshot. */
   | { readonly kind: "snapshotInstalled"; readonly snapshot: SnapshotMetadata }
   /** The snapshot in flight to `to` has arrived (including `installSnapshotRequest`) or was abandoned. */

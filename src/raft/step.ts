@@ -95,7 +95,7 @@ export function step(state: RaftState, input: Input): void {
     case "entriesRead":
       return onEntriesRead(state, input.from, input.entries);
     case "snapshotTaken":
-      return onSnapshotTaken(state, input.snapshot);
+      return onSnapshotTaken(state, input.snapshot, input.isLogTooLarge);
     case "snapshotInstalled":
       return onSnapshotInstalled(state, input.snapshot);
     case "snapshotSent":

@@ -104,6 +104,14 @@ export interface KeepSnapshot {
   readonly snapshot: SnapshotMetadata | null;
 }
 
+/** The member with the least disk space beyond its reserve, as far as this node knows. Sent on change. */
+export interface LeastSpare {
+  readonly kind: "leastSpare";
+  readonly id: NodeId;
+  /** Infinity if all have plenty, which holds until the first message. */
+  readonly spareBytes: number;
+}
+
 export type RaftToStore =
   | Apply
   | Leading
@@ -114,7 +122,8 @@ export type RaftToStore =
   | ReadSnapshotChunk
   | StoreSnapshotChunk
   | InstallSnapshot
-  | KeepSnapshot;
+  | KeepSnapshot
+  | LeastSpare;
 
 /** The state's position, verified to be a prefix of the log without gaps. Sent once, as the first message. */
 export interface StoreOpened {
@@ -199,6 +208,12 @@ export interface FreeSpaceChanged {
   readonly freeSpace: FreeSpace;
 }
 
+/** This node's disk space beyond the reserve has changed. It is Infinity, for plenty, until the first message. */
+export interface SpareChanged {
+  readonly kind: "spareChanged";
+  readonly spareBytes: number;
+}
+
 export type StoreToRaft =
   | StoreOpened
   | Applied
@@ -210,4 +225,5 @@ export type StoreToRaft =
   | StoreProposal
   | NextKeyExpiry
   | StateHashed
-  | FreeSpaceChanged;
+  | FreeSpaceChanged
+  | SpareChanged;

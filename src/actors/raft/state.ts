@@ -58,6 +58,21 @@ export function createSpace(): Space {
   return { own: "ample", received: new Map(), published, lastSent: null, ticksSinceSent: 0 };
 }
 
+/** The disk space beyond the reserve. Infinity means plenty. */
+export interface Spare {
+  ownBytes: number;
+  /** The latest report from each follower with little space. */
+  readonly received: Map<NodeId, { readonly spareBytes: number; ticksLeft: number }>;
+  /** What the store was sent last. */
+  leastBytes: number;
+  ticksSinceSent: number;
+}
+
+function createSpare(): Spare {
+  const plenty = Number.POSITIVE_INFINITY;
+  return { ownBytes: plenty, received: new Map(), leastBytes: plenty, ticksSinceSent: 0 };
+}
+
 /** The smallest offset in this term between an entry timestamp and the local time at which it stopped being used. */
 export interface LeaderClock {
   readonly term: Term;
@@ -143,6 +158,7 @@ export interface RaftActorState {
   readonly freshness: Freshness;
   readonly comparison: Comparison;
   readonly space: Space;
+  readonly spare: Spare;
   readonly health: Health;
   readonly wallClocks: WallClocks;
   ownReadId: number;
@@ -197,6 +213,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     freshness: createFreshness(),
     comparison: createComparison(),
     space: createSpace(),
+    spare: createSpare(),
     health: createHealth(),
     wallClocks: createWallClocks(),
     ownReadId: ownReadIdsFrom,

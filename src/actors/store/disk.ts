@@ -37,6 +37,8 @@ export interface StoreDiskDependencies {
   readonly incoming: IncomingSnapshot;
   readonly jobs: SnapshotJobs;
   isSpaceShort(): boolean;
+  /** Whether the disk is too small to leave dropped rows to LevelDB. */
+  isSpaceTight(): boolean;
   /** Whether something large may be stored. A "no" is delayed, so that a rejected sender does not retry immediately. */
   hasFreeSpace(): Promise<boolean>;
   /** Reports a disk failure in background work. */
@@ -81,6 +83,12 @@ export class StoreDisk {
       ...defaultReclaimLimits,
       get bytesMin() {
         return dependencies.isSpaceShort() ? shortBytesMin : defaultReclaimLimits.bytesMin;
+      },
+      get mergesGrowth() {
+        return dependencies.isSpaceTight();
+      },
+      get busyBytesMin() {
+        return dependencies.isSpaceTight() ? Number.POSITIVE_INFINITY : defaultReclaimLimits.busyBytesMin;
       },
     };
     this.#opened = this.#live(opened);
@@ -263,7 +271,8 @@ export class StoreDisk {
   }
 
   #reclaimOf({ storage, meta }: OpenedGeneration): Reclaim {
-    return new Reclaim(new SpaceReclaimer(storage, meta.historyFrom, this.#spaceBounds), this.#dependencies.fail);
+    const space = new SpaceReclaimer(storage, meta.historyFrom, this.#spaceBounds);
+    return new Reclaim(space, this.#dependencies.fail, { isUrgent: () => this.#dependencies.isSpaceTight() });
   }
 
   async #whileReading<Result>(reading: Promise<Result>): Promise<Result> {

@@ -13,12 +13,22 @@ const checkMs = 10_000;
 const checkMsMax = 160_000;
 /** The pause after a step, as a multiple of the step's duration. */
 const pauseFactor = 4;
+/** The longest delay after a drop, while it is urgent. */
+const urgentMs = 250;
+
+export interface ReclaimOptions {
+  readonly firstCheckMs?: number;
+  /** Whether the disk may fill up before the next regular check. */
+  readonly isUrgent?: () => boolean;
+}
 
 export class Reclaim {
   readonly #space: SpaceReclaimer;
   readonly #checkMs: number;
   readonly #fail: (cause: unknown) => void;
+  readonly #isUrgent: () => boolean;
   #timer: NodeJS.Timeout | null = null;
+  #dueAtMs = 0;
   #waitMs: number;
   /** The current or last check; it never rejects. */
   #check: Promise<void> = Promise.resolve();
@@ -28,7 +38,9 @@ export class Reclaim {
   #isClosed = false;
 
   /** Schedules a first check even without a drop: an earlier process may have left space to reclaim. */
-  constructor(space: SpaceReclaimer, fail: (cause: unknown) => void, firstCheckMs: number = checkMs) {
+  constructor(space: SpaceReclaimer, fail: (cause: unknown) => void, options: ReclaimOptions = {}) {
+    const { firstCheckMs = checkMs, isUrgent = () => false } = options;
+    this.#isUrgent = isUrgent;
     this.#space = space;
     this.#fail = fail;
     this.#checkMs = firstCheckMs;
@@ -39,6 +51,7 @@ export class Reclaim {
   onDropped(historyFrom: number, deletedBytes: number): void {
     this.#space.onDropped(historyFrom, deletedBytes);
     if (this.#isChecking) this.#isStale = true;
+    else if (this.#isUrgent()) this.#hurry();
     else this.#schedule(this.#checkMs);
   }
 
@@ -49,9 +62,18 @@ export class Reclaim {
     await this.#check;
   }
 
+  #hurry(): void {
+    if (this.#timer !== null && this.#dueAtMs > monotonicMs() + urgentMs) {
+      clearTimeout(this.#timer);
+      this.#timer = null;
+    }
+    this.#schedule(urgentMs);
+  }
+
   /** Does nothing if a check is already scheduled. */
   #schedule(waitMs: number): void {
     if (this.#timer !== null || this.#isClosed) return;
+    this.#dueAtMs = monotonicMs() + waitMs;
     this.#timer = setTimeout(() => {
       this.#timer = null;
       this.#check = this.#checkOnce().catch((cause: unknown) => {
@@ -70,5 +92,6 @@ export class Reclaim {
     else if (step === "later") this.#schedule(this.#waitMs);
     else if (this.#isStale) this.#schedule(this.#checkMs);
     this.#waitMs = step === "later" ? Math.min(this.#waitMs * 2, checkMsMax) : this.#checkMs;
+    if (this.#isStale && this.#isUrgent()) this.#hurry();
   }
 }

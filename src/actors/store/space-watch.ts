@@ -13,6 +13,7 @@ import {
   type StateSize,
 } from "../../storage/disk/disk-space.ts";
 import { deferredBytesOf, logAllowanceOf } from "../../storage/disk/log-allowance.ts";
+import { spareBytesOf } from "../../storage/disk/spare-space.ts";
 import type { Supervisor } from "../runtime/context.ts";
 import type { SharedCounters } from "../runtime/shared-counters.ts";
 
@@ -30,6 +31,8 @@ export interface SpaceWatchHandlers {
   sizeOf(): Promise<StateSize>;
   /** Called on each change. The initial value is `ample`. */
   onFreeSpace(freeSpace: FreeSpace): void;
+  /** Called on each change of `spareBytesOf`. The initial value is Infinity. */
+  onSpare(spareBytes: number): void;
 }
 
 export class SpaceWatch {
@@ -39,6 +42,7 @@ export class SpaceWatch {
   #handlers: SpaceWatchHandlers | null = null;
   #timer: NodeJS.Timeout | undefined;
   #freeSpace: FreeSpace = "ample";
+  #spareBytes = Number.POSITIVE_INFINITY;
   #size: StateSize | null = null;
   /** The total of written bytes when they last triggered a check. */
   #writtenBytes = 0;
@@ -55,6 +59,11 @@ export class SpaceWatch {
 
   get freeSpace(): FreeSpace {
     return this.#freeSpace;
+  }
+
+  /** Whether the history and the log have to yield to the disk's size. */
+  get isTight(): boolean {
+    return this.#spareBytes < Number.POSITIVE_INFINITY;
   }
 
   start(handlers: SpaceWatchHandlers): void {
@@ -128,6 +137,9 @@ export class SpaceWatch {
     counters.set("diskReserveBytes", reserve.reserveBytes);
     counters.set("logAllowanceBytes", logAllowanceOf(stored, tightest.availableBytes - reserve.reserveBytes));
     this.#setFreeSpace(classifyFreeSpace(tightest, reserve, this.#freeSpace), tightest, reserve);
+    const spareBytes = spareBytesOf(tightest.availableBytes, reserve.reserveBytes);
+    if (spareBytes !== this.#spareBytes) this.#handlers?.onSpare(spareBytes);
+    this.#spareBytes = spareBytes;
   }
 
   #setFreeSpace(freeSpace: FreeSpace, { availableBytes }: DiskSpace, reserve: Reserve): void {

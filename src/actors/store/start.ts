@@ -6,6 +6,7 @@
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
 import { historyAgeMax, historyRevisionsMin } from "../../kv/machine/trim.ts";
 import { itemsPerStep } from "../../kv/rows/steps.ts";
+import { fullHistoryBytes } from "../../storage/disk/spare-space.ts";
 import { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
@@ -53,6 +54,7 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
       incoming,
       jobs,
       isSpaceShort: () => space.freeSpace !== "ample",
+      isSpaceTight: () => space.isTight,
       hasFreeSpace: () => space.hasFreeSpace(),
       fail: (cause) => context.fail(cause),
       log: (level, message, fields) => context.supervisor.log(level, message, fields),
@@ -65,7 +67,9 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
     revisionsMin: historyRevisionsMin,
   };
   const newest = await newestOwnSnapshot(snapshots, config.identity);
-  const options = { origin: config.origin, limits, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
+  const { origin } = config;
+  const historyYields = config.historyBytesMax === fullHistoryBytes;
+  const options = { origin, limits, historyYields, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
   return new RunningStore(context, { disk, space }, createStore(options, disk.current(), newest?.index ?? 0));
 };
 
@@ -115,6 +119,7 @@ class RunningStore implements RunningActor {
     space.start({
       sizeOf: () => disk.size(),
       onFreeSpace: (freeSpace) => this.#raft.send([{ kind: "freeSpaceChanged", freeSpace }]),
+      onSpare: (spareBytes) => this.#raft.send([{ kind: "spareChanged", spareBytes }]),
     });
   }
 

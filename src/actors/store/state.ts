@@ -18,7 +18,7 @@ import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { LogIndex, SnapshotMetadata, Term } from "../../raft/types.ts";
 import { encodeCommand } from "../../storage/format/command.ts";
 import type { RedoBatch } from "../../storage/state/redo-file.ts";
-import type { StoreToRaft } from "../protocol/raft-store.ts";
+import type { LeastSpare, StoreToRaft } from "../protocol/raft-store.ts";
 import type { BatchApplied, MetadataChanged, StoreToIngress } from "../protocol/store-ingress.ts";
 import type { Generation, StoreEffects, StoreTask } from "./input.ts";
 import type { LeaseRead, LeaseSearch } from "./lease-search.ts";
@@ -27,6 +27,8 @@ export interface StoreOptions {
   /** Identifies the commands that this process proposed. */
   readonly origin: number;
   readonly limits: HistoryLimits;
+  /** Whether the history is kept below `limits` where a member's disk is too small for them. */
+  readonly historyYields?: boolean | undefined;
   /** The limit of entries per batch, which bounds the duration of a step. */
   readonly batchEntriesMax: number;
   /** The number of items of a large command that one step processes. */
@@ -130,6 +132,10 @@ export interface StoreState {
   oldest: OldestChunk | null;
   /** The last compaction that this store proposed as leader, with its cluster time; null if none in this term. */
   compaction: { readonly revision: number; readonly time: number } | null;
+  /** The member whose disk limits the history; null if none does. */
+  smallestDisk: LeastSpare | null;
+  /** Whether the log has a line about that limit. */
+  hasWarnedOfDisk: boolean;
   expiry: Expiry;
   keyExpiry: KeyExpiry;
   /** Raft requests one snapshot at a time. */
@@ -185,6 +191,8 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     readingHistory: false,
     oldest: null,
     compaction: null,
+    smallestDisk: null,
+    hasWarnedOfDisk: false,
     expiry: createExpiry(),
     keyExpiry: createKeyExpiry(),
     isSnapshotRequested: false,

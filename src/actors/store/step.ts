@@ -11,7 +11,7 @@ import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import type { RaftToStore, SnapshotChunk } from "../protocol/raft-store.ts";
 import { onResumed, onRowsRead, onWritten, startBatch } from "./batch.ts";
 import { onDueRead, onLeading, onProposalResult, onTime, startExpiry } from "./expiry.ts";
-import { onHistoryRead, startTrim } from "./history.ts";
+import { onHistoryRead, onLeastSpare, startTrim } from "./history.ts";
 import type { StoreEffects, StoreInput } from "./input.ts";
 import { onBuilt, onGenerationEntered, startBuild } from "./installation.ts";
 import { onExpiringRead, onKeysProposed, onWallTime, restartKeyExpiry, startKeyExpiry } from "./key-expiry.ts";
@@ -90,6 +90,8 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       return onWallTime(state, message);
     case "storeProposalResponse":
       return message.topic === "keys" ? onKeysProposed(state, message) : onProposalResult(state, message);
+    case "leastSpare":
+      return onLeastSpare(state, message);
     case "takeSnapshot":
       state.isSnapshotRequested = true;
       if (message.replace === true) state.snapshotIndex = 0;

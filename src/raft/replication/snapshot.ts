@@ -52,16 +52,16 @@ export function onSnapshotInstalled(state: RaftState, snapshot: SnapshotMetadata
 
 /**
  * Compacts the log after a local snapshot, except for entries that lagging followers may need. If disk space is scarce,
- * none are kept, and those followers get the snapshot.
+ * or the log is too large for the disk, none are kept, and those followers get the snapshot.
  */
-export function onSnapshotTaken(state: RaftState, snapshot: SnapshotMetadata): void {
+export function onSnapshotTaken(state: RaftState, snapshot: SnapshotMetadata, isLogTooLarge = false): void {
   const { log } = state;
   // A newer snapshot may have been installed in the meantime.
   if (snapshot.lastIncludedIndex <= state.snapshot.lastIncludedIndex || state.installing !== null) return;
   assert(snapshot.lastIncludedIndex <= log.appliedIndex, "a snapshot holds what is applied");
   state.snapshot = snapshot;
-  const compactTo =
-    state.freeSpace === "ample" ? compactionIndex(state, snapshot.lastIncludedIndex) : snapshot.lastIncludedIndex;
+  const retains = state.freeSpace === "ample" && !isLogTooLarge;
+  const compactTo = retains ? compactionIndex(state, snapshot.lastIncludedIndex) : snapshot.lastIncludedIndex;
   if (compactTo <= log.startIndex) return;
   compactLog(log, compactTo);
   state.outbox.compactTo = compactTo;

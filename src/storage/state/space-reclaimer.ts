@@ -34,6 +34,8 @@ export interface ReclaimLimits {
   readonly stepBytesMax: number;
   /** If this much was written since the last step, the step is skipped: LevelDB merges by itself. */
   readonly busyBytesMin: number;
+  /** Whether the current rows are also merged whenever they have grown by half, which overwritten values cause. */
+  readonly mergesGrowth?: boolean;
 }
 
 /** A step of 32 MiB took at most 190 ms. Meanwhile a synced log write took at most 5 ms, and a state batch 24 ms. */
@@ -65,6 +67,8 @@ export class SpaceReclaimer {
   #deletedBytes = 0;
   /** While the current rows are being merged: the key up to which that is done. */
   #mergedTo: Uint8Array | null = null;
+  /** The size on disk of the current rows after this process last merged them. */
+  #mergedBytes = 0;
   #writtenBytes: number;
 
   constructor(rows: ReclaimableRows, historyFrom: number, limits: ReclaimLimits = defaultReclaimLimits) {
@@ -113,20 +117,28 @@ export class SpaceReclaimer {
     return (await this.#rows.diskBytes(from, to)) < before / 2;
   }
 
-  /**
-   * Merging rewrites the live rows among the dropped ones, so it starts only if at least half of the bytes are dropped.
-   */
   async #stepOfCurrent(): Promise<ReclaimResult> {
     const { from, to } = rangeOf(rowPrefixes.current);
     if (this.#mergedTo === null) {
-      if (this.#deletedBytes < this.#limits.bytesMin) return "done";
-      if (this.#deletedBytes < (await this.#rows.diskBytes(from, to)) / 2) return "done";
+      if (!(await this.#isWorthMerging({ from, to }))) return "done";
       this.#deletedBytes = 0;
     }
     const piece = await this.#pieceOf({ from: this.#mergedTo ?? from, to });
     await this.#rows.reclaim(piece.from, piece.to);
     this.#mergedTo = compareBytes(piece.to, to) < 0 ? piece.to : null;
-    return this.#mergedTo === null ? "done" : "more";
+    if (this.#mergedTo !== null) return "more";
+    this.#mergedBytes = await this.#rows.diskBytes(from, to);
+    return "done";
+  }
+
+  /** Merging rewrites the live rows among the dropped ones, so a large part of the bytes must be dropped or new. */
+  async #isWorthMerging({ from, to }: Range): Promise<boolean> {
+    const { bytesMin, mergesGrowth = false } = this.#limits;
+    const hasDeleted = this.#deletedBytes >= bytesMin;
+    if (!hasDeleted && !mergesGrowth) return false;
+    const bytes = await this.#rows.diskBytes(from, to);
+    if (hasDeleted && this.#deletedBytes >= bytes / 2) return true;
+    return mergesGrowth && bytes >= Math.max(bytesMin, 1.5 * this.#mergedBytes);
   }
 
   /** A prefix of the range that is about one step in size. */

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { eventually, fetchJson, type NodeProcess, ProcessCluster } from "../../support/cluster/node-process.ts";
@@ -63,6 +64,15 @@ describe("nodes on full disks", function () {
     expect(created.stdout.toString()).to.match(/^balsa_/);
     for (const { disk } of all) disk.free();
     for (const { node } of all) await responses(node, 204, "PUT", "/key/new", "1");
+  });
+
+  it("give up their history for new writes", async () => {
+    const [leader] = await nodesWithDisks();
+    if (leader === undefined) throw new RangeError("there are three nodes");
+    // The history of these writes alone would take all the space beyond the reserve.
+    for (let count = 0; count < 160; count++)
+      await responses(leader.node, 204, "PUT", "/key/page", randomBytes(250_000).toString("hex"));
+    expect(await request(leader.node, "GET", "/key/page?revision=10")).to.equal(410);
   });
 
   it("continue while one node has no free space, and that node catches up by itself", async () => {

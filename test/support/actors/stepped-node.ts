@@ -94,7 +94,7 @@ export class SteppedNode {
     this.#logStore = logStore;
     this.#storage = new MemoryStateStorage();
     const origin = Number.parseInt(this.id.slice(1), 10);
-    const limits = { bytesMax: 1 << 20, ageMax: 3_600_000, revisionsMin: 100 };
+    const limits = { bytesMax: 1 << 28, ageMax: 3_600_000, revisionsMin: 100 };
     const generation = {
       generation: 1,
       path: "memory",
@@ -103,7 +103,7 @@ export class SteppedNode {
       configuration: emptyConfiguration,
     };
     this.#store = createStore(
-      { origin, limits, batchEntriesMax: 64, itemsPerStep: 8, dueRowsMax: 8, redoBytesMax: 0 },
+      { origin, limits, historyYields: true, batchEntriesMax: 64, itemsPerStep: 8, dueRowsMax: 8, redoBytesMax: 0 },
       generation,
       0,
     );
@@ -184,6 +184,15 @@ export class SteppedNode {
   /** Delivers the watchdog's finding to raft. */
   setStalled(isStalled: boolean): void {
     this.#mailboxes.raft.push({ kind: "stallChanged", isStalled });
+  }
+
+  setSpare(spareBytes: number): void {
+    this.#mailboxes.raft.push({ kind: "fromStore", message: { kind: "spareChanged", spareBytes } });
+  }
+
+  /** The disk that limits the history, as far as its store knows. */
+  get smallestDisk(): StoreState["smallestDisk"] {
+    return this.#store.smallestDisk;
   }
 
   /** Sets the free space that its disk reports from now on. */

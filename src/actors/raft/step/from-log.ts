@@ -10,6 +10,7 @@ import { decodeEntries } from "../../../storage/format/entries.ts";
 import type { LogToRaft } from "../../protocol/raft-log.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { type RaftActorState, startedCore } from "../state.ts";
+import { logBytesWithin } from "./spare-space.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
 /** Whether the message may wait for the next step, because it has no immediate consequence. */
@@ -62,8 +63,8 @@ export function takeSnapshotWhenDue(state: RaftActorState, effects: RaftActorEff
   const { own: freeSpace } = state.space;
   if (freeSpace === "none") return;
   const { snapshotLogBytes, usesLogAllowance } = state.config;
-  const leastBytes = freeSpace === "ample" ? snapshotLogBytes : Math.min(snapshotLogBytes, scarceLogBytes);
-  const bound = Math.max(leastBytes, snapshotBytes / 2);
+  const fittingBytes = freeSpace === "ample" ? logBytesWithin(state.spare.ownBytes) : scarceLogBytes;
+  const bound = Math.max(Math.min(snapshotLogBytes, fittingBytes), snapshotBytes / 2);
   if (logBytes <= bound || logBytes - logBytesLeast <= bound / 2) return;
   if (usesLogAllowance && logBytes <= state.logAllowanceBytes) return;
   state.snapshotInFlight = true;

@@ -14,6 +14,7 @@ import { onPeerStateHash } from "./comparison.ts";
 import { onApplyReport } from "./health.ts";
 import { memberProgressOf, onInspected } from "./inspection.ts";
 import { onSpaceNotice } from "./space.ts";
+import { onSpareReport } from "./spare-space.ts";
 import { onClockReport } from "./wall-clock.ts";
 
 export function onService(
@@ -37,6 +38,8 @@ export function onService(
       return onPeerStateHash(state, state.core, from, message, effects);
     case "spaceNotice":
       return onSpaceNotice(state, from, message, effects);
+    case "spareReport":
+      return onSpareReport(state, from, message, effects);
     case "applyReport":
       return onApplyReport(state, from, message);
     case "awaitNotice":

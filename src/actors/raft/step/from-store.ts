@@ -15,6 +15,7 @@ import { ownProposalId, type RaftActorState, startedCore } from "../state.ts";
 import { onOwnStateHash } from "./comparison.ts";
 import { takeSnapshotWhenDue } from "./from-log.ts";
 import { onOwnFreeSpace } from "./space.ts";
+import { isLogTooLarge, onOwnSpare } from "./spare-space.ts";
 import { bootWhenOpened } from "./start-core.ts";
 
 export function onStore(state: RaftActorState, message: StoreToRaft, effects: RaftActorEffects): void {
@@ -52,6 +53,9 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
     case "freeSpaceChanged":
       onOwnFreeSpace(state, message.freeSpace, effects);
       return takeSnapshotWhenDue(state, effects);
+    case "spareChanged":
+      onOwnSpare(state, message.spareBytes, effects);
+      return takeSnapshotWhenDue(state, effects);
     case "snapshotChunk":
     case "snapshotChunkStored":
       return;
@@ -88,7 +92,8 @@ function onSnapshotTaken(
   state.logBytesLeast = state.logBytes;
   state.newestSnapshot = message.snapshot;
   effects.toLog.push({ kind: "recordSnapshot", snapshot: message.snapshot });
-  step(startedCore(state), { kind: "snapshotTaken", snapshot: message.snapshot });
+  const isTooLarge = isLogTooLarge(state.logBytes, state.spare.ownBytes);
+  step(startedCore(state), { kind: "snapshotTaken", snapshot: message.snapshot, isLogTooLarge: isTooLarge });
 }
 
 /** Replaces the newest snapshot. If that is not possible now, the follower's next transfer fails and reports it again. */

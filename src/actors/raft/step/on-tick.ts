@@ -12,6 +12,7 @@ import { tickHealth } from "./health.ts";
 import { expireInspections } from "./inspection.ts";
 import { sendTime } from "./send-time.ts";
 import { tickSpace } from "./space.ts";
+import { tickSpare } from "./spare-space.ts";
 
 export function onTick(
   state: RaftActorState,
@@ -25,6 +26,7 @@ export function onTick(
   confirmFreshness(state, nowMs, hasHeartbeat);
   step(state.core, { kind: "tick" });
   tickSpace(state, effects);
+  tickSpare(state, effects);
   tickHealth(state, state.core, effects, nowMs);
   sendTime(state, state.core, effects, { nowMs, leases });
 }

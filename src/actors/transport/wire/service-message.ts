@@ -8,12 +8,21 @@ import { CodecError } from "../../../base/cbor/codec-error.ts";
 import type { LogIndex, NodeId } from "../../../raft/types.ts";
 import { idsOf, membersMax } from "../../../storage/format/configuration.ts";
 import { booleanOf, integerOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
-import { noticeOfRows, rowsOfNotice, type SpaceNotice, unsolicitedId } from "./space-notice.ts";
+import {
+  noticeOfRows,
+  rowsOfNotice,
+  rowsOfSpareReport,
+  type SpaceNotice,
+  type SpareReport,
+  spareReportId,
+  spareReportOfRows,
+  unsolicitedId,
+} from "./space-notice.ts";
 
 /** Requests the followers' progress from the leader. */
 export interface InspectRequest {
   readonly kind: "inspectRequest";
-  /** Never 0, which marks a `SpaceNotice`. */
+  /** Positive: 0 marks a `SpaceNotice`, and -1 a `SpareReport`. */
   readonly inspectId: number;
 }
 
@@ -86,6 +95,7 @@ export type ServiceMessage =
   | InspectResponse
   | StateHashNotice
   | SpaceNotice
+  | SpareReport
   | ApplyReport
   | ClockReport
   | MembersRequest
@@ -111,6 +121,8 @@ export function serviceToWire(message: ServiceMessage): unknown {
       return inspectResponseToWire(message.inspectId, message.progress);
     case "spaceNotice":
       return inspectResponseToWire(unsolicitedId, rowsOfNotice(message));
+    case "spareReport":
+      return inspectResponseToWire(spareReportId, rowsOfSpareReport(message));
     case "clockReport":
       return [serviceKinds.clockReport, message.wallMs];
     case "membersRequest":
@@ -142,6 +154,7 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
     case serviceKinds.inspectResponse: {
       const [, id, rows] = tupleOf(wire, 3, "inspectResponse");
       const [inspectId, progress] = [integerOf(id, "inspectId"), progressOf(rows)];
+      if (inspectId === spareReportId) return spareReportOfRows(progress);
       return inspectId === unsolicitedId ? noticeOfRows(progress) : { kind: "inspectResponse", inspectId, progress };
     }
     case serviceKinds.stateMark: {

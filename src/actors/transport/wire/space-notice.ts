@@ -2,8 +2,10 @@
  * @module
  * Reports which members are short of disk space. Each member notifies its leader, and the leader notifies all others.
  *
- * On the wire it is an unsolicited inspect response with id 0; real ids start at 1. So nodes of version 0.1 ignore it,
- * and it needs no new cluster version.
+ * A follower also reports a small disk before it is short.
+ *
+ * On the wire both are unsolicited inspect responses, with the ids 0 and -1; real ids start at 1. So older nodes ignore
+ * them, and they need no new cluster version.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
@@ -16,6 +18,13 @@ export interface SpaceNotice {
   readonly short: readonly ShortOfSpace[];
 }
 
+/** The sender's disk space beyond its reserve. */
+export interface SpareReport {
+  readonly kind: "spareReport";
+  readonly id: NodeId;
+  readonly spareBytes: number;
+}
+
 /** One member's row in an inspect response. */
 export interface InspectedRow {
   readonly id: NodeId;
@@ -24,6 +33,7 @@ export interface InspectedRow {
 }
 
 export const unsolicitedId = 0;
+export const spareReportId = -1;
 
 const freeSpaceCodes = { scarce: 1, none: 2 } as const;
 
@@ -38,4 +48,13 @@ export function noticeOfRows(rows: readonly InspectedRow[]): SpaceNotice {
     throw new CodecError("an unknown free-space code", 0);
   });
   return { kind: "spaceNotice", rejecting: rows.some(({ healthy }) => !healthy), short };
+}
+
+export function rowsOfSpareReport({ id, spareBytes }: SpareReport): readonly InspectedRow[] {
+  return [{ id, matchIndex: spareBytes, healthy: true }];
+}
+
+export function spareReportOfRows([row]: readonly InspectedRow[]): SpareReport {
+  if (row === undefined) throw new CodecError("an empty report of spare space", 0);
+  return { kind: "spareReport", id: row.id, spareBytes: row.matchIndex };
 }

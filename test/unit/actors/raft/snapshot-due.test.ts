@@ -52,6 +52,15 @@ describe("the next snapshot", () => {
     expect(raft.toStore).to.deep.include({ kind: "takeSnapshot" });
   });
 
+  it("is due earlier on a small disk", async () => {
+    const raft = await SteppedRaft.start(snapshotAt(5));
+    const mebibyte = 1024 * 1024;
+    Object.assign(raft.state.config, { snapshotLogBytes: 64 * mebibyte });
+    await raft.step({ kind: "fromStore", message: { kind: "spareChanged", spareBytes: 160 * mebibyte } });
+    expect(await requestsSnapshotAt(raft, 20 * mebibyte)).to.equal(false);
+    expect(await requestsSnapshotAt(raft, 20 * mebibyte + 1)).to.equal(true);
+  });
+
   it("is due at once if the newest one is unusable, one at a time and only with free space", async () => {
     const raft = await SteppedRaft.start(snapshotAt(5));
     const requestsAfter = async (lastIncludedIndex: number): Promise<unknown[]> => {

@@ -50,6 +50,20 @@ describe("disks that fill up", () => {
     expect(await codes()).to.deep.equal(everywhere("STORAGE_FULL"));
   });
 
+  it("limit the leader's history, also if only a follower's is small, for as long as it accepts entries", async () => {
+    const spareBytes = 64 * 1024 * 1024;
+    const smallest = (): string | undefined => cluster.leader()?.smallestDisk?.id;
+    nodes[1]?.setSpare(2 * spareBytes);
+    nodes[2]?.setSpare(spareBytes);
+    await cluster.until("the leader knows", () => smallest() === "n3");
+    expect(cluster.leader()?.smallestDisk).to.include({ spareBytes });
+    expect(await codes()).to.deep.equal(everywhere("applied"));
+    nodes[2]?.setFreeSpace("none");
+    await cluster.until("the next larger disk counts", () => smallest() === "n2");
+    nodes[1]?.setSpare(Number.POSITIVE_INFINITY);
+    await cluster.until("no disk counts", () => smallest() === undefined);
+  });
+
   it("are known to a newly elected leader, and forgotten when the member is gone", async () => {
     for (const node of nodes.slice(1)) node.setFreeSpace("scarce");
     await cluster.settle();

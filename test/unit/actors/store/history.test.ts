@@ -23,6 +23,29 @@ describe("the store's history", () => {
     expect(batch).to.be.above(30);
   });
 
+  for (const historyYields of [true, false]) {
+    it(historyYields ? "yields to the smallest disk, and logs that once" : "keeps a configured limit", async () => {
+      const mebibyte = 1024 * 1024;
+      const store = new SteppedStore();
+      Object.assign(store.state.options, { historyYields });
+      store.lead(1);
+      const write = async (): Promise<number> => {
+        for (let count = 0; count < 20; count++) {
+          store.raft(applyMessage([put(store.state.receivedIndex + 1, "a", "x".repeat(100_000))]));
+          await store.settle();
+        }
+        return store.state.meta.historyBytes / mebibyte;
+      };
+      store.raft({ kind: "leastSpare", id: "n3", spareBytes: 16 * mebibyte });
+      expect(await write()).to.be.within(historyYields ? 1.5 : 3.5, historyYields ? 2 : 4);
+      store.raft({ kind: "leastSpare", id: "n3", spareBytes: 0 });
+      expect(await write()).to.be.within(historyYields ? 0.5 : 7, historyYields ? 1 : 8);
+      store.raft({ kind: "leastSpare", id: "n1", spareBytes: Number.POSITIVE_INFINITY });
+      expect(await write()).to.be.above(4);
+      expect(store.warnings.filter((line) => line.includes("disk of n3"))).to.have.lengthOf(historyYields ? 1 : 0);
+    });
+  }
+
   it("is unchanged without a command: on a follower, and without a leader", async () => {
     const store = new SteppedStore(1);
     for (let index = 1; index <= 5; index++) store.raft(applyMessage([put(index, "a", "1")]));

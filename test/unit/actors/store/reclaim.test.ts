@@ -38,7 +38,9 @@ describe("the disk space of dropped rows", () => {
   const failures: unknown[] = [];
 
   function reclaimOf(files: FilesDouble): Reclaim {
-    const reclaim = new Reclaim(new SpaceReclaimer(files, 1, bounds), (cause) => failures.push(cause), 1);
+    const reclaim = new Reclaim(new SpaceReclaimer(files, 1, bounds), (cause) => failures.push(cause), {
+      firstCheckMs: 1,
+    });
     open.push(reclaim);
     return reclaim;
   }
@@ -59,6 +61,17 @@ describe("the disk space of dropped rows", () => {
     await untilTrue("what was dropped now", () => files.filed === 0);
     expect(files.pieces).to.equal(5);
     expect(failures).to.deep.equal([]);
+  });
+
+  it("is reclaimed before the next regular check if that is urgent", async () => {
+    const files = new FilesDouble();
+    const options = { firstCheckMs: 3_600_000, isUrgent: () => true };
+    const reclaim = new Reclaim(new SpaceReclaimer(files, 1, bounds), (cause) => failures.push(cause), options);
+    open.push(reclaim);
+    files.filed = 50;
+    reclaim.onDropped(2, 0);
+    await untilTrue("the dropped rows are gone", () => files.filed === 0);
+    expect(files.pieces).to.equal(1);
   });
 
   it("is scanned again when rows were dropped during a scan that finds nothing", async () => {

@@ -12,6 +12,7 @@ describe("the disk space monitor", () => {
   const counters = new SharedCounters(createCounterMemory());
   const rooms: FreeSpace[] = [];
   const lines: string[] = [];
+  const spares: number[] = [];
   let stateBytes = 0;
   let watch: SpaceWatch | undefined;
 
@@ -31,6 +32,7 @@ describe("the disk space monitor", () => {
     made.start({
       sizeOf: async () => ({ stateBytes, snapshotBytes: 0 }),
       onFreeSpace: (capacity) => rooms.push(capacity),
+      onSpare: (bytes) => spares.push(bytes / mebibyte),
     });
     await made.check();
     return made;
@@ -38,7 +40,7 @@ describe("the disk space monitor", () => {
 
   afterEach(async () => {
     await watch?.close();
-    for (const list of [rooms, lines]) list.length = 0;
+    for (const list of [rooms, lines, spares]) list.length = 0;
     free.clear();
     stateBytes = 0;
     counters.set("historyBytes", 0);
@@ -70,6 +72,16 @@ describe("the disk space monitor", () => {
       allowed.push(counters.get("logAllowanceBytes") / mebibyte);
     }
     expect(allowed).to.deep.equal([200, 100, 0, 0]);
+  });
+
+  it("reports the space beyond the reserve in steps, unless there is plenty", async () => {
+    free.set("data", 3000 * mebibyte);
+    const made = await start();
+    for (const left of [364, 361, 10, 3000]) {
+      free.set("data", left * mebibyte);
+      await made.check();
+    }
+    expect(spares).to.deep.equal([296, 0, Number.POSITIVE_INFINITY]);
   });
 
   it("keeps more free while a long log waits for its snapshot", async () => {

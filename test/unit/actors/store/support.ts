@@ -94,6 +94,7 @@ export class SteppedStore {
   expiryReads = 0;
   /** That number at the time of each proposal. */
   readonly readsBeforeProposal: number[] = [];
+  readonly warnings: string[] = [];
   /** Effects that `settle` has not executed yet. */
   #unsettled: StoreEffects[] = [];
 
@@ -118,6 +119,7 @@ export class SteppedStore {
   step(...inputs: StoreInput[]): StoreEffects {
     this.effects = stepStore(this.state, inputs, this.stateAwaited);
     this.#unsettled.push(this.effects);
+    this.warnings.push(...this.effects.warnings);
     return this.effects;
   }
 

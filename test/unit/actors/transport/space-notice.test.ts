@@ -32,6 +32,13 @@ describe("a notice of disk space", () => {
     }
   });
 
+  it("has a sibling for spare space, whose id no node of any release waits for", () => {
+    const report = { kind: "spareReport", id: "n2", spareBytes: 2 ** 30 } as const;
+    expect(serviceToWire(report)).to.deep.equal([33, -1, [["n2", 2 ** 30, true]]]);
+    expect(serviceFromWire(serviceToWire(report) as unknown[])).to.deep.equal(report);
+    expect(() => serviceFromWire([33, -1, []])).to.throw(CodecError);
+  });
+
   it("is rejected with an unknown free-space state", () => {
     expect(() => serviceFromWire([33, 0, [["n1", 3, true]]])).to.throw(CodecError);
   });

@@ -1,0 +1,29 @@
+/**
+ * @module
+ * How the history yields on a small disk, before writes are rejected (docs/architecture/snapshots.md, "Small
+ * disks"). *Spare* space is the free space beyond the reserve.
+ */
+
+const mebibyte = 1024 * 1024;
+
+/**
+ * The history is stored in the state, in up to four snapshots, and in rows that LevelDB has not reclaimed. The rest is
+ * for the log.
+ */
+const spareBytesPerHistoryByte = 8;
+/** Watches and listings in pages need the newest revisions. */
+const historyBytesMin = mebibyte;
+/** The default limit, which the history reaches with plenty of space. */
+export const fullHistoryBytes: number = 256 * mebibyte;
+const plentyBytes = spareBytesPerHistoryByte * fullHistoryBytes;
+
+/** Rounds down, so that it seldom changes. Infinity if there is so much that nothing has to yield. */
+export function spareBytesOf(availableBytes: number, reserveBytes: number): number {
+  const stepBytes = spareBytesPerHistoryByte * mebibyte;
+  const bytes = Math.max(0, Math.floor((availableBytes - reserveBytes) / stepBytes) * stepBytes);
+  return bytes < plentyBytes ? bytes : Number.POSITIVE_INFINITY;
+}
+
+export function historyBytesWithin(spareBytes: number): number {
+  return Math.max(historyBytesMin, spareBytes / spareBytesPerHistoryByte);
+}
