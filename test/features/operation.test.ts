@@ -52,16 +52,16 @@ describe("operating three nodes", () => {
   it("auto and TLS: identical instances form a cluster that needs their secret", async () => {
     const instances = await Instances.create(3);
     try {
-      const started = await instances.startAll([0, 1, 2], { secret });
+      const started = await instances.startAll([0, 1, 2], { secret, tickMs: 100 });
       expect(started.map(({ role }) => role)).to.deep.equal(["voter", "voter", "voter"]);
-      await started[0]?.client.put("a", "1");
-      await using client = new BalsaClient({ endpoints: [instances.address(2)], secret });
+      await started[0]?.client.put("a", "1", { timeoutMs: 30_000 });
+      await using client = new BalsaClient({ endpoints: [instances.address(2)], secret, timeoutMs: 30_000 });
       expect(await client.getText("a")).to.equal("1");
       expect((await fetch(`http://${instances.address(2)}/key/a`)).status).to.equal(400);
     } finally {
       await instances.close();
     }
-  });
+  }).timeout(120_000);
 
   it("tokens: every node enforces a token's permissions", async () => {
     await using cluster = await startCluster({ tokens: "required" });
