@@ -200,6 +200,10 @@ class Round {
   }
 }
 
+// The fetch of Node.js 20 loads its parser on the first connection, and keeps a request queued for ever if the
+// connection closes meanwhile. The client's call ends all the same, and no socket stays open.
+if (transport === "fetch") await (await fetch(`http://127.0.0.1:${nodePort}/livez`)).arrayBuffer();
+
 /** They stay open until the end: closing one would end the requests that its client has leaked. */
 const proxies: FaultProxy[] = [];
 let started = 0;
