@@ -12,6 +12,7 @@ import { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { ActorEndedError, Threads } from "../actors/runtime/threads.ts";
 import { sleep } from "../base/async/timer.ts";
 import { LostDataError, StartError } from "../base/errors/balsa-error.ts";
+import { etcdTlsOf } from "../base/tls/mode.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { type DataDirectory, type NodeOrigin, newIncarnation } from "../storage/directory/data-directory.ts";
 import { actorSpecsOf, type NodeConfig } from "./actor-configs.ts";
@@ -120,7 +121,7 @@ export class RunningNode implements BalsaNode {
 
   get etcdUrl(): string | undefined {
     const { etcdListen } = this.#addresses;
-    return etcdListen === undefined ? undefined : localUrl(etcdListen, this.#credentials.of("http").mode);
+    return etcdListen === undefined ? undefined : localUrl(etcdListen, etcdTlsOf(this.#credentials.of("http")).mode);
   }
 
   get raftAddr(): string {

@@ -9,6 +9,7 @@ import type { Supervisor } from "../actors/runtime/context.ts";
 import { type Address, formatAddress, parseAddress } from "../base/address/address.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import type { Credentials } from "../base/tls/credentials.ts";
+import { etcdTlsOf } from "../base/tls/mode.ts";
 import { ClientUrlPublisher } from "./client-url.ts";
 import { hostOf, httpOptionsOf } from "./from-config.ts";
 import type { HttpOptions } from "./http/exchange/options.ts";
@@ -49,7 +50,8 @@ export class ClientPorts {
     this.#backend = backend;
     this.#config = config;
     this.http = new HttpServer(service, options);
-    this.#etcd = createEtcd?.(service, { ...options, allowedHosts, opened, meter: this.#etcdMeter }, config);
+    const tls = etcdTlsOf(options.tls);
+    this.#etcd = createEtcd?.(service, { ...options, tls, allowedHosts, opened, meter: this.#etcdMeter }, config);
   }
 
   get connections(): number {
@@ -72,7 +74,7 @@ export class ClientPorts {
         supervisor.listening(port, "etcd");
         const advertised = addressOf(etcdAdvertise);
         const address = formatAddress(advertised.port === 0 ? { ...advertised, port } : advertised);
-        url = `${httpTls.mode === "required" ? "https" : "http"}://${address}`;
+        url = `${etcdTlsOf(httpTls).mode === "required" ? "https" : "http"}://${address}`;
       }
     } catch (cause) {
       await this.stop(0);

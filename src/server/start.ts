@@ -29,7 +29,8 @@ import type { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { type HangLimits, Watchdog, type WatchedActor } from "../actors/runtime/watchdog.ts";
 import type { Credentials } from "../base/tls/credentials.ts";
 import { hasSecret, type PortTls, type TlsPort } from "../base/tls/mode.ts";
-import { NodeCallers } from "../base/tls/node-callers.ts";
+import { certificatesIn, NodeCallers } from "../base/tls/node-callers.ts";
+import { mayNameHost } from "../base/tls/node-identity.ts";
 import type { StateView } from "../kv/state-view.ts";
 import { LevelStateView } from "../storage/state/level-state-view.ts";
 import type { CacheMember } from "./cache/group.ts";
@@ -87,6 +88,8 @@ class IngressThread implements RunningActor, Backend {
   readonly #uptimeOffsetMs: number;
   #advertised: AdvertisedAddresses;
   readonly #nodes: NodeCallers;
+  /** Whether this node's peer certificate identifies it by its host. Computed on first use. */
+  #lacksNodeUri: boolean | undefined;
   #view: StateView | undefined;
   #stateSize: DirectorySize | undefined;
   /** Measured before each scrape, because a scrape cannot wait. */
@@ -163,6 +166,7 @@ class IngressThread implements RunningActor, Backend {
     const { ca = "" } = credentials;
     this.#ports.setPeerCas(ca);
     this.#nodes.setCas(ca);
+    this.#lacksNodeUri = undefined;
   }
 
   #close(): void {
@@ -266,6 +270,17 @@ class IngressThread implements RunningActor, Backend {
 
   isAdminAt(connection: object): boolean {
     return connection instanceof Socket && hasSecret(this.#tls.peer) && this.#nodes.isAdmin(connection);
+  }
+
+  mayBeNodeAt(connection: object): boolean {
+    const { peer } = this.#tls;
+    if (peer.mode === "off" || !(connection instanceof Socket) || !this.#nodes.mayBeNodeByHost(connection))
+      return false;
+    // Where nodes have URIs, a certificate without one is a client's.
+    this.#lacksNodeUri ??= mayNameHost({
+      subjectaltname: certificatesIn(peer.credentials.cert)[0]?.subjectAltName ?? "",
+    });
+    return this.#lacksNodeUri;
   }
 
   revokedNodes(): readonly string[] | undefined {

@@ -28,6 +28,8 @@ export interface Credentials {
   readonly cert: string;
   readonly key: string;
   readonly ca?: string;
+  /** The CAs whose certificates the port for etcd's clients requires. No other port trusts them. */
+  readonly etcdClientCa?: string;
   /** Whether a node certificate is valid for every node id. `auto` generates ids, which no file can name. */
   readonly admitsAnyNode?: boolean;
   /** Whether they were derived from the cluster's secret. */
@@ -82,6 +84,13 @@ export async function inspectCredentials(
   const faults = failure === undefined ? [] : [`${name}: ${failure}`];
   const warnings = [...(await permissionWarningsOf(files.key)), ...faults, ...validityWarningsOf(startMs, endMs, name)];
   return { credentials, startMs, endMs, fault: faults[0], warnings };
+}
+
+/** The certificates of a CA file, as PEM. Throws a StartError that names the file and the cause. */
+export async function readCas(source: PemSource): Promise<string> {
+  return casIn(await readSource(source, "CA"), source)
+    .map(String)
+    .join("");
 }
 
 /** The certificate's DNS names, in lower case. Wildcards are left out, because they match unintended names. */

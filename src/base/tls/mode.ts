@@ -19,5 +19,10 @@ export function hasSecret(tls: PortTls): boolean {
   return tls.mode !== "off" && tls.credentials.isFromSecret === true;
 }
 
+/** The port for etcd's clients has the TLS of the HTTP port, but accepts no plain connection if it has a client CA. */
+export function etcdTlsOf(http: PortTls): PortTls {
+  return http.mode === "both" && http.credentials.etcdClientCa !== undefined ? { ...http, mode: "required" } : http;
+}
+
 /** The two ports that have credentials of their own. */
 export type TlsPort = "http" | "peer";

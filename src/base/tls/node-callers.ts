@@ -7,11 +7,12 @@
 import { X509Certificate } from "node:crypto";
 import type { Socket } from "node:net";
 import { type DetailedPeerCertificate, type PeerCertificate, TLSSocket } from "node:tls";
-import { certificateOf, isAdminCertificate, memberIdOf } from "./node-identity.ts";
+import { certificateOf, isAdminCertificate, mayNameHost, memberIdOf } from "./node-identity.ts";
 import { readPem } from "./pem.ts";
 
 /** The maximum number of intermediates between a node's certificate and its CA. */
 const intermediatesMax = 8;
+const serverUsage = "1.3.6.1.5.5.7.3.1";
 
 export class NodeCallers {
   #cas: readonly X509Certificate[];
@@ -42,6 +43,12 @@ export class NodeCallers {
   isAdmin(socket: Socket): boolean {
     const presented = this.#certificateOf(socket);
     return presented !== null && isAdminCertificate(presented);
+  }
+
+  /** Whether the other end has a certificate that a node without a node URI could use, whatever its host. */
+  mayBeNodeByHost(socket: Socket): boolean {
+    const presented = this.#certificateOf(socket);
+    return presented !== null && mayNameHost(presented) && (presented.ext_key_usage?.includes(serverUsage) ?? true);
   }
 
   #certificateOf(socket: Socket): PeerCertificate | null {

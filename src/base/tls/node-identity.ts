@@ -59,6 +59,12 @@ export function memberIdOf(
   return ids.size === 1 ? id : undefined;
 }
 
+/** Whether the certificate has no node URI, and would identify a member at one of its DNS names. */
+export function mayNameHost(certificate: Pick<PeerCertificate, "subjectaltname">): boolean {
+  const names = namesIn(certificate);
+  return nodeUrisIn(names).length === 0 && names.some((name) => name.startsWith("DNS:"));
+}
+
 /**
  * Why no other node would accept the certificate as that of `id`; undefined if they may. Without a URI, that depends on
  * the node's address in the configuration.
@@ -70,8 +76,7 @@ export function ownCertificateFault(id: string, pem: string, admitsAnyNode = fal
     if (holder !== undefined) return undefined;
     return `the certificate for other nodes names no node: make one with a name such as ${nodeUriOf("app")} (balsa cert node app)`;
   }
-  const mayBeHost = nodeUrisIn(namesIn(names)).length === 0 && namesIn(names).some((name) => name.startsWith("DNS:"));
-  if (holder === id || mayBeHost) return undefined;
+  if (holder === id || mayNameHost(names)) return undefined;
   const whose = holder === undefined ? "names no single node" : `is that of ${holder}`;
   return `the certificate that ${id} has for other nodes ${whose}: make one with the name ${nodeUriOf(id)} (balsa cert node ${id})`;
 }

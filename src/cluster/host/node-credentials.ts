@@ -13,13 +13,25 @@ import { type Credentials, isForHost } from "../../base/tls/credentials.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
 import { certificatesIn } from "../../base/tls/node-callers.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
+import { ReloadingCa } from "../../base/tls/reloading-ca.ts";
 import { ReloadingCredentials, type ValidateCredentials } from "../../base/tls/reloading-credentials.ts";
 import { etcdListenOf } from "../options/addresses.ts";
 import type { NodeOptions } from "../options/options.ts";
 
 type CredentialOptions = Pick<
   NodeOptions,
-  "id" | "http" | "advertiseHttp" | "etcd" | "advertiseEtcd" | "allowedHosts" | "secret" | "tls" | "peerTls" | "log"
+  | "id"
+  | "http"
+  | "advertiseHttp"
+  | "etcd"
+  | "advertiseEtcd"
+  | "etcdClientCa"
+  | "tokens"
+  | "allowedHosts"
+  | "secret"
+  | "tls"
+  | "peerTls"
+  | "log"
 >;
 
 interface CredentialSource {
@@ -32,8 +44,16 @@ export class NodeCredentials {
   readonly #options: CredentialOptions;
   /** With a secret, both ports have the same source. */
   readonly #byPort: ReadonlyMap<TlsPort, CredentialSource>;
+  readonly #etcdClientCa: ReloadingCa | undefined;
+  /** The HTTP port's credentials with `etcdClientCa`. Cached, because agents compare credentials by identity. */
+  readonly #combined = new WeakMap<Credentials, Credentials>();
 
-  private constructor(options: CredentialOptions, byPort: ReadonlyMap<TlsPort, CredentialSource>) {
+  private constructor(
+    options: CredentialOptions,
+    byPort: ReadonlyMap<TlsPort, CredentialSource>,
+    etcdClientCa: ReloadingCa | undefined,
+  ) {
+    this.#etcdClientCa = etcdClientCa;
     this.#options = options;
     this.#byPort = byPort;
   }
@@ -45,13 +65,17 @@ export class NodeCredentials {
   ): Promise<NodeCredentials> {
     const { id, secret, tls, peerTls, log } = options;
     const byPort = new Map<TlsPort, CredentialSource>();
+    const logMessage = (level: "info" | "warn" | "error", message: string): void =>
+      log({ level, actor: "main", message, fields: {} });
+    const clientCa =
+      options.etcdClientCa === undefined ? undefined : await ReloadingCa.read(options.etcdClientCa, logMessage);
+    const accessWarning = accessWarningOf(options);
+    if (accessWarning !== undefined) logMessage("warn", accessWarning);
     if (secret !== undefined) {
       const { SecretCredentials } = await import("../../base/tls/secret-credentials.ts");
       const source = await SecretCredentials.issue(secret, { id, hosts: certificateHostsOf(options) });
-      return new NodeCredentials(options, byPort.set("http", source).set("peer", source));
+      return new NodeCredentials(options, byPort.set("http", source).set("peer", source), clientCa);
     }
-    const logMessage = (level: "info" | "warn" | "error", message: string): void =>
-      log({ level, actor: "main", message, fields: {} });
     for (const [port, files] of [["http", tls] as const, ["peer", peerTls] as const]) {
       if (files === undefined || files.mode === "off") continue;
       const validate: ValidateCredentials = (presented) =>
@@ -68,14 +92,26 @@ export class NodeCredentials {
       if (warning !== undefined) logMessage("warn", warning);
       byPort.set(port, port === "peer" && admitsAnyNode ? admittingAnyNode(loaded) : loaded);
     }
-    return new NodeCredentials(options, byPort);
+    return new NodeCredentials(options, byPort, clientCa);
   }
 
   /** Returns the port's TLS mode and its latest credentials. */
   of(port: TlsPort): PortTls {
     const source = this.#byPort.get(port);
     const { mode = "required" } = (port === "http" ? this.#options.tls : this.#options.peerTls) ?? {};
-    return source === undefined || mode === "off" ? { mode: "off" } : { mode, credentials: source.newest };
+    return source === undefined || mode === "off"
+      ? { mode: "off" }
+      : { mode, credentials: this.#complete(port, source.newest) };
+  }
+
+  #complete(port: TlsPort, credentials: Credentials): Credentials {
+    const etcdClientCa = this.#etcdClientCa?.newest;
+    if (port !== "http" || etcdClientCa === undefined) return credentials;
+    const cached = this.#combined.get(credentials);
+    if (cached?.etcdClientCa === etcdClientCa) return cached;
+    const combined = { ...credentials, etcdClientCa };
+    this.#combined.set(credentials, combined);
+    return combined;
   }
 
   /** Calls `onRenewed` after each renewal, until `close`. */
@@ -84,14 +120,30 @@ export class NodeCredentials {
       this.#options.log({ level: "error", actor: "main", message, fields: {} });
     for (const source of new Set(this.#byPort.values())) {
       source.watch((credentials) => {
-        for (const [port, other] of this.#byPort) if (other === source) onRenewed(port, credentials);
+        for (const [port, other] of this.#byPort)
+          if (other === source) onRenewed(port, this.#complete(port, credentials));
       }, onFailed);
     }
+    this.#etcdClientCa?.watch(() => {
+      const http = this.of("http");
+      if (http.mode !== "off") onRenewed("http", http.credentials);
+    });
   }
 
   close(): void {
     for (const source of this.#byPort.values()) source.close();
+    this.#etcdClientCa?.close();
   }
+}
+
+/** For settings that look like etcd's access control by certificates, and leave the keys open. */
+function accessWarningOf(options: CredentialOptions): string | undefined {
+  const { secret, tokens, tls, etcdClientCa } = options;
+  if (secret !== undefined || tokens === "required" || etcdListenOf(options) === undefined) return undefined;
+  if (etcdClientCa !== undefined)
+    return "only the port for etcd's clients requires a certificate: the HTTP port serves the same keys to every client, until --tokens required";
+  if (tls?.ca === undefined || tls.mode === "off") return undefined;
+  return "the port for etcd's clients serves every client: unlike etcd's --trusted-ca-file, --tls-ca requires no certificate. Use --etcd-client-ca (etcdClientCa)";
 }
 
 function admittingAnyNode(source: CredentialSource): CredentialSource {

@@ -34,14 +34,15 @@ export function addressesOf(options: NodeOptions): Addresses {
   };
 }
 
-/** The port for etcd's clients shares the TLS and tokens of the HTTP port, and so its rules. */
+/** The port for etcd's clients is secured by a client CA, or by the TLS and tokens of the HTTP port. */
 function etcdAddressesOf(options: NodeOptions, http: Address): Pick<Addresses, "etcdListen" | "etcdAdvertise"> {
   const text = etcdListenOf(options);
   if (text === undefined) {
     if (options.advertiseEtcd !== undefined) throw new StartError("advertiseEtcd can only be used with etcd");
     return {};
   }
-  const etcd = listenAddress("etcd", text, options.insecure || securedPorts(options).http);
+  const isSecured = options.etcdClientCa !== undefined || securedPorts(options).http;
+  const etcd = listenAddress("etcd", text, options.insecure || isSecured);
   // If both ports listen on every address, they are reachable at the same host.
   const shared =
     isUnspecified(etcd.host) && isUnspecified(http.host) ? parseAddress(options.advertiseHttp ?? "") : null;

@@ -38,6 +38,11 @@ const { tickMsMin, tickMsMax, electionTimeoutTicksMin, electionTimeoutTicksMax, 
 const beginExamples =
   '{ kind: "bootstrap" }, { kind: "join", url: "http://127.0.0.1:8091", learner: false } or { kind: "continue" }';
 
+const pemSource = oneOf(
+  "the path of a PEM file, or what it holds",
+  (value) => (typeof value === "string" && value !== "") || ArrayBuffer.isView(value),
+);
+
 const nodeExpectations: Expectations<StartOptions> = {
   id: oneOf("1 to 64 of A-Z a-z 0-9 . _ -, and not a name that every object has", isNodeId),
   http: anAddress,
@@ -52,6 +57,7 @@ const nodeExpectations: Expectations<StartOptions> = {
   advertiseHttp: anAddress,
   advertiseRaft: anAddress,
   advertiseEtcd: anAddress,
+  etcdClientCa: pemSource,
   heal: aBoolean,
   insecure: aBoolean,
   secret: () => null, // See `checkSecret`, whose errors omit the value.
@@ -82,11 +88,6 @@ const joinExpectations: Readonly<Record<string, Expectation>> = {
   url: aUrl,
   learner: aBoolean,
 };
-
-const pemSource = oneOf(
-  "the path of a PEM file, or what it holds",
-  (value) => (typeof value === "string" && value !== "") || ArrayBuffer.isView(value),
-);
 
 const tlsExpectations: Readonly<Record<string, Expectation>> = {
   cert: pemSource,
@@ -124,6 +125,7 @@ export function checkNodeOptions(
   checkTls("tls", options.tls, ["cert", "key"]);
   checkTls("peerTls", options.peerTls, ["cert", "key", "ca"]);
   checkSecret(options);
+  checkEtcdClientCa(options);
   checkData(options);
 }
 
@@ -153,6 +155,7 @@ export function checkClusterOptions(options: ClusterOptions): void {
   checkValues("", shared, nodeExpectations);
   checkTls("tls", options.tls, ["cert", "key"]);
   checkSecret(options);
+  checkEtcdClientCa(options);
 }
 
 function checkSecret(options: Pick<StartOptions, "secret" | "tls" | "peerTls" | "tokens" | "nodeToken">): void {
@@ -169,6 +172,18 @@ function checkSecret(options: Pick<StartOptions, "secret" | "tls" | "peerTls" | 
   if (files !== undefined) throw new StartError(`${files} cannot be used with secret, which provides the certificates`);
   if (tokens !== "required")
     throw new StartError(`tokens is "${tokens}", and a secret always requires authentication: leave tokens out`);
+}
+
+function checkEtcdClientCa({
+  etcdClientCa,
+  etcd = false,
+  tls,
+  secret,
+}: Pick<StartOptions, "etcdClientCa" | "etcd" | "tls" | "secret">): void {
+  if (etcdClientCa === undefined) return;
+  if (etcd === false) throw new StartError("etcdClientCa can only be used with etcd");
+  if (secret === undefined && (tls === undefined || tls.mode === "off"))
+    throw new StartError("etcdClientCa needs TLS for clients: tls, or secret");
 }
 
 /** Rejects unknown names: an ignored option such as `requestCert` would give a false sense of security. */

@@ -18,6 +18,7 @@ const criticalOptions: Partial<Record<keyof NodeOptions, string>> = {
   secret: "without it, the node requires neither TLS nor authentication",
   tls: "without it, what clients send can be read in transit",
   peerTls: "without it, nodes accept any peer",
+  etcdClientCa: "without it, the port for etcd's clients requires no certificate",
   allowedHosts: "it limits who may connect",
   corsOrigins: "it limits who may connect",
 };
@@ -49,6 +50,9 @@ const aliases: Readonly<Record<string, keyof NodeOptions>> = {
   certificate: "tls",
   https: "tls",
   ssl: "tls",
+  clientca: "etcdClientCa",
+  clientcertauth: "etcdClientCa",
+  trustedcafile: "etcdClientCa",
   hosts: "allowedHosts",
   cors: "corsOrigins",
   origins: "corsOrigins",

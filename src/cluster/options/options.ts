@@ -98,6 +98,11 @@ export interface NodeOptions {
    * a free port of 127.0.0.1. Default: none.
    */
   readonly etcd?: string | boolean;
+  /**
+   * The CAs of etcd's clients: the path of a PEM file, or its content. The port of `etcd` then requires a certificate
+   * of one of them, which grants all its calls, and nothing on other ports. Needs `tls` or `secret`. Default: none.
+   */
+  readonly etcdClientCa?: string | Uint8Array | undefined;
   /** The node's data directory. Created if missing. */
   readonly data: string;
   readonly begin: Begin;

@@ -49,8 +49,10 @@ export async function completeOptions(
   return { options, temporary };
 }
 
-function intendedPaths({ backups, tls, peerTls }: StartOptions): StartOptions {
+function intendedPaths({ backups, tls, peerTls, etcdClientCa }: StartOptions): StartOptions {
+  const caPath = etcdClientCa === undefined ? undefined : pathOf(etcdClientCa);
   return {
+    ...(caPath !== undefined && { etcdClientCa: intendedPath(caPath, "etcdClientCa") }),
     ...(backups && { backups: { ...backups, directory: intendedPath(backups.directory, "backups.directory") } }),
     ...(tls && { tls: withIntendedFiles(tls, "tls") }),
     ...(peerTls && { peerTls: withIntendedFiles(peerTls, "peerTls") }),

@@ -17,7 +17,11 @@ export interface HandshakeLog {
 /** Failed handshakes are logged at most this often, since any client can cause them. */
 const warningMs = 10_000;
 
+/** Selects the CAs whose certificate every client must present. Undefined if a client needs none. */
+type RequiredCa = (credentials: Credentials) => string | undefined;
+
 export class TlsPort {
+  readonly #requiredCaOf: RequiredCa;
   readonly #secure: SecureServer;
   readonly #protocols: string[];
   readonly #log: HandshakeLog;
@@ -27,7 +31,14 @@ export class TlsPort {
   #isClosing = false;
 
   /** `protocols` are for ALPN, the preferred one first. */
-  constructor(credentials: Credentials, peerCas: string, protocols: string[], log: HandshakeLog) {
+  constructor(
+    credentials: Credentials,
+    peerCas: string,
+    protocols: string[],
+    log: HandshakeLog,
+    requiredCaOf: RequiredCa = () => undefined,
+  ) {
+    this.#requiredCaOf = requiredCaOf;
     this.#credentials = credentials;
     this.#peerCas = peerCas;
     this.#protocols = protocols;
@@ -60,21 +71,28 @@ export class TlsPort {
     const nowMs = performance.now();
     if (this.#isClosing || nowMs - this.#warnedAtMs < warningMs) return;
     this.#warnedAtMs = nowMs;
-    this.#log.warn(`a TLS handshake with ${client} failed: ${handshakeFaultOf(error)}`, { client });
+    const hint =
+      this.#requiredCaOf(this.#credentials) === undefined
+        ? ""
+        : " (this port requires a client certificate of its client CA that has not expired)";
+    this.#log.warn(`a TLS handshake with ${client} failed: ${handshakeFaultOf(error)}${hint}`, { client });
   }
 
   /** Requests a client certificate only if one could be accepted, because browsers then prompt their users. */
   #tlsOptions(): TlsOptions {
     const { cert, key, ca = "" } = this.#credentials;
-    const caCertificates = ca + this.#peerCas;
+    const requiredCa = this.#requiredCaOf(this.#credentials);
+    const caCertificates = requiredCa ?? ca + this.#peerCas;
+    // A resumed session would skip the verification, and outlast its certificate.
+    const resumption = requiredCa === undefined ? 0 : constants.SSL_OP_NO_TICKET;
     return {
       cert,
       key,
       ca: caCertificates === "" ? [] : caCertificates,
       requestCert: caCertificates !== "",
-      rejectUnauthorized: false,
+      rejectUnauthorized: requiredCa !== undefined,
       minVersion: "TLSv1.2",
-      secureOptions: constants.SSL_OP_NO_RENEGOTIATION,
+      secureOptions: constants.SSL_OP_NO_RENEGOTIATION | resumption,
       ALPNProtocols: this.#protocols,
     };
   }

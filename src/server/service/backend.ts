@@ -19,6 +19,11 @@ export interface Backend {
   nodeAt(connection: object): string | undefined;
   /** Whether the certificate of this connection proves that the client holds the cluster's secret. */
   isAdminAt?(connection: object): boolean;
+  /**
+   * Whether the certificate of this connection may be a node's although it has no node URI. Such a certificate names no
+   * id once its node is removed.
+   */
+  mayBeNodeAt?(connection: object): boolean;
   /** The removed nodes whose certificates grant nothing; undefined when there are none. */
   revokedNodes(): readonly string[] | undefined;
   /** Leadership, members and alarms, as of the actor's last step. */

@@ -35,7 +35,7 @@ import { WatchHub } from "./watch/hub.ts";
  * }
  */
 export class Service {
-  readonly auth: Pick<Access, "authenticate" | "authenticateLater" | "lacksCredentials">;
+  readonly auth: Pick<Access, "admitHolder" | "authenticate" | "authenticateLater" | "lacksCredentials">;
   readonly kv: KvService;
   readonly transactions: TransactionService;
   readonly leases: LeaseService;

@@ -48,6 +48,8 @@ const rejected: readonly (readonly [typed: string, says: RegExp])[] = [
   ["get a -w json", /here that is -o simple\|table\|json$/],
   ["get a --rev=3", /here that is --revision <revision>$/],
   ["watch a --rev 3", /here that is --since <revision>$/],
+  ["serve --trusted-ca-file ca.crt", /here that is --etcd-client-ca <file>$/],
+  ["serve --client-cert-auth", /here that is --etcd-client-ca <file>$/],
   ["--nope get a", /^unknown option '--nope'; balsa --help lists the options$/],
   ["put k -x", /a value that begins with a dash goes after --, as in balsa put … -- -x$/],
   ["put a b c", /too many arguments for balsa put: "c" is one more; a value with spaces goes into quotes/],

@@ -7,6 +7,7 @@ import { existsSync } from "node:fs";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { nearest } from "../../../base/errors/nearest.ts";
 import { intendedPath, unquote } from "../../../cluster/options/user-path.ts";
+import { otherOptions } from "./other-names.ts";
 import { byteUnits, durationUnits, flagOf, type Setting, type SettingValue, type Unit, variableOf } from "./setting.ts";
 import { everySetting } from "./settings.ts";
 
@@ -101,11 +102,17 @@ function requireKnown({ path, entries }: ConfigFile): void {
   const known = everySetting.map(({ name }) => name);
   for (const name of Object.keys(entries)) {
     if (known.includes(name)) continue;
-    const suggestion = nearest(name, known);
+    const suggestion = equivalentOf(name, known) ?? nearest(name, known);
     const advice =
       suggestion === undefined ? "balsa serve --help lists those of a node" : `did you mean "${suggestion}"?`;
     throw new UsageError(`config file ${path}: unknown setting ${JSON.stringify(name)}; ${advice}`);
   }
+}
+
+/** The setting for another tool's option that names a file. The nearest name may be a less safe setting. */
+function equivalentOf(name: string, known: readonly string[]): string | undefined {
+  const options = Object.hasOwn(otherOptions, name) ? otherOptions[name] : undefined;
+  return known.find((setting) => options?.includes(`--${setting} <file>`));
 }
 
 function valueOf(setting: Setting, { flags, env, file }: Sources): SettingValue | undefined {

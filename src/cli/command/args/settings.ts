@@ -50,7 +50,7 @@ export const secretSetting: Setting = {
 };
 
 export const tlsSettings: readonly Setting[] = [
-  ...settingsOf("tls", "clients", "CAs of client certificates, which are optional"),
+  ...settingsOf("tls", "clients", "CAs of client certificates, which are optional and grant nothing"),
   ...settingsOf("peer-tls", "other nodes", "CAs of the nodes' certificates"),
 ];
 
@@ -171,6 +171,12 @@ export const serveSettings: readonly Setting[] = [
   },
   secretSetting,
   ...tlsSettings,
+  {
+    name: "etcd-client-ca",
+    type: "path",
+    placeholder: "file",
+    help: "--etcd requires a client certificate of these CAs, which grants all its calls; etcd's --trusted-ca-file",
+  },
   {
     name: "allowed-host",
     type: "list",

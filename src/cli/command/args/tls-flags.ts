@@ -51,7 +51,7 @@ function optionsOf(settings: Settings, port: Port): TlsOptions | undefined {
 }
 
 /** Rejects inline PEM content, because a key in a variable shows up in any listing of the environment. */
-function fileOf(settings: Settings, name: string): PemSource | undefined {
+export function fileOf(settings: Settings, name: string): PemSource | undefined {
   const text = settings.text(name);
   if (text === undefined) return undefined;
   if (pathOf(text) !== undefined) return pemSourceOf(text, `--${name}`);

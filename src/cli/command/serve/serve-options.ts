@@ -18,7 +18,7 @@ import { type Settings, UsageError } from "../args/resolve.ts";
 import { rejectBesideSecret } from "../args/secret-flags.ts";
 import type { Setting } from "../args/setting.ts";
 import { serveSettings, tlsSettings } from "../args/settings.ts";
-import { tlsOptionsOf } from "../args/tls-flags.ts";
+import { fileOf, tlsOptionsOf } from "../args/tls-flags.ts";
 
 type Port = "http" | "raft" | "etcd";
 
@@ -45,7 +45,7 @@ export function nodeOptionsOf(
   requireReachable("raft", raft, advertiseRaft);
   requireDistinct("--advertise-http and --advertise-raft", advertiseHttp ?? http, advertiseRaft ?? raft);
   if (settings.has("etcd")) {
-    const etcd = listenAddressOf(settings, "etcd", insecure || isSecured.http);
+    const etcd = listenAddressOf(settings, "etcd", insecure || isSecured.http || settings.has("etcd-client-ca"));
     const advertiseEtcd = addressOf(settings, "advertise-etcd");
     requireDistinct("--http and --etcd", http, etcd);
     requireDistinct("--raft and --etcd", raft, etcd);
@@ -144,21 +144,32 @@ function etcdOptionsOf(settings: Settings): Pick<NodeOptions, "etcd" | "advertis
   return {};
 }
 
+function etcdClientCaOf(settings: Settings, hasTls: boolean): Pick<NodeOptions, "etcdClientCa"> {
+  const etcdClientCa = fileOf(settings, "etcd-client-ca");
+  if (etcdClientCa === undefined) return {};
+  if (!settings.has("etcd")) throw new UsageError("--etcd-client-ca can only be used with --etcd");
+  if (!hasTls)
+    throw new UsageError("--etcd-client-ca needs TLS for clients: --tls-cert and --tls-key, or --secret-file");
+  return { etcdClientCa };
+}
+
 function securityOf(
   settings: Settings,
   log: (line: LogLine) => void,
   secret: readonly string[] | undefined,
-): Pick<NodeOptions, "secret" | "tls" | "peerTls" | "tokens"> {
+): Pick<NodeOptions, "secret" | "tls" | "peerTls" | "tokens" | "etcdClientCa"> {
   const tokens = tokenModes.find((mode) => mode === settings.text("tokens"));
   if (secret === undefined) {
     const tls = tlsOptionsOf(settings, (message) => log({ level: "warn", actor: "main", message, fields: {} }));
-    return { ...tls, tokens: tokens ?? "off" };
+    const hasTls = tls.tls !== undefined && tls.tls.mode !== "off";
+    return { ...tls, tokens: tokens ?? "off", ...etcdClientCaOf(settings, hasTls) };
   }
   rejectBesideSecret(
     settings,
     tlsSettings.map(({ name }) => name),
   );
-  if (tokens === undefined || tokens === "required") return { secret, tokens: "required" };
+  if (tokens === undefined || tokens === "required")
+    return { secret, tokens: "required", ...etcdClientCaOf(settings, true) };
   throw new UsageError(`--tokens ${tokens} cannot be used with a secret, which always requires authentication`);
 }
 
@@ -186,7 +197,9 @@ function listenAddressOf(settings: Settings, name: Port, allowsNonLoopback: bool
   const address = text === undefined ? null : parseAddress(text);
   if (text === undefined || address === null) throw new UsageError(`--${name} is required`);
   if (allowsNonLoopback || isLoopback(address.host)) return text;
-  const needed = name === "raft" ? "--peer-tls-cert" : "--tls-cert and --tokens required";
+  const forClients =
+    name === "etcd" ? "--tls-cert and --tokens required (or --etcd-client-ca)" : "--tls-cert and --tokens required";
+  const needed = name === "raft" ? "--peer-tls-cert" : forClients;
   throw new UsageError(
     `--${name} ${text} is outside loopback, where it needs ${needed}, or --secret-file; ` +
       "use an address of 127.0.0.0/8, ::1 or localhost, or allow this one with --insecure",

@@ -20,8 +20,8 @@ import { onFirstByte } from "../../../base/tls/secure-server.ts";
 import { bind } from "../../listener/bind.ts";
 import { Guard, type GuardedRequest, type GuardOptions } from "../../listener/guard.ts";
 import { interceptConnections } from "../../listener/serve-http.ts";
-import { TlsPort } from "../../listener/tls-port.ts";
 import { AuditWriter } from "../../service/auth/audit-writer.ts";
+import { EtcdTlsPort } from "../auth/tls-port.ts";
 import type { EtcdContext } from "../context.ts";
 import type { Handlers } from "../methods.ts";
 import type { CallRecorder, Port } from "./call.ts";
@@ -70,7 +70,7 @@ export class EtcdListener {
   readonly #serveHttp1: (socket: Socket) => void;
   /** Never listens. */
   readonly #http2: Http2Server;
-  readonly #tls: TlsPort | undefined;
+  readonly #tls: EtcdTlsPort | undefined;
   readonly #sockets = new Set<Socket>();
   readonly #sessions = new Set<ServerHttp2Session>();
   #stopSweeping = ignore;
@@ -120,7 +120,7 @@ export class EtcdListener {
     this.#server.on("connection", (socket) => this.#onConnection(socket));
     this.#server.on("request", (request, response) => this.#onHttp1(request, response));
     const { tls, peerCas } = options;
-    if (tls.mode !== "off") this.#tls = new TlsPort(tls.credentials, peerCas, ["h2", "http/1.1"], service.log);
+    if (tls.mode !== "off") this.#tls = new EtcdTlsPort(tls.credentials, peerCas, service);
   }
 
   get connections(): number {

@@ -23,12 +23,22 @@ export type Scope = "observe" | "admin" | "data";
 /** Calls `onCaughtUp` once this node has applied every write acknowledged before now, or rejects the request. */
 export type CatchUp = (call: Call, onCaughtUp: () => void) => void;
 
+/** A client that has presented a certificate of the CA that its port requires. */
+export interface CertificateHolder {
+  /** The certificate's common name, for the audit log. */
+  readonly name: string;
+  /** The node that its URI names, if any. */
+  readonly node: string | undefined;
+}
+
 /** The state that all calls are checked against. */
 interface AuthState {
   readonly backend: Backend;
   readonly options: ServiceOptions;
   readonly tokens: TokenTable;
   readonly streams: OpenStreams;
+  /** By connection. */
+  readonly holders: WeakMap<object, CertificateHolder>;
 }
 
 /**
@@ -51,7 +61,10 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
     this.node = node;
   }
 
-  /** Whether every check passes: the request needs no credentials, or has this node's own token or the secret. */
+  /**
+   * Whether every check passes: the request needs no credentials, or has this node's own token, the secret, or a
+   * certificate of its port's client CA.
+   */
   get isUnrestricted(): boolean {
     return this.grant === undefined && this.node === "";
   }
@@ -59,7 +72,8 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
   /** Whether the token or certificate is still valid. */
   get isValid(): boolean {
     const { backend, tokens } = this.#state;
-    return this.grant === undefined ? !isRevoked(backend, this.node) : tokens.isValid(this.grant);
+    if (this.node !== "" && isRevoked(backend, this.node)) return false;
+    return this.grant === undefined || tokens.isValid(this.grant);
   }
 
   /** Needs no permission and no leader, so that a caller can find out why its other requests fail. */
@@ -111,7 +125,8 @@ class Call<Request extends ServiceRequest = ServiceRequest> {
   #checkCertificate(): void {
     if (this.node === "" || this.#isCertificateChecked) return;
     // Unlike a write with a token, one with a certificate is not authorized again when it is applied.
-    if (this.#state.options.tokens === "required") this.#requireFresh("certificates");
+    const { options, holders } = this.#state;
+    if (options.tokens === "required" || holders.has(this.request.connection)) this.#requireFresh("certificates");
     this.#isCertificateChecked = true;
   }
 
@@ -135,9 +150,20 @@ export class Access {
 
   constructor(backend: Backend, options: ServiceOptions, catchUp: CatchUp) {
     const streams = new OpenStreams(options.clock);
-    this.#state = { backend, options, tokens: new TokenTable(backend.metadata, options.clock), streams };
+    this.#state = {
+      backend,
+      options,
+      tokens: new TokenTable(backend.metadata, options.clock),
+      streams,
+      holders: new WeakMap(),
+    };
     this.#catchUp = catchUp;
     backend.metadata.onChange("tokens", () => streams.abortInvalid());
+  }
+
+  /** Grants every permission to this connection's requests without a token, unless the holder is a removed node. */
+  admitHolder(connection: object, holder: CertificateHolder): void {
+    this.#state.holders.set(connection, holder);
   }
 
   /** Whether the request needs credentials and has none. */
@@ -152,9 +178,11 @@ export class Access {
    * decides. Throws UNAUTHENTICATED.
    */
   authenticate<Request extends ServiceRequest>(request: Request): Call<Request> | undefined {
-    const { backend, options, tokens } = this.#state;
-    if (options.tokens === "off") return this.#unrestricted(request);
+    const { backend, options, holders } = this.#state;
     const { authorization, connection } = request;
+    const holder = holders.get(connection);
+    if (holder !== undefined) return this.#authenticateHolder(request, holder);
+    if (options.tokens === "off") return this.#unrestricted(request);
     if (authorization === undefined) {
       // Only a rotation revokes the secret, so this needs neither the cluster's state nor a leader.
       if (backend.isAdminAt?.(connection) === true) {
@@ -167,7 +195,33 @@ export class Access {
       if (node !== undefined) return undefined;
       throw new BalsaError("UNAUTHENTICATED", "this cluster requires a token: Authorization: Bearer <token>");
     }
-    const credential = Credential.of(connection, authorization);
+    return this.#authenticateToken(request, authorization, "");
+  }
+
+  /** A removed node is rejected in every token mode, and with any token: this port requires a valid certificate. */
+  #authenticateHolder<Request extends ServiceRequest>(
+    request: Request,
+    holder: CertificateHolder,
+  ): Call<Request> | undefined {
+    const { backend, options } = this.#state;
+    const { authorization, connection } = request;
+    const node = holder.node ?? backend.nodeAt(connection) ?? "";
+    request.sender = node === "" ? `certificate ${holder.name}` : node;
+    if (node !== "" || backend.mayBeNodeAt?.(connection) === true) {
+      if (!backend.isStarted()) throw removalsUnknown();
+      if (node === "" || isRevoked(backend, node)) return undefined;
+    }
+    if (authorization === undefined || options.tokens === "off") return new Call(this.#state, request, undefined, node);
+    return this.#authenticateToken(request, authorization, node);
+  }
+
+  #authenticateToken<Request extends ServiceRequest>(
+    request: Request,
+    authorization: string,
+    node: string,
+  ): Call<Request> | undefined {
+    const { backend, options, tokens } = this.#state;
+    const credential = Credential.of(request.connection, authorization);
     if (isLocalToken(credential, options)) {
       request.sender = "the owner of this node";
       return this.#unrestricted(request);
@@ -175,7 +229,7 @@ export class Access {
     if (!backend.metadata.isLoaded)
       throw new BalsaError("TOO_STALE", "this node has not read yet which tokens there are");
     const grant = tokens.grantOf(credential);
-    return grant === undefined ? undefined : this.#tokenCall(request, grant);
+    return grant === undefined ? undefined : this.#tokenCall(request, grant, node);
   }
 
   /**
@@ -183,11 +237,17 @@ export class Access {
    * does not retry UNAUTHENTICATED at another node. So this node catches up first.
    */
   authenticateLater<Request extends ServiceRequest>(request: Request, onCall: (call: Call<Request>) => void): void {
-    const { backend, tokens } = this.#state;
+    const { backend, tokens, holders } = this.#state;
     const { authorization, connection } = request;
     const node = authorization === undefined ? backend.nodeAt(connection) : undefined;
     // This call only waits for the read barrier. It never reaches the protocol.
     this.#catchUp(this.#unrestricted(request), () => {
+      if (holders.has(connection)) {
+        const call = this.authenticate(request);
+        if (call === undefined)
+          throw new BalsaError("UNAUTHENTICATED", "the token is invalid, or the certificate is a removed node's");
+        return onCall(call);
+      }
       if (node === undefined) {
         const grant = tokens.grantOf(Credential.of(connection, authorization ?? ""));
         if (grant === undefined) throw invalidToken();
@@ -203,16 +263,15 @@ export class Access {
     return new Call(this.#state, request, undefined, "");
   }
 
-  #tokenCall<Request extends ServiceRequest>(request: Request, grant: Grant): Call<Request> {
+  #tokenCall<Request extends ServiceRequest>(request: Request, grant: Grant, node = ""): Call<Request> {
     request.sender = `token ${grant.name}`;
-    return new Call(this.#state, request, grant, "");
+    return new Call(this.#state, request, grant, node);
   }
 
   /** A node's certificate grants every permission. */
   #nodeCall<Request extends ServiceRequest>(request: Request, node: string): Call<Request> {
     const { backend, options } = this.#state;
-    if (options.tokens === "required" && !backend.isStarted())
-      throw new BalsaError("TOO_STALE", "this node has not read yet which nodes were removed");
+    if (options.tokens === "required" && !backend.isStarted()) throw removalsUnknown();
     request.sender = node;
     return new Call(this.#state, request, undefined, node);
   }
@@ -231,15 +290,17 @@ export class Access {
    * clients with valid tokens must not lose the node when it restarts.
    *
    * Outside loopback, no other mode is secure, so the node keeps running until the first token is created through its
-   * directory. A cluster with a secret needs no token.
+   * directory. A cluster with a secret needs no token, and neither do etcd's clients with a certificate.
    */
   requireTokens(): void {
     const { backend, options, tokens } = this.#state;
     if (options.tokens !== "required" || this.#hadTokens) return;
     if (hasSecret(backend.credentialsOf("peer"))) return;
-    if (tokens.isEmpty && options.isExposed !== true) throw new StartError(noTokens);
+    const http = backend.credentialsOf("http");
+    const hasClientCa = http.mode !== "off" && http.credentials.etcdClientCa !== undefined;
+    if (tokens.isEmpty && options.isExposed !== true && !hasClientCa) throw new StartError(noTokens);
     this.#hadTokens = true;
-    if (!tokens.hasAdmin) backend.warn(tokens.isEmpty ? awaitsToken : noAdmin, {});
+    if (!tokens.hasAdmin) backend.warn(tokens.isEmpty && !hasClientCa ? awaitsToken : noAdmin, {});
   }
 }
 
@@ -263,6 +324,10 @@ function isLocalToken({ hash }: Credential, { localTokenHash }: ServiceOptions):
 function revokedCertificate(node: string): BalsaError {
   const detail = `${node} was removed from this cluster: its certificate grants nothing until an admin runs balsa member add ${node}`;
   return new BalsaError("UNAUTHENTICATED", detail);
+}
+
+function removalsUnknown(): BalsaError {
+  return new BalsaError("TOO_STALE", "this node has not read yet which nodes were removed");
 }
 
 function invalidToken(): BalsaError {
