@@ -16,6 +16,7 @@ import { originUrl } from "../base/cache/group-rules.ts";
 import type { DataDirectory, NodeOrigin } from "../storage/directory/data-directory.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
 import type { ConnectionBounds } from "./host/open-files.ts";
+import type { ManagedOptions } from "./join/managed-member.ts";
 import type { NodeCalls } from "./join/node-calls.ts";
 import { defaults, nodeLimits, raftOptions, stateAgeMsMax } from "./options/defaults.ts";
 import type { NodeOptions } from "./options/options.ts";
@@ -36,6 +37,7 @@ export interface NodeConfig {
   readonly connections: ConnectionBounds;
   readonly calls: NodeCalls;
   readonly credentials: NodeCredentials;
+  readonly managed?: ManagedOptions | undefined;
 }
 
 export function actorSpecsOf(config: NodeConfig): Record<ActorName, { readonly entry: URL; readonly config: unknown }> {
@@ -66,13 +68,14 @@ function storeConfig({ identity, directory, origin, options }: NodeConfig): Stor
   };
 }
 
-function raftConfig({ identity, begin, addresses, options, seed, connections, credentials }: NodeConfig): RaftConfig {
+function raftConfig(config: NodeConfig): RaftConfig {
+  const { identity, begin, addresses, options, seed, connections, credentials, managed } = config;
   const { snapshotLogBytes = defaults.snapshotLogBytes } = options;
   return {
     identity,
     addresses,
     peerTls: credentials.of("peer"),
-    options: raftOptions(identity.nodeId, seed, { ...options, snapshotLogBytes }),
+    options: { ...raftOptions(identity.nodeId, seed, { ...options, snapshotLogBytes }), ...managed?.limits },
     bootstrap: begin.kind === "bootstrap",
     ...(begin.kind === "found" ? { founding: begin } : {}),
     snapshotLogBytes,

@@ -29,7 +29,7 @@ import { removeDirectory } from "./host/temporary-directory.ts";
 import { type AnnounceDependencies, announce, discoverMembers, type NodeLocation } from "./join/announce.ts";
 import type { JsonResponse, Method } from "./join/http-exchange.ts";
 import { join } from "./join/join.ts";
-import { ManagedMember, type ManagedOptions } from "./join/managed-member.ts";
+import { ManagedMember, type ManagedOptions, type MemberContact } from "./join/managed-member.ts";
 import { type CallLimits, type NodeCalls, type NodeEndpoint, pollPauseMs } from "./join/node-calls.ts";
 import { yieldToOlderCluster } from "./join/other-cluster.ts";
 import { watchForReplacement } from "./join/replaced.ts";
@@ -130,6 +130,11 @@ export class RunningNode implements BalsaNode {
 
   get standing(): NodeStanding {
     return readNodeStatus(this.counters);
+  }
+
+  get contact(): MemberContact {
+    const { localNode, clusterId, own } = this.#membership;
+    return { localNode, clusterId, own, localToken: this.#localAccess.token };
   }
 
   get client(): BalsaClient {
@@ -326,6 +331,7 @@ export class RunningNode implements BalsaNode {
     this.managed = new ManagedMember(localNode, {
       ...membership,
       peerUrls: () => options.peerUrls(),
+      displaces: options.displaces ?? [],
       joinUrl: this.#begin.kind === "join" ? this.#begin.url : null,
       hasNeverJoined: () => this.#hasNeverJoined(),
     });

@@ -171,7 +171,19 @@ async function startActors(
   const connections = chooseBounds(environment.nodesInProcess * ports, options.log);
   const { hasProgram, nodeTokenFile } = environment;
   const node = new RunningNode(
-    { options, addresses, directory, identity, begin, connections, credentials, calls, hasProgram, nodeTokenFile },
+    {
+      options,
+      addresses,
+      directory,
+      identity,
+      begin,
+      connections,
+      credentials,
+      calls,
+      hasProgram,
+      nodeTokenFile,
+      managed,
+    },
     { isTemporary: temporary, localToken: environment.localToken ?? newLocalToken() },
   );
   await node.start(environment.cuts, signal, managed);

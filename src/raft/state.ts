@@ -242,6 +242,8 @@ export interface RaftState {
   readonly log: RaftLog;
   /** The newest durable snapshot. */
   snapshot: SnapshotMetadata;
+  /** A leader raises the cluster version no further. Processes that are no members yet may not read more. */
+  clusterVersionLimit: number;
   /** The free space on this node's disk. */
   freeSpace: FreeSpace;
   /** The term in which entries were declined for lack of space; 0: none since `freeSpace` changed. */

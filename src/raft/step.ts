@@ -108,6 +108,9 @@ export function step(state: RaftState, input: Input): void {
       return onPeerDisconnected(state, input.peer);
     case "freeSpace":
       return onFreeSpace(state, input.freeSpace);
+    case "clusterVersionLimit":
+      state.clusterVersionLimit = input.version;
+      return;
     case "campaign":
       return campaign(state);
     default:

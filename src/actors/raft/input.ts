@@ -59,6 +59,7 @@ export type RaftActorInput =
   | { readonly kind: "snapshotSent"; readonly to: NodeId; readonly transfer: number; readonly delivered: boolean }
   /** This node's advertised addresses, which are known late if the system chose a port. */
   | { readonly kind: "addressed"; readonly advertised: AdvertisedAddresses }
+  | { readonly kind: "clusterVersionLimit"; readonly version: number }
   /** This node's log or store is hung, or works again. */
   | { readonly kind: "stallChanged"; readonly isStalled: boolean }
   /** Transfers leadership to the best successor, because this node is about to stop. */

@@ -165,6 +165,10 @@ export class RaftRunner {
     else this.#links.setCredentials(credentials);
   }
 
+  limitClusterVersion(version: number): void {
+    this.#mailbox.push({ kind: "clusterVersionLimit", version });
+  }
+
   expectPeers(peers: readonly PeerAddress[]): void {
     for (const { id, raftAddr } of peers) this.#links.expectAt(id, raftAddr);
   }

@@ -29,6 +29,7 @@ export async function startRaft(context: ActorContext<RaftConfig>): Promise<Runn
     setCredentials: (port, credentials) => {
       if (port === "peer") runner.setCredentials(credentials);
     },
+    setInstance: ({ clusterVersionLimit }) => runner.limitClusterVersion(clusterVersionLimit),
     expectPeers: (peers) => runner.expectPeers(peers),
   };
 }

@@ -87,7 +87,7 @@ export interface RunningActor {
   setCredentials?(port: TlsPort, credentials: Credentials): void;
   /** Raft actor only. Supplies the addresses of peers that cannot advertise them in a handshake. */
   expectPeers?(peers: readonly PeerAddress[]): void;
-  /** Ingress only. Replaces what the node reports about the instance of `auto` that runs it. */
+  /** Ingress and raft only. Replaces what the node knows about the instance of `auto` that runs it. */
   setInstance?(report: InstanceReport): void;
 }
 
@@ -98,6 +98,8 @@ export interface InstanceReport {
   readonly waitsFor: string | null;
   /** The text of the alarm about two clusters of one name; null without one. */
   readonly alarm: string | null;
+  /** The highest cluster version that all listed instances support. */
+  readonly clusterVersionLimit: number;
 }
 
 export type StartActor<Config> = (context: ActorContext<Config>) => Promise<RunningActor>;

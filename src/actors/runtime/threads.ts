@@ -192,8 +192,10 @@ export class Threads {
     await this.#callActor("raft", (control) => control.expectPeers(peers));
   }
 
+  /** Posts the report before it returns, so it also works in an `exit` listener. */
   async setInstance(report: InstanceReport): Promise<void> {
-    await this.#callActor("ingress", (control) => control.setInstance(report));
+    const names = ["ingress", "raft"] as const;
+    await Promise.all(names.map((name) => this.#callActor(name, (control) => control.setInstance(report))));
   }
 
   /** Rejects if the thread ends before it responds. */

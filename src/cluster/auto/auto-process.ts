@@ -19,14 +19,18 @@ import { removeDirectory } from "../host/temporary-directory.ts";
 import { exchangeJson } from "../join/http-exchange.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
 import { completeOptions } from "../options/start-options.ts";
-import { loadLevel } from "../package-files.ts";
+import { loadLevel, threadEntry } from "../package-files.ts";
 import { type NodeEnvironment, singleNodeEnvironment } from "../start-node-in.ts";
 import { chooseAddresses, type InstanceAddresses } from "./addresses.ts";
 import { type CheckedOptions, requireSecured } from "./check-options.ts";
 import { makeClusterClient } from "./client.ts";
 import { emptyRecord } from "./decide/instance.ts";
+import { DefaultLog } from "./default-log.ts";
 import { InstanceDirectory, type Owner } from "./directory.ts";
 import { PeerList } from "./discovery.ts";
+import { startExitThread } from "./hand-over/exit-thread.ts";
+import { onProcessEnd, type Participant } from "./hand-over/process-end.ts";
+import { Siblings } from "./hand-over/siblings.ts";
 import { Instance } from "./instance.ts";
 import type { AutoInstance } from "./options.ts";
 import { WaitLog } from "./wait-log.ts";
@@ -35,6 +39,8 @@ const retryMs = 200;
 const conflictsMax = 8;
 /** How long `close` waits for tasks whose `run` ignores its signal. Their turns then end with their leases. */
 const tasksStopMsMax = 10_000;
+/** How long a process that stops waits for its directory's node to start, so that the node can hand over. */
+const takeOverMsMax = 10_000;
 
 /** Skips verification: the request stays on this machine, and carries no credentials. */
 const probeAgent = new Agent({ rejectUnauthorized: false });
@@ -44,16 +50,21 @@ export interface StartedInstance extends AutoInstance {
   readonly owner: Owner;
 }
 
-export class AutoProcess {
+export class AutoProcess implements Participant {
+  isClosing = false;
   readonly #checked: CheckedOptions;
   readonly #options: NodeOptions;
   readonly #environment: NodeEnvironment;
   readonly #directory: InstanceDirectory;
+  readonly #siblings: Siblings;
+  readonly #nodeObstacle = obstacleToNode();
+  readonly #startedAtMs = Date.now();
   readonly #stop = new AbortController();
   readonly #waitLog = new WaitLog((text) => this.#log("info", `waiting: ${text}`));
   #instance: Instance | null = null;
   #owner: Owner | null = null;
-  #isReady = false;
+  #readyAtMs: number | null = null;
+  #isAskedToStop = false;
   #onReady: (owner: Owner) => void = () => undefined;
 
   private constructor(
@@ -66,22 +77,82 @@ export class AutoProcess {
     this.#options = options;
     this.#environment = environment;
     this.#directory = directory;
+    this.#siblings = new Siblings(directory.root);
   }
 
   /** Resolves when the instance is ready. Everything has stopped if it rejects. */
   static async start(checked: CheckedOptions, overrides: Partial<NodeEnvironment> = {}): Promise<StartedInstance> {
     checked.node.signal?.throwIfAborted();
     requireSupportedByRuntime(checked.node);
-    loadLevel(); // A client may need it at any time.
-    const { options, temporary } = await completeOptions(checked.node);
-    const directory = await InstanceDirectory.open(options.data);
-    const environment = { ...singleNodeEnvironment, ...overrides };
+    threadEntry("store"); // Throws if a bundler has left the threads out.
+    const defaultLog = checked.node.log === undefined ? new DefaultLog() : null;
     const release = holdProcess();
     try {
+      const { options, temporary } = await completeOptions({
+        ...checked.node,
+        ...(defaultLog && { log: defaultLog.log }),
+      });
+      const directory = await InstanceDirectory.open(options.data);
+      const environment = { ...singleNodeEnvironment, ...overrides };
       return await new AutoProcess(checked, options, environment, directory).#start(temporary);
     } finally {
+      defaultLog?.endStart();
       release();
     }
+  }
+
+  get #isReady(): boolean {
+    return this.#readyAtMs !== null;
+  }
+
+  onStopRequest(): void {
+    if (this.#isAskedToStop) return;
+    this.#isAskedToStop = true;
+    this.#siblings.withdraw();
+    this.#instance?.markClosing();
+    void this.#leaveUnlessPassedOn();
+  }
+
+  async prepareExit(): Promise<void> {
+    await this.#awaitNode();
+    await this.#instance?.refreshList();
+  }
+
+  startExit(): () => boolean {
+    // An error of the program's `log` must not change how the process ends.
+    const log = (level: LogLine["level"], message: string): void => {
+      try {
+        this.#log(level, message);
+      } catch {
+        // It cannot be reported.
+      }
+    };
+    try {
+      this.#siblings.withdraw();
+      const plan = this.#instance?.exitPlan() ?? null;
+      if (plan !== null) return startExitThread(plan, log);
+    } catch (cause) {
+      log("error", `this instance could not hand over: ${messageOf(cause)}`);
+    }
+    return () => true;
+  }
+
+  /** A sibling that stays takes the node over later, but it may yet be asked to stop too. */
+  async #leaveUnlessPassedOn(): Promise<void> {
+    const { signal } = this.#stop;
+    while (!signal.aborted) {
+      const instance = this.#instance;
+      if (instance !== null && !(await this.#siblings.hasLiveOffer())) return instance.startLeaving();
+      await sleep(retryMs, signal, { background: true });
+    }
+  }
+
+  /** Waits while this process starts the directory's node, or has to because the last owner relies on it. */
+  async #awaitNode(): Promise<void> {
+    this.#siblings.withdraw();
+    const deadlineMs = performance.now() + takeOverMsMax;
+    const isPending = (): boolean => this.#instance?.isStarting ?? this.#siblings.isPassedOn;
+    while (this.#isReady && isPending() && performance.now() < deadlineMs) await sleep(retryMs / 10);
   }
 
   async #start(isTemporary: boolean): Promise<StartedInstance> {
@@ -91,8 +162,11 @@ export class AutoProcess {
     });
     let client: BalsaClient | undefined;
     const unsubscribe = onAbort(signal, () => void this.#stopAfterTasks(client));
+    const endParticipation = this.#checked.handOver ? onProcessEnd(this) : () => undefined;
     const stopped = withCleanup(this.#run(), async () => {
       unsubscribe();
+      endParticipation();
+      this.#siblings.withdraw();
       client?.close();
       if (isTemporary) await removeDirectory(data);
     });
@@ -102,7 +176,7 @@ export class AutoProcess {
     };
     try {
       await Promise.race([ready, stopped]);
-      this.#isReady = true;
+      this.#readyAtMs = Date.now();
       signal?.throwIfAborted();
       client = await makeClusterClient(this.#options, {
         seedSource: () => this.#instance?.endpoints ?? this.#owner?.endpoints ?? [],
@@ -130,7 +204,14 @@ export class AutoProcess {
 
   /** The client's tasks make way first, while the node can still commit that. */
   async #stopAfterTasks(client: BalsaClient | undefined): Promise<void> {
-    if (client !== undefined) await sleep(tasksStopMsMax, undefined, { until: stopTasksOf(client) });
+    this.isClosing = true;
+    this.#isAskedToStop = true;
+    this.#siblings.withdraw();
+    this.#instance?.markClosing();
+    if (client !== undefined) {
+      await sleep(tasksStopMsMax, undefined, { until: stopTasksOf(client) });
+      await this.#awaitNode();
+    }
     this.#stop.abort();
   }
 
@@ -161,6 +242,7 @@ export class AutoProcess {
   }
 
   async #followOwner(): Promise<void> {
+    if (this.#isReady && this.#nodeObstacle === null) this.#siblings.offer();
     this.#owner = (await this.#directory.readOwner()) ?? this.#owner;
     if (this.#isReady) return;
     const owner = this.#owner;
@@ -176,6 +258,7 @@ export class AutoProcess {
       );
     }
     this.#log("info", `another process runs the instance in ${this.#directory.root}: this one is a client`);
+    if (this.#nodeObstacle === null) this.#siblings.offer();
     this.#onReady(owner);
   }
 
@@ -202,8 +285,13 @@ export class AutoProcess {
       record,
       list,
       credentials,
+      siblings: this.#siblings,
+      nodeObstacle: this.#nodeObstacle,
+      startedAtMs: this.#startedAtMs,
+      readyAtMs: this.#readyAtMs,
       onReady: this.#onReady,
     });
+    if (this.#isAskedToStop) this.#instance.markClosing();
     try {
       await this.#instance.run(this.#stop.signal);
     } finally {
@@ -230,6 +318,17 @@ export class AutoProcess {
 
   #log(level: LogLine["level"], message: string): void {
     this.#options.log({ level, actor: "main", message, fields: {} });
+  }
+}
+
+/** Why this process cannot run a node; null if it can. It can still be a client of five voters. */
+function obstacleToNode(): StartError | null {
+  try {
+    loadLevel();
+    return null;
+  } catch (cause) {
+    if (cause instanceof StartError) return cause;
+    throw cause;
   }
 }
 

@@ -18,10 +18,11 @@ import type { AutoOptions } from "./options.ts";
 export interface CheckedOptions {
   readonly cluster: Omit<InstanceOptions, "httpAddr" | "raftAddr">;
   readonly peers: PeerSource;
+  readonly handOver: boolean;
   readonly node: StartOptions;
 }
 
-const ownNames = ["name", "peers", "expect", "dropAfter", "found"];
+const ownNames = ["name", "peers", "expect", "dropAfter", "found", "standbys", "handOver"];
 
 /** Throws a StartError that names the option. Undefined options count as omitted. */
 export function checkAutoOptions(options: AutoOptions): CheckedOptions {
@@ -33,13 +34,25 @@ export function checkAutoOptions(options: AutoOptions): CheckedOptions {
     if (options[option] === undefined) continue;
     throw new StartError(`auto does not take ${option}: each instance names its node, and founds or joins by itself`);
   }
-  const { name, peers, expect = 3, dropAfter = "30s", found = true, secret, ...others } = options;
+  const {
+    name,
+    peers,
+    expect = 3,
+    dropAfter = "30s",
+    found = true,
+    standbys = 5,
+    handOver = true,
+    secret,
+    ...others
+  } = options;
   const node: StartOptions = { ...others, ...(secret !== undefined && { secret }) };
   checkNodeOptions(node, { caller: "auto", names: ownNames });
   if (typeof name !== "string" || !/^[^\p{Cc}]{1,128}$/u.test(name))
     reject("name", name, 'a text of 1 to 128 characters, as "shop"');
   if (![1, 3, 5].includes(expect)) reject("expect", expect, "1, 3 or 5");
   if (typeof found !== "boolean") reject("found", found, "true or false");
+  if (typeof handOver !== "boolean") reject("handOver", handOver, "true or false");
+  if (![0, 1, 2, 3, 4, 5].includes(standbys)) reject("standbys", standbys, "a whole number from 0 to 5");
   const dropAfterMs = typeof dropAfter === "string" ? parseDurationMs(dropAfter) : dropAfter;
   if (dropAfterMs === undefined || !Number.isSafeInteger(dropAfterMs) || dropAfterMs <= 0)
     reject("dropAfter", dropAfter, 'a time above 0, as "30s"');
@@ -56,7 +69,7 @@ export function checkAutoOptions(options: AutoOptions): CheckedOptions {
       'with tokens: "required", auto needs a secret, or tls and peerTls: a new cluster has no token that its instances could use',
     );
   }
-  return { cluster: { name, expect, dropAfterMs, found }, peers: source, node };
+  return { cluster: { name, expect, dropAfterMs, found, standbys }, peers: source, handOver, node };
 }
 
 /** Throws a StartError if one of the addresses is outside loopback, and the options leave a port open. */

@@ -9,10 +9,16 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { describeValue } from "../options/expectation.ts";
 import { resolvePeers } from "./dns.ts";
 
+/** Without a port, only SRV records are read. */
+export interface DnsSource {
+  readonly kind: "dns";
+  readonly host: string;
+  readonly port: number | undefined;
+}
+
 export type PeerSource =
   | { readonly kind: "list"; readonly addresses: readonly string[] }
-  /** Without a port, only SRV records are read. */
-  | { readonly kind: "dns"; readonly host: string; readonly port: number | undefined }
+  | DnsSource
   | { readonly kind: "function"; readonly read: () => unknown };
 
 const dnsPattern = /^dns:([\w.-]{1,253})(?::(\d{1,5}))?$/;
@@ -58,9 +64,10 @@ export class PeerList {
   #readAtMs = this.#changedAtMs;
   #reading: Promise<void> | null = null;
 
-  constructor(source: PeerSource) {
+  /** `known` stays in use until a read succeeds. */
+  constructor(source: PeerSource, known: readonly string[] = []) {
     this.#source = source;
-    this.#addresses = source.kind === "list" ? source.addresses : [];
+    this.#addresses = source.kind === "list" ? source.addresses : known;
   }
 
   /** The result of the last successful read. */
@@ -70,6 +77,10 @@ export class PeerList {
 
   get isFixed(): boolean {
     return this.#source.kind === "list";
+  }
+
+  get dnsSource(): DnsSource | undefined {
+    return this.#source.kind === "dns" ? this.#source : undefined;
   }
 
   /** For how long all reads have given this list. Time since the last read does not count. */
@@ -94,6 +105,18 @@ export class PeerList {
       this.#reading = null;
     });
     return this.#reading;
+  }
+
+  /** For a process that exits: only a function that returns its list at once can still change it. */
+  refreshNow(): void {
+    if (this.#source.kind !== "function") return;
+    try {
+      const result = this.#source.read();
+      if (Array.isArray(result)) this.#addresses = normalizeList(result);
+      else Promise.resolve(result).catch(() => undefined);
+    } catch (cause) {
+      this.#failure = cause;
+    }
   }
 
   async #read(): Promise<void> {

@@ -10,15 +10,16 @@ import { readIdentity } from "../../storage/directory/data-directory.ts";
 import { requireReadable } from "../../storage/directory/readable.ts";
 import { findLostIdentity } from "../../storage/log/lost-identity.ts";
 import { isTestRunner } from "../host/process.ts";
-import type { ManagedOptions, Observation } from "../join/managed-member.ts";
+import { type ManagedOptions, type MemberContact, type Observation, unobserved } from "../join/managed-member.ts";
 import type { NodeOptions } from "../options/options.ts";
 import type { RunningNode } from "../running-node.ts";
 import { type NodeEnvironment, startNodeIn } from "../start-node-in.ts";
-import type { InstanceRecord, NodeView } from "./decide/instance.ts";
+import { assumedClusterVersion, type InstanceRecord, type NodeView } from "./decide/instance.ts";
 import type { InstanceDirectory } from "./directory.ts";
 
 export interface NodeHost {
   readonly environment: NodeEnvironment;
+  readonly standbysMax: number;
   /** The options of the next start. */
   options(): NodeOptions;
   peerUrls(): readonly string[];
@@ -28,35 +29,40 @@ export interface NodeHost {
   onChange(): void;
 }
 
-const unobserved: Observation = {
-  state: "joining",
-  hasLeader: false,
-  toleratesLoss: false,
-  freeSlots: 0,
-  policy: null,
-  members: [],
-};
+/** How the first start creates the node. */
+export interface Creation extends Pick<ManagedOptions, "displaces"> {
+  readonly identity: NonNullable<ManagedOptions["identity"]>;
+  readonly asStandby?: boolean;
+}
 
 export class HostedNode {
   readonly id: string;
   readonly clusterId: string;
   /** The latest observation of the running node. */
   observation: Observation = unobserved;
+  /** Whether the node was last known as a standby, or was created to become one. */
+  isStandby: boolean;
+  /** Whether it has never caught up, and so holds nothing that a quorum relies on. */
+  isNew: boolean;
   readonly #host: NodeHost;
+  #isAccepted = false;
+  #isLeaving = false;
   /** Used for the first start only: on a directory that was lost since, the node could vote twice. */
-  #identity: ManagedOptions["identity"];
+  #creation: Creation | undefined;
   #running: RunningNode | null = null;
   #failure: { readonly cause: unknown } | null = null;
   #report: InstanceReport | null = null;
   #publishing: Promise<void> = Promise.resolve();
   #published = "";
 
-  /** With `identity`, the first start creates the node. */
-  constructor(host: NodeHost, ids: { nodeId: string; clusterId: string }, identity?: ManagedOptions["identity"]) {
+  /** With `creation`, the first start creates the node. */
+  constructor(host: NodeHost, ids: { nodeId: string; clusterId: string }, creation?: Creation) {
     this.id = ids.nodeId;
     this.clusterId = ids.clusterId;
     this.#host = host;
-    this.#identity = identity;
+    this.#creation = creation;
+    this.isStandby = creation?.asStandby === true;
+    this.isNew = creation !== undefined;
   }
 
   /**
@@ -90,8 +96,14 @@ export class HostedNode {
   }
 
   get view(): NodeView {
-    const { state, hasLeader, toleratesLoss, freeSlots } = this.observation;
-    return { clusterId: this.clusterId, state, hasLeader, toleratesLoss, freeSlots };
+    const { policy, members, isShortOfSpace, ...shown } = this.observation;
+    const voters = members.flatMap(({ role, raftAddr }) => (role === "voter" ? [raftAddr] : []));
+    return { ...shown, clusterId: this.clusterId, id: this.id, voters, isAccepted: this.#isAccepted };
+  }
+
+  /** Undefined unless the node runs. */
+  get contact(): MemberContact | undefined {
+    return this.#running?.contact;
   }
 
   /** Throws once, if the node has failed since the last call. */
@@ -104,11 +116,12 @@ export class HostedNode {
   /** `signal` cancels only the start. */
   async start(signal: AbortSignal): Promise<void> {
     const host = this.#host;
-    const identity = this.#identity;
-    const managed = { peerUrls: () => host.peerUrls(), ...(identity !== undefined && { identity }) };
+    const limits = { standbysMax: host.standbysMax, clusterVersionLimit: assumedClusterVersion };
+    const managed = { ...this.#creation, limits, peerUrls: () => host.peerUrls() };
     const node = await startNodeIn({ ...host.environment, managed }, { ...host.options(), id: this.id, signal });
-    this.#identity = undefined;
+    this.#creation = undefined;
     this.#running = node;
+    if (this.#isLeaving) node.managed?.startLeaving();
     this.#published = "";
     node.closed.catch((cause: unknown) => {
       if (this.#running !== node) return;
@@ -131,17 +144,34 @@ export class HostedNode {
     });
   }
 
+  /** Like `publish`, but needs no further iteration of the event loop. */
+  publishNow(report: InstanceReport): void {
+    this.#report = report;
+    this.#running?.setInstance(report).catch(() => undefined);
+  }
+
   /** Updates `observation`. */
   async observe(): Promise<void> {
     const node = this.#running;
     const observation = await node?.managed?.observe();
     if (observation === undefined || this.#running !== node) return;
-    // A voter lists members, so this is a status request that timed out.
-    if (this.observation.state === "voter" && observation.state === "joining" && observation.members.length === 0)
-      return;
+    const { state, isCaughtUp, members } = observation;
+    if (state === "voter" || state === "standby") this.isStandby = state === "standby";
+    this.isNew &&= !isCaughtUp && state !== "voter";
+    const hasOtherVoter = members.some(({ id, role }) => id !== this.id && role === "voter");
+    const isListedHere = members.some(
+      ({ id, raftAddr }) => id === this.id && raftAddr === node?.contact.localNode.raftAddr,
+    );
+    this.#isAccepted ||= isCaughtUp && hasOtherVoter && isListedHere;
     const isChanged = JSON.stringify(observation) !== JSON.stringify(this.observation);
     this.observation = observation;
     if (isChanged) this.#host.onChange();
+  }
+
+  /** Has the leader remove this node when it can, also after a restart. */
+  startLeaving(): void {
+    this.#isLeaving = true;
+    this.#running?.managed?.startLeaving();
   }
 
   /** Resolves with true once the node's removal is committed, and with false if `signal` aborts first. */
@@ -152,6 +182,7 @@ export class HostedNode {
   async stop(): Promise<void> {
     const node = this.#running;
     this.#forget();
+    this.#isAccepted = false;
     await node?.close();
   }
 

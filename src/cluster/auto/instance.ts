@@ -6,10 +6,12 @@
 
 import { randomBytes } from "node:crypto";
 import type { InstanceReport } from "../../actors/runtime/context.ts";
+import { isLoopback, parseAddress } from "../../base/address/address.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { removeDurably } from "../../storage/disk/files.ts";
+import { clusterVersionMax } from "../../storage/format/cluster-version.ts";
 import { RemovedError } from "../heal/lost-member.ts";
 import { isLoss, operatorErrorIn } from "../host/end-cause.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
@@ -17,14 +19,20 @@ import { isTestRunner } from "../host/process.ts";
 import { etcdListenOf, localUrl } from "../options/addresses.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
 import type { NodeEnvironment } from "../start-node-in.ts";
+import { twinOf } from "./decide/copies.ts";
 import { alarmOf, decide, statusOf } from "./decide/decide.ts";
+import type { DepartingNode } from "./decide/departure.ts";
 import { awaitsOtherVoters, votersMax } from "./decide/founding.ts";
-import type { Action, InstanceOptions, InstanceRecord, Poll, Situation } from "./decide/instance.ts";
-import { listStableMs } from "./decide/survey.ts";
+import type { Action, InstanceOptions, InstanceRecord, Poll, ProcessView, Situation } from "./decide/instance.ts";
+import { slotReservedMs } from "./decide/slots.ts";
+import { latestStatus, listStableMs } from "./decide/survey.ts";
+import { clusterVersionLimit, versionError } from "./decide/versions.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
 import type { PeerList } from "./discovery.ts";
+import type { ExitPlan } from "./hand-over/exit-thread.ts";
+import { isOwnPoll, leave, type OwnProcess, pollOthers } from "./hand-over/leave.ts";
+import type { Siblings } from "./hand-over/siblings.ts";
 import { HostedNode, type NodeHost } from "./hosted-node.ts";
-import { leave } from "./leave.ts";
 import { Polls } from "./polls.ts";
 import { StatusServer } from "./status-server.ts";
 import { WaitLog } from "./wait-log.ts";
@@ -39,6 +47,12 @@ export interface InstanceConfig {
   readonly record: InstanceRecord;
   readonly list: PeerList;
   readonly credentials: NodeCredentials;
+  readonly siblings: Siblings;
+  /** Why this process cannot run a node; null if it can. */
+  readonly nodeObstacle: StartError | null;
+  /** When `auto` was called and when it resolved, by the wall clock. A process that takes over has resolved before. */
+  readonly startedAtMs: number;
+  readonly readyAtMs: number | null;
   /** Called once, when `auto` may resolve. */
   readonly onReady: (owner: Owner) => void;
 }
@@ -47,22 +61,41 @@ export interface InstanceConfig {
 const eagerMs = 5_000;
 const listReadMs = 250;
 const retryMsMax = 30_000;
+/** How long an instance stays a plain client after it has failed as a standby. */
+const standbyBackoffMs = 600_000;
+/** How long an instance that refuses to start keeps showing its node's identity, so that the other copy stops too. */
+const haltShownMs = 3_000;
+const emptyClusterWarning =
+  "It starts empty, because no listed instance knows a cluster. If this is not the first deploy, the earlier data is " +
+  "not here. `found: false` forbids this";
 const noEtcdPortWarning =
-  `etcd's port (--etcd) stays closed while this instance is a client: at most ${votersMax} instances run a node. ` +
+  `etcd's port (--etcd) stays closed while this instance has no node: only voters and standbys run a node. ` +
   "Give etcd's clients the addresses of all instances";
 
 export class Instance implements NodeHost {
   readonly environment: NodeEnvironment;
+  readonly standbysMax: number;
   readonly #config: InstanceConfig;
   readonly #polls: Polls;
   readonly #server: StatusServer;
-  readonly #waitLog = new WaitLog((text) => this.#log(this.#isReady ? "warn" : "info", `waiting: ${text}`));
+  readonly #waitLog = new WaitLog((text) => this.#log(this.#waitLevel, `waiting: ${text}`));
+  readonly #versionLog = new WaitLog((text) => this.#log("error", text));
   readonly #alarmLog = new WaitLog((text) => this.#log("error", `alarm: ${text}`));
   #record: InstanceRecord;
   #node: HostedNode | null = null;
   #isNewcomer = true;
   #isReady = false;
-  #isClosing = false;
+  #process: ProcessView;
+  /** The polls when the instance was asked to stop; null until then. */
+  #pollsAtStop: readonly Poll[] | null = null;
+  /** Why the node was stopped for good, and when. */
+  #halt: { readonly message: string; readonly atMs: number } | null = null;
+  #hasLoopEnded = false;
+  #hasLeft = false;
+  #hasStepped = false;
+  readonly #startedAtMs = performance.now();
+  #twinSeenAtMs: number | null = null;
+  #standbyFailedAtMs = Number.NEGATIVE_INFINITY;
   #waitsFor: string | null = "the instance is starting";
   /** The addresses of the members, while this instance is a client. */
   #memberAddresses: readonly string[] = [];
@@ -78,7 +111,11 @@ export class Instance implements NodeHost {
   constructor(config: InstanceConfig) {
     this.environment = config.environment;
     this.#config = config;
+    this.standbysMax = config.cluster.standbys;
     this.#record = config.record;
+    const { startedAtMs, readyAtMs, nodeObstacle } = config;
+    const mode = nodeObstacle === null ? "staying" : "clientOnly";
+    this.#process = { processId: randomBytes(16).toString("hex"), mode, startedAtMs, readyAtMs, clusterVersionMax };
     this.#polls = new Polls(config.credentials, () => this.onChange());
     this.#server = new StatusServer(config.options, config.credentials, () => this.#report());
   }
@@ -87,10 +124,15 @@ export class Instance implements NodeHost {
     return this.#node?.observation.state === "voter" ? "voter" : "client";
   }
 
+  /** Whether a node from the directory is yet to run. Until it does, nothing can hand its vote over. */
+  get isStarting(): boolean {
+    return !this.#hasStepped || (this.#node?.isRunning === true && this.#node.observation.clusterVersion === 0);
+  }
+
   /** The URLs at which nodes of this cluster were last seen, this instance's own first. */
   get endpoints(): readonly string[] {
     const seen = this.#nodePolls().map(({ status }) => status.httpAddr);
-    const own = this.#node === null ? [] : [this.#config.cluster.httpAddr];
+    const own = this.#node === null || this.#halt !== null ? [] : [this.#config.cluster.httpAddr];
     return [...new Set([...own, ...seen, ...this.#memberAddresses])].map((address) => this.#polls.urlOf(address));
   }
 
@@ -109,17 +151,62 @@ export class Instance implements NodeHost {
           await this.#step(signal);
           if (this.#waitsFor === null) failures = 0;
         } catch (cause) {
+          this.#hasStepped = true;
           if (!signal.aborted) await this.#recover(cause, failures++, signal);
         }
       }
-      this.#isClosing = true;
+      this.markClosing();
+      this.#hasLoopEnded = true;
       await this.#server.close();
       await this.#leave();
     } finally {
+      this.#hasLeft = true;
       this.#polls.close();
       await this.#server.close();
       await this.#node?.stop();
     }
+  }
+
+  /** From now on the instance takes no slot, and its peers do not count on it. */
+  markClosing(): void {
+    this.#pollsAtStop ??= this.#otherPolls();
+    if (this.#process.mode === "staying") this.#process = { ...this.#process, mode: "closing" };
+    this.#node?.publishNow(this.#report());
+    this.onChange();
+  }
+
+  /** Has the leader remove the node as soon as it can. The instance then goes on as a client. */
+  startLeaving(): void {
+    this.markClosing();
+    if (twinOf(this.#situation()) === undefined) this.#node?.startLeaving();
+  }
+
+  /** What a thread needs to hand over while the process exits; null if there is nothing to hand over. */
+  exitPlan(): ExitPlan | null {
+    const { list, credentials, options, environment, directory } = this.#config;
+    list.refreshNow();
+    this.markClosing();
+    const [departing, contact] = [this.#departing(), this.#node?.contact];
+    if (departing === null || contact === undefined) return null;
+    const polls = this.#currentPolls();
+    const isAlone = this.#node?.observation.members.length === 1 && this.#otherPolls().length === 0;
+    if (isAlone && list.dnsSource === undefined) return null;
+    return {
+      departing,
+      contact,
+      polls,
+      own: this.#own,
+      dns: list.dnsSource,
+      tls: { http: credentials.of("http"), peer: credentials.of("peer") },
+      nodeToken: options.nodeToken,
+      nodeTokenFile: environment.nodeTokenFile,
+      root: directory.root,
+    };
+  }
+
+  /** Reads the list once more. A function of the program cannot be awaited while the process exits. */
+  async refreshList(): Promise<void> {
+    await sleep(listReadMs, undefined, { until: this.#config.list.refresh() });
   }
 
   options(): NodeOptions {
@@ -128,7 +215,7 @@ export class Instance implements NodeHost {
 
   /** The other nodes of this cluster; all other instances while none has responded. */
   peerUrls(): readonly string[] {
-    const isOther = ({ address }: Poll): boolean => !this.#isOwn(address);
+    const isOther = (poll: Poll): boolean => !isOwnPoll(poll, this.#own);
     const nodes = this.#nodePolls().filter(isOther);
     return (nodes.length > 0 ? nodes : this.#currentPolls().filter(isOther)).map(({ address }) =>
       this.#polls.urlOf(address),
@@ -148,7 +235,7 @@ export class Instance implements NodeHost {
     this.#changedAtMs = performance.now();
     this.#wake();
     // The loop has ended, but clients must still see the slot that this instance frees.
-    if (this.#isClosing) this.#node?.publish(this.#report());
+    if (this.#hasLoopEnded) this.#node?.publish(this.#report());
   }
 
   async #step(signal: AbortSignal): Promise<void> {
@@ -157,12 +244,20 @@ export class Instance implements NodeHost {
     });
     this.#node?.throwIfFailed();
     const situation = this.#situation();
-    const action = this.#delayJoin(delayFounding(decide(situation), situation));
+    this.#twinSeenAtMs = twinOf(situation) === undefined ? null : (this.#twinSeenAtMs ?? performance.now());
+    const action = this.#decide(situation);
     if (action.kind === "reject") throw new StartError(action.message);
     // The record follows a node only once that has started, and thus exists on disk.
-    if (this.#node?.isRunning === false) return await this.#startNode(this.#node, signal);
-    if (this.#node === null && action.kind !== "found" && action.kind !== "join") await this.#server.open();
+    if (this.#node?.isRunning === false && this.#halt === null) return await this.#startNode(this.#node, signal);
+    if (!this.#hasStepped) this.#config.siblings.confirmTakeOver();
+    this.#hasStepped = true;
+    if (this.#node?.isRunning !== true && action.kind !== "found" && action.kind !== "join") await this.#server.open();
     this.#alarmLog.update(alarmOf(situation));
+    this.#versionLog.update(versionError(situation));
+    if (this.#node?.observation.state === "standby" && this.#node.observation.isShortOfSpace) {
+      this.#giveUpStandby("its disk is nearly full");
+      this.#node.startLeaving();
+    }
     this.#refresh();
     switch (action.kind) {
       case "write":
@@ -172,6 +267,8 @@ export class Instance implements NodeHost {
         return this.#createNode(action);
       case "retire":
         return await this.#retire();
+      case "halt":
+        return await this.#haltNode(action.message);
       case "client":
         this.#memberAddresses = action.addresses;
         break;
@@ -183,13 +280,31 @@ export class Instance implements NodeHost {
     await sleep(this.pauseMs(), signal, { background: isTestRunner(), until: changed });
   }
 
-  /** Among more instances than slots, delays a join while peers are silent, so that clients start no threads. */
+  #decide(situation: Situation): Action {
+    if (this.#halt !== null) {
+      const { message, atMs } = this.#halt;
+      const isShown = performance.now() - atMs >= haltShownMs || twinOf(situation)?.mode !== "staying";
+      return !this.#isReady && isShown ? { kind: "reject", message } : { kind: "wait", reason: message };
+    }
+    const { nodeObstacle } = this.#config;
+    if (nodeObstacle !== null && !this.#isReady && needsNode(situation)) throw nodeObstacle;
+    return this.#delayJoin(delayFounding(decide(situation), situation));
+  }
+
+  /**
+   * Among more instances than slots, delays a join while peers are silent, so that clients start no threads. A ready
+   * client also leaves a standby's slot to a newcomer that it has not seen yet.
+   */
   #delayJoin(action: Action): Action {
     const { addresses } = this.#config.list;
     const nowMs = performance.now();
     this.#slotSeenAtMs = action.kind === "join" ? (this.#slotSeenAtMs ?? nowMs) : null;
     if (action.kind !== "join" || addresses.length <= votersMax) return action;
-    if (nowMs - (this.#slotSeenAtMs ?? nowMs) >= this.#polls.slotDelayMs(addresses)) return action;
+    const delayMs = Math.max(
+      this.#polls.slotDelayMs(addresses),
+      action.asStandby && this.#isReady ? slotReservedMs : 0,
+    );
+    if (nowMs - (this.#slotSeenAtMs ?? nowMs) >= delayMs) return action;
     const waitsFor = this.#isReady ? null : "a peer that does not respond may be taking the free slot";
     return { kind: "client", addresses: action.addresses, waitsFor };
   }
@@ -198,7 +313,10 @@ export class Instance implements NodeHost {
     const { cluster, list } = this.#config;
     const nowMs = performance.now();
     return {
-      options: cluster,
+      options: nowMs - this.#standbyFailedAtMs < standbyBackoffMs ? { ...cluster, standbys: 0 } : cluster,
+      process: this.#process,
+      ageMs: nowMs - this.#startedAtMs,
+      twinAgeMs: nowMs - (this.#twinSeenAtMs ?? nowMs),
       record: this.#record,
       recordAgeMs: nowMs - this.#recordAtMs,
       polls: this.#currentPolls(),
@@ -214,6 +332,10 @@ export class Instance implements NodeHost {
     return this.#polls.of(this.#config.list.addresses);
   }
 
+  #otherPolls(): readonly Poll[] {
+    return this.#currentPolls().filter((poll) => !isOwnPoll(poll, this.#own));
+  }
+
   /** The peers that run a node of this cluster. */
   #nodePolls(): readonly Extract<Poll, { status: unknown }>[] {
     const { stage } = this.#record;
@@ -225,10 +347,14 @@ export class Instance implements NodeHost {
 
   #report(): InstanceReport {
     const situation = this.#situation();
-    const [status, alarm] = [statusOf(situation), alarmOf(situation)];
-    if (this.#isClosing) return { status: { ...status, wantsSlot: false }, alarm, waitsFor: "the instance is closing" };
+    const report = {
+      status: statusOf(situation),
+      alarm: alarmOf(situation),
+      clusterVersionLimit: clusterVersionLimit(situation),
+    };
+    if (this.#pollsAtStop !== null) return { ...report, waitsFor: "the instance is closing" };
     // A ready node has checks of its own. A client is ready while it sees a leader.
-    return { status, alarm, waitsFor: this.#isReady && this.#node !== null ? null : this.#waitsFor };
+    return { ...report, waitsFor: this.#isReady && this.#node?.isRunning === true ? null : this.#waitsFor };
   }
 
   /** Starts the reads and polls that are due. Their results wake the loop. */
@@ -247,8 +373,11 @@ export class Instance implements NodeHost {
       this.#polledAtMs = nowMs;
       // Instances without a node matter only to find a cluster, and to agree on who takes a free slot.
       const leading = this.#nodePolls().flatMap(({ status: { node } }) => (node?.hasLeader === true ? [node] : []));
-      const needsAll = leading.length === 0 || (this.#node === null && leading.some(({ freeSlots }) => freeSlots > 0));
-      void this.#polls.refresh(list.addresses, (poll) => needsAll || ("status" in poll && poll.status.node !== null));
+      const mayJoin = !this.#isReady || this.#slotSeenAtMs !== null || leading.some(({ freeSlots }) => freeSlots > 0);
+      const needsAll = leading.length === 0 || (this.#node === null && mayJoin);
+      // An address that has never responded may bring a copy of this directory, or an older release.
+      const isUrgent = (poll: Poll): boolean => needsAll || latestStatus(poll)?.node !== null;
+      void this.#polls.refresh(list.addresses, isUrgent);
     }
   }
 
@@ -270,12 +399,15 @@ export class Instance implements NodeHost {
         raftAddr: voter.raftAddr,
       }));
       const begin = { kind: "found", voters, policy: { expect, dropAfterMs } } as const;
-      this.#node = new HostedNode(this, { nodeId, clusterId }, { clusterId, incarnation, begin });
-      this.#log("info", `founding the cluster ${clusterId} as ${nodeId}, one of ${voters.length} voters`);
+      this.#node = new HostedNode(this, { nodeId, clusterId }, { identity: { clusterId, incarnation, begin } });
+      const text = `founding the cluster ${clusterId} as ${nodeId}, one of ${voters.length} voters`;
+      const isLocal = voters.every(({ httpAddr }) => isLoopback(parseAddress(httpAddr)?.host ?? ""));
+      this.#log(isLocal ? "info" : "warn", isLocal ? text : `${text}. ${emptyClusterWarning}`);
     } else {
-      const { clusterId, addresses } = action;
+      const { clusterId, addresses, asStandby, displaces } = action;
       const begin = { kind: "join", url: this.#polls.urlOf(addresses[0] ?? ""), learner: false } as const;
-      this.#node = new HostedNode(this, { nodeId, clusterId }, { clusterId, incarnation, begin });
+      const identity = { clusterId, incarnation, begin };
+      this.#node = new HostedNode(this, { nodeId, clusterId }, { identity, asStandby, displaces });
       this.#log("info", `joining the cluster ${clusterId} as ${nodeId}`);
     }
   }
@@ -294,29 +426,52 @@ export class Instance implements NodeHost {
 
   async #retire(): Promise<void> {
     const node = this.#node;
-    const hadNoSlot = node?.observation.state === "noFreeSlot";
+    const [state, twin] = [node?.observation.state, twinOf(this.#situation())];
+    const hadNoSlot = state === "noFreeSlot";
+    const isDisposable = hadNoSlot || (node?.isStandby === true && (state === "dropped" || node.isNew));
     await node?.stop();
     const path = await this.#config.directory.retireNode();
     this.#node = null;
     this.#isNewcomer = true;
     this.#announced = { role: "", owner: "" };
-    if (hadNoSlot) {
-      this.#noSlotAtMs = performance.now();
-      await removeDurably(path); // It was never a member, so it holds no data.
-    } else if (!this.#isClosing) {
-      this.#log("warn", `${node?.id} was dropped. Its files stay in ${path} until this instance is a voter again`);
+    if (hadNoSlot) this.#noSlotAtMs = performance.now();
+    // Such a node has never voted, so its files hold nothing that the voters lack.
+    if (isDisposable) await removeDurably(path);
+    else if (this.#pollsAtStop === null) {
+      const cause = twin === undefined ? "was dropped" : "is also run by another instance";
+      this.#log("warn", `${node?.id} ${cause}. Its files stay in ${path} until this instance has caught up again`);
     }
+  }
+
+  async #haltNode(message: string): Promise<void> {
+    this.#halt = { message, atMs: performance.now() };
+    this.#process = { ...this.#process, mode: "halted" };
+    if (this.#isReady) this.#log("error", message);
+    await this.#node?.stop();
+  }
+
+  #giveUpStandby(reason: string): void {
+    if (performance.now() - this.#standbyFailedAtMs < standbyBackoffMs) return;
+    this.#standbyFailedAtMs = performance.now();
+    this.#log("warn", `this instance holds no copy of the data, and goes on as a client: ${reason}`);
+  }
+
+  get #waitLevel(): LogLine["level"] {
+    const isCopying = this.#node?.isNew === true;
+    return this.#isReady && !isCopying && this.#pollsAtStop === null ? "warn" : "info";
   }
 
   /** Tells the log, the peers, the other processes on the directory and the program where the instance stands. */
   async #announce(waitsFor: string | null): Promise<void> {
-    const { cluster, options, directory, list, credentials, onReady } = this.#config;
+    const { cluster, options, directory, list, credentials, nodeObstacle, onReady } = this.#config;
     this.#waitLog.update([waitsFor, list.failure].filter((text) => text !== null).join("; ") || null);
     if (waitsFor === null) {
-      const { role, endpoints } = this;
+      const { endpoints } = this;
+      const role = this.#node?.observation.state ?? "client";
       if (role !== this.#announced.role) {
-        if (role === "voter") await directory.removeRetiredNodes();
+        if (this.#node !== null) await directory.removeRetiredNodes();
         this.#log("info", `this instance of "${cluster.name}" is a ${role}, at ${cluster.httpAddr}`);
+        if (nodeObstacle !== null) this.#log("warn", `this instance can never take over: ${nodeObstacle.message}`);
         if (this.#node === null && etcdListenOf(options) !== undefined) this.#log("warn", noEtcdPortWarning);
       }
       const { name, expect, httpAddr, raftAddr } = cluster;
@@ -326,6 +481,7 @@ export class Instance implements NodeHost {
       this.#announced = { role, owner: JSON.stringify(owner) };
       if (!this.#isReady) onReady(owner);
       this.#isReady = true;
+      this.#process = { ...this.#process, readyAtMs: this.#process.readyAtMs ?? Date.now() };
     }
     this.#waitsFor = waitsFor;
     this.#node?.publish(this.#report());
@@ -334,6 +490,10 @@ export class Instance implements NodeHost {
   /** Throws if the instance is not ready yet, unless a restart resyncs the node. Otherwise waits before a retry. */
   async #recover(cause: unknown, failures: number, signal: AbortSignal): Promise<void> {
     const message = operatorErrorIn(cause);
+    if (this.#node?.isStandby === true && this.#node.isNew && !this.#node.isRunning) {
+      this.#giveUpStandby(message ?? messageOf(cause));
+      return await this.#retire();
+    }
     if (!this.#isReady && !isLoss(cause)) throw message === undefined ? cause : new StartError(message, { cause });
     const pauseMs = Math.min(250 * 2 ** failures, retryMsMax);
     this.#waitsFor = message ?? messageOf(cause);
@@ -341,35 +501,51 @@ export class Instance implements NodeHost {
     await sleep(pauseMs, signal, { background: isTestRunner() });
   }
 
-  async #leave(): Promise<void> {
+  /** Null if no node runs, or if leaving could remove the member that another copy of the directory runs. */
+  #departing(): DepartingNode | null {
     const node = this.#node;
-    if (node === null || !node.isRunning) return;
+    if (node === null || !node.isRunning || this.#hasLeft) return null;
+    if (!node.view.isAccepted && twinOf(this.#situation()) !== undefined) return null;
     const { cluster, options, list } = this.#config;
-    node.publish(this.#report());
-    const reason = await leave({
-      ...cluster,
-      node,
+    return {
+      name: cluster.name,
+      expect: cluster.expect,
+      nodeId: node.id,
+      clusterId: node.clusterId,
       electionTimeoutMs: options.tickMs * options.electionTimeoutTicks,
-      poll: async () => {
-        // A peer or a list that hangs must not delay the shutdown.
-        await sleep(listReadMs, undefined, { until: list.refresh() });
-        await sleep(listReadMs, undefined, { until: this.#polls.refresh(list.addresses) });
-        return this.#currentPolls().filter(({ address }) => !this.#isOwn(address));
-      },
-    });
-    this.#log("info", reason === null ? `${node.id} has left its cluster` : `${node.id} stays a member: ${reason}`);
-    if (reason === null) await this.#retire();
+      usesDns: list.dnsSource !== undefined,
+      polls: this.#pollsAtStop ?? [],
+    };
   }
 
-  #isOwn(address: string): boolean {
-    const [poll] = this.#polls.of([address]);
-    const isOwnStatus = poll !== undefined && "status" in poll && poll.status.id === this.#record.id;
-    return isOwnStatus || address === this.#config.cluster.httpAddr;
+  async #leave(): Promise<void> {
+    const [node, departing] = [this.#node, this.#departing()];
+    if (node === null || departing === null) return;
+    const { list, siblings } = this.#config;
+    const hasLeft = await leave(departing, {
+      node,
+      siblings,
+      poll: () => pollOthers(list, this.#polls, this.#own),
+      log: (level, message) => this.#log(level, message),
+    });
+    this.#hasLeft = true;
+    if (hasLeft) await this.#retire();
+  }
+
+  get #own(): OwnProcess {
+    return { processId: this.#process.processId, httpAddr: this.#config.cluster.httpAddr };
   }
 
   #log(level: LogLine["level"], message: string): void {
     this.#config.options.log({ level, actor: "main", message, fields: {} });
   }
+}
+
+/** Whether an instance would have to run a node: to found a cluster, or because a voter's slot is free. */
+function needsNode({ record, polls }: Situation): boolean {
+  const statuses = polls.flatMap((poll) => ("status" in poll ? [poll.status] : []));
+  if (record.stage.kind === "settled") return statuses.some(({ node }) => (node?.freeSlots ?? 0) > 0);
+  return polls.every((poll) => !("isPending" in poll)) && statuses.every(({ stage }) => stage.kind !== "settled");
 }
 
 function delayFounding(action: Action, situation: Situation): Action {

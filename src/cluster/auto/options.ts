@@ -21,6 +21,13 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   readonly dropAfter?: string | number | undefined;
   /** `false` forbids founding a cluster. Default: true. */
   readonly found?: boolean | undefined;
+  /** How many instances beside five voters hold a copy of the data, from 0 to 5. Default: 5. */
+  readonly standbys?: number | undefined;
+  /**
+   * Whether a voter hands its vote over when the process ends without a finished `close()`: on `process.exit()`, an
+   * uncaught exception, SIGTERM or SIGINT. Default: true.
+   */
+  readonly handOver?: boolean | undefined;
   /** What `balsa secret` prints. Of a list, the first signs and all are trusted. */
   readonly secret?: string | readonly string[] | undefined;
 }
@@ -29,7 +36,7 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
 export interface AutoInstance extends AsyncDisposable {
   /** A client of the cluster, which follows the members' addresses. Closed with the instance. */
   readonly client: BalsaClient;
-  /** Whether this process runs a voting node now. */
+  /** Whether this process runs a voting node now. A standby is a `client`. */
   readonly role: "voter" | "client";
   /**
    * Leaves the cluster and stops. A voter that cannot be spared, or is not removed within 20 s, stays a member.

@@ -17,6 +17,7 @@ import type { NodeCredentials } from "../host/node-credentials.ts";
 import { detailOf, exchangeJson } from "../join/http-exchange.ts";
 import { parseStatus } from "./decide/format.ts";
 import type { Poll } from "./decide/instance.ts";
+import { latestStatus } from "./decide/survey.ts";
 
 export const statusPath = "/cluster/instance";
 /** A peer counts as silent after this time. Its request continues until `requestTimeoutMs`. */
@@ -52,15 +53,18 @@ export class Polls {
   #addresses: readonly string[] = [];
   #rotation = 0;
 
-  /** `onChange` is called when a result differs from the previous one of its address. */
-  constructor(credentials: Pick<NodeCredentials, "of">, onChange: () => void) {
+  /** `onChange` is called when a result differs from the previous one of its address. `known` are earlier results. */
+  constructor(credentials: Pick<NodeCredentials, "of">, onChange: () => void, known: readonly Poll[] = []) {
+    for (const poll of known) this.#latest.set(poll.address, poll);
     this.#agents = new NodeAgents((port) => credentials.of(port), { keepAlive: true });
     this.#onChange = onChange;
   }
 
   /** The latest result for each of these addresses. */
   of(addresses: readonly string[]): readonly Poll[] {
-    return addresses.map((address) => this.#latest.get(address) ?? { address, failure: "has not responded yet" });
+    return addresses.map(
+      (address) => this.#latest.get(address) ?? { address, failure: "has not responded yet", isPending: true },
+    );
   }
 
   urlOf(address: string): string {
@@ -109,9 +113,12 @@ export class Polls {
     this.#record(poll);
   }
 
-  #record(poll: Poll): void {
-    if (!this.#addresses.includes(poll.address)) return;
-    const isChanged = JSON.stringify(poll) !== JSON.stringify(this.#latest.get(poll.address));
+  #record(result: Poll): void {
+    if (!this.#addresses.includes(result.address)) return;
+    const previous = this.#latest.get(result.address);
+    const last = previous && latestStatus(previous);
+    const poll = "status" in result || last === undefined ? result : { ...result, last };
+    const isChanged = JSON.stringify(poll) !== JSON.stringify(previous);
     this.#latest.set(poll.address, poll);
     if ("status" in poll) this.#seekers[poll.status.wantsSlot ? "add" : "delete"](poll.address);
     if (isChanged) this.#onChange();

@@ -43,6 +43,8 @@ export interface ListedMember {
   readonly role: "voter" | "learner";
   /** Whether it is a learner that will be promoted once it has caught up. */
   readonly joining: boolean;
+  /** Whether such a learner also waits for a voter's slot, which may never be free. */
+  readonly standby?: boolean;
   /** Whether it responded to the leader within an election timeout. */
   readonly healthy: boolean;
   /** Null if no leader responded. */
@@ -56,7 +58,7 @@ export function obstacleFor(id: string, members: readonly ListedMember[]): strin
   if (others.every(({ matchIndex }) => matchIndex === null)) return "no leader responds";
   if (own?.healthy === true) return `the leader still reaches a process with the id ${id}`;
   // A learner that does not respond may never catch up. It is in no quorum, so the check below does not depend on it.
-  const joining = others.find((member) => member.joining && member.healthy);
+  const joining = others.find((member) => member.joining && member.standby !== true && member.healthy);
   if (joining !== undefined) return `${joining.id} is catching up, and one member at a time is resynced`;
   const voters = members.filter(({ role }) => role === "voter");
   const unresponsive = others.filter(({ role, healthy }) => role === "voter" && !healthy);
@@ -217,13 +219,16 @@ function hasLeader({ members }: MemberListing): boolean {
 }
 
 function listedOf(value: unknown): ListedMember {
-  const { id, httpAddr, raftAddr, role, joining, healthy, matchIndex } = value as Readonly<Record<string, unknown>>;
+  const { id, httpAddr, raftAddr, role, joining, standby, healthy, matchIndex } = value as Readonly<
+    Record<string, unknown>
+  >;
   return {
     id: String(id),
     httpAddr: String(httpAddr),
     raftAddr: String(raftAddr),
     role: role === "voter" ? "voter" : "learner",
     joining: joining === true,
+    standby: standby === true,
     healthy: healthy === true,
     matchIndex: typeof matchIndex === "number" ? matchIndex : null,
   };

@@ -11,6 +11,7 @@ import type { MemberIntent } from "../../actors/ingress/request.ts";
 import { joinSignals } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import type { RaftOptions } from "../../raft/options.ts";
 import type { Policy } from "../../raft/types.ts";
 import type { DirectoryIdentity } from "../../storage/directory/data-directory.ts";
 import { type AnnounceDependencies, dialMovedPeers, discoverMembers, type NodeLocation } from "./announce.ts";
@@ -33,30 +34,66 @@ export interface ManagedOptions {
   readonly identity?: Omit<DirectoryIdentity, "nodeId">;
   /** The current URLs of other instances. */
   readonly peerUrls: () => readonly string[];
+  /** What applies while this node leads. */
+  readonly limits?: Pick<RaftOptions, "standbysMax" | "clusterVersionLimit">;
+  /** The standbys whose slot a joining node may take, in order of preference. */
+  readonly displaces?: readonly string[];
+}
+
+/** What another thread needs to act for this member. Plain data. */
+export interface MemberContact {
+  readonly localNode: NodeLocation;
+  readonly clusterId: string;
+  readonly own: NodeEndpoint;
+  readonly localToken: string;
 }
 
 export interface ObservedMember extends MemberEndpoints {
   readonly role: "voter" | "learner";
   readonly healthy: boolean;
   readonly leaving: boolean;
-  /** It votes or is about to, and is not leaving. */
+  readonly standby: boolean;
+  /** It votes or waits to, and is not leaving. */
   readonly holdsSlot: boolean;
 }
 
 export interface Observation {
   /** `dropped` and `noFreeSlot` are final. The node keeps running until it is closed. */
-  readonly state: "joining" | "voter" | "dropped" | "noFreeSlot";
+  readonly state: "joining" | "standby" | "voter" | "dropped" | "noFreeSlot";
   readonly hasLeader: boolean;
+  /** This node is a voter or a standby whose state is recent. */
+  readonly isCaughtUp: boolean;
+  readonly isShortOfSpace: boolean;
+  /** 0 until this node has responded. */
+  readonly clusterVersion: number;
   /** This node is a ready voter, and the healthy voters would still be a quorum without any one of them. */
   readonly toleratesLoss: boolean;
-  /** How many newcomers the leader would probably admit; 0 without a leader. */
+  /** How many newcomers the leader would probably admit as voters; 0 without a leader. */
   readonly freeSlots: number;
+  /** The healthy members that hold the slot of a voter or a standby; null without a leader. */
+  readonly heldSlots: number | null;
   /** Null until this node has applied its first configuration. */
   readonly policy: Policy | null;
   readonly members: readonly ObservedMember[];
 }
 
-export interface ManagedDependencies extends Omit<AnnounceDependencies, "peerUrls">, Pick<ManagedOptions, "peerUrls"> {
+/** What is known of a node that has not responded. */
+export const unobserved: Observation = {
+  state: "joining",
+  hasLeader: false,
+  isCaughtUp: false,
+  isShortOfSpace: false,
+  clusterVersion: 0,
+  toleratesLoss: false,
+  freeSlots: 0,
+  heldSlots: null,
+  policy: null,
+  members: [],
+};
+
+export interface ManagedDependencies
+  extends Omit<AnnounceDependencies, "peerUrls">,
+    Pick<ManagedOptions, "peerUrls" | "displaces"> {
   /** The URL to try first when joining; null for a founder. */
   readonly joinUrl: string | null;
   /** Whether the log is empty. A node with entries was admitted once, and never joins again. */
@@ -77,11 +114,14 @@ export class ManagedMember {
   readonly #failed = new Set<NodeEndpoint>();
   readonly #probes = new Map<NodeEndpoint, Promise<NodeEndpoint>>();
   #isDialling = false;
+  #observation = unobserved;
+  readonly #displaces: string[];
 
   constructor(localNode: NodeLocation, dependencies: ManagedDependencies) {
     this.#localNode = localNode;
     this.#dependencies = dependencies;
     this.#preferred = dependencies.joinUrl;
+    this.#displaces = [...(dependencies.displaces ?? [])];
     this.#logWaiting = withoutRepeats((reason) => dependencies.logMessage("info", reason));
   }
 
@@ -103,25 +143,37 @@ export class ManagedMember {
     }
   }
 
-  /**
-   * Marks this member as leaving. Resolves with true once it is no member, and with false if `signal` aborts or the
-   * node stops first. The mark stays until the node's next start.
-   */
-  async leave(signal: AbortSignal): Promise<boolean> {
+  /** Has this member marked as leaving. The mark stays until the node's next start. */
+  startLeaving(): void {
+    if (this.#intent === "leave") return;
     this.#intent = "leave";
     this.#interruption.abort();
+  }
+
+  /** Starts leaving. Resolves with true once it is no member, and with false if `signal` aborts or the node stops first. */
+  async leave(signal: AbortSignal): Promise<boolean> {
+    this.startLeaving();
     while (this.#outcome === null && !signal.aborted && !this.#dependencies.signal.aborted)
       await sleep(retryMs / 4, signal);
     return this.#outcome !== null;
   }
 
-  /** Never rejects. */
+  /** Never rejects. If the node does not respond in time, the result is the previous one, without a leader. */
   async observe(): Promise<Observation> {
     const status = await this.#getOwn("/status");
+    if (status?.status === 200) this.#observation = await this.#observeWith(status);
+    else this.#observation = { ...this.#observation, hasLeader: false, toleratesLoss: false };
+    return { ...this.#observation, state: this.#outcome ?? this.#observation.state };
+  }
+
+  async #observeWith(status: JsonResponse): Promise<Observation> {
     const hasLeader = hasLeaderIn(status);
     const listed = hasLeader ? await this.#getOwn("/cluster/members") : null;
     const members = membersIn(listed?.status === 200 ? listed : status).map(observedMemberOf);
-    const state = this.#outcome ?? (status?.body["isVoter"] === true ? "voter" : "joining");
+    const { id } = this.#localNode;
+    const learnerState = members.some((member) => member.id === id && member.standby) ? "standby" : "joining";
+    const state = this.#outcome ?? (status.body["isVoter"] === true ? "voter" : learnerState);
+    const isCaughtUp = (state === "voter" || state === "standby") && (await this.#isReady());
     const voters = members.filter(({ role }) => role === "voter");
     const hasSpareVoter = (voters.filter(({ healthy }) => healthy).length - 1) * 2 > voters.length;
     const holders = members.filter((member) => member.healthy && member.holdsSlot);
@@ -130,9 +182,13 @@ export class ManagedMember {
     return {
       state,
       hasLeader,
-      toleratesLoss: state === "voter" && hasSpareVoter && (await this.#isReady()),
+      isCaughtUp,
+      isShortOfSpace: isShortOfSpace(id, status),
+      clusterVersion: Number(status.body["level"] ?? 0),
+      toleratesLoss: state === "voter" && hasSpareVoter && isCaughtUp,
       freeSlots: hasReport ? Math.max(0, votersMax - holders.length) : 0,
-      policy: (status?.body["policy"] ?? null) as Policy | null,
+      heldSlots: hasReport ? holders.length : null,
+      policy: (status.body["policy"] ?? null) as Policy | null,
       members,
     };
   }
@@ -145,12 +201,27 @@ export class ManagedMember {
     const response = await this.#send("POST", node, "/join", { ...this.#localNode, role: "voter" }, signal);
     // The response comes only after the promotion, which may take longer than the request's timeout.
     if (signal.aborted || !(await hasNeverJoined())) return;
+    if (typeof response === "object" && response.status === 200) return;
     if (typeof response === "object" && response.body["code"] === "NO_FREE_SLOT") {
-      this.#outcome = "noFreeSlot";
+      if (!(await this.#displaceStandby(node, signal))) this.#outcome = "noFreeSlot";
       return;
     }
     this.#avoid(node);
     this.#logWaiting(`not joined yet: ${typeof response === "string" ? response : detailOf(response)}`);
+  }
+
+  /** Marks the next standby as leaving, which frees its slot. Returns false if none is left. Tries each only once. */
+  async #displaceStandby(node: NodeEndpoint, signal: AbortSignal): Promise<boolean> {
+    if (this.#displaces.length === 0) return false;
+    const status = await this.#send("GET", node, "/status", undefined, signal);
+    const standbys = membersIn(typeof status === "string" ? null : status)
+      .map(observedMemberOf)
+      .flatMap(({ id, standby }) => (standby ? [id] : []));
+    const at = this.#displaces.findIndex((id) => standbys.includes(id));
+    if (at < 0) return false;
+    const [id] = this.#displaces.splice(at, 1);
+    await this.#send("PATCH", node, `/cluster/members/${id}`, { intent: "leave" }, signal);
+    return true;
   }
 
   /** Returns whether the cluster has this node as a member, with its intent and addresses. */
@@ -252,8 +323,13 @@ function hasLeaderIn(status: JsonResponse | null): boolean {
   return (status?.body["leader"] ?? null) !== null;
 }
 
+function isShortOfSpace(id: string, status: JsonResponse): boolean {
+  const alarms = status.body["alarms"];
+  return Array.isArray(alarms) && alarms.some(({ kind, nodes }) => kind === "storage-full" && nodes.includes(id));
+}
+
 function observedMemberOf(member: MemberEndpoints): ObservedMember {
-  const { id, httpAddr, raftAddr, role, healthy, leaving, joining } = member as MemberEndpoints &
+  const { id, httpAddr, raftAddr, role, healthy, leaving, joining, standby } = member as MemberEndpoints &
     Readonly<Record<string, unknown>>;
   return {
     id,
@@ -262,6 +338,7 @@ function observedMemberOf(member: MemberEndpoints): ObservedMember {
     role: role === "voter" ? "voter" : "learner",
     healthy: healthy === true,
     leaving: leaving === true,
+    standby: standby === true,
     holdsSlot: leaving !== true && (role === "voter" || joining === true),
   };
 }

@@ -15,8 +15,9 @@ import { clusterVersionOf } from "./configuration.ts";
  * The version to which a leader should raise the cluster, or null. Every member counts, including learners and
  * unreachable ones, so that none returns to entries that it cannot read. Each must have responded to this leader.
  */
-export function nextClusterVersion({ id, configuration, options, progress }: RaftState): number | null {
-  let version = options.clusterVersionMax;
+export function nextClusterVersion(state: RaftState): number | null {
+  const { id, configuration, options, progress } = state;
+  let version = Math.min(options.clusterVersionMax, state.clusterVersionLimit);
   for (const member of progress) if (member.id !== id) version = Math.min(version, member.clusterVersionMax);
   return version > clusterVersionOf(configuration) ? version : null;
 }

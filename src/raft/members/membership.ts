@@ -15,8 +15,16 @@ import { becomeFollower } from "../role.ts";
 import type { RaftState } from "../state.ts";
 import type { Configuration, ConfigurationChange, ConfigurationStep, LogIndex, NodeId, Policy } from "../types.ts";
 import { nextClusterVersion } from "./cluster-version.ts";
-import { applyChange, incarnationOf, isJoint, isVoter, memberIds, validateChange } from "./configuration.ts";
-import { freeSlot, type MemberView, nextPolicyAction, type PolicyView } from "./policy.ts";
+import {
+  applyChange,
+  clusterVersionOf,
+  incarnationOf,
+  isJoint,
+  isVoter,
+  memberIds,
+  validateChange,
+} from "./configuration.ts";
+import { freeSlot, type MemberView, nextPolicyAction, type PolicyView, standbyClusterVersion } from "./policy.ts";
 import { beginTransfer } from "./transfer.ts";
 
 /** A learner has caught up when it is within both bounds of the commit index: as a voter, it may delay commits by that much. */
@@ -131,7 +139,8 @@ function policyViewOf(state: RaftState, policy: Policy): PolicyView {
       { id, standing, raftAddr, isVoter: isVoter(configuration, id), contact, silentMs, isCaughtUp, hasReplaced },
     ];
   });
-  return { policy, leaderId, members };
+  const standbysMax = clusterVersionOf(configuration) < standbyClusterVersion ? 0 : (options.standbysMax ?? 0);
+  return { policy, standbysMax, leaderId, members };
 }
 
 function contactOf(progress: Progress, electionTimeoutTicks: number): MemberView["contact"] {

@@ -6,10 +6,22 @@
  * the configuration that it changes. Raft's safety does not depend on the view being right, only availability does.
  */
 
-import type { Member, NodeId, Policy } from "../types.ts";
+import type { Configuration, Member, NodeId, Policy } from "../types.ts";
+import { clusterVersionOf } from "./configuration.ts";
 
 /** The most voters in a managed cluster. */
 export const votersMax = 5;
+
+/** The first cluster version with standbys. A leader of an earlier release would drop them. */
+export const standbyClusterVersion = 9;
+
+/** Whether the member is a learner that would vote, in a managed cluster that has more such members than slots. */
+export function isStandby(configuration: Configuration, nodeId: NodeId): boolean {
+  const { policy, voters, learners, members } = configuration;
+  if (policy === undefined || clusterVersionOf(configuration) < standbyClusterVersion) return false;
+  const candidates = learners.filter((id) => members[id]?.standing === "voter");
+  return candidates.includes(nodeId) && voters.length + candidates.length > votersMax;
+}
 
 export interface MemberView extends Pick<Member, "standing" | "raftAddr"> {
   readonly id: NodeId;
@@ -25,6 +37,8 @@ export interface MemberView extends Pick<Member, "standing" | "raftAddr"> {
 
 export interface PolicyView {
   readonly policy: Policy;
+  /** How many learners may wait for a voter's slot. */
+  readonly standbysMax: number;
   readonly leaderId: NodeId;
   readonly members: readonly MemberView[];
 }
@@ -41,12 +55,12 @@ export function nextPolicyAction(view: PolicyView): PolicyAction | null {
 }
 
 /**
- * Whether another learner may join in order to vote. Silent and leaving members hold no slot. `unknown`: it depends on
- * a doubtful member.
+ * Whether another learner may join, as a voter or a standby. Silent and leaving members hold no slot. `unknown`: it
+ * depends on a doubtful member.
  */
-export function freeSlot({ members }: PolicyView): "free" | "none" | "unknown" {
+export function freeSlot({ members, standbysMax }: PolicyView): "free" | "none" | "unknown" {
   const holders = members.filter((member) => holdsSlot(member));
-  if (holders.length < votersMax) return "free";
+  if (holders.length < votersMax + standbysMax) return "free";
   return holders.some(({ contact }) => contact === "doubtful") ? "unknown" : "none";
 }
 
@@ -55,7 +69,7 @@ function holdsSlot({ standing, contact }: MemberView): boolean {
 }
 
 /**
- * Promotes a learner that has caught up, or first makes room for it.
+ * Promotes a learner that has caught up, or first makes room for it. Without room, it stays as a standby.
  *
  * A silent voter is removed before the promotion. The other order would need three of four voters, one of them dead, so
  * a learner that failed just then would stop the cluster.
@@ -76,9 +90,9 @@ function placeLearner(view: PolicyView): PolicyAction | null {
   if (voters.some(({ contact }) => contact === "doubtful")) return null;
   if (hasRoom) return promotion;
   const leaving = nextLeaving(view);
-  return leaving === undefined
-    ? { kind: "drop", nodeId: learner.id, reason: `${votersMax} other members vote` }
-    : removal(view, leaving, `it is leaving, and ${learner.id} replaces it`, learner.id);
+  if (leaving !== undefined) return removal(view, leaving, `it is leaving, and ${learner.id} replaces it`, learner.id);
+  const isSurplus = ready.length > view.standbysMax;
+  return isSurplus ? { kind: "drop", nodeId: learner.id, reason: `${votersMax} other members vote` } : null;
 }
 
 /** Drops a voter without a replacement, if more than `expect` vote. */
@@ -88,7 +102,13 @@ function dropVoter(view: PolicyView): PolicyAction | null {
   const expired = longestSilent(voters.filter((voter) => isExpired(view, voter)));
   if (expired !== undefined) return removal(view, expired, `it has been silent for ${expired.silentMs} ms`);
   const leaving = nextLeaving(view);
-  return leaving === undefined ? null : removal(view, leaving, "it is leaving");
+  if (leaving === undefined) return null;
+  // Silent voters may be why a leaving one cannot be spared. It stops anyway, and would take the quorum with it.
+  const silent = longestSilent(voters.filter(({ contact }) => contact === "silent"));
+  return (
+    removal(view, leaving, "it is leaving") ??
+    (silent === undefined ? null : removal(view, silent, `it is silent, and ${leaving.id} is leaving`))
+  );
 }
 
 /** A member that was added as a permanent learner is left to the operator. */

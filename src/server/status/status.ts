@@ -14,6 +14,7 @@ import type { AdvertisedAddresses } from "../../actors/runtime/context.ts";
 import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import { clusterVersionOf, incarnationOf } from "../../raft/members/configuration.ts";
+import { isStandby } from "../../raft/members/policy.ts";
 import type { Configuration } from "../../raft/types.ts";
 import { runningRepairs } from "./repairs.ts";
 
@@ -156,13 +157,14 @@ function withoutLeader({ awaited = "" }: LeadershipChanged): string {
  * A removed node still gets heartbeats for a while, and would serve a stale state. A learner that awaits promotion
  * is not ready either: a caller that waits for three nodes expects three voters.
  */
-function checkMember(nodeId: string, { members, voters }: Configuration): ReadinessCheck {
+function checkMember(nodeId: string, configuration: Configuration): ReadinessCheck {
+  const { members, voters } = configuration;
   const name = "member";
   // A joining node is confirmed as fresh before it has applied its first configuration.
   if (Object.keys(members).length === 0) return { name, ok: false, detail: "the members are not known yet" };
   const own = Object.hasOwn(members, nodeId) ? members[nodeId] : undefined;
   if (own === undefined) return { name, ok: false, detail: `${nodeId} is not among the members` };
-  if (own.standing === "voter" && !voters.includes(nodeId)) {
+  if (own.standing === "voter" && !voters.includes(nodeId) && !isStandby(configuration, nodeId)) {
     return { name, ok: false, detail: `${nodeId} is a learner still, and is to be promoted` };
   }
   return { name, ok: true, detail: `${nodeId} is a member` };

@@ -82,6 +82,7 @@ export class Host {
     this.polls = new Map([...this.polls.keys()].map((address) => [address, noResponse(address)]));
     if (this.node === null) return;
     this.node.core.restart();
+    this.node.raftAddr = this.#addresses.raftAddr;
     this.node.end = null;
   }
 
@@ -161,6 +162,7 @@ export class Host {
         this.#deleteNode();
         return true;
       case "reject":
+      case "halt":
         throw new Error(action.message);
       case "wait":
       case "client":
@@ -172,7 +174,10 @@ export class Host {
   #situation(): Situation {
     const { nowMs, expect, nodes } = this.#world;
     return {
-      options: { name: "app", expect, dropAfterMs: 4_000, found: true, ...this.#addresses },
+      options: { name: "app", expect, dropAfterMs: 4_000, found: true, standbys: 0, ...this.#addresses },
+      process: { processId: this.#processId, mode: "staying", startedAtMs: 0, readyAtMs: null, clusterVersionMax: 9 },
+      ageMs: nowMs - this.#recordAtMs,
+      twinAgeMs: 0,
       record: this.record,
       recordAgeMs: nowMs - this.#recordAtMs,
       polls: [...this.polls.values()],
@@ -182,6 +187,11 @@ export class Host {
       noSlotAgeMs: nowMs - this.#noSlotAtMs,
       unusedId: this.#unusedId,
     };
+  }
+
+  /** The same across restarts, because a stale status of this host would otherwise look like a copy. */
+  get #processId(): string {
+    return String(this.index).padStart(32, "0");
   }
 
   get #addresses(): { httpAddr: string; raftAddr: string } {

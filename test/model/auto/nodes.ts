@@ -22,6 +22,8 @@ export interface SimNode {
   /** The position of its instance in the network. */
   readonly host: number;
   readonly member: Member;
+  /** Where it listens now. */
+  raftAddr: string;
   /** A final state that the node has learned from the leader. */
   end: "dropped" | "noFreeSlot" | null;
   isLeaving: boolean;
@@ -64,7 +66,7 @@ export class Nodes {
       this.#cores.work(core);
     }
     const member = { httpAddr, raftAddr, incarnation, standing: "voter" } as const;
-    const node = { core, clusterId, host, member, end: null, isLeaving: false };
+    const node = { core, clusterId, host, member, raftAddr, end: null, isLeaving: false };
     this.#cores.nodes.push(core);
     this.#nodes.set(nodeId, node);
     return node;
@@ -99,15 +101,18 @@ export class Nodes {
     const { configuration } = core.disk;
     const state = end ?? (isVoter(configuration, core.id) ? "voter" : "joining");
     const leader = this.#leaderOf(node);
+    const fixed = { clusterId, state, id: core.id, heldSlots: null, clusterVersion: 8, isAccepted: true } as const;
     if (leader === undefined || configuration.members[core.id] === undefined) {
-      return { clusterId, state, hasLeader: false, toleratesLoss: false, freeSlots: 0 };
+      return { ...fixed, hasLeader: false, toleratesLoss: false, freeSlots: 0, voters: [], isCaughtUp: false };
     }
     const { members, voters } = leader.core.disk.configuration;
     const healthy = this.#reachedBy(leader).filter((id) => members[id] !== undefined);
     const staying = healthy.filter((id) => members[id]?.standing !== "leaving");
     const toleratesLoss =
       state === "voter" && isMajority(healthy.filter((id) => voters.includes(id)).length - 1, voters);
-    return { clusterId, state, hasLeader: true, toleratesLoss, freeSlots: Math.max(0, 5 - staying.length) };
+    const addresses = voters.map((id) => this.#nodes.get(id)?.raftAddr ?? `${id}:1`);
+    const freeSlots = Math.max(0, 5 - staying.length);
+    return { ...fixed, hasLeader: true, toleratesLoss, freeSlots, voters: addresses, isCaughtUp: state === "voter" };
   }
 
   /** Whether every configuration that is in use, or may come into use, has a majority of disks without this node. */

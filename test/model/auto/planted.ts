@@ -13,7 +13,7 @@ import { type Invariant, Violation } from "./checker.ts";
 import type { Logic } from "./host.ts";
 import { simulate } from "./simulation.ts";
 
-const files = ["decide", "founding", "instance", "survey"] as const;
+const files = ["copies", "decide", "founding", "instance", "resilience", "slots", "survey", "versions"] as const;
 
 export interface AutoBug extends PlantedBug {
   readonly file: (typeof files)[number];

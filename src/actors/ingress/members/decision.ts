@@ -5,6 +5,7 @@
 
 import type { ErrorCode } from "../../../base/errors/codes.ts";
 import { clusterVersionOf, isRevoked, isVoter, revocationClusterVersion } from "../../../raft/members/configuration.ts";
+import { isStandby } from "../../../raft/members/policy.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../raft/types.ts";
 import type { LeadershipChanged, MemberProgress } from "../../protocol/ingress-raft.ts";
 import type { JoiningMember, MemberChange } from "../request.ts";
@@ -91,7 +92,8 @@ function decideJoin(joining: JoiningMember, inputs: DecisionInputs): Decision {
   if (existing.standing !== wanted.standing || existing.incarnation !== wanted.incarnation) {
     return { kind: "propose", step: { kind: "update", nodeId, member: wanted } };
   }
-  return votes || joining.joinsAs === "learner" ? done(inputs, nodeId) : awaitPromotion(nodeId, inputs);
+  const hasItsRole = votes || joining.joinsAs === "learner" || isStandby(configuration, nodeId);
+  return hasItsRole ? done(inputs, nodeId) : awaitPromotion(nodeId, inputs);
 }
 
 /** In a managed cluster, a node that names its incarnation may have inherited the addresses of a stopped member. */

@@ -3,6 +3,7 @@
  * The members as `GET /cluster/members` and `GET /status` show them.
  */
 
+import { isStandby } from "../../../raft/members/policy.ts";
 import type { LeadershipChanged, MemberProgress } from "../../protocol/ingress-raft.ts";
 
 export interface MemberDescription {
@@ -13,6 +14,8 @@ export interface MemberDescription {
   readonly leader: boolean;
   /** Set for a learner that becomes a voter once it has caught up. */
   readonly joining?: true;
+  /** Set for a joining learner of a managed cluster that also waits for a voter's slot. */
+  readonly standby?: true;
   /** Set for a member of a managed cluster that is dropped as soon as the policy allows it. */
   readonly leaving?: true;
 }
@@ -40,6 +43,7 @@ export function describeMember({ configuration, leaderId }: LeadershipChanged, i
     role: votes ? "voter" : "learner",
     leader: id === leaderId,
     ...(!votes && member?.standing === "voter" ? { joining: true } : {}),
+    ...(isStandby(configuration, id) ? { standby: true } : {}),
     ...(member?.standing === "leaving" ? { leaving: true } : {}),
   };
 }

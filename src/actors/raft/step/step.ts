@@ -105,6 +105,7 @@ function onInput(
       return onPeer(state, input, nowMs);
     case "peerUnreachable":
     case "peerDisconnected":
+    case "clusterVersionLimit":
       if (state.core !== null) step(state.core, input);
       return;
     case "snapshotSent":

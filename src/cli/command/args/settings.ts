@@ -140,6 +140,13 @@ export const serveSettings: readonly Setting[] = [
     defaultText: "30s",
     help: "with --auto: how long a voter may be silent before it is dropped",
   },
+  {
+    name: "standbys",
+    type: "count",
+    placeholder: "n",
+    defaultText: "5",
+    help: "with --auto: how many instances beside five voters hold a copy, 0 to 5",
+  },
   { name: "no-found", type: "boolean", help: "with --auto: only join, and never found a cluster" },
   {
     name: "no-heal",

@@ -28,7 +28,7 @@ export function nodeOptionsOf(
   log: (line: LogLine) => void,
   secret?: readonly string[],
 ): NodeOptions {
-  const automatic = ["expect", "drop-after", "no-found"].find((name) => isSet(settings, name));
+  const automatic = ["expect", "drop-after", "standbys", "no-found"].find((name) => isSet(settings, name));
   if (automatic !== undefined) throw new UsageError(`--${automatic} can only be used with --auto`);
   const id = requiredId(settings);
   const data = settings.requiredText(settingNamed("data"));
@@ -90,6 +90,7 @@ export function autoOptionsOf(
     peers: settings.list("peer"),
     expect,
     dropAfter: settings.has("drop-after") ? settings.count("drop-after") : undefined,
+    standbys: settings.has("standbys") ? settings.count("standbys") : undefined,
     found: !settings.switch("no-found"),
     data: settings.requiredText(settingNamed("data")),
     ...(http === undefined ? {} : { http }),

@@ -3,6 +3,7 @@
  * The next step of an instance of `auto`, as a pure function of its situation (docs/architecture/auto.md).
  */
 
+import { decideAboutTwin } from "./copies.ts";
 import { decideEmpty, decidePromised, votersMax, write } from "./founding.ts";
 import {
   type Action,
@@ -13,13 +14,9 @@ import {
   type Settled,
   type Situation,
 } from "./instance.ts";
+import { awaitedResilience } from "./resilience.ts";
+import { awaitedStandbys, entryPoints, isSeekingSlot, slotFor } from "./slots.ts";
 import { addressOf, candidatesOf, describePolls, peersOf } from "./survey.ts";
-
-/** How long a client waits after the cluster had no slot for it. */
-const joinBackoffMs = 2_000;
-
-/** How long others leave a free slot to an instance that has not been admitted yet. */
-const slotReservedMs = 3_000;
 
 /** How long a new cluster or a new process may be without a leader before the log suggests a recovery. */
 const electionMs = 3_000;
@@ -46,11 +43,18 @@ export function decide(situation: Situation): Action {
 
 /** What the instance shows to its peers. */
 export function statusOf(situation: Situation): InstanceStatus {
-  const { record, node } = situation;
+  const { record } = situation;
   const { name, id, round, stage } = record;
+  const node = shownNode(situation);
   const { expect, httpAddr, raftAddr } = situation.options;
   const [candidates, wantsSlot] = [candidatesOf(situation), isSeekingSlot(situation)];
-  return { name, id, round, stage, expect, httpAddr, raftAddr, candidates, wantsSlot, node };
+  return { name, id, round, stage, expect, httpAddr, raftAddr, candidates, wantsSlot, node, ...situation.process };
+}
+
+/** A closing voter shows its slot as free, because an instance of release 0.3 looks at nothing else. */
+function shownNode({ node, process }: Situation): NodeView | null {
+  if (node?.state !== "voter" || process.mode !== "closing") return node;
+  return { ...node, toleratesLoss: false, freeSlots: Math.max(1, node.freeSlots) };
 }
 
 /** The error to log if there are two clusters of this name. Each keeps running. */
@@ -84,10 +88,14 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
   }
   if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });
   if (node.state === "dropped" || node.state === "noFreeSlot") return { kind: "retire" };
+  const aboutTwin = decideAboutTwin(situation, node);
+  if (aboutTwin !== null) return aboutTwin;
   if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation, stage) };
+  // With fewer voters, a standby is about to be promoted.
+  const hasItsRole = node.state === "voter" || (node.isCaughtUp && node.voters.length === votersMax);
   return {
     kind: "run",
-    waitsFor: node.state === "voter" ? awaitedResilience(situation, [node]) : "this node is catching up",
+    waitsFor: hasItsRole ? awaitedResilience(situation, stage.clusterId) : "this node is catching up",
   };
 }
 
@@ -102,45 +110,26 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
     return { kind: "found", founding, identity: { nodeId: voter.nodeId, incarnation: voter.incarnation } };
   }
 
-  const voters = votersWithLeader(situation, stage);
-  if (voters.length === 0) return { kind: "wait", reason: describeNoLeader(situation, stage) };
-  const addresses = voters.map(({ address }) => address);
-  const nodes = voters.map(({ node }) => node);
-  // The leader decides. This only keeps all clients from starting a node for one slot.
-  const ahead = peersOf(situation).filter((peer) => peer.wantsSlot && (peer.node !== null || peer.id < record.id));
-  if (isSeekingSlot(situation) && nodes.some(({ freeSlots }) => freeSlots > ahead.length)) {
+  const addresses = entryPoints(situation, clusterId).map((peer) => addressOf(situation, peer));
+  if (addresses.length === 0) return { kind: "wait", reason: describeNoLeader(situation, stage) };
+  const slot = slotFor(situation, clusterId);
+  if (slot !== null) {
     // Not derived from the record, which may be a copy or an old backup: its identity could be that of a voter.
-    return {
-      kind: "join",
-      clusterId,
-      addresses,
-      identity: identityOf({ id: situation.unusedId, round: record.round }),
-    };
+    const identity = identityOf({ id: situation.unusedId, round: record.round });
+    return { kind: "join", clusterId, addresses, identity, ...slot };
   }
-  return { kind: "client", addresses, waitsFor: awaitedResilience(situation, nodes) };
-}
-
-function isSeekingSlot(situation: Situation): boolean {
-  const { record, recordAgeMs, node, noSlotAgeMs } = situation;
-  const { stage } = record;
-  if (node !== null) return node.state === "joining" && !node.hasLeader && recordAgeMs < slotReservedMs;
-  if (stage.kind !== "settled") return recordAgeMs < slotReservedMs;
-  return noSlotAgeMs >= joinBackoffMs && votersWithLeader(situation, stage).length > 0;
+  const waitsFor = awaitedResilience(situation, clusterId) ?? awaitedStandbys(situation, clusterId);
+  return { kind: "client", addresses, waitsFor };
 }
 
 function follow({ record }: Situation, { stage }: SettledPeer): Action {
   return write(record, { ...stage, founding: null, hadNode: false });
 }
 
-function awaitedResilience(situation: Situation, nodes: readonly NodeView[]): string | null {
-  if (!situation.isNewcomer || situation.options.expect === 1 || nodes.some((node) => node.toleratesLoss)) return null;
-  return `${describePolls(situation)}; the cluster could not yet lose a voter`;
-}
-
 function describeNoLeader(situation: Situation, stage: Settled): string {
-  const [voter] = votersWithLeader(situation, stage);
+  const voter = entryPoints(situation, stage.clusterId).find(({ node }) => node.hasLeader);
   if (voter !== undefined)
-    return `${describePolls(situation)}; ${voter.address} has a leader, but this node has none yet`;
+    return `${describePolls(situation)}; ${addressOf(situation, voter)} has a leader, but this node has none yet`;
   const state = `${describePolls(situation)}; the cluster has no leader`;
   if (situation.recordAgeMs < electionMs || showsMajority(situation, stage)) return state;
   return (
@@ -168,12 +157,4 @@ function currentPeers(situation: Situation): SettledPeer[] {
   const peers = peersOf(situation).filter((peer): peer is SettledPeer => peer.stage.kind === "settled");
   const replaced = [situation.record, ...peers].map(({ stage }) => (stage.kind === "settled" ? stage.replaces : null));
   return peers.filter(({ stage, node }) => node !== null || !replaced.includes(stage.clusterId));
-}
-
-function votersWithLeader(situation: Situation, { clusterId }: Settled): { address: string; node: NodeView }[] {
-  return peersOf(situation).flatMap((peer) => {
-    const { node } = peer;
-    const counts = node?.clusterId === clusterId && node.state === "voter" && node.hasLeader;
-    return counts ? [{ address: addressOf(situation, peer), node }] : [];
-  });
 }

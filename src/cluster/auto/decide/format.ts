@@ -19,6 +19,7 @@ import type {
   Stage,
   Vote,
 } from "./instance.ts";
+import { assumedClusterVersion } from "./instance.ts";
 
 export function formatRecord(record: InstanceRecord): string {
   return `${JSON.stringify(record, null, 2)}\n`;
@@ -60,6 +61,11 @@ function textThat(expected: string, isValid: (text: string) => boolean): Parser<
 
 function nullable<T>(parse: Parser<T>): Parser<T | null> {
   return (value, path) => (value === null ? null : parse(value, path));
+}
+
+/** For a field that an earlier release does not send. */
+function withDefault<T>(parse: Parser<T>, fallback: T): Parser<T> {
+  return (value, path) => (value === undefined ? fallback : parse(value, path));
 }
 
 function listOf<T>(parse: Parser<T>): Parser<T[]> {
@@ -140,13 +146,24 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
   raftAddr: address,
   candidates: nullable(listOf(objectOf<Participant>(participant))),
   wantsSlot: flag,
+  processId: withDefault(randomId, ""),
+  mode: withDefault(oneOf("staying", "closing", "clientOnly", "halted"), "staying"),
+  startedAtMs: withDefault(count, 0),
+  readyAtMs: withDefault(nullable(count), null),
+  clusterVersionMax: withDefault(count, assumedClusterVersion),
   node: nullable(
     objectOf<NodeView>({
       clusterId: randomId,
-      state: oneOf("joining", "voter", "dropped", "noFreeSlot"),
+      state: oneOf("joining", "standby", "voter", "dropped", "noFreeSlot"),
       hasLeader: flag,
       toleratesLoss: flag,
       freeSlots: count,
+      id: withDefault(nodeId, ""),
+      heldSlots: withDefault(nullable(count), null),
+      voters: withDefault(listOf(address), []),
+      clusterVersion: withDefault(count, 0),
+      isCaughtUp: withDefault(flag, false),
+      isAccepted: withDefault(flag, false),
     }),
   ),
 });

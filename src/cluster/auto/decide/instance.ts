@@ -68,20 +68,52 @@ export interface InstanceRecord extends Participant {
   readonly stage: Stage;
 }
 
-/** The state of an instance's node. */
+/** The state of an instance's node. Release 0.3 sends only the first five fields. */
 export interface NodeView {
   readonly clusterId: string;
   /** `dropped` and `noFreeSlot` are final. */
-  readonly state: "joining" | "voter" | "dropped" | "noFreeSlot";
+  readonly state: "joining" | "standby" | "voter" | "dropped" | "noFreeSlot";
   readonly hasLeader: boolean;
-  /** Whether the node is a voter, and the cluster could lose any one voter. */
+  /** Whether the node is a voter, and the cluster could lose any one voter in the leader's view, which lags. */
   readonly toleratesLoss: boolean;
-  /** How many newcomers the leader would admit. */
+  /** How many newcomers the leader would admit as voters. */
   readonly freeSlots: number;
+  /** Empty if unknown. */
+  readonly id: string;
+  /** The members that hold the slot of a voter or a standby; null if unknown. */
+  readonly heldSlots: number | null;
+  /** The peer addresses of the voters; empty if unknown. */
+  readonly voters: readonly string[];
+  /** 0 if unknown. */
+  readonly clusterVersion: number;
+  readonly isCaughtUp: boolean;
+  /** Whether another voter has confirmed this process as the member, at any time since it started. */
+  readonly isAccepted: boolean;
 }
 
+/** What an instance shows about its process. Release 0.3 sends none of it. */
+export interface ProcessView {
+  /** Random; empty if unknown. Two statuses with the same one come from one instance under two addresses. */
+  readonly processId: string;
+  /**
+   * `closing`: it was asked to stop, and takes no slot. Its `node` may be outdated, because its main thread may be
+   * waiting to exit. `clientOnly`: it cannot run a node. `halted`: another process has its node's identity.
+   */
+  readonly mode: "staying" | "closing" | "clientOnly" | "halted";
+  /** By the wall clock. These two only decide which instances become standbys. */
+  readonly startedAtMs: number;
+  readonly readyAtMs: number | null;
+  readonly clusterVersionMax: number;
+}
+
+/** The highest cluster version of release 0.3, which is assumed for an instance that has not named its own. */
+export const assumedClusterVersion = 8;
+
+/** The first cluster version with standbys, as in `src/raft/members/policy.ts`. */
+export const standbyClusterVersion = 9;
+
 /** The response to `GET /cluster/instance`. */
-export interface InstanceStatus extends InstanceRecord {
+export interface InstanceStatus extends InstanceRecord, ProcessView {
   readonly expect: Expect;
   readonly httpAddr: string;
   readonly raftAddr: string;
@@ -92,16 +124,26 @@ export interface InstanceStatus extends InstanceRecord {
   readonly node: NodeView | null;
 }
 
-/** The result of the latest request for a peer's status. `failure` follows the address: "refuses the connection". */
+/** The result of the latest request for a peer's status. */
 export type Poll =
   | { readonly address: string; readonly status: InstanceStatus }
-  | { readonly address: string; readonly failure: string };
+  | {
+      readonly address: string;
+      /** It follows the address: "refuses the connection". */
+      readonly failure: string;
+      /** The latest response, if there was one since the address was listed. */
+      readonly last?: InstanceStatus;
+      /** Set until the first request has ended. */
+      readonly isPending?: true;
+    };
 
 export interface InstanceOptions {
   readonly name: string;
   readonly expect: Expect;
   readonly dropAfterMs: number;
   readonly found: boolean;
+  /** The most standbys. With 0, this instance does not become one. */
+  readonly standbys: number;
   /** The advertised addresses, as `host:port`. */
   readonly httpAddr: string;
   readonly raftAddr: string;
@@ -110,6 +152,9 @@ export interface InstanceOptions {
 /** Everything that a decision depends on. */
 export interface Situation {
   readonly options: InstanceOptions;
+  readonly process: ProcessView;
+  /** The time since the instance started. */
+  readonly ageMs: number;
   /** The record that is on disk. */
   readonly record: InstanceRecord;
   /** The time since the record was written or the process started, whichever is shorter. */
@@ -124,6 +169,8 @@ export interface Situation {
   readonly isNewcomer: boolean;
   /** The time since the cluster last rejected a join for lack of a free slot. Infinity if it has not. */
   readonly noSlotAgeMs: number;
+  /** For how long another process has shown this node's identity; 0 if none does. */
+  readonly twinAgeMs: number;
   /** 32 random hex digits that were never used before, for a new cluster or a joining node. */
   readonly unusedId: string;
 }
@@ -145,6 +192,10 @@ export type Action =
       readonly clusterId: string;
       readonly addresses: readonly string[];
       readonly identity: NodeIdentity;
+      /** Whether it expects to become a standby. */
+      readonly asStandby: boolean;
+      /** The node ids of the standbys whose slot it may take, in order of preference. */
+      readonly displaces: readonly string[];
     }
   /** Use the members at these addresses. `waitsFor` is null once the instance is ready. */
   | { readonly kind: "client"; readonly addresses: readonly string[]; readonly waitsFor: string | null }
@@ -152,6 +203,8 @@ export type Action =
   | { readonly kind: "run"; readonly waitsFor: string | null }
   /** The node was dropped or got no slot: stop it, set its files aside, and decide again without it. */
   | { readonly kind: "retire" }
+  /** Another process has the node's identity: stop the node for good, and leave its files as they are. */
+  | { readonly kind: "halt"; readonly message: string }
   /** Fail with a StartError. */
   | { readonly kind: "reject"; readonly message: string };
 

@@ -3,7 +3,7 @@
  * What an instance knows from its polls: which peers respond, and whether they could found a cluster together.
  */
 
-import type { InstanceStatus, Participant, Poll, Situation } from "./instance.ts";
+import type { InstanceStatus, NodeView, Participant, Poll, Situation } from "./instance.ts";
 
 /** How long a list that can change must be unchanged before a founding. */
 export const listStableMs = 2_000;
@@ -11,10 +11,32 @@ export const listStableMs = 2_000;
 /** A message names at most this many peers. */
 const namedMax = 3;
 
+export type HostingPeer = InstanceStatus & { readonly node: NodeView };
+
 /** The other instances of this name that respond. One that is listed under several addresses counts once. */
 export function peersOf({ polls, record }: Situation): InstanceStatus[] {
   const peers = responsesOf(polls).filter(({ name, id }) => name === record.name && id !== record.id);
   return [...new Map(peers.map((peer) => [peer.id, peer])).values()];
+}
+
+/** The other processes of this name that respond. Unlike in `peersOf`, copies of one directory count separately. */
+export function processesOf({ polls, record, process }: Situation): InstanceStatus[] {
+  const others = responsesOf(polls).filter(
+    ({ name, processId }) => name === record.name && processId !== process.processId,
+  );
+  return [...new Map(others.map((peer) => [peer.processId || peer.raftAddr, peer])).values()];
+}
+
+/** The nodes of this cluster that other processes run. */
+export function nodesOf(situation: Situation, clusterId: string): HostingPeer[] {
+  return processesOf(situation).filter(
+    (peer): peer is HostingPeer => peer.node?.clusterId === clusterId && peer.mode !== "halted",
+  );
+}
+
+/** The latest response from the address, even if it is silent now. */
+export function latestStatus(poll: Poll): InstanceStatus | undefined {
+  return "status" in poll ? poll.status : poll.last;
 }
 
 /** The listed address at which a peer responded. */
@@ -46,6 +68,7 @@ export function obstacleToFounding(situation: Situation): string | null {
   if (polls.length === 0) return "the list of peers is empty";
   const because = (reason: string): string => `${describePolls(situation)}; ${reason}`;
   if (!options.found) return because("none of them knows a cluster, and `found: false` forbids founding one");
+  if (situation.process.mode !== "staying") return because("this instance takes no part in a founding now");
   const responses = responsesOf(polls);
   if (responses.length < polls.length) return describePolls(situation);
   for (const peer of responses) {

@@ -27,7 +27,11 @@ import { segmentOf } from "./model/paths.ts";
 const timeoutMs = 35_000;
 
 /** The API omits `joining` where it is false. */
-type Member = Omit<ListedMember, "joining"> & { readonly joining?: boolean; readonly leaving?: boolean };
+type Member = Omit<ListedMember, "joining"> & {
+  readonly joining?: boolean;
+  readonly standby?: boolean;
+  readonly leaving?: boolean;
+};
 
 interface MemberProps {
   readonly changes: Changes;
@@ -88,7 +92,8 @@ function Role({ member }: { readonly member: Member }): VNode {
       ) : (
         <Badge>{member.role === "voter" ? "Voter" : "Learner"}</Badge>
       )}
-      {member.joining === true && (
+      {member.standby === true && <Badge title="It holds a copy, and votes once a slot is free">Standby</Badge>}
+      {member.joining === true && member.standby !== true && (
         <Badge tone="info" title="It becomes a voter once it has caught up">
           Joining
         </Badge>

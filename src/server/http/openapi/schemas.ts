@@ -119,6 +119,7 @@ export const schemas: Readonly<Record<string, Schema>> = {
     matchIndex: orNull(integer),
     healthy: flag,
     "joining?": flag,
+    "standby?": flag,
     "leaving?": flag,
   }),
   Status: object({

@@ -47,7 +47,7 @@ export const plantedPolicy: readonly PlantedBug[] = [
   {
     name: "managed admission ignores the slots",
     file,
-    text: "holders.length < votersMax",
+    text: "holders.length < votersMax + standbysMax",
     replacement: "true",
   },
   {

@@ -4,38 +4,29 @@ import { alarmOf, decide, statusOf } from "../../../../src/cluster/auto/decide/d
 import { formatRecord, parseRecord, parseStatus } from "../../../../src/cluster/auto/decide/format.ts";
 import { awaitsOtherVoters } from "../../../../src/cluster/auto/decide/founding.ts";
 import {
-  emptyRecord,
   type Founding,
   type InstanceRecord,
-  type InstanceStatus,
   identityOf,
   type NodeView,
   type Poll,
   type Promised,
-  type Settled,
   type Situation,
-  type Stage,
 } from "../../../../src/cluster/auto/decide/instance.ts";
-
-const [ours, theirs] = ["a".repeat(32), "b".repeat(32)];
-const settled: Settled = {
-  kind: "settled",
-  clusterId: ours,
-  expect: 3,
-  replaces: null,
-  founding: null,
-  hadNode: false,
-};
-const member: Settled = { ...settled, hadNode: true };
-const voter: NodeView = { clusterId: ours, state: "voter", hasLeader: true, toleratesLoss: true, freeSlots: 0 };
-
-const idOf = (n: number): string => String(n).repeat(32);
-const candidate = (n: number) => ({ id: idOf(n), round: 1 });
-const addressesOf = (n: number) => ({ httpAddr: `app-${n}:8091`, raftAddr: `app-${n}:8092` });
-const recordOf = (n: number, stage: Stage = { kind: "empty" }): InstanceRecord => ({
-  ...emptyRecord("app", idOf(n)),
-  stage,
-});
+import {
+  addressesOf,
+  at,
+  candidate,
+  down,
+  hosting,
+  idOf,
+  member,
+  ours,
+  peer,
+  recordOf,
+  settled,
+  theirs,
+  voter,
+} from "./fixtures.ts";
 
 const founding: Founding = {
   clusterId: ours,
@@ -45,38 +36,6 @@ const founding: Founding = {
   dropAfterMs: 30_000,
 };
 const promised: Promised = { kind: "promised", founding, ballot: 0, vote: null };
-
-function peer(n: number, changes: Partial<InstanceStatus> = {}): { address: string; status: InstanceStatus } {
-  const status = {
-    ...recordOf(n),
-    ...addressesOf(n),
-    expect: 3,
-    candidates: [1, 2, 3].map(candidate),
-    wantsSlot: false,
-    node: null,
-  } as const;
-  return { address: `app-${n}:8091`, status: { ...status, ...changes } };
-}
-
-function down(n: number): Poll {
-  return { address: `app-${n}:8091`, failure: "refuses the connection" };
-}
-
-/** Instance `n`, which lists itself and `others`. */
-function at(n: number, others: readonly Poll[], changes: Partial<Situation> = {}): Situation {
-  return {
-    options: { name: "app", expect: 3, dropAfterMs: 30_000, found: true, ...addressesOf(n) },
-    record: recordOf(n),
-    recordAgeMs: 0,
-    polls: [peer(n), ...others],
-    listAgeMs: Infinity,
-    node: null,
-    isNewcomer: true,
-    noSlotAgeMs: Infinity,
-    unusedId: ours,
-    ...changes,
-  };
-}
 
 function written(situation: Situation): InstanceRecord {
   const action = decide(situation);
@@ -193,8 +152,8 @@ describe("an instance that has promised", () => {
 });
 
 describe("an instance of a cluster", () => {
-  const leader = (changes: Partial<NodeView> = {}): Poll => peer(9, { stage: member, node: { ...voter, ...changes } });
-  const client = { record: recordOf(2, settled) };
+  const leader = (changes: Partial<NodeView> = {}): Poll => hosting(9, [], changes);
+  const client = { record: recordOf(2, settled), isNewcomer: false };
   const running = (changes: Partial<NodeView>): Partial<Situation> => ({
     record: recordOf(2, member),
     node: { ...voter, ...changes },
@@ -240,7 +199,10 @@ describe("an instance of a cluster", () => {
       .to.have.property("waitsFor")
       .that.includes("could not yet lose a voter");
     expect(decide(at(2, [], { ...fragile, isNewcomer: false }))).to.deep.equal({ kind: "run", waitsFor: null });
-    expect(decide(at(2, [leader({ toleratesLoss: false })], client))).to.not.have.property("waitsFor", null);
+    expect(decide(at(2, [leader({ toleratesLoss: false })], { ...client, isNewcomer: true }))).to.not.have.property(
+      "waitsFor",
+      null,
+    );
   });
 
   it("retires a dropped node, and joins under another identity", () => {
@@ -252,7 +214,7 @@ describe("an instance of a cluster", () => {
   });
 
   it("suggests no recovery during an election among a majority", () => {
-    const leaderless = (n: number) => peer(n, { stage: member, node: { ...voter, hasLeader: false } });
+    const leaderless = (n: number) => hosting(n, [], { hasLeader: false });
     const advises = (others: readonly Poll[], own: Partial<Situation>): boolean =>
       JSON.stringify(decide(at(2, others, { ...own, recordAgeMs: 1e9 }))).includes("balsa recover");
     const own = running({ hasLeader: false });
@@ -264,7 +226,7 @@ describe("an instance of a cluster", () => {
   });
 
   it("keeps running beside another cluster of its name, with an alarm", () => {
-    const other = peer(3, { stage: { ...member, clusterId: theirs }, node: { ...voter, clusterId: theirs } });
+    const other = peer(3, { stage: { ...member, clusterId: theirs }, node: { ...voter, id: "m", clusterId: theirs } });
     expect(decide(at(2, [other], running({}))).kind).to.equal("run");
     expect(alarmOf(at(2, [other], running({})))).to.include(`${ours} (this instance), ${theirs} (app-3:8091)`);
     expect(decide(at(2, [other], client)).kind).to.equal("wait");
@@ -284,6 +246,15 @@ describe("an instance of a cluster", () => {
 describe("the formats of an instance", () => {
   const stage = { ...promised, vote: { ballot: 0, outcome: "found" } } as const;
   const { status } = peer(1, { stage, node: voter });
+  const assumed = { processId: "", mode: "staying", startedAtMs: 0, readyAtMs: null, clusterVersionMax: 8 };
+  const assumedOfNode = {
+    id: "",
+    heldSlots: null,
+    voters: [],
+    clusterVersion: 0,
+    isCaughtUp: false,
+    isAccepted: false,
+  };
 
   it("round-trip, and ignore unknown fields", () => {
     for (const record of [recordOf(1), recordOf(1, stage), recordOf(1, { ...settled, founding, replaces: theirs })]) {
@@ -297,11 +268,26 @@ describe("the formats of an instance", () => {
     JSON.stringify(status, (_name, value: unknown) => ((fields += 1), value));
     for (let target = 0; target < fields; target++) {
       for (const wrong of [undefined, -1, [[]]]) {
-        let position = 0;
-        const text = JSON.stringify(status, (_name, value: unknown) => (position++ === target ? wrong : value)) ?? "";
-        expect(() => parseStatus(text), text).to.throw(RangeError);
+        let [position, isOptional] = [0, false];
+        const text = JSON.stringify(status, function (this: unknown, name, value: unknown) {
+          if (position++ !== target) return value;
+          isOptional = name in (this === status ? assumed : this === status.node ? assumedOfNode : {});
+          return wrong;
+        });
+        if (wrong !== undefined || !isOptional) expect(() => parseStatus(text ?? ""), text).to.throw(RangeError);
       }
     }
+  });
+
+  it("read the status of release 0.3", () => {
+    const without = (fields: object, names: object): object =>
+      Object.fromEntries(Object.entries(fields).filter(([name]) => !(name in names)));
+    const released = { ...without(status, assumed), node: without(voter, assumedOfNode) };
+    expect(parseStatus(JSON.stringify(released))).to.eql({
+      ...status,
+      ...assumed,
+      node: { ...voter, ...assumedOfNode },
+    });
   });
 
   it("name what is wrong", () => {

@@ -1,100 +1,119 @@
 import { expect } from "chai";
-import { emptyRecord, type NodeView, type Poll } from "../../../../src/cluster/auto/decide/instance.ts";
-import { leave } from "../../../../src/cluster/auto/leave.ts";
-import type { Observation } from "../../../../src/cluster/join/managed-member.ts";
+import type { DepartingNode } from "../../../../src/cluster/auto/decide/departure.ts";
+import type { Poll } from "../../../../src/cluster/auto/decide/instance.ts";
+import { leave } from "../../../../src/cluster/auto/hand-over/leave.ts";
+import { type Observation, unobserved } from "../../../../src/cluster/join/managed-member.ts";
 import { fakeClocks } from "../../../support/fake-clock.ts";
+import { addressesOf, down, hosting, ours, peer } from "./fixtures.ts";
 
-const addresses = { httpAddr: "a:1", raftAddr: "a:2" };
-const silent: Poll = { address: "a:1", failure: "refuses the connection" };
+const three = [1, 2, 3];
+const staying = (n: number): Poll => hosting(n, three);
+const closing = (n: number): Poll => hosting(n, three, {}, { mode: "closing" });
+const stopped = (n: number): Poll => ({ ...down(n), last: hosting(n, three).status });
 
-function newcomer(name: string, node: NodeView | null = null): Poll {
-  const record = emptyRecord(name, "ab".repeat(16));
-  return {
-    address: "a:1",
-    status: { ...record, ...addresses, expect: 3, candidates: null, wantsSlot: true, node },
-  };
+interface Case extends Partial<DepartingNode> {
+  readonly voters?: number;
+  readonly hasLeader?: boolean;
+  readonly hasSibling?: boolean;
+  /** The polls after the request to stop. Default: those before it. */
+  readonly later?: readonly Poll[];
 }
 
 describe("a closing voter", () => {
   const useFakeClock = fakeClocks({ withNow: true });
 
-  /** Runs on a fake clock. The leader never removes the node. Returns why it stays, and after how many seconds. */
+  /** Instance 1 closes, and the leader never removes it. Returns its last log line, and after how many seconds. */
   async function stayOf(
-    voters: number,
-    polls: (round: number) => readonly Poll[],
-    hasLeader = true,
-  ): Promise<{ reason: string | null; seconds: number; wasMarked: boolean }> {
+    polls: readonly Poll[],
+    { voters = 3, hasLeader = true, hasSibling = false, later = polls, ...changes }: Case = {},
+  ): Promise<{ line: string; level: string; seconds: number; wasMarked: boolean }> {
     const clock = useFakeClock();
-    const member = {
-      httpAddr: "b:1",
-      raftAddr: "b:2",
-      role: "voter",
-      healthy: true,
-      leaving: false,
-      holdsSlot: true,
-    } as const;
-    const members = Array.from({ length: voters }, (_, at) => ({ ...member, id: `n${at}` }));
-    const observation: Observation = {
-      state: "voter",
-      hasLeader,
-      toleratesLoss: true,
-      freeSlots: 0,
-      policy: null,
-      members,
-    };
-    const state: { round: number; wasMarked: boolean; reason?: string | null } = { round: 0, wasMarked: false };
+    const member = { role: "voter", healthy: true, leaving: false, standby: false, holdsSlot: true } as const;
+    const members = Array.from({ length: voters }, (_, at) => ({
+      ...member,
+      id: `n${at + 1}`,
+      ...addressesOf(at + 1),
+    }));
+    const observation: Observation = { ...unobserved, state: "voter", hasLeader, clusterVersion: 9, members };
+    const result = { line: "", level: "", seconds: -1, wasMarked: false };
+    const startMs = performance.now();
+    const departing = { name: "app", expect: 3, nodeId: "n1", clusterId: ours, electionTimeoutMs: 1_000 } as const;
     const node = {
-      id: "n0",
-      clusterId: "c",
       observation,
       isRunning: true,
       observe: async () => undefined,
       leave: (signal: AbortSignal) => {
-        state.wasMarked = true;
+        result.wasMarked = true;
         return new Promise<boolean>((resolve) => signal.addEventListener("abort", () => resolve(false)));
       },
     };
-    const startMs = performance.now();
-    void leave({
-      node,
-      name: "shop",
-      expect: 3,
-      electionTimeoutMs: 1_000,
-      poll: async () => polls(state.round++),
-    }).then((reason) => {
-      state.reason = reason;
+    void leave(
+      { ...departing, usesDns: false, polls, ...changes },
+      {
+        node,
+        siblings: { passOn: async () => hasSibling },
+        poll: async () => later,
+        log: (level, line) => Object.assign(result, { level, line }),
+      },
+    ).then(() => {
+      result.seconds = Math.round((performance.now() - startMs) / 1_000);
     });
-    while (state.reason === undefined) {
+    while (result.seconds < 0) {
       clock.tick(100);
       await new Promise(setImmediate);
     }
-    return {
-      reason: state.reason,
-      seconds: Math.round((performance.now() - startMs) / 1_000),
-      wasMarked: state.wasMarked,
-    };
+    return result;
   }
 
-  it("stays at once if expect needs it, and only voters are listed", async () => {
-    const reason = "expect is 3, and no other instance can take its place";
-    expect(await stayOf(3, () => [silent, silent])).to.eql({ reason, seconds: 0, wasMarked: false });
+  const waits: readonly (readonly [title: string, seconds: number, polls: readonly Poll[], options?: Case])[] = [
+    ["stays at once if expect needs it, and only voters are listed", 0, [staying(2), staying(3)]],
+    ["does not wait for an instance of another name", 0, [staying(2), staying(3), peer(4, { name: "blog" })]],
+    ["does not wait for a client that is closing", 0, [staying(2), staying(3), peer(4, { mode: "closing" })]],
+    ["does not wait for a release that cannot join", 0, [staying(2), staying(3), peer(4, { clusterVersionMax: 8 })]],
+    ["waits for a listed address that has not responded yet", 20, [staying(2), staying(3), down(4)]],
+    [
+      "waits for a successor that falls silent while its node starts",
+      20,
+      [staying(2), staying(3), peer(4)],
+      { later: [staying(2), staying(3), { ...down(4), last: peer(4).status }] },
+    ],
+    ["does not wait for a former instance while a majority stays", 0, [staying(2), staying(3), stopped(4)]],
+    ["waits for a former instance's address if no majority stays", 20, [stopped(2), staying(3), stopped(4)]],
+    ["does not wait for a stopped voter of a fixed list", 0, [stopped(2), staying(3)]],
+    ["waits for a stopped voter that DNS still lists", 20, [stopped(2), staying(3)], { usesDns: true }],
+    [
+      "does not wait for instances that stop together with it",
+      0,
+      [2, 3, 4].map(staying),
+      { usesDns: true, later: [stopped(2), closing(3), stopped(4)] },
+    ],
+    ["gives up after four election timeouts without a leader", 4, [], { voters: 5, hasLeader: false }],
+    ["keeps waiting while a peer has a leader", 20, [staying(2)], { voters: 5, hasLeader: false }],
+    [
+      "keeps waiting while a majority holds an election",
+      20,
+      [2, 3].map((n) => hosting(n, three, { hasLeader: false })),
+      { voters: 5, hasLeader: false },
+    ],
+    ["hands nothing over if a sibling takes the directory", 0, [peer(4)], { voters: 5, hasSibling: true }],
+  ];
+  for (const [title, seconds, polls, options] of waits) {
+    it(title, async () => {
+      const wasMarked = seconds === 20;
+      expect(await stayOf(polls, options)).to.include({ seconds, wasMarked });
+    });
+  }
+
+  it("logs an error if it leaves others without a majority", async () => {
+    const { level, line } = await stayOf([stopped(2), staying(3)]);
+    expect([level, line.includes("balsa recover --endpoints")]).to.eql(["error", true]);
   });
 
-  it("does not take an instance of another name for a successor", async () => {
-    expect(await stayOf(3, () => [silent, silent, newcomer("blog")])).to.include({ seconds: 2, wasMarked: false });
+  it("logs no error if a majority stays", async () => {
+    expect(await stayOf([staying(2), staying(3)])).to.include({ level: "info" });
   });
 
-  it("waits 20 s for a successor, which is silent while its node starts", async () => {
-    const polls = (round: number): Poll[] => [silent, silent, round === 0 ? newcomer("shop") : silent];
-    expect(await stayOf(3, polls)).to.eql({ reason: "it was not removed within 20 s", seconds: 20, wasMarked: true });
-  });
-
-  it("gives up after four election timeouts without a leader", async () => {
-    expect(await stayOf(5, () => [], false)).to.include({ reason: "the cluster has no leader", seconds: 4 });
-  });
-
-  it("keeps waiting without a leader while a peer of its cluster has one", async () => {
-    const node = { clusterId: "c", state: "voter", hasLeader: true, toleratesLoss: true, freeSlots: 0 } as const;
-    expect(await stayOf(5, () => [newcomer("shop", node)], false)).to.include({ seconds: 20, wasMarked: true });
+  it("logs no error if all instances stop", async () => {
+    expect(await stayOf([stopped(2), closing(3)])).to.include({ level: "info" });
   });
 });

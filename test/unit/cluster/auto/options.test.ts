@@ -13,7 +13,8 @@ const check = (options: object) => checkAutoOptions({ name: "shop", peers, ...op
 describe("the options of auto", () => {
   it("have defaults, and pass the others on to the node", () => {
     expect(check({ tickMs: 20, secret: undefined })).to.eql({
-      cluster: { name: "shop", expect: 3, dropAfterMs: 30_000, found: true },
+      cluster: { name: "shop", expect: 3, dropAfterMs: 30_000, found: true, standbys: 5 },
+      handOver: true,
       peers: { kind: "list", addresses: peers },
       node: { tickMs: 20 },
     });
@@ -28,6 +29,8 @@ describe("the options of auto", () => {
   const rejected: readonly (readonly [options: object, message: string])[] = [
     [{ id: "n1" }, "auto does not take id"],
     [{ begin: { kind: "bootstrap" } }, "auto does not take begin"],
+    [{ standbys: 6 }, "standbys is 6"],
+    [{ handOver: "no" }, "handOver is"],
     [{ name: "" }, "name is"],
     [{ name: undefined }, "name is undefined"],
     [{ expect: 2 }, "1, 3 or 5"],
@@ -64,8 +67,10 @@ describe("the flags of --auto", () => {
   };
 
   it("become its options", () => {
-    const { cluster, peers: source } = checkAutoOptions(optionsOf({ expect: "5", dropAfter: "2m", noFound: true }));
-    expect(cluster).to.eql({ name: "shop", expect: 5, dropAfterMs: 120_000, found: false });
+    const { cluster, peers: source } = checkAutoOptions(
+      optionsOf({ expect: "5", dropAfter: "2m", noFound: true, standbys: "0" }),
+    );
+    expect(cluster).to.eql({ name: "shop", expect: 5, dropAfterMs: 120_000, found: false, standbys: 0 });
     expect(source).to.eql({ kind: "dns", host: "shop", port: 8091 });
   });
 

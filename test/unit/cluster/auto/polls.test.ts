@@ -5,9 +5,11 @@ import { expect } from "chai";
 import { emptyRecord } from "../../../../src/cluster/auto/decide/instance.ts";
 import { Polls } from "../../../../src/cluster/auto/polls.ts";
 import { WaitLog } from "../../../../src/cluster/auto/wait-log.ts";
+import { processOf } from "./fixtures.ts";
 
 const status = {
   ...emptyRecord("shop", "ab".repeat(16)),
+  ...processOf(1),
   expect: 3,
   httpAddr: "a:1",
   raftAddr: "a:2",

@@ -23,14 +23,38 @@ const traits: Readonly<Record<string, Partial<MemberView>>> = {
 };
 
 /** Members are live voters, unless they have traits, as in `c:silent:leaving`. `a` leads. */
-function viewOf(expected: number, text: string): PolicyView {
+function viewOf(expected: number, text: string, standbysMax = 0): PolicyView {
   const members = text.split(" ").map((word): MemberView => {
     const [id = "", ...names] = word.split(":");
     const live = { isVoter: true, standing: "voter", contact: "live", silentMs: 0, isCaughtUp: true };
     return Object.assign({ id, raftAddr: id, hasReplaced: false, ...live }, ...names.map((name) => traits[name]));
   });
-  return { policy: { expect: expected, dropAfterMs }, leaderId: "a", members };
+  return { policy: { expect: expected, dropAfterMs }, standbysMax, leaderId: "a", members };
 }
+
+describe("the policy with two standbys", () => {
+  const actionOf = (members: string): string | null => {
+    const action = nextPolicyAction(viewOf(3, members, 2));
+    return action && `${action.kind} ${action.nodeId}`;
+  };
+
+  it("keeps two learners beside five voters, and drops a third", () => {
+    expect(actionOf("a b c d e m:learner n:learner")).to.equal(null);
+    expect(actionOf("a b c d e m:learner n:learner o:learner")).to.equal("drop m");
+  });
+
+  it("has a standby replace a voter that is leaving or silent", () => {
+    expect(actionOf("a b c d e:leaving m:learner")).to.equal("drop e");
+    expect(actionOf("a b c d:silent e m:learner")).to.equal("drop d");
+    expect(actionOf("a b c d m:learner:leaving n:learner")).to.equal("promote n");
+  });
+
+  it("has seven slots, of which a leaving standby holds none", () => {
+    expect(freeSlot(viewOf(3, "a b c d e m:learner", 2))).to.equal("free");
+    expect(freeSlot(viewOf(3, "a b c d e m:learner n:learner", 2))).to.equal("none");
+    expect(freeSlot(viewOf(3, "a b c d e m:learner:leaving n:learner", 2))).to.equal("free");
+  });
+});
 
 describe("the policy of a managed cluster", () => {
   const cases: readonly (readonly [title: string, expected: number, members: string, action: string | null])[] = [
@@ -52,7 +76,8 @@ describe("the policy of a managed cluster", () => {
     ["drops the leader last", 3, "a:leaving b:leaving c d", "drop b"],
     ["drops a leaving voter that has stopped first", 3, "a b:leaving c:leaving:silent d", "drop c"],
     ["transfers leadership before the leader leaves", 3, "a:leaving b:behind c d", "transfer c"],
-    ["keeps a leaving voter that the live quorum needs", 3, "a b:leaving c d:silent e:silent", null],
+    ["keeps a leaving voter that the live quorum needs", 3, "a b:leaving c d:doubtful e:doubtful", null],
+    ["drops a silent voter early if that lets another leave", 3, "a b:leaving c d:silent e:silent", "drop d"],
     ["drops a leaving learner", 3, "a b c n:learner:leaving", "drop n"],
     ["drops an expired learner", 3, "a b c n:learner:expired", "drop n"],
     ["leaves permanent learners alone", 3, "a b c m:permanent n:permanent:expired", null],

@@ -1,0 +1,130 @@
+/**
+ * @module
+ * Whether a closing member keeps waiting for its removal (docs/architecture/auto.md). The leader decides on the removal.
+ * These rules only tell whether waiting can succeed, so that an app whose instances all stop is not delayed.
+ */
+
+import type { Expect, InstanceStatus, NodeView, Poll } from "./instance.ts";
+import { latestStatus } from "./survey.ts";
+
+export interface DepartingNode {
+  readonly name: string;
+  readonly expect: Expect;
+  readonly nodeId: string;
+  readonly clusterId: string;
+  readonly electionTimeoutMs: number;
+  /** Whether the list comes from DNS, which drops the address of an instance that has stopped for good. */
+  readonly usesDns: boolean;
+  /** The polls of the other instances when this one was asked to stop. */
+  readonly polls: readonly Poll[];
+}
+
+/** The cluster as the closing node sees it. */
+export interface MemberSight extends Pick<NodeView, "state" | "hasLeader" | "clusterVersion"> {
+  readonly members: readonly {
+    readonly id: string;
+    readonly httpAddr: string;
+    readonly role: "voter" | "learner";
+    readonly healthy: boolean;
+    readonly leaving: boolean;
+  }[];
+}
+
+/** Why the leader cannot remove the node now, and how long that may last before the node gives up. */
+export interface Obstacle {
+  readonly reason: string;
+  readonly graceMs: number;
+}
+
+type Silence = Exclude<Poll, { status: unknown }>;
+
+export class Departure {
+  readonly #node: DepartingNode;
+  /** The addresses that did not fall silent together with this instance's stop, so a successor may be starting there. */
+  readonly #vacant: Set<string>;
+
+  constructor(node: DepartingNode) {
+    this.#node = node;
+    this.#vacant = new Set(silencesIn(node.polls).map(({ address }) => address));
+  }
+
+  /** Null while the removal can still come. `polls` are those of the other instances. */
+  obstacle(sight: MemberSight, polls: readonly Poll[]): Obstacle | null {
+    const { expect, nodeId, electionTimeoutMs } = this.#node;
+    if (sight.state === "dropped" || sight.state === "noFreeSlot") return null;
+    const voters = sight.members.filter(({ role }) => role === "voter");
+    const isNeeded = sight.state === "voter" && voters.filter(({ id }) => id !== nodeId).length < expect;
+    if (isNeeded && !this.expectsSuccessor(sight, polls))
+      return { reason: `expect is ${expect}, and no other instance can take its place`, graceMs: 0 };
+    // A removed node has no leader, and may still be waiting for a member to confirm its removal.
+    const peers = this.#peersIn(polls);
+    const seesLeader = peers.some(({ node, mode }) => node?.hasLeader === true && mode === "staying");
+    const running = peers.filter(({ node }) => node?.state === "voter").length + (sight.state === "voter" ? 1 : 0);
+    if (sight.hasLeader || seesLeader || (voters.length > 0 && running * 2 > voters.length)) return null;
+    return { reason: "the cluster has no leader", graceMs: 4 * electionTimeoutMs };
+  }
+
+  /** Whether an instance that could take this node's vote runs, or may be starting. */
+  expectsSuccessor(sight: MemberSight, polls: readonly Poll[]): boolean {
+    if (sight.members.some(({ role, healthy, leaving }) => role === "learner" && healthy && !leaving)) return true;
+    if (this.#peersIn(polls).some((peer) => this.#canSucceed(peer, sight))) return true;
+    return silencesIn(polls).some((poll) => this.#mayStart(poll, sight, polls));
+  }
+
+  /** Whether stopping as a voter leaves instances that stay or start without a majority. */
+  strandsOthers(sight: MemberSight, polls: readonly Poll[]): boolean {
+    if (sight.state !== "voter" || this.#leavesMajority(sight, polls)) return false;
+    const isNew = (poll: Silence): boolean => poll.last === undefined && !isMemberAt(poll, sight);
+    return this.#peersIn(polls).some(({ mode }) => mode !== "closing") || silencesIn(polls).some(isNew);
+  }
+
+  /** Whether a successor may be starting at a silent address. The more is at stake, the less evidence it takes. */
+  #mayStart(poll: Silence, sight: MemberSight, polls: readonly Poll[]): boolean {
+    const { usesDns } = this.#node;
+    const { address, last } = poll;
+    const isMember = isMemberAt(poll, sight);
+    if (last === undefined && !isMember) return true;
+    // A successor falls silent while its node starts.
+    if (last?.node === null && !this.#vacant.has(address) && this.#canSucceed(last, sight)) return true;
+    if (this.#leavesMajority(sight, polls)) return false;
+    // If DNS still has a stopped instance, either its address is in use again, or the list is too old to show newcomers.
+    if (usesDns && this.#peersIn(polls).some(({ mode }) => mode === "staying")) this.#vacant.add(address);
+    return this.#vacant.has(address) && (usesDns || !isMember);
+  }
+
+  /** A peer that shows a vote which this node does not know of counts too, until the two views agree. */
+  #canSucceed(peer: InstanceStatus, { clusterVersion, members }: MemberSight): boolean {
+    const { mode, node, httpAddr, clusterVersionMax } = peer;
+    const votes = node?.state === "voter" && members.some((one) => one.role === "voter" && one.httpAddr === httpAddr);
+    return this.#isOurs(peer) && mode === "staying" && clusterVersionMax >= clusterVersion && !votes;
+  }
+
+  /** Whether the voters that stay are a majority. */
+  #leavesMajority({ members }: MemberSight, polls: readonly Poll[]): boolean {
+    const voters = members.filter(({ role }) => role === "voter");
+    const staying = voters.filter(({ id, httpAddr, healthy, leaving }) => {
+      const poll = polls.find((each) => (latestStatus(each)?.httpAddr ?? each.address) === httpAddr);
+      if (id === this.#node.nodeId || leaving) return false;
+      if (poll === undefined) return healthy;
+      return "status" in poll && poll.status.mode === "staying" && poll.status.node?.state === "voter";
+    });
+    return staying.length * 2 > voters.length;
+  }
+
+  #peersIn(polls: readonly Poll[]): InstanceStatus[] {
+    const peers = polls.flatMap((poll) => ("status" in poll && this.#isOurs(poll.status) ? [poll.status] : []));
+    return [...new Map(peers.map((peer) => [peer.raftAddr, peer])).values()];
+  }
+
+  #isOurs({ name, stage }: InstanceStatus): boolean {
+    return name === this.#node.name && (stage.kind !== "settled" || stage.clusterId === this.#node.clusterId);
+  }
+}
+
+function silencesIn(polls: readonly Poll[]): Silence[] {
+  return polls.filter((poll) => "failure" in poll);
+}
+
+function isMemberAt({ address, last }: Silence, { members }: MemberSight): boolean {
+  return members.some(({ httpAddr }) => httpAddr === (last?.httpAddr ?? address));
+}

@@ -1,0 +1,33 @@
+/**
+ * @module
+ * Whether the cluster could lose a voter, which a newcomer waits for.
+ *
+ * The leader takes an election timeout to notice a dead voter, and a deploy may kill the next one sooner. So a voter
+ * counts only if it has itself responded to this process.
+ */
+
+import { votersMax } from "./founding.ts";
+import type { Situation } from "./instance.ts";
+import { describePolls, nodesOf } from "./survey.ts";
+
+/** Why a newcomer is not ready yet, or null. */
+export function awaitedResilience(situation: Situation, clusterId: string): string | null {
+  if (!situation.isNewcomer || situation.options.expect === 1 || toleratesLoss(situation, clusterId)) return null;
+  return `${describePolls(situation)}; the cluster could not yet lose a voter`;
+}
+
+function toleratesLoss(situation: Situation, clusterId: string): boolean {
+  const { node, options, process } = situation;
+  const own = node === null ? [] : [{ node, raftAddr: options.raftAddr, mode: process.mode }];
+  const witnesses = [...own, ...nodesOf(situation, clusterId)].filter(
+    (each) => each.node.hasLeader && each.mode === "staying",
+  );
+  const live = witnesses.filter((each) => each.node.state === "voter");
+  if (!live.some((each) => each.node.toleratesLoss)) return false;
+  const addresses = new Set(live.map(({ raftAddr }) => raftAddr));
+  const hasSpare = (count: number, voters: number): boolean => (count - 1) * 2 > voters;
+  // Reports of different age may name different voters. Voters of release 0.3 name none.
+  const reports = witnesses.map((each) => each.node.voters).filter((voters) => voters.length > 0);
+  if (reports.length === 0) return hasSpare(addresses.size, votersMax);
+  return reports.every((voters) => hasSpare(new Set(voters.filter((one) => addresses.has(one))).size, voters.length));
+}

@@ -1,0 +1,113 @@
+/**
+ * @module
+ * Whether an instance without a node starts one, as a voter or as a standby (docs/architecture/auto.md). The leader
+ * decides on admission. These rules only keep many instances from starting a node for one slot.
+ */
+
+import { votersMax } from "./founding.ts";
+import { type InstanceStatus, type Situation, standbyClusterVersion } from "./instance.ts";
+import { type HostingPeer, nodesOf, processesOf } from "./survey.ts";
+import { clusterVersionLimit } from "./versions.ts";
+
+/** How long a client waits after the cluster had no slot for it. */
+const joinBackoffMs = 2_000;
+
+/** How long others leave a free slot to an instance that has not been admitted yet. */
+export const slotReservedMs = 3_000;
+
+/** How long a newcomer waits for the cluster version with standbys, which an unreachable member holds back. */
+const versionWaitMs = 5_000;
+
+/** How long a newcomer waits for others that become standbys. One of them may never catch up. */
+const standbysWaitMs = 60_000;
+
+export interface Slot {
+  readonly asStandby: boolean;
+  readonly displaces: readonly string[];
+}
+
+/** The voters through which a node can join. A closing one may have a leader without showing it. */
+export function entryPoints(situation: Situation, clusterId: string): HostingPeer[] {
+  const voters = nodesOf(situation, clusterId).filter(({ node }) => node.state === "voter");
+  const staying = voters.filter(({ node, mode }) => node.hasLeader && mode !== "closing");
+  return staying.length > 0 ? staying : voters.filter(({ mode }) => mode === "closing");
+}
+
+export function isSeekingSlot(situation: Situation): boolean {
+  const { record, recordAgeMs, node, noSlotAgeMs, process } = situation;
+  const { stage } = record;
+  if (process.mode !== "staying") return false;
+  if (node !== null) return node.state === "joining" && !node.hasLeader && recordAgeMs < slotReservedMs;
+  if (stage.kind !== "settled") return recordAgeMs < slotReservedMs;
+  return noSlotAgeMs >= joinBackoffMs && entryPoints(situation, stage.clusterId).length > 0;
+}
+
+/** The slot for which this instance starts a node now, or null. Recently started instances come first. */
+export function slotFor(situation: Situation, clusterId: string): Slot | null {
+  if (!isSeekingSlot(situation)) return null;
+  const ahead = processesOf(situation).filter((peer) => peer.wantsSlot && isAhead(peer, situation));
+  const voterSlots = freeVoterSlots(situation, clusterId);
+  if (voterSlots > ahead.length) return { asStandby: false, displaces: [] };
+  const slots = Math.max(voterSlots, freeSlots(situation, clusterId));
+  const displaces = displaceable(situation, clusterId);
+  const rivals = displaces.length > 0 ? ahead.filter(({ readyAtMs }) => readyAtMs === null) : ahead;
+  return slots + displaces.length > rivals.length ? { asStandby: true, displaces } : null;
+}
+
+/**
+ * Why a newcomer without a node is not ready yet, or null. A platform stops an old instance for each new one that is
+ * ready. So none may be ready while others of its group are still copying the data.
+ */
+export function awaitedStandbys(situation: Situation, clusterId: string): string | null {
+  const { isNewcomer, options, ageMs, recordAgeMs, process } = situation;
+  if (!isNewcomer || process.mode !== "staying" || options.standbys === 0 || ageMs >= standbysWaitMs) return null;
+  if (!hasStandbys(situation, clusterId)) {
+    const isRising = clusterVersionLimit(situation) >= standbyClusterVersion && recordAgeMs < versionWaitMs;
+    return isRising ? "the cluster is about to allow standbys" : null;
+  }
+  const isCopying = ({ node, mode }: HostingPeer): boolean =>
+    mode === "staying" && (node.state === "joining" || (node.state === "standby" && !node.isCaughtUp));
+  const isSettled =
+    freeSlots(situation, clusterId) + displaceable(situation, clusterId).length === 0 &&
+    !nodesOf(situation, clusterId).some(isCopying);
+  return isSettled ? null : "other instances are becoming standbys";
+}
+
+/** An instance of release 0.3 orders by id, so that order also applies against it. */
+function isAhead(peer: InstanceStatus, { process, record }: Situation): boolean {
+  if (peer.node !== null) return true;
+  const isTied = peer.processId === "" || peer.startedAtMs === process.startedAtMs;
+  return isTied ? peer.id < record.id : peer.startedAtMs > process.startedAtMs;
+}
+
+function freeVoterSlots(situation: Situation, clusterId: string): number {
+  const voters = entryPoints(situation, clusterId);
+  const closing = voters.filter(({ mode }) => mode === "closing").length;
+  return Math.max(closing, ...voters.map(({ node }) => node.freeSlots));
+}
+
+/** The free slots of voters and standbys together; 0 if this instance cannot be a standby. */
+function freeSlots(situation: Situation, clusterId: string): number {
+  if (!hasStandbys(situation, clusterId)) return 0;
+  const slots = votersMax + situation.options.standbys;
+  return Math.max(0, ...entryPoints(situation, clusterId).map(({ node }) => slots - (node.heldSlots ?? slots)));
+}
+
+function hasStandbys(situation: Situation, clusterId: string): boolean {
+  const versions = entryPoints(situation, clusterId).map(({ node }) => node.clusterVersion);
+  return situation.options.standbys > 0 && Math.max(...versions) >= standbyClusterVersion;
+}
+
+/**
+ * The standbys that were ready before this instance started, oldest first. So instances that start together never
+ * displace each other. An instance displaces only until it is ready itself, which bounds the copies whatever the clocks.
+ */
+function displaceable(situation: Situation, clusterId: string): string[] {
+  const { process, options } = situation;
+  if (process.readyAtMs !== null || options.standbys === 0) return [];
+  return nodesOf(situation, clusterId)
+    .filter(({ node, mode }) => node.state === "standby" && mode === "staying")
+    .filter(({ readyAtMs }) => readyAtMs !== null && readyAtMs < process.startedAtMs)
+    .sort((a, b) => a.startedAtMs - b.startedAtMs)
+    .map(({ node }) => node.id);
+}

@@ -1,0 +1,147 @@
+/**
+ * @module
+ * Notices that the process ends, or is asked to, and lets its instances hand over first. The process then ends as it
+ * would have without these listeners.
+ *
+ * Libraries such as signal-exit end the process only if theirs is the only listener of a signal. So this one runs first,
+ * and hides while the others run. If they remove themselves to raise the signal again, it is back in time to get that.
+ */
+
+import { isatty } from "node:tty";
+
+/** An instance of `auto`. Copies of this package share the listeners, so this interface only ever grows. */
+export interface Participant {
+  /** Whether the program is waiting for `close()`. */
+  readonly isClosing: boolean;
+  /** The process was asked to stop, and keeps running for now. */
+  onStopRequest(): void;
+  /** The last use of the event loop before a signal ends the process. Never rejects. */
+  prepareExit(): Promise<void>;
+  /** Starts the hand-over. Returns a function that tells whether it has ended. Neither throws. */
+  startExit(): () => boolean;
+}
+
+const signals = ["SIGTERM", "SIGINT"] as const;
+type Signal = (typeof signals)[number];
+
+/** A signal within this time repeats the first: npm passes on what the whole process group has received already. */
+const repeatMs = 200;
+const checkMs = 10;
+
+/** Returns the function that ends the participation. */
+export function onProcessEnd(participant: Participant): () => void {
+  const key = Symbol.for("balsa.process-end");
+  const shared = process as unknown as Record<symbol, Pick<ProcessEnd, "add"> | undefined>;
+  const processEnd = shared[key] ?? new ProcessEnd();
+  Object.defineProperty(process, key, { value: processEnd, configurable: true });
+  return processEnd.add(participant);
+}
+
+class ProcessEnd {
+  readonly #participants = new Set<Participant>();
+  /** A bare `process.emit(signal)` has no argument, and ends no process. */
+  readonly #listener = (name?: string): void => {
+    const signal = signals.find((each) => each === name);
+    if (signal !== undefined) this.#onSignal(signal);
+  };
+  /** The signals that have lost a listener of the program since the last callback of the event loop. */
+  readonly #justHandled = new Set<Signal>();
+  #firstSignalAtMs: number | null = null;
+  #isListening = false;
+  #isEnding = false;
+  /** Set by a signal that interrupts a wait. */
+  #isForced = false;
+
+  add(participant: Participant): () => void {
+    if (this.#participants.size === 0) this.#start();
+    this.#participants.add(participant);
+    return () => {
+      if (this.#participants.delete(participant) && this.#participants.size === 0) this.#stop();
+    };
+  }
+
+  #start(): void {
+    this.#isListening = true;
+    this.#firstSignalAtMs = null;
+    this.#isForced = false;
+    // First, because Balsa's other listeners stop the threads and remove temporary directories.
+    process.prependListener("exit", this.#onExit);
+    process.on("removeListener", this.#onListenerRemoved);
+    for (const signal of signals) this.#listen(signal);
+  }
+
+  #stop(): void {
+    this.#isListening = false;
+    process.off("exit", this.#onExit);
+    process.off("removeListener", this.#onListenerRemoved);
+    for (const signal of signals) process.off(signal, this.#listener);
+  }
+
+  #listen(signal: Signal): void {
+    const listener = this.#listener;
+    if (this.#isListening && !process.listeners(signal).includes(listener)) process.prependListener(signal, listener);
+  }
+
+  readonly #onListenerRemoved = (event: string | symbol, listener: unknown): void => {
+    const signal = signals.find((name) => name === event);
+    if (signal === undefined || listener === this.#listener) return;
+    // A `once` listener in front of this one is gone by the time that this one runs.
+    this.#justHandled.add(signal);
+    process.nextTick(() => this.#justHandled.delete(signal));
+    if (process.listenerCount(signal) === 0) this.#listen(signal);
+  };
+
+  #onSignal(signal: Signal): void {
+    const nowMs = performance.now();
+    this.#firstSignalAtMs ??= nowMs;
+    const isWaiting = this.#isEnding || [...this.#participants].some(({ isClosing }) => isClosing);
+    this.#isForced ||= isWaiting && nowMs - this.#firstSignalAtMs >= repeatMs;
+    const hasOtherListener = process.listenerCount(signal) > 1;
+    if (hasOtherListener) {
+      process.off(signal, this.#listener);
+      process.nextTick(() => this.#listen(signal));
+    }
+    // The first process of a container survives a signal without a listener, until it is killed.
+    if (hasOtherListener || this.#justHandled.has(signal) || process.pid === 1) {
+      if (signal === "SIGTERM") for (const participant of this.#participants) participant.onStopRequest();
+    } else if (this.#isForced) this.#raise(signal);
+    else if (!this.#isEnding) void this.#endBy(signal);
+  }
+
+  async #endBy(signal: Signal): Promise<void> {
+    this.#isEnding = true;
+    await Promise.all([...this.#participants].map((participant) => participant.prepareExit()));
+    this.#handOver();
+    this.#raise(signal);
+  }
+
+  readonly #onExit = (): void => {
+    if (!this.#isForced) this.#handOver();
+  };
+
+  /** Blocks this thread. No listener can run meanwhile, so only a signal's default action can end the wait. */
+  #handOver(): void {
+    let pending = [...this.#participants].map((participant) => participant.startExit());
+    const cell = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
+    for (let isReleased = false; ; Atomics.wait(cell, 0, 0, checkMs)) {
+      pending = pending.filter((hasEnded) => !hasEnded());
+      if (pending.length === 0) return;
+      if (isReleased || performance.now() - (this.#firstSignalAtMs ?? Number.NEGATIVE_INFINITY) < repeatMs) continue;
+      isReleased = true;
+      // A first SIGTERM only asks for what is happening already.
+      this.#release(this.#firstSignalAtMs === null ? ["SIGINT"] : signals);
+    }
+  }
+
+  #release(released: readonly Signal[]): void {
+    this.#isListening = false;
+    for (const signal of released) process.removeAllListeners(signal);
+  }
+
+  #raise(signal: Signal): void {
+    // Node.js does this for a signal that never had a listener.
+    if (isatty(0) && process.stdin.isRaw) process.stdin.setRawMode(false);
+    this.#release([signal]);
+    process.kill(process.pid, signal);
+  }
+}
