@@ -5,12 +5,14 @@
  */
 
 import dns from "node:dns";
-import { once } from "node:events";
-import { auto } from "../../../src/cluster/index.ts";
+import { sleep } from "../../../src/base/async/timer.ts";
+import type * as library from "../../../src/cluster/index.ts";
 import type { AppReport, AppSettings } from "./deployment.ts";
 import { runWriter } from "./writer.ts";
 
-const { name, dnsServer, options } = JSON.parse(process.env["APP_SETTINGS"] ?? "") as AppSettings;
+const { name, dnsServer, options, entry, bootMs, onSigterm } = JSON.parse(
+  process.env["APP_SETTINGS"] ?? "",
+) as AppSettings;
 
 function report(line: AppReport): void {
   process.stderr.write(`report ${JSON.stringify(line)}\n`);
@@ -18,10 +20,18 @@ function report(line: AppReport): void {
 
 dns.setServers([dnsServer]);
 process.once("disconnect", () => process.exit(1));
+await sleep(bootMs);
+const { auto } = (await import(entry)) as typeof library;
 const balsa = await auto({ ...options, log: ({ level, message }) => console.error(level, message) });
 
 const stopping = new AbortController();
-const signalled = once(process, "SIGTERM").then(() => stopping.abort());
+if (onSigterm === "close") process.once("SIGTERM", () => stopping.abort());
+if (onSigterm === "exit") process.once("SIGTERM", () => process.exit(0));
+if (onSigterm === "throw") {
+  process.once("SIGTERM", () => {
+    throw new Error("a bug of the app");
+  });
+}
 process.stdout.write(`ready id=${name} http=${options.http} raft=-\n`);
 const roles = setInterval(() => report({ role: balsa.role }), 200);
 await runWriter(balsa.client, {
@@ -30,7 +40,6 @@ await runWriter(balsa.client, {
   signal: stopping.signal,
   onAcknowledged: (acknowledgement) => report({ acknowledgement }),
 });
-await signalled;
 await balsa.close();
 clearInterval(roles);
 // The process has to end by itself: `close` must leave nothing running.

@@ -5,14 +5,21 @@
 
 import { rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { dirname } from "node:path";
+import { dirname, join } from "node:path";
+import { fileURLToPath, pathToFileURL } from "node:url";
+import { sleep } from "../../../src/base/async/timer.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
+import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
+import { buildOf } from "../../stage/build.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
 import { formatMs, median } from "../../stage/table.ts";
 import { type Check, check, type Experiment, none, note, same, withinMs } from "../experiment.ts";
-import { Deployment, type Instance } from "./deployment.ts";
+import { type Behaviour, Deployment, type Instance } from "./deployment.ts";
 import { OutsideClient } from "./outside-client.ts";
 
+const release = "33f8503";
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
+const standbysMax = 5;
 const roundsDefault = 10;
 const instancesMax = 20;
 const votersMax = 5;
@@ -28,31 +35,44 @@ export const auto: Experiment = {
   claim:
     "Identical instances form a secured cluster, and keep it through deploys: nothing acknowledged is lost, and writers wait at most 3 s.",
   does:
-    "Three instances of an app find each other by DNS, and write. Each is replaced ten times, with an empty disk and a " +
-    `new address, by ${strategies.join(", ")}. Then they scale to ${instancesMax} and back, and all are killed at once, twice.`,
+    `Instances of an app find each other by DNS, and write. Three of release ${release} are replaced by this build. In a ` +
+    `second cluster, each of three is replaced ten times, with an empty disk and a new address, by ${strategies.join(", ")}. ` +
+    "Then come a rolling update without a readiness check, a deploy that crashes, and blue/green deploys of three and " +
+    `five, all without close(). Then they scale to ${instancesMax} and back, and all are killed at once, twice.`,
   async run(stage, { rounds = roundsDefault }) {
-    const deployment = await Deployment.create(stage);
-    const checks: Check[] = [];
-    try {
-      await runSteps(new Scenario(stage, deployment, checks), rounds);
-    } catch (cause) {
-      checks.push(same("the experiment runs to its end", "yes", messageOf(cause)));
-    }
-    checks.push(none("instances that failed", deployment.failures.length, deployment.failures[0]));
-    if (!checks.every(({ holds }) => holds)) return [...checks, note("the instances' log", deployment.logPath)];
-    // Before the directory is removed, so that nothing more is logged.
-    await Promise.all([...deployment.instances].map((instance) => deployment.kill(instance)));
-    rmSync(dirname(deployment.logPath), { recursive: true });
-    return checks;
+    const { binary } = await buildOf(release, { root, directory: join(stage.directory, release) });
+    const entry = new URL("../cluster/index.js", pathToFileURL(binary)).href;
+    const upgrade = await runScenario(stage, async (scenario) => {
+      const outside = await scenario.found({ entry });
+      await scenario.upgrade(outside);
+      await scenario.finish(outside);
+    });
+    const deploys = await runScenario(stage, async (scenario) => {
+      const outside = await scenario.found();
+      await scenario.replaceAll(outside, rounds);
+      await scenario.deployWithoutClose(outside);
+      await scenario.scale(outside);
+      await scenario.restartAll(outside);
+      await scenario.finish(outside);
+    });
+    return [...upgrade.map((each) => ({ ...each, what: `from ${release}: ${each.what}` })), ...deploys];
   },
 };
 
-async function runSteps(scenario: Scenario, rounds: number): Promise<void> {
-  const outside = await scenario.found();
-  await scenario.replaceAll(outside, rounds);
-  await scenario.scale(outside);
-  await scenario.restartAll(outside);
-  await scenario.finish(outside);
+async function runScenario(stage: Stage, steps: (scenario: Scenario) => Promise<void>): Promise<readonly Check[]> {
+  const deployment = await Deployment.create(stage);
+  const checks: Check[] = [];
+  try {
+    await steps(new Scenario(stage, deployment, checks));
+  } catch (cause) {
+    checks.push(same("the experiment runs to its end", "yes", messageOf(cause)));
+  }
+  checks.push(none("instances that failed", deployment.failures.length, deployment.failures[0]));
+  // Before the directory is removed, so that nothing more is logged.
+  await Promise.all([...deployment.instances].map((instance) => deployment.kill(instance)));
+  if (!checks.every(({ holds }) => holds)) return [...checks, note("the instances' log", deployment.logPath)];
+  rmSync(dirname(deployment.logPath), { recursive: true });
+  return checks;
 }
 
 class Scenario {
@@ -68,14 +88,78 @@ class Scenario {
     this.#checks = checks;
   }
 
-  async found(): Promise<OutsideClient> {
+  async found(behaviour: Partial<Behaviour> = {}): Promise<OutsideClient> {
     this.#log("starting three instances");
-    const readyMs = await Promise.all([1, 2, 3].map(() => this.#deployment.start().ready));
+    const readyMs = await Promise.all([1, 2, 3].map(() => this.#deployment.start(behaviour).ready));
     this.#checks.push(note("three instances are ready", formatMs(Math.max(...readyMs))));
     const outside = new OutsideClient(this.#deployment);
     this.#stage.defer(() => outside.client.close());
     await outside.start();
     return outside;
+  }
+
+  /** The cluster version rises once the last old instance has left the list. */
+  async upgrade(outside: OutsideClient): Promise<void> {
+    this.#log("replacing the release by this build");
+    const stops: Promise<number>[] = [];
+    for (const old of [...this.#deployment.instances]) await this.#replace(old, "surge", stops);
+    await Promise.all(stops);
+    let version = 0;
+    await eventually(settleMsMax, async () => {
+      const endpoint = new URL(`https://${this.#deployment.instances[0]?.http}`);
+      version = Number((await outside.client.status(endpoint).catch(() => null))?.["level"]);
+      return version === clusterVersionMax;
+    });
+    this.#checks.push(
+      await this.#settle(outside, "after the deploy"),
+      same("the cluster version", `${clusterVersionMax}`, `${version}`),
+    );
+  }
+
+  /** The instances that these deploys stop never call `close()`. */
+  async deployWithoutClose(outside: OutsideClient): Promise<void> {
+    const deployment = this.#deployment;
+    await this.#blueGreen(outside, 3, { onSigterm: "die" });
+
+    this.#log("a rolling update without a readiness check");
+    const steps: Promise<number>[] = [];
+    for (const old of [...deployment.instances]) {
+      steps.push(deployment.start({ bootMs: 5_000, onSigterm: "exit" }).ready);
+      await sleep(1_000);
+      steps.push(deployment.stop(old));
+    }
+    await Promise.all(steps);
+    this.#checks.push(await this.#settle(outside, "after a rolling update without a readiness check"));
+
+    this.#log("a deploy whose instances crash");
+    await Promise.all((await this.#startSome(2, { onSigterm: "throw" })).map((instance) => deployment.stop(instance)));
+    this.#checks.push(await this.#settle(outside, "after a deploy that crashed"));
+
+    await this.#blueGreen(outside, 5, { onSigterm: "die" });
+    await this.#blueGreen(outside, 5, { onSigterm: "close" });
+  }
+
+  async #blueGreen(outside: OutsideClient, count: number, behaviour: Partial<Behaviour>): Promise<void> {
+    const old = [...this.#deployment.instances];
+    const name = `blue/green from ${old.length} (${old[0]?.onSigterm}) to ${count}`;
+    this.#log(name);
+    await this.#startSome(count, behaviour);
+    const stopMs = await Promise.all(old.map((instance) => this.#deployment.stop(instance)));
+    this.#checks.push(
+      note(`from SIGTERM to the last exit: ${name}`, formatMs(Math.max(...stopMs))),
+      await this.#settle(outside, `after ${name}`),
+    );
+  }
+
+  /** One start per processor: with more, writers would wait for this machine, not for the cluster. */
+  async #startSome(count: number, behaviour: Partial<Behaviour> = {}): Promise<readonly Instance[]> {
+    const started: Instance[] = [];
+    while (started.length < count) {
+      const length = Math.min(availableParallelism(), count - started.length);
+      started.push(...Array.from({ length }, () => this.#deployment.start(behaviour)));
+      await Promise.all(started.map(({ ready }) => ready));
+    }
+    return started;
   }
 
   async replaceAll(outside: OutsideClient, rounds: number): Promise<void> {
@@ -113,11 +197,7 @@ class Scenario {
   async scale(outside: OutsideClient): Promise<void> {
     const deployment = this.#deployment;
     this.#log(`scaling to ${instancesMax} instances`);
-    // One start per processor: with more, writers would wait for this machine, not for the cluster.
-    while (deployment.instances.length < instancesMax) {
-      const count = Math.min(availableParallelism(), instancesMax - deployment.instances.length);
-      await Promise.all(Array.from({ length: count }, () => deployment.start().ready));
-    }
+    await this.#startSome(instancesMax - deployment.instances.length);
     this.#checks.push(await this.#settle(outside, `with ${instancesMax} instances`));
     this.#log("scaling to 3 instances");
     const staying = deployment.instances.filter(({ role }) => role === "client").slice(-3);
@@ -146,6 +226,7 @@ class Scenario {
   async finish(outside: OutsideClient): Promise<void> {
     this.#log("reading every acknowledged write");
     const checks = await outside.finish();
+    outside.client.close();
     const waits = this.#deployment.acknowledged.map(({ atMs, waitedMs, ...rest }) => {
       // If a wait overlaps an outage, only the part after it counts.
       const outage = this.#outages.findLast(({ fromMs, toMs }) => fromMs <= atMs && atMs - waitedMs <= toMs);
@@ -159,18 +240,19 @@ class Scenario {
     this.#checks.push(note("that write", `${key}, acknowledged at ${new Date(atMs).toISOString()}: ${error}`));
   }
 
-  /** Waits until the members are exactly the instances that call themselves voters, and no slot is free. */
+  /** Waits until the voters are exactly the instances that call themselves so, and no slot is free. */
   async #settle({ client }: OutsideClient, when: string): Promise<Check> {
     const { instances } = this.#deployment;
     const voters = Math.min(instances.length, votersMax);
-    const wanted = `${voters} voters, ${instances.length - voters} clients`;
+    const standbys = Math.min(instances.length - voters, standbysMax);
+    const wanted = `${voters} voters, ${instances.length - voters} clients, ${standbys} other members`;
     let measured = "";
     const holds = await eventually(settleMsMax, async () => {
       const members = await client.members.list().catch(() => []);
       const voting = instances.filter(({ role }) => role === "voter").map(({ http }) => http);
       const agreed = members.filter(({ role, httpAddr }) => role === "voter" && voting.includes(httpAddr)).length;
-      const others = members.length === agreed ? "" : `, ${members.length - agreed} other members`;
-      measured = `${agreed} voters, ${instances.filter(({ role }) => role === "client").length} clients${others}`;
+      const clients = instances.filter(({ role }) => role === "client").length;
+      measured = `${agreed} voters, ${clients} clients, ${members.length - agreed} other members`;
       return measured === wanted;
     });
     return check(`roles ${when}`, wanted, measured, holds);

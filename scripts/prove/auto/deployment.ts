@@ -23,7 +23,26 @@ const stopMsMax = 40_000;
 /** How long the record of a killed instance stays in DNS. */
 const staleRecordMs = 1_000;
 
-export interface AppSettings {
+/** How an instance behaves. */
+export interface Behaviour {
+  /** The URL of the module that exports `auto`. */
+  readonly entry: string;
+  /** The time before it calls `auto`. */
+  readonly bootMs: number;
+  /** `close` awaits `close()`, and `die` has no listener. */
+  readonly onSigterm: "close" | "die" | "exit" | "throw";
+}
+
+const usualBehaviour: Behaviour = {
+  entry: new URL("../../../src/cluster/index.js", import.meta.url).href,
+  bootMs: 0,
+  onSigterm: "close",
+};
+
+/** How each kind of app ends without Balsa. A signal gives no code. */
+const exitCodes = { close: 0, exit: 0, throw: 1, die: null } as const;
+
+export interface AppSettings extends Behaviour {
   readonly name: string;
   readonly dnsServer: string;
   readonly options: Readonly<Record<"name" | "peers" | "secret" | "data" | "http", string>>;
@@ -34,7 +53,7 @@ export interface AppReport {
   readonly acknowledgement?: Acknowledgement;
 }
 
-export interface Instance {
+export interface Instance extends Pick<Behaviour, "onSigterm"> {
   readonly name: string;
   readonly ip: string;
   readonly http: string;
@@ -45,19 +64,21 @@ export interface Instance {
   role: string | undefined;
 }
 
+/** All deployments of one stage share its directory, which is named by address. */
+let addresses = 0;
+
 export class Deployment {
   readonly secret: string = newSecret();
   /** The running instances that were not told to stop, oldest first. */
   readonly instances: Instance[] = [];
   readonly acknowledged: Acknowledgement[] = [];
-  /** The instances that exited by themselves, or with an error after SIGTERM. */
+  /** The instances that exited by themselves, or after SIGTERM in another way than they would without Balsa. */
   readonly failures: string[] = [];
   /** The log of all instances. It outlives the stage. */
   readonly logPath: string = join(mkdtempSync(join(tmpdir(), "balsa-auto-")), "instances.log");
   readonly #stage: Stage;
   readonly #dns: DnsServer;
   readonly #port: number;
-  #addresses = 0;
 
   private constructor(stage: Stage, dns: DnsServer, port: number) {
     this.#stage = stage;
@@ -72,11 +93,16 @@ export class Deployment {
   }
 
   /** Starts an instance. Default: at a new address, with an empty directory. */
-  start({ ip = this.#newIp(), data = join(this.#stage.directory, ip) }: Partial<Instance> = {}): Instance {
+  start(changes: Partial<Behaviour & Pick<Instance, "ip" | "data">> = {}): Instance {
+    const {
+      ip = this.#newIp(),
+      data = join(this.#stage.directory, ip),
+      ...behaviour
+    } = { ...usualBehaviour, ...changes };
     const [name, http] = [`app-${ip}`, `${ip}:${this.#port}`];
     // All loopback addresses belong to this machine, so an instance cannot find its own in the list.
     const options = { name: "prove", peers: `dns:${serviceName}:${this.#port}`, secret: this.secret, data, http };
-    const settings: AppSettings = { name, dnsServer: this.#dns.address, options };
+    const settings: AppSettings = { ...behaviour, name, dnsServer: this.#dns.address, options };
     const startedAt = performance.now();
     const env = { APP_SETTINGS: JSON.stringify(settings) };
     const onLog = (line: string): void => this.#onLine(instance, line);
@@ -87,7 +113,16 @@ export class Deployment {
       return performance.now() - startedAt;
     });
     ready.catch(() => undefined);
-    const instance: Instance = { name, ip, http, data, process: child, ready, role: undefined };
+    const instance: Instance = {
+      name,
+      ip,
+      http,
+      data,
+      onSigterm: behaviour.onSigterm,
+      process: child,
+      ready,
+      role: undefined,
+    };
     void child.ended.then((exit) => {
       if (this.instances.includes(instance)) this.failures.push(`${name} ${describeExit(exit)}`);
     });
@@ -103,7 +138,8 @@ export class Deployment {
     const startedAt = performance.now();
     const exit = await instance.process.stop(stopMsMax);
     this.log(`${instance.name} ${describeExit(exit)}`);
-    if (exit.code !== 0) this.failures.push(`${instance.name} ${describeExit(exit)}`);
+    if (exit.code !== exitCodes[instance.onSigterm] || exit.signal === "SIGKILL")
+      this.failures.push(`${instance.name} ${describeExit(exit)}`);
     this.#dns.records.delete(instance.ip);
     rmSync(instance.data, { recursive: true, force: true });
     return performance.now() - startedAt;
@@ -130,7 +166,7 @@ export class Deployment {
   }
 
   #newIp(): string {
-    const count = this.#addresses++;
+    const count = addresses++;
     return `127.34.${Math.floor(count / 250)}.${(count % 250) + 1}`;
   }
 

@@ -90,7 +90,7 @@ describe("instances of auto", () => {
 
   it("hand the cluster to a client when all five voters close at once", async () => {
     const slots = [0, 1, 2, 3, 4, 5];
-    const all = await instances.startAll(slots, { peers: instances.addresses(...slots), expect: 1 });
+    const all = await instances.startAll(slots, { peers: instances.addresses(...slots), expect: 1, standbys: 0 });
     const votersOf = (): AutoInstance[] => all.filter(({ role }) => role === "voter");
     await untilTrue("five vote", () => votersOf().length === 5);
     const staying = all.find(({ role }) => role === "client") ?? expect.fail();
@@ -103,7 +103,7 @@ describe("instances of auto", () => {
 
   it("make the sixth a client, promote it when a voter closes, and take that one back as a client", async () => {
     const slots = [0, 1, 2, 3, 4, 5];
-    const options = { peers: instances.addresses(...slots), expect: 5, etcd: true } as const;
+    const options = { peers: instances.addresses(...slots), expect: 5, etcd: true, standbys: 0 } as const;
     const all = await instances.startAll(slots, options);
     const [clientSlot, voterSlot] = [
       all.findIndex(({ role }) => role === "client"),
@@ -127,6 +127,57 @@ describe("instances of auto", () => {
     expect(returned.role).to.equal("client");
     expect(await returned.client.getText("greeting")).to.equal("hello");
     expect(await nodeFilesOf(voterSlot)).to.eql(["dropped"]);
+  });
+
+  it("keep the most recent instance as a standby, which takes over without copying again", async () => {
+    const slots = [0, 1, 2, 3, 4];
+    const options = { peers: () => instances.addresses(...slots), standbys: 1, tickMs: 100 };
+    const [voter, staying] = (await instances.startAll(slots, options)) as [AutoInstance, AutoInstance];
+    await voter.client.put("greeting", "hello");
+    const addressesOf = async (wanted: string): Promise<string[]> =>
+      (await staying.client.members.list()).flatMap(({ role, httpAddr }) => (role === wanted ? [httpAddr] : []));
+
+    slots.push(5);
+    expect((await instances.start(5, options)).role).to.equal("client");
+    const copy = await fetch(`http://${instances.address(5)}/key/greeting?level=stale`);
+    expect(await copy.text()).to.equal("hello");
+
+    slots.push(6);
+    const newest = await instances.start(6, options);
+    await until("the older standby has no files", async () => (await nodeFilesOf(5)).length === 0 || undefined);
+    expect(await addressesOf("learner")).to.eql([instances.address(6)]);
+
+    await voter.close();
+    await untilTrue("the standby votes", () => newest.role === "voter");
+    expect(instances.lines.filter((line) => line.startsWith("6 info joining"))).to.have.length(1);
+  });
+
+  it("stop on copies of the only voter's directory, and delete nothing", async () => {
+    const listed = [0];
+    const options = { peers: () => instances.addresses(...listed), expect: 1 } as const;
+    await (await instances.start(0, options)).close();
+    await cp(instances.data(0), instances.data(1), { recursive: true });
+    const original = await instances.start(0, options);
+
+    listed.push(1);
+    expect(String(await failureOf(instances.start(1, options)))).to.match(/StartError.*copies of one/);
+    await logged(`0 error ${instances.address(1)} runs the node`);
+    await untilTrue("the original has stopped", () => original.role === "client");
+    expect([await nodeFilesOf(0), await nodeFilesOf(1)]).to.eql([["identity"], ["identity"]]);
+  });
+
+  it("keep the voter that the others accept, and refuse its copy", async () => {
+    const listed = [0, 1, 2];
+    const options = { peers: () => instances.addresses(...listed) };
+    const [first] = await instances.startAll(listed, options);
+    await first?.close();
+    await cp(instances.data(0), instances.data(3), { recursive: true });
+    const original = await instances.start(0, options);
+
+    listed.push(3);
+    expect(String(await failureOf(instances.start(3, options)))).to.include("The other voters accept that one");
+    await original.client.put("greeting", "hello");
+    expect(await voterAddresses(original)).to.eql(instances.addresses(0, 1, 2).sort());
   });
 
   it("rejoin as a newcomer after they were removed, with the same client", async () => {
