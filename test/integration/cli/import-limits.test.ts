@@ -9,6 +9,9 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import { etcdValueBytes } from "../../../src/actors/protocol/config.ts";
+import { readSettings } from "../../../src/cli/command/args/config-file.ts";
+import { serveSettings } from "../../../src/cli/command/args/settings.ts";
+import { nodeOptionsOf } from "../../../src/cli/command/serve/serve-options.ts";
 import { type BalsaNode, startNode } from "../../../src/cluster/index.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import type { CliResult } from "../../support/cluster/run-cli.ts";
@@ -68,5 +71,18 @@ describe("an import into a node with etcd's port", () => {
     const { code, stderr } = await importInto(strict, { a: "1", b: "v".repeat(11), c: "3" });
     expect(code).to.equal(1);
     expect(stderr).to.match(/key "b": .* has 11 bytes, .*--value-bytes-max/);
+  });
+});
+
+describe("the value limit of balsa serve", () => {
+  function limitOf(flags: Readonly<Record<string, string>>): number {
+    const settings = readSettings(serveSettings, { id: "n1", data: "unused", bootstrap: true, ...flags });
+    return nodeOptionsOf(settings, () => undefined).valueBytesMax;
+  }
+
+  it("rises with --etcd, unless it was set", () => {
+    const etcd = "127.0.0.1:2379";
+    const limits = [limitOf({}), limitOf({ etcd }), limitOf({ etcd, valueBytesMax: "1MiB" })];
+    expect(limits).to.eql([2 ** 20, etcdValueBytes, 2 ** 20]);
   });
 });

@@ -213,7 +213,7 @@ export const serveSettings: readonly Setting[] = [
     name: "value-bytes-max",
     type: "bytes",
     placeholder: "bytes",
-    default: defaults.valueBytesMax,
+    defaultText: "1MiB, or 1.5MiB with --etcd",
     help: "the largest value accepted",
   },
   {

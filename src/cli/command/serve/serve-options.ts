@@ -11,7 +11,7 @@ import { isError } from "../../../base/errors/caught.ts";
 import { baseOf } from "../../../client/transport/endpoints.ts";
 import type { AutoOptions } from "../../../cluster/auto/options.ts";
 import { securedPorts } from "../../../cluster/options/addresses.ts";
-import { nodeLimits } from "../../../cluster/options/defaults.ts";
+import { defaultValueBytesMax, nodeLimits } from "../../../cluster/options/defaults.ts";
 import { type Begin, backupEveryMsMin, type LogLine, type NodeOptions } from "../../../cluster/options/options.ts";
 import { tokenModes } from "../../../cluster/options/token-mode.ts";
 import { type Settings, UsageError } from "../args/resolve.ts";
@@ -120,7 +120,9 @@ function commonOptionsOf(
     corsOrigins: settings.list("cors-origin"),
     ui: !settings.switch("no-ui"),
     cacheOrigins: settings.list("cache-origin").map(folderOf),
-    valueBytesMax: countWithin(settings, "value-bytes-max", 1, nodeLimits.valueBytesMaxMax),
+    valueBytesMax: settings.has("value-bytes-max")
+      ? countWithin(settings, "value-bytes-max", 1, nodeLimits.valueBytesMaxMax)
+      : defaultValueBytesMax(settings.has("etcd")),
     tickMs: countWithin(settings, "tick-ms", nodeLimits.tickMsMin, nodeLimits.tickMsMax),
     electionTimeoutTicks: countWithin(
       settings,
