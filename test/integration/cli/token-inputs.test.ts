@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { freePorts } from "../../../scripts/stage/ports.ts";
+import { fingerprintOf, fingerprintPath } from "../../../src/base/tls/fingerprint.ts";
 import { prefixWarning } from "../../../src/cli/command/admin/token-command.ts";
 import { openClient } from "../../../src/cli/command/io/open-client.ts";
 import { type FakeNode, problem, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
@@ -46,7 +47,8 @@ describe("tokens on the command line", function () {
   });
 
   it("sends a replaced token from balsa serve", async () => {
-    node = await startFakeNode(({ headers }, response) => {
+    node = await startFakeNode(({ path, headers }, response) => {
+      if (path === fingerprintPath) return respondJson(response, 200, { fingerprint: fingerprintOf("c1") });
       if (headers.authorization === "Bearer new") return problem(response, 403, "FORBIDDEN", "not-applied");
       writeFileSync(tokenFile, "new\n");
       problem(response, 503, "NO_LEADER", "not-applied");
@@ -64,7 +66,7 @@ describe("tokens on the command line", function () {
     ];
     await runCli(["serve", ...own, "--join", node.endpoint, "--token-file", tokenFile]);
     const sent = new Set(node.requests.map(({ headers }) => headers.authorization));
-    expect([...sent]).to.deep.equal(["Bearer old", "Bearer new"]);
+    expect([...sent]).to.deep.equal([undefined, "Bearer old", "Bearer new"]);
   });
 
   it("sends a replaced token from the next call on, and repeats a write with the token that first sent it", async () => {
