@@ -62,7 +62,8 @@ function storeConfig({ identity, directory, origin, options }: NodeConfig): Stor
     logDirectory: directory.logDirectory,
     jobEntry: threadEntry("job").href,
     origin,
-    historyBytesMax: options.historyBytesMax,
+    historyBytesMax: options.historyBytesMax ?? defaults.historyBytesMax,
+    historyYields: options.historyBytesMax === undefined,
   };
 }
 

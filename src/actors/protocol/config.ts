@@ -55,6 +55,8 @@ export interface StoreConfig {
   /** Identifies the commands that this process proposed. Random per process, below 2^48. */
   readonly origin: number;
   readonly historyBytesMax: number;
+  /** Whether the history stays below that limit where a disk is too small for it. */
+  readonly historyYields?: boolean;
 }
 
 export interface RaftConfig {

@@ -6,7 +6,6 @@
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
 import { historyAgeMax, historyRevisionsMin } from "../../kv/machine/trim.ts";
 import { itemsPerStep } from "../../kv/rows/steps.ts";
-import { fullHistoryBytes } from "../../storage/disk/spare-space.ts";
 import { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
@@ -67,8 +66,7 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
     revisionsMin: historyRevisionsMin,
   };
   const newest = await newestOwnSnapshot(snapshots, config.identity);
-  const { origin } = config;
-  const historyYields = config.historyBytesMax === fullHistoryBytes;
+  const { origin, historyYields } = config;
   const options = { origin, limits, historyYields, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
   return new RunningStore(context, { disk, space }, createStore(options, disk.current(), newest?.index ?? 0));
 };

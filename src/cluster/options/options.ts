@@ -156,7 +156,8 @@ export interface NodeOptions {
    * timeout.
    */
   readonly leaseReads: boolean;
-  readonly historyBytesMax: number;
+  /** The space for old versions of keys. Default: 256 MiB, less on a small disk. */
+  readonly historyBytesMax?: number;
   /**
    * A snapshot is due when the log exceeds both this size and half the last snapshot. Default: 64 MiB, more for a
    * larger state.

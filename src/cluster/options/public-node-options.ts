@@ -9,7 +9,9 @@
 import type { NodeOptions as CompleteOptions } from "./options.ts";
 
 /** All options of a node. `startNode` takes `StartOptions`, in which every option is optional. */
-export interface NodeOptions extends Omit<CompleteOptions, "heal" | "snapshotLogBytes"> {
+export interface NodeOptions extends Omit<CompleteOptions, "heal" | "historyBytesMax" | "snapshotLogBytes"> {
+  /** The space for old versions of keys. Without it, `startNode` uses 256 MiB, less on a small disk. */
+  readonly historyBytesMax: number;
   /** `heal`: whether the cluster resyncs a node whose log is damaged or lost. Default: true. */
   readonly [heal: `heal${string}`]: boolean;
   /** `snapshotLogBytes`: the size of the log at which a snapshot is due. Default: 64 MiB, more for a larger state. */

@@ -32,7 +32,6 @@ export async function completeOptions(
     tickMs: defaults.tickMs,
     electionTimeoutTicks: defaults.electionTimeoutTicks,
     leaseReads: false,
-    historyBytesMax: defaults.historyBytesMax,
     slowRequestMs: defaults.slowRequestMs,
     ...defined,
     ...intendedPaths(defined),

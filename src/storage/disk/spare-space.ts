@@ -13,9 +13,8 @@ const mebibyte = 1024 * 1024;
 const spareBytesPerHistoryByte = 8;
 /** Watches and listings in pages need the newest revisions. */
 const historyBytesMin = mebibyte;
-/** The default limit, which the history reaches with plenty of space. */
-export const fullHistoryBytes: number = 256 * mebibyte;
-const plentyBytes = spareBytesPerHistoryByte * fullHistoryBytes;
+/** This much is enough for the default history. */
+const plentyBytes = spareBytesPerHistoryByte * 256 * mebibyte;
 
 /** Rounds down, so that it seldom changes. Infinity if there is so much that nothing has to yield. */
 export function spareBytesOf(availableBytes: number, reserveBytes: number): number {

@@ -220,7 +220,7 @@ export const serveSettings: readonly Setting[] = [
     name: "history-bytes",
     type: "bytes",
     placeholder: "bytes",
-    default: defaults.historyBytesMax,
+    defaultText: "256MiB, less on a small disk",
     help: "space for old versions of keys",
   },
   {

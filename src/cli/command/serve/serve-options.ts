@@ -131,7 +131,7 @@ function commonOptionsOf(
       nodeLimits.electionTimeoutTicksMax,
     ),
     leaseReads: settings.switch("lease-reads"),
-    historyBytesMax: countWithin(settings, "history-bytes", 0, Number.MAX_SAFE_INTEGER),
+    ...historyOf(settings),
     ...snapshotsOf(settings),
     slowRequestMs: settings.count("slow-request"),
     ...backupsOf(settings),
@@ -263,6 +263,11 @@ function isFresh(directory: string): boolean {
   } catch (cause) {
     return isError(cause) && "code" in cause && cause.code === "ENOENT";
   }
+}
+
+function historyOf(settings: Settings): Pick<NodeOptions, "historyBytesMax"> {
+  if (!settings.has("history-bytes")) return {};
+  return { historyBytesMax: countWithin(settings, "history-bytes", 0, Number.MAX_SAFE_INTEGER) };
 }
 
 function snapshotsOf(settings: Settings): Pick<NodeOptions, "snapshotLogBytes"> {
