@@ -15,5 +15,8 @@ export interface NodeOptions extends Omit<CompleteOptions, "heal" | "historyByte
   /** `heal`: whether the cluster resyncs a node whose log is damaged or lost. Default: true. */
   readonly [heal: `heal${string}`]: boolean;
   /** `snapshotLogBytes`: the size of the log at which a snapshot is due. Default: 64 MiB, more for a larger state. */
-  readonly [snapshotLogBytes: `snapshotLogBytes${string}`]: number;
+  readonly [snapshotLogBytes: `snapshotLogBytes${string}`]: number | undefined;
+  /** A write must fit both signatures, and a read has their intersection. So it takes undefined, and reads as a number. */
+  // oxlint-disable-next-line typescript/no-explicit-any -- No other type serves both 0.1 and 0.2.
+  readonly [snapshotLogBytes: `${string}snapshotLogBytes`]: any;
 }

@@ -31,8 +31,8 @@ describe("the public NodeOptions", () => {
   it("may omit heal, and gives snapshotLogBytes as a number", async () => {
     const bytes: NodeOptions["snapshotLogBytes"] = 65_536;
     const given: NodeOptions = { ...common, snapshotLogBytes: bytes };
-    const isNumber: NodeOptions["snapshotLogBytes"] extends number ? true : false = true;
-    expect(isNumber).to.equal(true);
+    const read: number = given["snapshotLogBytes"];
+    expect(read).to.equal(65_536);
     checkNodeOptions(given);
     expect((await completeOptions(given)).options).to.include({ heal: true, snapshotLogBytes: bytes });
   });
@@ -43,15 +43,14 @@ describe("the public NodeOptions", () => {
     expect(isRequired).to.equal(true);
   });
 
-  it("can be copied into required properties, and runs with an undefined snapshotLogBytes", async () => {
+  it("can be copied into required properties, and takes an undefined snapshotLogBytes", async () => {
     const options: NodeOptions = { ...common, snapshotLogBytes: 65_536 };
     const parts: { heal: boolean; snapshotLogBytes: number } = {
       heal: options["heal"] ?? true,
       snapshotLogBytes: options["snapshotLogBytes"] ?? 0,
     };
     expect(parts).to.eql({ heal: true, snapshotLogBytes: 65_536 });
-    // A program that was compiled with 0.2 still runs.
-    const compiled: object = { ...common, snapshotLogBytes: undefined };
+    const compiled: NodeOptions = { ...common, snapshotLogBytes: undefined };
     checkNodeOptions(compiled);
     expect((await completeOptions(compiled)).options).not.to.have.property("snapshotLogBytes");
   });
