@@ -6,6 +6,8 @@
  * Bytes and numbers only: ten thousand small objects that live for seconds would cost the garbage collector more than they save.
  */
 
+/// <reference lib="es2024.arraybuffer" />
+
 import { allocate } from "../../../kv/rows/bytes.ts";
 
 /** Larger rows would evict too many others. */
@@ -30,7 +32,9 @@ export class RecentRows {
 
   /** `bytes` is the size of the ring: a power of two, at least 8 KiB. */
   constructor(bytes: number) {
-    this.#ring = new Uint8Array(bytes);
+    // V8 maps a resizable buffer itself. Once malloc had freed a block this large, glibc would keep up to twice as much
+    // in each of its arenas, and every restart of a node would add to the program's resident memory.
+    this.#ring = new Uint8Array(new ArrayBuffer(bytes, { maxByteLength: bytes }), 0, bytes);
     this.#positions = new Float64Array(bytes / bytesPerSlot).fill(-1);
     this.#hashes = new Int32Array(bytes / bytesPerSlot);
   }

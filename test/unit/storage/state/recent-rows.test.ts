@@ -17,6 +17,15 @@ function get(rows: RecentRows, key: string): string | undefined {
 }
 
 describe("recently written rows", () => {
+  it("keep their ring out of malloc, whose blocks Node.js counts as arrayBuffers", () => {
+    const largeBytes = 16 * 2 ** 20;
+    const before = process.memoryUsage().arrayBuffers;
+    const rows = new RecentRows(largeBytes);
+    expect(process.memoryUsage().arrayBuffers - before).to.be.below(largeBytes / 4);
+    set(rows, "a", "1");
+    expect(get(rows, "a")).to.equal("1");
+  });
+
   it("are found with their latest value until newer rows evict them", () => {
     const rows = new RecentRows(ringBytes);
     expect(get(rows, "ka")).to.equal(undefined);
