@@ -34,6 +34,7 @@ import { isolation } from "./load/isolation.ts";
 import { overload } from "./load/overload.ts";
 import { ranges } from "./load/ranges.ts";
 import { steady } from "./load/steady.ts";
+import { soak } from "./soak/soak.ts";
 
 export const experiments: readonly Experiment[] = [
   quickstart,
@@ -60,6 +61,7 @@ export const experiments: readonly Experiment[] = [
   doors,
   auto,
   apps,
+  soak,
 ];
 
 /** Returns the exit code: 1 if a claim does not hold, 2 for an unknown name or option. */
@@ -89,7 +91,7 @@ async function prove(args: readonly string[]): Promise<number> {
 function usage(): string {
   const rows = experiments.map(({ name, claim }) => [name, claim]);
   const options =
-    "--seconds N: how long faults are injected; --keys N: how many keys there are; --rounds N: how many deploys";
+    "--seconds N: how long faults are injected; --keys N: how many keys there are; --rounds N: how many deploys or samples";
   return `npm run prove [-- NAME… --seconds N --keys N --rounds N]\n${renderTable(rows)}  ${options}\n`;
 }
 

@@ -1,0 +1,81 @@
+/**
+ * @module
+ * The app of the soak: it embeds a node with `auto`, goes through the phases, and reports its samples as
+ * lines on stderr. Its client and recipes outlive the node's restarts.
+ */
+
+import { setTimeout as sleep } from "node:timers/promises";
+import { type AutoInstance, auto, BalsaClient, BalsaError } from "../../../src/cluster/index.ts";
+import { bytesUnder, type Phase, type Sample, takeSample } from "./sample.ts";
+import { type Activity, cacheGroup, startWorkload } from "./workload.ts";
+
+export interface AppSettings {
+  readonly address: string;
+  readonly data: string;
+  /** Between two samples. */
+  readonly rounds: number;
+}
+
+export interface AppReport {
+  readonly phase: Phase;
+  readonly sample: Sample;
+  readonly activity: Activity;
+  readonly steps: Readonly<typeof steps>;
+}
+
+const idleMs = 4_000;
+/** Lets the queue drain and the keys expire. */
+const settleMs = 3_000;
+const samplesPerPhase = 3;
+const lanes = 32;
+const { address, data, rounds } = JSON.parse(process.env["APP_SETTINGS"] ?? "") as AppSettings;
+
+const steps = { started: 0, failed: 0, lastError: "" };
+
+/** With the default limits, history and log would grow for much longer than the run. */
+function startInstance(): Promise<AutoInstance> {
+  const limits = { historyBytesMax: 16 * 2 ** 20, snapshotLogBytes: 2 ** 20 };
+  const caches = { [cacheGroup]: (key: string) => key };
+  return auto({ name: "soak", peers: [address], http: address, expect: 1, data, caches, ...limits });
+}
+
+async function work(): Promise<void> {
+  steps.started += lanes;
+  await Promise.all(Array.from({ length: lanes }, (_, lane) => workload.step(lane).catch(countFailure)));
+}
+
+/** A sample blocks each thread, on a slow machine for long enough to lose a lease. */
+function countFailure(cause: unknown): void {
+  if (!(cause instanceof BalsaError)) throw cause;
+  steps.failed++;
+  steps.lastError = cause.message;
+}
+
+async function restart(): Promise<void> {
+  await instance.close();
+  instance = await startInstance();
+  await work();
+}
+
+async function runPhase(phase: Phase, round: () => Promise<void>): Promise<void> {
+  for (let samples = 0; samples < samplesPerPhase; samples++) {
+    let diskBytes = 0;
+    for (let done = 0; done < rounds; done++) {
+      await round();
+      diskBytes = Math.max(diskBytes, bytesUnder(data));
+      process.stderr.write(`round ${samples * rounds + done + 1} of ${samplesPerPhase * rounds}: ${phase}\n`);
+    }
+    await sleep(settleMs);
+    const report: AppReport = { phase, sample: await takeSample(diskBytes), activity: workload.activity, steps };
+    process.stderr.write(`report ${JSON.stringify(report)}\n`);
+  }
+}
+
+process.once("disconnect", () => process.exit(1));
+let instance = await startInstance();
+const workload = await startWorkload(new BalsaClient({ endpoints: [address], timeoutMs: 60_000 }));
+await runPhase("idle", () => sleep(idleMs));
+await runPhase("busy", work);
+await runPhase("restarting", restart);
+await instance.close();
+process.stderr.write("", () => process.exit(0));
