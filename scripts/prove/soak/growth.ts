@@ -31,7 +31,7 @@ const resources: readonly Resource[] = [
 ];
 
 /** Per class. A large class, such as Function, may grow by a hundredth more: calls in flight hold that many. */
-const objectsGrowthMax = 90;
+const objectsGrowthMax: Readonly<Record<Phase, number>> = { idle: 40, busy: 90, restarting: 90 };
 
 export function growthChecks(phase: Phase, samples: readonly Sample[]): readonly Check[] {
   if (samples.length < 3) return [check(`${phase}: samples`, ">= 3", String(samples.length), false)];
@@ -44,7 +44,7 @@ export function growthChecks(phase: Phase, samples: readonly Sample[]): readonly
   const fastestGrowing = [...classes]
     .map((name) => {
       const of = ({ objects }: Sample): number => objects[name] ?? 0;
-      const growthMax = objectsGrowthMax + Math.floor(Math.min(...samples.map(of)) / 100);
+      const growthMax = objectsGrowthMax[phase] + Math.floor(Math.min(...samples.map(of)) / 100);
       return measure({ name: `objects closest to their limit: ${name}`, of, growthMax });
     })
     .sort((one, other) => other.growth / other.allowed - one.growth / one.allowed)
