@@ -4,6 +4,7 @@
  * lines on stderr. Its client and recipes outlive the node's restarts.
  */
 
+import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type AutoInstance, auto, BalsaClient, BalsaError } from "../../../src/cluster/index.ts";
 import { bytesUnder, type Phase, type Sample, takeSample } from "./sample.ts";
@@ -28,13 +29,16 @@ const idleMs = 4_000;
 const settleMs = 3_000;
 const samplesPerPhase = 3;
 const lanes = 32;
+/** Random, so that LevelDB cannot compress it. */
+const largeValue = randomBytes(2 ** 20);
+const largePuts = 8;
 const { address, data, rounds } = JSON.parse(process.env["APP_SETTINGS"] ?? "") as AppSettings;
 
 const steps = { started: 0, failed: 0, lastError: "" };
 
 /** With the default limits, history and log would grow for much longer than the run. */
 function startInstance(): Promise<AutoInstance> {
-  const limits = { historyBytesMax: 16 * 2 ** 20, snapshotLogBytes: 2 ** 20 };
+  const limits = { historyBytesMax: 2 * 2 ** 20, snapshotLogBytes: 8 * 2 ** 20 };
   const caches = { [cacheGroup]: (key: string) => key };
   return auto({ name: "soak", peers: [address], http: address, expect: 1, data, caches, ...limits });
 }
@@ -42,9 +46,10 @@ function startInstance(): Promise<AutoInstance> {
 async function work(): Promise<void> {
   steps.started += lanes;
   await Promise.all(Array.from({ length: lanes }, (_, lane) => workload.step(lane).catch(countFailure)));
+  for (let puts = 0; puts < largePuts; puts++) await client.put("large", largeValue);
 }
 
-/** A sample blocks each thread, on a slow machine for long enough to lose a lease. */
+/** A call may fail after a restart, or while a slow machine is overloaded. */
 function countFailure(cause: unknown): void {
   if (!(cause instanceof BalsaError)) throw cause;
   steps.failed++;
@@ -73,7 +78,8 @@ async function runPhase(phase: Phase, round: () => Promise<void>): Promise<void>
 
 process.once("disconnect", () => process.exit(1));
 let instance = await startInstance();
-const workload = await startWorkload(new BalsaClient({ endpoints: [address], timeoutMs: 60_000 }));
+const client = new BalsaClient({ endpoints: [address], timeoutMs: 60_000 });
+const workload = await startWorkload(client);
 await runPhase("idle", () => sleep(idleMs));
 await runPhase("busy", work);
 await runPhase("restarting", restart);

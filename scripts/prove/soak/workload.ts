@@ -3,7 +3,6 @@
  * Uses every recipe and adapter on one client: some run for the app's whole life, and some start and stop in each step.
  */
 
-import { randomBytes } from "node:crypto";
 import { promisify } from "node:util";
 import { OpenFeature } from "@openfeature/server-sdk";
 import type { SessionData } from "express-session";
@@ -29,8 +28,9 @@ export interface Workload {
 export const cacheGroup = "pages";
 const everySecond = "* * * * * *";
 const ttlMs = 2_000;
-/** Random, so that LevelDB cannot compress it. */
-const largeValue = randomBytes(256 * 1024);
+/** A sample blocks each thread, on a slow machine for longer than a lease's default time to live. */
+const leaseMs = 120_000;
+const ttl = `${leaseMs}ms`;
 
 export async function startWorkload(client: BalsaClient): Promise<Workload> {
   const activity = await startLongRunning(client);
@@ -53,22 +53,22 @@ export async function startWorkload(client: BalsaClient): Promise<Workload> {
 
 async function startLongRunning(client: BalsaClient): Promise<Activity> {
   const activity: Activity = { singleton: 0, schedule: 0, "node-cron": 0, queue: 0, follow: 0, discover: 0 };
-  client.singleton("mailer", () => activity.singleton++);
-  client.schedule("report", everySecond, () => activity.schedule++);
+  client.singleton("mailer", () => activity.singleton++, { ttl });
+  client.schedule("report", everySecond, () => activity.schedule++, { ttl });
   cron.setRunCoordinator(runCoordinator(client));
   cron.schedule(everySecond, () => activity["node-cron"]++, { name: "count", distributed: true });
-  client.queue("mails").work(() => activity.queue++, { concurrency: 32 });
+  client.queue("mails").work(() => activity.queue++, { concurrency: 32, ttl });
   (await client.follow("flags/")).onChange(() => activity.follow++);
   (await client.discover("api")).onChange(() => activity.discover++);
-  await client.register("api", { url: "main" });
-  await client.lock("held");
-  await client.elect("held", { value: "main" });
+  await client.register("api", { url: "main" }, { ttl });
+  await client.lock("held", { ttlMs: leaseMs });
+  await client.elect("held", { value: "main", ttlMs: leaseMs });
   return activity;
 }
 
 /** Keys are overwritten or expire, so the live data stays the same size. */
 async function useKeys(client: BalsaClient, lane: string, id: string, signal: AbortSignal): Promise<void> {
-  const { revision } = await client.put(`large/${lane}`, largeValue, { signal });
+  const { revision } = await client.put(`latest/${lane}`, id, { signal });
   await client.putJson(`flags/${lane}`, revision % 2 === 0, { signal });
   for await (const _change of client.watch({ key: `flags/${lane}` }, { since: revision, signal })) break;
   await client.update<number>(`updated/${lane}`, (count = 0) => count + 1, { signal });
@@ -83,16 +83,16 @@ async function useRecipes(client: BalsaClient, id: string, lane: number, signal:
   await Promise.all([
     client.queue("mails").add({ to: id }),
     // Two lanes contend for each lock.
-    client.lock(`pair${lane >> 1}`, { signal }).then((lock) => lock.release()),
-    client.elect(id, { value: id, signal }).then((leadership) => leadership.resign()),
-    client.leases.hold("30s").then((lease) => lease.release()),
-    client.register("api", { url: id }).then((registration) => registration.stop()),
+    client.lock(`pair${lane >> 1}`, { ttlMs: leaseMs, signal }).then((lock) => lock.release()),
+    client.elect(id, { value: id, ttlMs: leaseMs, signal }).then((leadership) => leadership.resign()),
+    client.leases.hold(ttl).then((lease) => lease.release()),
+    client.register("api", { url: id }, { ttl }).then((registration) => registration.stop()),
     client.follow(`flags/${id}/`).then((flags) => flags.close()),
     client.discover(id).then((instances) => instances.close()),
-    client.schedule("yearly", "0 0 1 1 *", doNothing).stop(),
-    client.queue("empty").work(doNothing).stop(),
+    client.schedule("yearly", "0 0 1 1 *", doNothing, { ttl }).stop(),
+    client.queue("empty").work(doNothing, { ttl }).stop(),
     new Promise((resolve) => {
-      const task = client.singleton(id, () => resolve(task.stop()));
+      const task = client.singleton(id, () => resolve(task.stop()), { ttl });
     }),
   ]);
 }
