@@ -39,9 +39,9 @@ export async function measureHeaps(): Promise<HeapUse> {
     const objects: Record<string, number> = {};
     let [bytes, listeners] = [0, 0];
     for (const { url, post } of threads) {
-      const heap = await measureHeap(post).catch((cause: unknown) => {
+      const heap = await measureHeap(post).catch((cause: unknown): HeapUse => {
         if (!(cause instanceof WorkerEnded)) throw cause;
-        return { bytes: 0, objects: {}, listeners: 0 } as HeapUse;
+        return { bytes: 0, objects: {}, listeners: 0 };
       });
       bytes += heap.bytes;
       listeners += heap.listeners;
