@@ -220,14 +220,14 @@ export const serveSettings: readonly Setting[] = [
     name: "value-bytes-max",
     type: "bytes",
     placeholder: "bytes",
-    default: defaults.valueBytesMax,
+    defaultText: "1MiB, or 1.5MiB with --etcd",
     help: "the largest value accepted",
   },
   {
     name: "history-bytes",
     type: "bytes",
     placeholder: "bytes",
-    default: defaults.historyBytesMax,
+    defaultText: "256MiB, less on a small disk",
     help: "space for old versions of keys",
   },
   {

@@ -11,7 +11,7 @@ import { isError } from "../../../base/errors/caught.ts";
 import { baseOf } from "../../../client/transport/endpoints.ts";
 import type { AutoOptions } from "../../../cluster/auto/options.ts";
 import { securedPorts } from "../../../cluster/options/addresses.ts";
-import { nodeLimits } from "../../../cluster/options/defaults.ts";
+import { defaultValueBytesMax, nodeLimits } from "../../../cluster/options/defaults.ts";
 import { type Begin, backupEveryMsMin, type LogLine, type NodeOptions } from "../../../cluster/options/options.ts";
 import { tokenModes } from "../../../cluster/options/token-mode.ts";
 import { type Settings, UsageError } from "../args/resolve.ts";
@@ -121,7 +121,9 @@ function commonOptionsOf(
     corsOrigins: settings.list("cors-origin"),
     ui: !settings.switch("no-ui"),
     cacheOrigins: settings.list("cache-origin").map(folderOf),
-    valueBytesMax: countWithin(settings, "value-bytes-max", 1, nodeLimits.valueBytesMaxMax),
+    valueBytesMax: settings.has("value-bytes-max")
+      ? countWithin(settings, "value-bytes-max", 1, nodeLimits.valueBytesMaxMax)
+      : defaultValueBytesMax(settings.has("etcd")),
     tickMs: countWithin(settings, "tick-ms", nodeLimits.tickMsMin, nodeLimits.tickMsMax),
     electionTimeoutTicks: countWithin(
       settings,
@@ -130,7 +132,7 @@ function commonOptionsOf(
       nodeLimits.electionTimeoutTicksMax,
     ),
     leaseReads: settings.switch("lease-reads"),
-    historyBytesMax: countWithin(settings, "history-bytes", 0, Number.MAX_SAFE_INTEGER),
+    ...historyOf(settings),
     ...snapshotsOf(settings),
     slowRequestMs: settings.count("slow-request"),
     ...backupsOf(settings),
@@ -262,6 +264,11 @@ function isFresh(directory: string): boolean {
   } catch (cause) {
     return isError(cause) && "code" in cause && cause.code === "ENOENT";
   }
+}
+
+function historyOf(settings: Settings): Pick<NodeOptions, "historyBytesMax"> {
+  if (!settings.has("history-bytes")) return {};
+  return { historyBytesMax: countWithin(settings, "history-bytes", 0, Number.MAX_SAFE_INTEGER) };
 }
 
 function snapshotsOf(settings: Settings): Pick<NodeOptions, "snapshotLogBytes"> {
