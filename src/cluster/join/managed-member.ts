@@ -105,6 +105,8 @@ export class ManagedMember {
   readonly #dependencies: ManagedDependencies;
   readonly #logWaiting: (reason: string) => void;
   #intent: MemberIntent = "stay";
+  /** Whether a caller waits for the removal. Otherwise it is noticed when the node is no longer ready. */
+  #isAwaited = false;
   #outcome: "dropped" | "noFreeSlot" | null = null;
   /** Interrupts the current request or pause, after the intent has changed. */
   #interruption = new AbortController();
@@ -128,15 +130,16 @@ export class ManagedMember {
   /** Resolves when the outcome is final or the node stops. */
   async run(): Promise<void> {
     const { joinUrl, hasNeverJoined, signal: stopped } = this.#dependencies;
-    let isConfirmed = false;
+    let confirmed: MemberIntent | null = null;
     while (!stopped.aborted && this.#outcome === null) {
       this.#interruption = new AbortController();
       const { signal, release } = joinSignals([stopped, this.#interruption.signal]);
-      const isStaying = this.#intent === "stay";
+      const intent = this.#intent;
+      const isUrgent = (): boolean => this.#isAwaited || confirmed !== intent;
       try {
-        if (isStaying && joinUrl !== null && (await hasNeverJoined())) await this.#join(signal);
-        else if (!isStaying || !isConfirmed || !(await this.#isReady())) isConfirmed = await this.#sendIntent(signal);
-        if (this.#outcome === null) await sleep(isStaying && isConfirmed ? checkMs : retryMs, signal);
+        if (intent === "stay" && joinUrl !== null && (await hasNeverJoined())) await this.#join(signal);
+        else if (isUrgent() || !(await this.#isReady())) confirmed = (await this.#sendIntent(signal)) ? intent : null;
+        if (this.#outcome === null) await sleep(isUrgent() ? retryMs : checkMs, signal);
       } finally {
         release();
       }
@@ -152,9 +155,12 @@ export class ManagedMember {
 
   /** Starts leaving. Resolves with true once it is no member, and with false if `signal` aborts or the node stops first. */
   async leave(signal: AbortSignal): Promise<boolean> {
-    this.startLeaving();
+    this.#isAwaited = true;
+    this.#intent = "leave";
+    this.#interruption.abort();
     while (this.#outcome === null && !signal.aborted && !this.#dependencies.signal.aborted)
       await sleep(retryMs / 4, signal);
+    this.#isAwaited = false;
     return this.#outcome !== null;
   }
 
