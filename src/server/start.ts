@@ -138,7 +138,8 @@ class IngressThread implements RunningActor, Backend {
 
   /** Rejects new requests, gives pending ones a grace period, fails the rest, and closes. */
   async stop(): Promise<void> {
-    const deadlineMs = performance.now() + ingressDefaults.stopGraceMs;
+    // A removed node receives no more entries, so its pending requests cannot finish.
+    const deadlineMs = performance.now() + (this.#ingress.node.leadership.removed ? 0 : ingressDefaults.stopGraceMs);
     this.#mailbox.push({ kind: "stop", deadlineMs });
     this.#service.stop();
     await this.#ports.stop(ingressDefaults.stopGraceMs + 10 * ingressDefaults.tickMs);

@@ -201,7 +201,7 @@ export class ManagedMember {
 
   async #join(signal: AbortSignal): Promise<void> {
     const { hasNeverJoined, peerUrls } = this.#dependencies;
-    const node = await this.#findMember(peerUrls(), signal);
+    const node = await this.#findMember([peerUrls()], signal);
     if (node === null) return this.#logWaiting("not joined yet: no peer responds that knows a leader of the cluster");
     await discoverMembers({ ...this.#dependencies, signal }, node);
     const response = await this.#send("POST", node, "/join", { ...this.#localNode, role: "voter" }, signal);
@@ -232,14 +232,11 @@ export class ManagedMember {
 
   /** Returns whether the cluster has this node as a member, with its intent and addresses. */
   async #sendIntent(signal: AbortSignal): Promise<boolean> {
-    const { own, peerUrls } = this.#dependencies;
     const { id, httpAddr, raftAddr, incarnation } = this.#localNode;
     const status = await this.#getOwn("/status");
     const [members, hasLeader] = [membersIn(status), hasLeaderIn(status)];
     if (!hasLeader) this.#dialMovedPeers(members);
-    const others = members.flatMap((member) => (member.id === id ? [] : [member.httpAddr]));
-    // Another node is preferred, because this one can no longer respond once it is removed.
-    const node = (await this.#findMember([...others, ...peerUrls()], signal)) ?? (hasLeader ? own : null);
+    const node = await this.#recipient(members.map(observedMemberOf), hasLeader, signal);
     if (node === null) return false;
     // A process on a copy of the directory gets no leader, and must not take over the original's addresses.
     const body = { incarnation, intent: this.#intent, ...(hasLeader ? { httpAddr, raftAddr } : {}) };
@@ -248,6 +245,26 @@ export class ManagedMember {
     if (typeof response === "object" && response.body["code"] === "MEMBER_NOT_FOUND") this.#outcome = "dropped";
     else this.#avoid(node);
     return false;
+  }
+
+  /**
+   * The node to send the intent to. A removed node no longer responds, so a member that stays is preferred. Only the
+   * first request to leave goes to this node itself, which is not removed before it.
+   */
+  async #recipient(
+    members: readonly ObservedMember[],
+    hasLeader: boolean,
+    signal: AbortSignal,
+  ): Promise<NodeEndpoint | null> {
+    const { own, peerUrls } = this.#dependencies;
+    const { id } = this.#localNode;
+    const isUnmarked = members.some((member) => member.id === id && !member.leaving);
+    if (this.#intent === "leave" && isUnmarked && hasLeader && !this.#failed.has(own)) return own;
+    const others = members.filter((member) => member.id !== id);
+    if (others.some(({ httpAddr, leaving }) => leaving && this.#preferred?.endsWith(httpAddr))) this.#preferred = null;
+    const staying = others.flatMap(({ httpAddr, leaving }) => (leaving ? [] : [httpAddr]));
+    const all = [...others.map(({ httpAddr }) => httpAddr), ...peerUrls()];
+    return (await this.#findMember([staying, all], signal)) ?? (hasLeader ? own : null);
   }
 
   /** In the background, since a peer that has gone may hang until the timeout. It fails only if the node stops. */
@@ -262,8 +279,8 @@ export class ManagedMember {
       });
   }
 
-  /** Another node of this cluster that knows a leader: the same one as last time, or else the first to respond. */
-  async #findMember(nodes: readonly NodeEndpoint[], signal: AbortSignal): Promise<NodeEndpoint | null> {
+  /** Another node of this cluster that knows a leader: the same one as last time, or else the first of a group to respond. */
+  async #findMember(groups: readonly (readonly NodeEndpoint[])[], signal: AbortSignal): Promise<NodeEndpoint | null> {
     const firstOf = async (some: readonly NodeEndpoint[]): Promise<NodeEndpoint | null> => {
       let found: NodeEndpoint | null = null;
       const first = Promise.any(some.map((node) => this.#probe(node))).then((node) => {
@@ -272,9 +289,8 @@ export class ManagedMember {
       await sleep(probeWaitMs, signal, { until: first });
       return found;
     };
-    this.#preferred =
-      (await firstOf(this.#preferred === null ? [] : [this.#preferred])) ??
-      (await firstOf(nodes.filter((node) => !this.#failed.has(node))));
+    this.#preferred = await firstOf(this.#preferred === null ? [] : [this.#preferred]);
+    for (const nodes of groups) this.#preferred ??= await firstOf(nodes.filter((node) => !this.#failed.has(node)));
     if (this.#preferred === null) this.#failed.clear();
     return this.#preferred;
   }

@@ -16,6 +16,8 @@ import type { Polls } from "../polls.ts";
 import type { Siblings } from "./siblings.ts";
 
 const checkMs = 100;
+/** Once the removal is requested. All voters may be leaving at once, and their polls must not slow the leader down. */
+const recheckMs = 400;
 /** How long a peer or a list that hangs may delay a decision. */
 const pollMsMax = 250;
 const promotionMsMax = 2_000;
@@ -96,7 +98,7 @@ async function awaitRemoval(departure: Departure, { node, poll, log }: LeaveDepe
     } else if (performance.now() - possibleAtMs >= obstacle.graceMs) {
       cancellation.abort(obstacle.reason);
     }
-    await sleep(checkMs, cancellation.signal);
+    await sleep(obstacle === null ? recheckMs : checkMs, cancellation.signal);
   }
   for (const timer of timers) clearTimeout(timer);
   return { reason: (await removal) === true ? null : String(cancellation.signal.reason), polls, hadSuccessor };
