@@ -37,6 +37,10 @@ export type Input =
   | { readonly kind: "entriesRead"; readonly from: LogIndex; readonly entries: readonly Entry[] }
   /** A snapshot of this node's state is durable: it can be sent, and the entries that it covers can be removed. */
   | { readonly kind: "snapshotTaken"; readonly snapshot: SnapshotMetadata; readonly isLogTooLarge?: boolean }
+  /** An attempt to take a snapshot has ended. If it succeeded, `snapshotTaken` came before. */
+  | { readonly kind: "snapshotAttempted" }
+  /** Sets `RaftState.snapshotCost`. */
+  | { readonly kind: "snapshotCost"; readonly cost: number }
   /** `installSnapshot` is complete: log and state are both durably at the snapshot. */
   | { readonly kind: "snapshotInstalled"; readonly snapshot: SnapshotMetadata }
   /** The snapshot in flight to `to` has arrived (including `installSnapshotRequest`) or was abandoned. */

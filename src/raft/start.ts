@@ -47,6 +47,7 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     removalNoticeIndex: 0,
     log,
     snapshot: boot.snapshot,
+    snapshotCost: 0,
     clusterVersionLimit: options.clusterVersionLimit ?? options.clusterVersionMax,
     freeSpace: "ample",
     declinedTerm: 0,

@@ -242,6 +242,8 @@ export interface RaftState {
   readonly log: RaftLog;
   /** The newest durable snapshot. */
   snapshot: SnapshotMetadata;
+  /** The cost of writing or installing a snapshot (`catch-up.ts`). 0: one is sent only for compacted entries. */
+  snapshotCost: number;
   /** A leader raises the cluster version no further. Processes that are no members yet may not read more. */
   clusterVersionLimit: number;
   /** The free space on this node's disk. */

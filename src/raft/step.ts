@@ -43,6 +43,7 @@ import { expediteHeartbeat } from "./replication/heartbeat-request.ts";
 import { advanceMatch, becomeProbe } from "./replication/progress.ts";
 import {
   onInstallSnapshotRequest,
+  onSnapshotAttempted,
   onSnapshotInstalled,
   onSnapshotSent,
   onSnapshotTaken,
@@ -96,6 +97,11 @@ export function step(state: RaftState, input: Input): void {
       return onEntriesRead(state, input.from, input.entries);
     case "snapshotTaken":
       return onSnapshotTaken(state, input.snapshot, input.isLogTooLarge);
+    case "snapshotAttempted":
+      return onSnapshotAttempted(state);
+    case "snapshotCost":
+      state.snapshotCost = input.cost;
+      return;
     case "snapshotInstalled":
       return onSnapshotInstalled(state, input.snapshot);
     case "snapshotSent":

@@ -10,6 +10,7 @@ import { quorumVote } from "./members/quorum.ts";
 import { note } from "./outbox.ts";
 import { beginLeaseRound, isVoteHeld } from "./reads/lease.ts";
 import { beginReadRound, tickReads } from "./reads/read-index.ts";
+import { tickCatchUp } from "./replication/catch-up.ts";
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { tickPace } from "./replication/commit-notice.ts";
 import { broadcastHeartbeat, expediteHeartbeat, isHeartbeatDue } from "./replication/heartbeat-request.ts";
@@ -86,6 +87,7 @@ function tickLeader(state: RaftState): void {
     state.transferee = null;
   }
   if (tickThrottle(state)) advanceCommit(state);
+  tickCatchUp(state);
   tickStall(state);
   appendAutomaticChange(state);
   if (state.progress.length === 0 || !isHeartbeatDue(state)) return;

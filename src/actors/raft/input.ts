@@ -40,6 +40,8 @@ export interface StepSample {
   readonly leases: number;
   /** How large the log may grow before a snapshot is worth its cost. */
   readonly logAllowanceBytes: number;
+  /** The cost of writing or installing a snapshot. 0 or omitted if unknown. */
+  readonly snapshotCost?: number;
 }
 
 export type RaftActorInput =

@@ -223,6 +223,7 @@ export class RaftRunner {
         stateAwaited: counters.get("stateAwaited") === 1,
         leases: counters.get("leases"),
         logAllowanceBytes: counters.get("logAllowanceBytes"),
+        snapshotCost: counters.get("snapshotCost"),
       };
       this.#executeEffects(stepRaftActor(this.#state, inputs, sample));
     } catch (cause) {

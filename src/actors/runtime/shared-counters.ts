@@ -65,6 +65,8 @@ export const counterCells = [
   "diskReserveBytes",
   /** How large the log may grow before a snapshot is worth its cost. */
   "logAllowanceBytes",
+  /** The cost of writing or installing a snapshot; 0 if unknown. */
+  "snapshotCost",
   // ingress
   /** 1 while ingress waits for the state to advance. The store then notifies it of every batch. */
   "stateAwaited",

@@ -14,6 +14,7 @@ import {
 } from "../../storage/disk/disk-space.ts";
 import { deferredBytesOf, logAllowanceOf } from "../../storage/disk/log-allowance.ts";
 import { spareBytesOf } from "../../storage/disk/spare-space.ts";
+import { snapshotCostOf } from "../../storage/snapshot/cost.ts";
 import type { Supervisor } from "../runtime/context.ts";
 import type { SharedCounters } from "../runtime/shared-counters.ts";
 
@@ -129,6 +130,8 @@ export class SpaceWatch {
     const stored = {
       stateBytes: size.stateBytes,
       historyBytes: counters.get("historyBytes"),
+      idempotencyBytes: counters.get("idempotencyBytes"),
+      writeSessionBytes: counters.get("writeSessionBytes"),
       logBytes: counters.get("logBytes"),
       logRecords: counters.get("logRecords"),
     };
@@ -136,6 +139,7 @@ export class SpaceWatch {
     counters.set("diskAvailableBytes", tightest.availableBytes);
     counters.set("diskReserveBytes", reserve.reserveBytes);
     counters.set("logAllowanceBytes", logAllowanceOf(stored, tightest.availableBytes - reserve.reserveBytes));
+    counters.set("snapshotCost", snapshotCostOf(stored));
     this.#setFreeSpace(classifyFreeSpace(tightest, reserve, this.#freeSpace), tightest, reserve);
     const spareBytes = spareBytesOf(tightest.availableBytes, reserve.reserveBytes);
     if (spareBytes !== this.#spareBytes) this.#handlers?.onSpare(spareBytes);

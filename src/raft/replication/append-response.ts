@@ -29,8 +29,10 @@ export function onAppendEntriesMatched(state: RaftState, response: AppendEntries
   const isProbeMatched = progress.kind === "probe" && progress.matchIndex === response.matchIndex;
   if (!hasAdvanced && !isProbeMatched) return;
 
+  // Responses to earlier appends do not end the transfer of a snapshot that was chosen over the log.
+  const resumesFrom = progress.catchUp === "skipsLog" ? progress.pendingSnapshot : state.log.startIndex;
   if (progress.kind === "replicate") freeWindow(progress);
-  else if (progress.kind === "probe" || progress.matchIndex >= state.log.startIndex) becomeReplicate(progress);
+  else if (progress.kind === "probe" || progress.matchIndex >= resumesFrom) becomeReplicate(progress);
 
   const hasCommitted = advanceCommit(state);
   if (!hasCommitted) makeDue(progress, noticeDue(state, progress));

@@ -14,6 +14,12 @@ export type ProgressKind = "probe" | "replicate" | "snapshot";
 /** What the next `collect` must send. `always` sends an append even if it carries only the commit index. */
 export type SendDue = "no" | "entries" | "always";
 
+/**
+ * The choice between snapshot and log (`catch-up.ts`). `awaitsSnapshot`: no appends until a new one is taken.
+ * `skipsLog`: a snapshot was sent although the log has its entries. `decided`: any other outcome.
+ */
+export type CatchUp = "undecided" | "awaitsSnapshot" | "skipsLog" | "decided";
+
 export interface Progress {
   readonly id: NodeId;
   /** The member's incarnation; empty until it is known (see `learnServer`). */
@@ -21,6 +27,7 @@ export interface Progress {
   /** The highest cluster version supported by the process that responded last; 0 before any response. */
   clusterVersionMax: number;
   kind: ProgressKind;
+  catchUp: CatchUp;
   /** The last index known to be durable in the member's log. Decreases within a term only when the member restarts. */
   matchIndex: LogIndex;
   /** The next entry to send; always above `matchIndex`. */
@@ -83,6 +90,7 @@ export function createProgress(
     incarnation,
     clusterVersionMax: 0,
     kind: "probe",
+    catchUp: "undecided",
     matchIndex: 0,
     nextIndex,
     sentCommit: 0,

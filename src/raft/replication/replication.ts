@@ -13,6 +13,7 @@ import type { Message } from "../message.ts";
 import { note, requestEntries, send } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
 import type { Entry, LogIndex } from "../types.ts";
+import { chooseCatchUp } from "./catch-up.ts";
 import { isFull } from "./inflights.ts";
 import { becomeSnapshot, isPaused, type Progress, recordSent } from "./progress.ts";
 import { mayDefer } from "./thrift.ts";
@@ -47,9 +48,11 @@ export function sendReadEntries(state: RaftState, progress: Progress, entries: r
 function sendAppend(state: RaftState, progress: Progress, sendIfEmpty: boolean): boolean {
   const { log, options } = state;
   if (isPaused(progress)) return false;
+  const prefersSnapshot = chooseCatchUp(state, progress);
+  if (progress.catchUp === "awaitsSnapshot") return false;
   const { nextIndex } = progress;
   const previousTerm = termAt(log, nextIndex - 1);
-  if (previousTerm === null) {
+  if (previousTerm === null || prefersSnapshot) {
     sendSnapshot(state, progress);
     return false;
   }
@@ -93,15 +96,18 @@ function isWindowFull(progress: Progress): boolean {
   return progress.kind === "replicate" && isFull(progress.inflights);
 }
 
-// A follower that needs compacted entries gets the leader's newest snapshot instead (§7).
+// A follower gets the leader's newest snapshot instead of entries that are compacted (§7) or cost more to replay.
 
 /** Skips members that are not recently active, because snapshots are large. */
 export function sendSnapshot(state: RaftState, progress: Progress): void {
   if (!progress.recentActive) return;
   const { snapshot, log } = state;
   assert(snapshot.lastIncludedIndex >= log.startIndex, "a durable snapshot stands for all that is compacted");
-  const reason = `it needs entry ${progress.nextIndex}, and this log is compacted up to ${log.startIndex}`;
+  const skipsLog = progress.nextIndex > log.startIndex;
+  const cause = skipsLog ? "replaying the log would take longer" : `this log is compacted up to ${log.startIndex}`;
+  const reason = `it needs entry ${progress.nextIndex}, and ${cause}`;
   note(state, `sends ${progress.id} the snapshot up to ${snapshot.lastIncludedIndex}: ${reason}`);
+  progress.catchUp = skipsLog ? "skipsLog" : "decided";
   becomeSnapshot(progress, snapshot.lastIncludedIndex);
   const message: Message = {
     kind: "installSnapshotRequest",

@@ -17,8 +17,10 @@ import type { RaftState } from "../state.ts";
 import type { LogIndex, NodeId, SnapshotMetadata } from "../types.ts";
 import { acknowledge, acknowledgeSnapshot, noneAcknowledged } from "./acknowledge.ts";
 import { onLeaderContact } from "./append-entries.ts";
+import { isSnapshotCheaper } from "./catch-up.ts";
 import { followCommit, progressOfMember } from "./commit.ts";
-import { becomeInstalling, becomeProbe } from "./progress.ts";
+import { becomeInstalling, becomeProbe, makeDue } from "./progress.ts";
+import { sendSnapshot } from "./replication.ts";
 
 /** A leader's snapshot has arrived completely. It is installed unless the log already covers it. */
 export function onInstallSnapshotRequest(state: RaftState, { from, snapshot }: InstallSnapshotRequest): void {
@@ -65,6 +67,16 @@ export function onSnapshotTaken(state: RaftState, snapshot: SnapshotMetadata, is
   if (compactTo <= log.startIndex) return;
   compactLog(log, compactTo);
   state.outbox.compactTo = compactTo;
+}
+
+/** Ends the wait for a new snapshot. If there is none, members continue with what is there, and do not wait again. */
+export function onSnapshotAttempted(state: RaftState): void {
+  for (const progress of state.progress) {
+    if (progress.catchUp !== "awaitsSnapshot") continue;
+    progress.catchUp = "decided";
+    if (isSnapshotCheaper(state, progress)) sendSnapshot(state, progress);
+    else makeDue(progress, "always");
+  }
 }
 
 /** A member that responded within this many milliseconds is expected to catch up. */

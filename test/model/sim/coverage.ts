@@ -19,6 +19,8 @@ const sometimes = [
   "a snapshot was installed over a divergent log",
   "a snapshot was installed at the start",
   "a snapshot transfer was aborted",
+  "a member waited for a new snapshot",
+  "a snapshot was chosen over the log",
   "a log was compacted",
   "a state lagged behind its log",
   "entries were read back from disk",

@@ -114,6 +114,8 @@ export interface Swarm {
   readonly preVote: boolean;
   readonly checkQuorum: true | "eachTick";
   readonly snapshotLogBytes: number;
+  /** What leaders take a snapshot to cost. 0: they send one only for compacted entries. */
+  readonly snapshotCost: number;
   readonly trailingEntries: number;
   readonly trailingBytesMax: number;
   readonly laggardBytesMax: number;
@@ -187,6 +189,7 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     // A leader that steps down late relies on its lease alone.
     checkQuorum: random.pick([true, leaseReads || "eachTick", "eachTick"]),
     snapshotLogBytes: Math.round(random.logUniform(600, 20_000)),
+    snapshotCost: drawSnapshotCost(seed),
     trailingEntries: Math.round(random.logUniform(1, 50)),
     trailingBytesMax: Math.round(new Random(seed, "trailing bytes").logUniform(100, 100_000)),
     laggardBytesMax: Math.round(new Random(seed, "laggard bytes").logUniform(100, 100_000)),
@@ -220,6 +223,12 @@ export function drawSwarm(seed: number, without: ReadonlySet<string>): Swarm {
     ...drawLoad(seed),
     ...(seed < managedSeedsFrom ? {} : drawManaged(seed, faults)),
   };
+}
+
+/** As much as replaying one to fifty entries. */
+function drawSnapshotCost(seed: number): number {
+  const random = new Random(seed, "snapshot cost");
+  return random.chance(0.5) ? Math.round(random.logUniform(2_000, 100_000)) : 0;
 }
 
 /** No operator changes the members of a managed cluster (`deployment.ts`). A rollback needs members that stay. */

@@ -45,6 +45,7 @@ export class SteppedRaft {
   /** The wall clock minus the monotonic one. */
   wallOffsetMs = 0;
   logAllowanceBytes = 0;
+  snapshotCost = 0;
   readonly #log: LogActor;
   readonly #storage: SegmentLog;
   readonly #raftInputs: RaftActorInput[] = [];
@@ -108,6 +109,7 @@ export class SteppedRaft {
         appliedIndex: this.appliedIndex,
         applySteps: this.applySteps,
         logAllowanceBytes: this.logAllowanceBytes,
+        snapshotCost: this.snapshotCost,
         stateAwaited: this.stateAwaited,
         leases: 0,
       });

@@ -27,7 +27,8 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       // The shared counters already have this index; the message serves to wake the actor.
       return onAppliedIndex(state, message.index);
     case "snapshotTaken":
-      return onSnapshotTaken(state, message, effects);
+      onSnapshotTaken(state, message, effects);
+      return step(startedCore(state), { kind: "snapshotAttempted" });
     case "snapshotUnusable":
       return onSnapshotUnusable(state, message.lastIncludedIndex, effects);
     case "snapshotInstalled":

@@ -15,6 +15,7 @@ import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, t
 import { isBarred, onBarredMessage } from "../revoked-peers.ts";
 import type { RaftActorState } from "../state.ts";
 import { applyEffects } from "./apply-effects.ts";
+import { onSnapshotCost, takeAwaitedSnapshot } from "./catch-up.ts";
 import { onIngress } from "./from-ingress.ts";
 import { onLog, onLogAllowance } from "./from-log.ts";
 import { onService } from "./from-peer.ts";
@@ -36,13 +37,14 @@ import { reportClock, tickWallClock } from "./wall-clock.ts";
 export function stepRaftActor(
   state: RaftActorState,
   inputs: readonly RaftActorInput[],
-  { nowMs, wallMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes }: StepSample,
+  { nowMs, wallMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes, snapshotCost = 0 }: StepSample,
 ): RaftActorEffects {
   const effects = noEffects();
   onAppliedIndex(state, appliedIndex);
   if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
   state.applySteps = applySteps;
   onLogAllowance(state, logAllowanceBytes, effects);
+  onSnapshotCost(state, snapshotCost);
   let ticked = false;
   let isDeferralOver = false;
   if (state.core !== null && state.config.options.voteHoldMs > 0) step(state.core, { kind: "clock", nowMs });
@@ -63,6 +65,7 @@ export function stepRaftActor(
     // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
     const options = { deferrable: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
     applyEffects(state, collect(state.core, options), effects);
+    takeAwaitedSnapshot(state, state.core, effects);
     effects.startsDeferral = !state.isDeferring && hasDeferred(state.core);
     state.isDeferring = effects.startsDeferral || (state.isDeferring && !isDeferralOver);
     publishStatus(state, state.core, effects);

@@ -7,6 +7,8 @@
 import type { RaftActorEffects } from "../../../../src/actors/raft/input.ts";
 import { appliableIndex } from "../../../../src/raft/log/log.ts";
 import { bytesBetween } from "../../../../src/raft/log/log-weight.ts";
+import { isSnapshotAwaited } from "../../../../src/raft/replication/catch-up.ts";
+import type { Progress } from "../../../../src/raft/replication/progress.ts";
 import type { RaftState } from "../../../../src/raft/state.ts";
 import type { SimulatedProcess } from "../node/process.ts";
 import type { World } from "../world.ts";
@@ -28,6 +30,10 @@ interface Repeats {
 interface SentSnapshot {
   readonly term: number;
   readonly lastIncludedIndex: number;
+  /** The leader replaces it when the member restarts. */
+  readonly progress: Progress | undefined;
+  /** Whether the member has been silent for an election timeout since. */
+  wasSilent: boolean;
 }
 
 export class LagChecker {
@@ -136,22 +142,32 @@ export class LagChecker {
 
   /**
    * A member that has received a snapshot continues from the log, within the limit of what the leader retains for it.
+   * Only after silence or a restart may the leader choose another snapshot for its lower cost.
    */
   #checkSnapshots(process: SimulatedProcess, core: RaftState, { sendSnapshots }: RaftActorEffects): void {
     // No log is retained when disk space is low.
     if (core.freeSpace !== "ample") this.#sent.delete(process);
     this.#forgetFailed(process, core);
     this.#forgetRemoved(process, core);
-    if (sendSnapshots.length === 0) return;
     const { currentTerm: term, options, progress } = core;
+    for (const { id, silentTicks } of progress) {
+      const last = this.#sent.get(process)?.get(id);
+      if (last !== undefined && silentTicks >= options.electionTimeoutTicks) last.wasSilent = true;
+    }
+    if (isSnapshotAwaited(core)) this.#world.coverage.sometimes("a member waited for a new snapshot");
+    if (sendSnapshots.length === 0) return;
     const sent = this.#sent.get(process) ?? new Map<string, SentSnapshot>();
     this.#sent.set(process, sent);
     for (const { to, snapshot } of sendSnapshots) {
       const { lastIncludedIndex } = snapshot;
       const before = sent.get(to);
-      sent.set(to, { term, lastIncludedIndex });
-      const matchIndex = progress.find(({ id }) => id === to)?.matchIndex ?? 0;
+      const member = progress.find(({ id }) => id === to);
+      sent.set(to, { term, lastIncludedIndex, progress: member, wasSilent: false });
+      const matchIndex = member?.matchIndex ?? 0;
+      const skipsLog = member?.catchUp === "skipsLog";
+      if (skipsLog) this.#world.coverage.sometimes("a snapshot was chosen over the log");
       if (before?.term !== term || matchIndex < before.lastIncludedIndex) continue;
+      if (skipsLog && (before.wasSilent || before.progress !== member)) continue;
       const missing = this.#ledger.bytesBetween(matchIndex, lastIncludedIndex);
       const estimateMax = sizeEstimateFactor * missing + (this.#bytesAtStart.get(process) ?? 0);
       this.#world.check(estimateMax > options.laggardBytesMax, "Members catch up with the log", () => {

@@ -196,6 +196,7 @@ export class SimulatedProcess implements Lifecycle {
       appliedIndex: counters.get("appliedIndex"),
       applySteps: counters.get("applySteps"),
       logAllowanceBytes: 0,
+      snapshotCost: this.#world.swarm.snapshotCost,
       stateAwaited: counters.get("stateAwaited") === 1,
       leases: counters.get("leases"),
     });

@@ -74,6 +74,16 @@ describe("the disk space monitor", () => {
     expect(allowed).to.deep.equal([200, 100, 0, 0]);
   });
 
+  it("counts everything that a snapshot carries in its cost", async () => {
+    stateBytes = 10 * mebibyte;
+    counters.set("historyBytes", 200 * mebibyte);
+    counters.set("idempotencyBytes", 40 * mebibyte);
+    counters.set("writeSessionBytes", 4 * mebibyte);
+    free.set("data", 900 * mebibyte);
+    await start();
+    expect(counters.get("snapshotCost") / mebibyte).to.equal(16 + 10 + 200 + 40 + 4);
+  });
+
   it("reports the space beyond the reserve in steps, unless there is plenty", async () => {
     free.set("data", 3000 * mebibyte);
     const made = await start();

@@ -1,0 +1,67 @@
+/**
+ * @module
+ * Chooses how a member that joins or returns catches up: from the log, from the newest snapshot, or from a new one
+ * (docs/architecture/snapshots.md, "Snapshot or log"). A leader may send a snapshot at any time, so only speed depends
+ * on the estimates. Their unit is the work of writing or installing one byte of a snapshot.
+ */
+
+import { bytesBetween } from "../log/log-weight.ts";
+import { isVoter } from "../members/configuration.ts";
+import { note } from "../outbox.ts";
+import type { RaftState } from "../state.ts";
+import type { LogIndex } from "../types.ts";
+import { hasCommittedInTerm } from "./commit.ts";
+import type { Progress } from "./progress.ts";
+
+/** The cost of replaying an entry, in addition to its size. */
+const entryCost = 2048;
+
+/** Updates `progress.catchUp`. Returns true if the newest snapshot is to be sent now. */
+export function chooseCatchUp(state: RaftState, progress: Progress): boolean {
+  const { log, snapshot, snapshotCost } = state;
+  if (progress.catchUp !== "undecided") return false;
+  if (progress.kind === "replicate" && progress.nextIndex > log.appliedIndex) {
+    progress.catchUp = "decided";
+    return false;
+  }
+  if (snapshotCost === 0 || !progress.recentActive) return false;
+  // A new leader may need this voter's log for its first commit, and a log fills faster than a state.
+  if (isVoter(state.configuration, progress.id) && !hasCommittedInTerm(state)) return false;
+
+  const reached = progress.nextIndex - 1;
+  const byLog = reached < log.startIndex ? Number.POSITIVE_INFINITY : replayCost(state, reached, log.appliedIndex);
+  const byNewest = snapshotCost + replayCost(state, snapshot.lastIncludedIndex, log.appliedIndex);
+  // A new snapshot is written, then installed.
+  if (2 * snapshotCost >= Math.min(byLog, byNewest)) return isSnapshotCheaper(state, progress);
+  note(state, `waits for a new snapshot for ${progress.id}: it lacks ${log.appliedIndex - reached} applied entries`);
+  progress.catchUp = "awaitsSnapshot";
+  return false;
+}
+
+/** Whether installing the newest snapshot costs less than replaying the entries that it covers, if the log has them. */
+export function isSnapshotCheaper(state: RaftState, { nextIndex }: Progress): boolean {
+  const { log, snapshot, snapshotCost } = state;
+  if (snapshotCost === 0 || nextIndex <= log.startIndex) return false;
+  return replayCost(state, nextIndex - 1, snapshot.lastIncludedIndex) > snapshotCost;
+}
+
+/** If true, the owner takes a snapshot, and steps `snapshotAttempted` when that has succeeded or failed. */
+export function isSnapshotAwaited({ progress }: RaftState): boolean {
+  return progress.some(({ catchUp }) => catchUp === "awaitsSnapshot");
+}
+
+/**
+ * On a leader, once per tick. Only silence allows another choice. A member that responds and lags would otherwise get
+ * one snapshot after the other while others write.
+ */
+export function tickCatchUp({ progress, options }: RaftState): void {
+  for (const member of progress) {
+    if (member.kind === "snapshot" || member.catchUp === "awaitsSnapshot") continue;
+    if (member.silentTicks >= options.electionTimeoutTicks) member.catchUp = "undecided";
+  }
+}
+
+/** The cost of replaying the entries in (from, to]. */
+function replayCost({ log }: RaftState, from: LogIndex, to: LogIndex): number {
+  return Math.max(0, to - from) * entryCost + bytesBetween(log.weight, from, to);
+}
