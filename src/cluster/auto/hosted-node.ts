@@ -96,7 +96,7 @@ export class HostedNode {
   }
 
   get view(): NodeView {
-    const { policy, members, isShortOfSpace, ...shown } = this.observation;
+    const { policy: _policy, members, isShortOfSpace: _isShortOfSpace, ...shown } = this.observation;
     const voters = members.flatMap(({ role, raftAddr }) => (role === "voter" ? [raftAddr] : []));
     return { ...shown, clusterId: this.clusterId, id: this.id, voters, isAccepted: this.#isAccepted };
   }

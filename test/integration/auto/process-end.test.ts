@@ -31,7 +31,7 @@ describe("an app with a voter whose process ends", () => {
     const file = join(instances.root, "app.mjs");
     const start = `const start = (more) => auto({ ...${JSON.stringify({ ...options, data: instances.data(1) })}, ...more });`;
     writeFileSync(file, `import { auto } from ${JSON.stringify(library)};\n${start}\n${code}`);
-    const [program = "", ...args] = [...launcher, process.execPath, file];
+    const [program, ...args] = [...launcher, process.execPath, file];
     app = new Child(program, args);
     return app;
   }
