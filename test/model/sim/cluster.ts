@@ -255,6 +255,7 @@ export class Cluster implements ProcessHooks {
         commitNotice: swarm.commitNotice,
         readConfirmation: swarm.readConfirmation,
         clusterVersionMax: machine.clusterVersionMax,
+        standbysMax: swarm.standbysMax ?? 0,
       },
       ...this.#beginningOf(machine),
       snapshotLogBytes: swarm.snapshotLogBytes,

@@ -93,6 +93,8 @@ const sometimesManaged = [
   "a leaving voter was dropped",
   "a silent voter was dropped",
   "a silent voter was replaced",
+  "a silent voter was dropped for a leaving one",
+  "a standby was admitted",
   "an instance learned that it was dropped",
 ] as const;
 

@@ -6,6 +6,7 @@
 
 import { nextTick } from "node:process";
 import { clusterVersionOf, isJoint } from "../../../src/raft/members/configuration.ts";
+import { isStandby } from "../../../src/raft/members/policy.ts";
 import { clusterTime } from "../../../src/raft/replication/append-own.ts";
 import { rollbackWaitTimeouts } from "../../../src/raft/rollback/awaited.ts";
 import type { RollbackCheck } from "../../../src/raft/rollback/rollback-check-state.ts";
@@ -275,7 +276,8 @@ class Simulation {
     }
     const areAllUp = this.#members().length === Object.keys(configuration.members).length;
     if (this.#world.swarm.isUpgraded && areAllUp && clusterVersionOf(configuration) === 1) return false;
-    return configuration.learners.every((id) => configuration.members[id]?.standing === "learner");
+    const { learners, members } = configuration;
+    return learners.every((id) => members[id]?.standing === "learner" || isStandby(configuration, id));
   }
 
   /** Sends a write, then a linearizable read to every member. All must succeed. */

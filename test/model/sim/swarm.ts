@@ -104,6 +104,8 @@ export interface Swarm {
   readonly seed: number;
   /** Only a managed cluster has one. */
   readonly policy?: Policy;
+  /** The learners that a managed cluster keeps beside five voters. */
+  readonly standbysMax?: number;
   /** Voters at the start, from 1 to 7. */
   readonly nodes: number;
   /** The length of the fault phase, in simulated microseconds. */
@@ -239,6 +241,7 @@ function drawManaged(seed: number, faults: ReadonlyMap<FaultClass, number>): Par
   return {
     policy: { expect, dropAfterMs: random.pick([1_000, 2_000, 10_000]) },
     nodes: random.between(expect, 6),
+    standbysMax: random.pick([0, 1, 2, 5]),
     isUpgraded: false,
     faults: new Map([...faults].filter(([name]) => !excluded.includes(name))),
   };

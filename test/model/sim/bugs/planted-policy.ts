@@ -51,6 +51,31 @@ export const plantedPolicy: readonly PlantedBug[] = [
     replacement: "true",
   },
   {
+    name: "managed admission has one slot too many",
+    file,
+    text: "holders.length < votersMax + standbysMax",
+    replacement: "holders.length <= votersMax + standbysMax",
+  },
+  {
+    name: "managed clusters drop their standbys",
+    file,
+    text: "ready.length > view.standbysMax",
+    replacement: "true",
+  },
+  {
+    name: "managed clusters admit standbys below their cluster version",
+    file: "raft/members/membership",
+    text: "clusterVersionOf(configuration) < standbyClusterVersion",
+    replacement: "false",
+  },
+  {
+    name: "managed drops take a silent voter early without a leaving one",
+    file,
+    text: "if (leaving === undefined)\n        return null;",
+    replacement:
+      'if (leaving === undefined) { const one = voters.find(({ contact }) => contact === "silent"); return one ? removal(view, one, "") : null; }',
+  },
+  {
     name: "managed newcomers replace no silent voter",
     file,
     text: "if (replaced !== undefined)",

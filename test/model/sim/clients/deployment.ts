@@ -11,6 +11,7 @@ import type { Machine } from "../node/process.ts";
 import type { Random } from "../random.ts";
 import type { Requests } from "./requests.ts";
 
+const votersMax = 5;
 const machinesMax = 12;
 const pollUs = 200_000;
 const timeoutMs = 2_000;
@@ -48,27 +49,28 @@ export class Deployment {
     this.#isStopped = true;
   }
 
-  /** Whether exactly the running instances vote, and the policy has nothing left to do. */
+  /** Whether exactly the running instances are voters or standbys, and the policy has nothing left to do. */
   get isSettled(): boolean {
-    const { ledger, processes, isChanging } = this.#cluster;
+    const { ledger, processes, isChanging, world } = this.#cluster;
     const { voters, learners } = ledger.configuration;
     const running = processes.map(({ machine }) => machine);
-    const mustStay = voters.length === this.#policy.expect;
+    const mustStay = voters.length === this.#policy.expect && learners.length === 0;
     return (
       !isChanging &&
       this.#waiting.size === 0 &&
-      learners.length === 0 &&
+      learners.length <= (voters.length === votersMax ? (world.swarm.standbysMax ?? 0) : 0) &&
       voters.length >= this.#policy.expect &&
-      running.length === voters.length &&
+      running.length === voters.length + learners.length &&
       running.every((machine) => this.#isKnown(machine) && (mustStay || !this.#leaving.has(machine)))
     );
   }
 
   /** Stops a voter for good and starts a newcomer. Returns false if the quorum cannot spare a voter. */
   replaceVoter(): boolean {
-    const { processes } = this.#cluster;
-    if (processes.length < 3) return false;
-    this.#abandon(this.#random.pick(processes).machine);
+    const { processes, ledger } = this.#cluster;
+    const voters = processes.filter(({ machine }) => ledger.configuration.voters.includes(machine.nodeId));
+    if (voters.length < 3) return false;
+    this.#abandon(this.#random.pick(voters).machine);
     this.#add();
     return true;
   }
