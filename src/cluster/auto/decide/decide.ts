@@ -90,7 +90,7 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
   if (node.state === "dropped" || node.state === "noFreeSlot") return { kind: "retire" };
   const aboutTwin = decideAboutTwin(situation, node);
   if (aboutTwin !== null) return aboutTwin;
-  if (!node.hasLeader) return { kind: "run", waitsFor: describeNoLeader(situation, stage) };
+  if (!seesLeader(situation, node)) return { kind: "run", waitsFor: describeNoLeader(situation, stage) };
   // With fewer voters, a standby is about to be promoted.
   const hasItsRole = node.state === "voter" || (node.isCaughtUp && node.voters.length === votersMax);
   return {
@@ -126,6 +126,12 @@ function follow({ record }: Situation, { stage }: SettledPeer): Action {
   return write(record, { ...stage, founding: null, hadNode: false });
 }
 
+/** A learner never campaigns, so it names its last leader even after all voters have gone. */
+function seesLeader(situation: Situation, node: NodeView): boolean {
+  if (!node.hasLeader || node.state === "voter" || node.isCaughtUp) return node.hasLeader;
+  return entryPoints(situation, node.clusterId).length > 0;
+}
+
 function describeNoLeader(situation: Situation, stage: Settled): string {
   const voter = entryPoints(situation, stage.clusterId).find(({ node }) => node.hasLeader);
   if (voter !== undefined)
@@ -142,8 +148,8 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
 function showsMajority(situation: Situation, { clusterId }: Settled): boolean {
   const { options, polls, node } = situation;
   const others = peersOf(situation).filter((peer) => peer.node?.clusterId === clusterId && peer.node.state === "voter");
-  if (node === null) return others.length * 2 > votersMax;
-  // The list may have shrunk below the number of voters. A newcomer then gives the advice.
+  if (node?.state !== "voter") return others.length * 2 > (node?.voters.length || votersMax);
+  if (node.voters.length > 0) return (others.length + 1) * 2 > node.voters.length;
   return (others.length + 1) * 2 > Math.min(Math.max(options.expect, polls.length), votersMax);
 }
 

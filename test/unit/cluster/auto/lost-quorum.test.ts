@@ -1,0 +1,43 @@
+import { expect } from "chai";
+import { decide } from "../../../../src/cluster/auto/decide/decide.ts";
+import { Departure, type MemberSight } from "../../../../src/cluster/auto/decide/departure.ts";
+import type { NodeView, Poll } from "../../../../src/cluster/auto/decide/instance.ts";
+import { addressesOf, at, hosting, member, ours, recordOf } from "./fixtures.ts";
+
+const five = [1, 2, 3, 4, 5];
+const stale = { state: "standby", hasLeader: true, isCaughtUp: false } as const;
+
+describe("an instance of a cluster that has lost its quorum", () => {
+  function waitOf(n: number, voters: readonly number[], view: Partial<NodeView>, others: readonly Poll[]): string {
+    const { node } = hosting(n, voters, view).status;
+    const action = decide(at(n, others, { record: recordOf(n, member), recordAgeMs: 60_000, node }));
+    return action.kind === "run" ? String(action.waitsFor) : expect.fail(action.kind);
+  }
+
+  it("names balsa recover as a learner that still knows its last leader", () => {
+    expect(waitOf(6, five, stale, [hosting(7, five, stale)])).to.include("balsa recover");
+    expect(waitOf(6, [], { ...stale, state: "joining" }, [])).to.include("balsa recover");
+    expect(waitOf(6, five, stale, [hosting(1, five)])).to.equal("this node is catching up");
+  });
+
+  it("names balsa recover as a voter whose list has only the voters that remain", () => {
+    const leaderless = { hasLeader: false };
+    expect(waitOf(1, [1, 2, 3, 4], leaderless, [hosting(2, five, leaderless)])).to.include("balsa recover");
+    expect(waitOf(1, [1, 2, 3], leaderless, [hosting(2, five, leaderless)])).not.to.include("balsa recover");
+  });
+
+  it("does not wait for its removal because a learner still knows its last leader", () => {
+    const obstacleOf = (n: number, own: Pick<MemberSight, "state" | "hasLeader">, polls: readonly Poll[]) => {
+      const members = five.map((each) => {
+        return { id: `n${each}`, ...addressesOf(each), role: "voter", healthy: false, leaving: false } as const;
+      });
+      const node = { name: "app", expect: 3, nodeId: `n${n}`, clusterId: ours, electionTimeoutMs: 1_000 } as const;
+      const departure = new Departure({ ...node, usesDns: true, polls });
+      return departure.obstacle({ ...own, clusterVersion: 9, members }, polls)?.reason;
+    };
+    const reason = "the cluster has no leader";
+    expect(obstacleOf(6, stale, [])).to.equal(reason);
+    expect(obstacleOf(1, { state: "voter", hasLeader: false }, [hosting(6, five, stale)])).to.equal(reason);
+    expect(obstacleOf(6, stale, [hosting(1, five)])).to.equal(undefined);
+  });
+});
