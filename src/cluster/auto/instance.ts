@@ -6,7 +6,6 @@
 
 import { randomBytes } from "node:crypto";
 import type { InstanceReport } from "../../actors/runtime/context.ts";
-import { isLoopback, parseAddress } from "../../base/address/address.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
@@ -29,6 +28,7 @@ import { latestStatus, listStableMs } from "./decide/survey.ts";
 import { clusterVersionLimit, versionError } from "./decide/versions.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
 import type { PeerList } from "./discovery.ts";
+import { foundingLine } from "./founding-line.ts";
 import type { ExitPlan } from "./hand-over/exit-thread.ts";
 import { isOwnPoll, leave, type OwnProcess, pollOthers } from "./hand-over/leave.ts";
 import type { Siblings } from "./hand-over/siblings.ts";
@@ -65,9 +65,6 @@ const retryMsMax = 30_000;
 const standbyBackoffMs = 600_000;
 /** How long an instance that refuses to start keeps showing its node's identity, so that the other copy stops too. */
 const haltShownMs = 3_000;
-const emptyClusterWarning =
-  "It starts empty, because no listed instance knows a cluster. If this is not the first deploy, the earlier data is " +
-  "not here. `found: false` forbids this";
 const noEtcdPortWarning =
   `etcd's port (--etcd) stays closed while this instance has no node: only voters and standbys run a node. ` +
   "Give etcd's clients the addresses of all instances";
@@ -400,9 +397,8 @@ export class Instance implements NodeHost {
       }));
       const begin = { kind: "found", voters, policy: { expect, dropAfterMs } } as const;
       this.#node = new HostedNode(this, { nodeId, clusterId }, { identity: { clusterId, incarnation, begin } });
-      const text = `founding the cluster ${clusterId} as ${nodeId}, one of ${voters.length} voters`;
-      const isLocal = voters.every(({ httpAddr }) => isLoopback(parseAddress(httpAddr)?.host ?? ""));
-      this.#log(isLocal ? "info" : "warn", isLocal ? text : `${text}. ${emptyClusterWarning}`);
+      const { level, message } = foundingLine(action.founding, nodeId);
+      this.#log(level, message);
     } else {
       const { clusterId, addresses, asStandby, displaces } = action;
       const begin = { kind: "join", url: this.#polls.urlOf(addresses[0] ?? ""), learner: false } as const;

@@ -1,0 +1,159 @@
+/**
+ * @module
+ * The real Raft cores of a deploy, their network, and a write load. A snapshot takes time to arrive, and starts again
+ * if its sender stops leading. Nodes reach each other by id.
+ */
+
+import type { Founding, NodeIdentity } from "../../../../src/cluster/auto/decide/instance.ts";
+import type { Message } from "../../../../src/raft/message.ts";
+import { hasCommittedInTerm } from "../../../../src/raft/replication/commit.ts";
+import { found } from "../../../../src/raft/start.ts";
+import { type ConfigurationStep, type Entry, emptyConfiguration } from "../../../../src/raft/types.ts";
+import { bytesOfText, CoreNode, compactsAll, optionsOf, textOf } from "../../../support/core-node.ts";
+
+export class Core extends CoreNode {
+  clusterId = "";
+  /** The writes that it has proposed since it started, until it applies them. */
+  readonly proposed: Set<string> = new Set();
+  checkedEntries = 0;
+}
+
+export class Cores {
+  /** The time that a snapshot takes. */
+  copyMs = 0;
+  readonly acknowledged: { readonly clusterId: string; readonly write: string }[] = [];
+  readonly #running = new Map<string, Core>();
+  readonly #states = new Map<number, readonly Entry[]>();
+  #network: Message[] = [];
+  #copies: { readonly message: Message; readonly dueAtMs: number }[] = [];
+  #proposals = 0;
+  #nowMs = 0;
+
+  /** The core is stopped until `start`. */
+  create({ nodeId, incarnation }: NodeIdentity, clusterId: string, standbysMax: number, founding?: Founding): Core {
+    const options = optionsOf(nodeId, { ...compactsAll, incarnation, standbysMax, clusterVersionLimit: 8 });
+    const core = new Core(options, emptyConfiguration);
+    core.clusterId = clusterId;
+    core.stateOf = ({ lastIncludedIndex }) => this.#states.get(lastIncludedIndex) ?? [];
+    if (founding !== undefined) {
+      const { voters, expect, dropAfterMs } = founding;
+      found(core.state, { voters, policy: { expect, dropAfterMs } });
+      core.collect();
+      work(core);
+    }
+    core.crash();
+    return core;
+  }
+
+  start(core: Core): void {
+    core.restart();
+    core.proposed.clear();
+    this.#running.set(core.id, core);
+  }
+
+  stop(core: Core): void {
+    core.crash();
+    if (!this.#running.delete(core.id)) return;
+    for (const other of this.#running.values()) other.step({ kind: "peerDisconnected", peer: core.id });
+  }
+
+  running(id: string | null): Core | undefined {
+    return this.#running.get(id ?? "");
+  }
+
+  /** The leaders that could confirm a read. */
+  get leaders(): Core[] {
+    return [...this.#running.values()].filter(({ state }) => {
+      if (state.role !== "leader" || !hasCommittedInTerm(state)) return false;
+      const { voters } = state.configuration;
+      return (
+        2 * voters.filter((id) => this.running(id)?.state.currentTerm === state.currentTerm).length > voters.length
+      );
+    });
+  }
+
+  /** From now on, a newcomer needs a snapshot. */
+  compact(): void {
+    for (const core of this.#running.values()) {
+      this.#states.set(core.snapshot().lastIncludedIndex, [...core.disk.applied]);
+    }
+  }
+
+  /** Returns the reason for a rejection. */
+  change(leader: Core, step: ConfigurationStep): string | undefined {
+    const proposal = { kind: "configuration", change: { steps: [step], transition: "auto" } } as const;
+    leader.proposals.refused.length = 0;
+    leader.step({ kind: "propose", proposalId: ++this.#proposals, proposal });
+    this.#endStep(leader);
+    return leader.proposals.refused.find(({ proposalId }) => proposalId === this.#proposals)?.reason;
+  }
+
+  write(): void {
+    for (const core of this.#running.values()) {
+      if (core.state.role !== "leader") continue;
+      const write = `write ${++this.#proposals}`;
+      const proposal = { kind: "commands", commands: [bytesOfText(write)] } as const;
+      core.step({ kind: "propose", proposalId: this.#proposals, proposal });
+      core.proposed.add(write);
+    }
+  }
+
+  tick(nowMs: number, hops: number): void {
+    this.#nowMs = nowMs;
+    this.#advanceCopies();
+    let busy = new Set(this.#running.values());
+    for (const core of busy) core.step({ kind: "tick" });
+    for (let hop = 0; hop < hops && busy.size > 0; hop++) {
+      for (const core of busy) {
+        do this.#endStep(core);
+        while (work(core));
+        this.#acknowledge(core);
+      }
+      const arriving = this.#network;
+      this.#network = [];
+      busy = new Set(arriving.flatMap((message) => this.#deliver(message) ?? []));
+    }
+  }
+
+  #advanceCopies(): void {
+    this.#copies = this.#copies.filter(({ message, dueAtMs }) => {
+      const sender = this.running(message.from);
+      if (sender?.state.role !== "leader") return false;
+      const delivered = this.#running.has(message.to);
+      if (delivered && this.#nowMs < dueAtMs) return true;
+      this.#deliver(message);
+      sender.step({ kind: "snapshotSent", to: message.to, delivered });
+      return false;
+    });
+  }
+
+  #endStep(core: Core): void {
+    const { messages, sendSnapshots } = core.collect();
+    this.#network.push(...messages);
+    for (const { message } of sendSnapshots) this.#copies.push({ message, dueAtMs: this.#nowMs + this.copyMs });
+  }
+
+  #deliver(message: Message): Core | undefined {
+    const [sender, receiver] = [this.running(message.from), this.running(message.to)];
+    if (sender === undefined) return undefined;
+    const { clusterVersionMax, incarnation = "" } = sender.options;
+    receiver?.step({ kind: "receive", message, clusterVersionMax, incarnation });
+    return receiver;
+  }
+
+  #acknowledge(core: Core): void {
+    const { disk, proposed, clusterId } = core;
+    for (const entry of proposed.size === 0 ? [] : disk.applied.slice(core.checkedEntries)) {
+      const write = entry.kind === "command" ? textOf(entry.command) : "";
+      if (proposed.delete(write)) this.acknowledged.push({ clusterId, write });
+    }
+    core.checkedEntries = disk.applied.length;
+  }
+}
+
+/** Runs the pending work of a core's disk and state machine. Returns whether there was any. */
+function work(core: Core): boolean {
+  let hasWorked = false;
+  while (core.persist() || core.read() || core.install() || core.apply()) hasWorked = true;
+  return hasWorked;
+}

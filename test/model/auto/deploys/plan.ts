@@ -1,0 +1,92 @@
+/**
+ * @module
+ * The deploy of one seed: what the platform does, and how the app behaves.
+ */
+
+import type { Random } from "../../../../scripts/stage/random.ts";
+import type { Expect } from "../../../../src/cluster/auto/decide/instance.ts";
+
+export const shapes = ["rolling", "blueGreen", "inPlace", "recreate", "rollback", "badVersion", "scale"] as const;
+
+/**
+ * What follows the platform's request to stop. `drain`: a listener for SIGTERM exits after `drainMs`. `ignore`: it never
+ * exits, like PID 1. `kill`: there is no request.
+ */
+export const endings = ["close", "unawaitedClose", "exit", "exception", "signal", "drain", "ignore", "kill"] as const;
+export type Ending = (typeof endings)[number];
+
+export interface Plan {
+  /** In `badVersion`, the new version throws as soon as `auto` resolves, and is rolled back. */
+  readonly shape: (typeof shapes)[number];
+  readonly ending: Ending;
+  readonly replicas: number;
+  /** The replicas after the deploy. */
+  readonly target: number;
+  readonly surge: number;
+  readonly unavailable: number;
+  readonly hasProbe: boolean;
+  /** Whether a stopping instance counts against the surge. On Kubernetes it does not. */
+  readonly awaitsEnd: boolean;
+  readonly stopsNewestFirst: boolean;
+  readonly keepsDisks: boolean;
+  readonly reusesAddresses: boolean;
+  readonly hasFixedList: boolean;
+  /** Whether requests to an unused address hang. Otherwise they are refused. */
+  readonly hangsWhenGone: boolean;
+  readonly dnsCacheMs: number;
+  /** The most time from the start of a process to its call of `auto`. */
+  readonly bootMs: number;
+  readonly nodeStartMs: number;
+  readonly graceMs: number;
+  readonly drainMs: number;
+  readonly rollbackAfterMs: number;
+  readonly dataMegabytes: number;
+  /** How many hops a message makes in one tick. */
+  readonly hopsPerTick: number;
+  readonly expect: Expect;
+  readonly standbys: number;
+  readonly found: boolean;
+}
+
+/** The time to send the data to one node. */
+export function copyMsOf({ dataMegabytes }: Plan): number {
+  return dataMegabytes * 20;
+}
+
+export function drawPlan(random: Random): Plan {
+  const chance = (probability: number): boolean => random.next() < probability;
+  const count = (): number => 1 + random.below(random.pick([5, 8, 20]));
+  const shape = random.pick([...shapes, "rolling", "rolling", "blueGreen"] as const);
+  const replicas = count();
+  const share = (): number => random.pick([0, 1, Math.ceil(replicas / 4), random.below(replicas + 1)]);
+  const isReplacedInPlace = shape === "inPlace" || shape === "recreate";
+  const surge = isReplacedInPlace ? 0 : shape === "blueGreen" ? replicas : share();
+  const unavailable = shape === "recreate" ? replicas : shape === "blueGreen" ? 0 : share();
+  const hasFixedList = shape === "inPlace" && chance(0.5);
+  return {
+    shape,
+    ending: random.pick(endings),
+    replicas,
+    target: shape === "scale" ? count() : replicas,
+    surge,
+    unavailable: surge === 0 ? Math.max(1, unavailable) : unavailable,
+    hasProbe: chance(0.6),
+    awaitsEnd: isReplacedInPlace || chance(0.25),
+    stopsNewestFirst: chance(0.3),
+    keepsDisks: isReplacedInPlace && chance(0.5),
+    reusesAddresses: shape === "inPlace" || chance(0.3),
+    hasFixedList,
+    hangsWhenGone: chance(0.5),
+    dnsCacheMs: hasFixedList ? 0 : random.pick([0, 0, 1_000, 5_000, 30_000]),
+    bootMs: random.pick([300, 2_000, 2_000, 6_000, 25_000]),
+    nodeStartMs: random.pick([200, 500, 1_500]),
+    graceMs: random.pick([1_600, 10_000, 30_000, 30_000, 30_000, 60_000]),
+    drainMs: random.pick([100, 1_000, 5_000]),
+    rollbackAfterMs: 500 + random.below(20_000),
+    dataMegabytes: random.pick([1, 1, 50, 250, 1_250]),
+    hopsPerTick: random.pick([4, 10, 30]),
+    expect: random.pick(([1, 3, 3, 3, 3, 5] satisfies Expect[]).filter((fewest) => fewest <= replicas)),
+    standbys: random.pick([5, 5, 5, 5, 2, 0]),
+    found: chance(0.8),
+  };
+}

@@ -1,0 +1,137 @@
+/**
+ * @module
+ * Bugs to plant in the code that a simulated deploy runs, to show that the simulation would notice them.
+ */
+
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, posix } from "node:path";
+import { pathToFileURL } from "node:url";
+import { plantIn } from "../../sim/bugs/planted.ts";
+import type { PlantedBug } from "../../sim/bugs/planted-bugs.ts";
+import type { Plan } from "./plan.ts";
+import { simulateDeploy } from "./simulation.ts";
+
+const decisions = "src/cluster/auto/decide";
+const entry = "test/model/auto/deploys/simulation";
+
+/** `file` is relative to the project's root. */
+export interface DeployBug extends PlantedBug {
+  /** Narrows the search to deploys that can show it. */
+  readonly plan?: Partial<Plan>;
+  /** A seed that finds it, so that the test suite need not search. `--planted` prints one. */
+  readonly seed: number;
+}
+
+const small = { replicas: 3, target: 3, expect: 3, keepsDisks: false, hasFixedList: false, graceMs: 30_000 } as const;
+const allAtOnce = { ...small, shape: "blueGreen", surge: 3, unavailable: 0, dnsCacheMs: 0, bootMs: 2_000 } as const;
+const five = { ...allAtOnce, replicas: 5, target: 5, surge: 5, hasProbe: true, standbys: 5 } as const;
+const oneAtATime = { shape: "rolling", ending: "kill", hasProbe: true, surge: 0, unavailable: 1, expect: 3 } as const;
+
+export const deployBugs: readonly DeployBug[] = [
+  {
+    name: "a newcomer is ready on stale reports",
+    file: `${decisions}/resilience`,
+    text: "const addresses = new Set(live",
+    replacement: "return true; const addresses = new Set(live",
+    plan: { ...oneAtATime, replicas: 8, target: 8, standbys: 0, bootMs: 300, hangsWhenGone: false },
+    seed: 1,
+  },
+  {
+    name: "a voter waits for no successor",
+    file: `${decisions}/departure`,
+    text: "isNeeded && !this.expectsSuccessor(sight, polls)",
+    replacement: "isNeeded",
+    plan: { ...allAtOnce, hasProbe: false },
+    seed: 1,
+  },
+  {
+    name: "a voter does not wait for a listed address that is starting",
+    file: `${decisions}/departure`,
+    text: "silencesIn(polls).some((poll) => this.#mayStart(poll, sight, polls))",
+    replacement: "false",
+    plan: { ...allAtOnce, hasProbe: false },
+    seed: 1,
+  },
+  {
+    name: "a process exits without a hand-over",
+    file: "test/model/auto/deploys/process",
+    text: 'leave("exiting")',
+    replacement: "stop()",
+    plan: allAtOnce,
+    seed: 1,
+  },
+  {
+    name: "no instance becomes a standby",
+    file: `${decisions}/slots`,
+    text: "situation.options.standbys > 0 &&",
+    replacement: "false &&",
+    plan: { ...five, dataMegabytes: 1_250 },
+    seed: 1,
+  },
+  {
+    name: "a leaving voter is not replaced",
+    file: "src/raft/members/policy",
+    text: "if (leaving !== undefined)",
+    replacement: "if (false)",
+    plan: { ...five, expect: 5 },
+    seed: 1,
+  },
+  {
+    name: "an empty cluster is founded without a warning",
+    file: "src/cluster/auto/founding-line",
+    text: 'level: "warn"',
+    replacement: 'level: "info"',
+    seed: 1,
+  },
+  {
+    name: "an empty cluster is founded despite found: false",
+    file: `${decisions}/survey`,
+    text: "!options.found",
+    replacement: "false",
+    plan: { found: false },
+    seed: 1,
+  },
+  {
+    name: "a learner believes in a leader that has gone",
+    file: `${decisions}/decide`,
+    text: "!seesLeader(situation, node)",
+    replacement: "!node.hasLeader",
+    seed: 21,
+  },
+];
+
+/** The first seed among `count` that fails with the bug and passes without it. */
+export async function findDeployBug(
+  bug: DeployBug,
+  first: number,
+  count: number,
+): Promise<{ readonly seed: number; readonly violation: string } | null> {
+  const simulateWithBug = await simulationWith(bug);
+  const options = { plan: bug.plan };
+  for (let seed = first; seed < first + count; seed++) {
+    const { violation } = simulateWithBug(seed, options);
+    if (violation !== null && simulateDeploy(seed, options).violation === null) return { seed, violation };
+  }
+  return null;
+}
+
+/** Loads a modified copy of the compiled simulation, and of the files that it imports. */
+async function simulationWith(bug: DeployBug): Promise<typeof simulateDeploy> {
+  const directory = mkdtempSync(join(tmpdir(), "balsa-planted-"));
+  try {
+    writeFileSync(join(directory, "package.json"), '{ "type": "module" }');
+    const files = new Set([entry]);
+    for (const file of files) {
+      const built = readFileSync(new URL(`../../../../${file}.js`, import.meta.url), "utf8");
+      for (const [, path = ""] of built.matchAll(/ from "(\.[^"]+)\.js"/g)) files.add(posix.join(file, "..", path));
+      const copy = join(directory, `${file}.js`);
+      mkdirSync(dirname(copy), { recursive: true });
+      writeFileSync(copy, file === bug.file ? plantIn(built, bug) : built);
+    }
+    const url = pathToFileURL(join(directory, `${entry}.js`)).href;
+    return ((await import(url)) as { simulateDeploy: typeof simulateDeploy }).simulateDeploy;
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
