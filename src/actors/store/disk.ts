@@ -48,6 +48,10 @@ export interface StoreDiskDependencies {
 
 /** While space is short, this many bytes of dropped rows are worth a LevelDB compaction. */
 const shortBytesMin = 1024 * 1024;
+/** A write is stored as a current row and in the history, so this is growth by half. */
+const tightChangedShare = 1;
+/** The reserve counts overwritten rows four times, so while space is short, few of them are worth a compaction. */
+const shortChangedShare = 1 / 16;
 
 /** An open generation, with its row cache and redo file. */
 interface Live extends OpenedGeneration {
@@ -84,8 +88,9 @@ export class StoreDisk {
       get bytesMin() {
         return dependencies.isSpaceShort() ? shortBytesMin : defaultReclaimLimits.bytesMin;
       },
-      get mergesGrowth() {
-        return dependencies.isSpaceTight();
+      get changedShare() {
+        if (dependencies.isSpaceShort()) return shortChangedShare;
+        return dependencies.isSpaceTight() ? tightChangedShare : undefined;
       },
       get busyBytesMin() {
         return dependencies.isSpaceTight() ? Number.POSITIVE_INFINITY : defaultReclaimLimits.busyBytesMin;
@@ -109,6 +114,11 @@ export class StoreDisk {
     const stateBytes = await this.#whileReading(this.#opened.storage.diskBytes(from, to));
     const [newest] = await this.#dependencies.snapshots.list();
     return { stateBytes, snapshotBytes: newest === undefined ? 0 : await this.#dependencies.snapshots.bytesOf(newest) };
+  }
+
+  /** Without this, nothing would free space once writes are rejected. */
+  onSpaceShort(): void {
+    this.#reclaim.hurry();
   }
 
   saveRedo(batch: RedoBatch<RowChanges>): void {

@@ -51,7 +51,7 @@ export class Reclaim {
   onDropped(historyFrom: number, deletedBytes: number): void {
     this.#space.onDropped(historyFrom, deletedBytes);
     if (this.#isChecking) this.#isStale = true;
-    else if (this.#isUrgent()) this.#hurry();
+    else if (this.#isUrgent()) this.hurry();
     else this.#schedule(this.#checkMs);
   }
 
@@ -62,7 +62,12 @@ export class Reclaim {
     await this.#check;
   }
 
-  #hurry(): void {
+  /** Checks soon, or soon after the current check. */
+  hurry(): void {
+    if (this.#isChecking) {
+      this.#isStale = true;
+      return;
+    }
     if (this.#timer !== null && this.#dueAtMs > monotonicMs() + urgentMs) {
       clearTimeout(this.#timer);
       this.#timer = null;
@@ -92,6 +97,6 @@ export class Reclaim {
     else if (step === "later") this.#schedule(this.#waitMs);
     else if (this.#isStale) this.#schedule(this.#checkMs);
     this.#waitMs = step === "later" ? Math.min(this.#waitMs * 2, checkMsMax) : this.#checkMs;
-    if (this.#isStale && this.#isUrgent()) this.#hurry();
+    if (this.#isStale && this.#isUrgent()) this.hurry();
   }
 }

@@ -32,6 +32,8 @@ export interface SpaceWatchHandlers {
   sizeOf(): Promise<StateSize>;
   /** Called on each change. The initial value is `ample`. */
   onFreeSpace(freeSpace: FreeSpace): void;
+  /** Called on each check that finds too little space. */
+  onShort?(): void;
   /** Called on each change of `spareBytesOf`. The initial value is Infinity. */
   onSpare(spareBytes: number): void;
 }
@@ -141,6 +143,7 @@ export class SpaceWatch {
     counters.set("logAllowanceBytes", logAllowanceOf(stored, tightest.availableBytes - reserve.reserveBytes));
     counters.set("snapshotCost", snapshotCostOf(stored));
     this.#setFreeSpace(classifyFreeSpace(tightest, reserve, this.#freeSpace), tightest, reserve);
+    if (this.#freeSpace !== "ample") this.#handlers?.onShort?.();
     const spareBytes = spareBytesOf(tightest.availableBytes, reserve.reserveBytes);
     if (spareBytes !== this.#spareBytes) this.#handlers?.onSpare(spareBytes);
     this.#spareBytes = spareBytes;

@@ -117,6 +117,7 @@ class RunningStore implements RunningActor {
     space.start({
       sizeOf: () => disk.size(),
       onFreeSpace: (freeSpace) => this.#raft.send([{ kind: "freeSpaceChanged", freeSpace }]),
+      onShort: () => disk.onSpaceShort(),
       onSpare: (spareBytes) => this.#raft.send([{ kind: "spareChanged", spareBytes }]),
     });
   }

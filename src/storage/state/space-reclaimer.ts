@@ -34,8 +34,11 @@ export interface ReclaimLimits {
   readonly stepBytesMax: number;
   /** If this much was written since the last step, the step is skipped: LevelDB merges by itself. */
   readonly busyBytesMin: number;
-  /** Whether the current rows are also merged whenever they have grown by half, which overwritten values cause. */
-  readonly mergesGrowth?: boolean;
+  /**
+   * If set, the current rows are also merged once this share of their size has been written or dropped since their last
+   * merge, because overwritten values take space too.
+   */
+  readonly changedShare?: number | undefined;
 }
 
 /** A step of 32 MiB took at most 190 ms. Meanwhile a synced log write took at most 5 ms, and a state batch 24 ms. */
@@ -67,8 +70,8 @@ export class SpaceReclaimer {
   #deletedBytes = 0;
   /** While the current rows are being merged: the key up to which that is done. */
   #mergedTo: Uint8Array | null = null;
-  /** The size on disk of the current rows after this process last merged them. */
-  #mergedBytes = 0;
+  /** The bytes written when this process last began to merge the current rows. An earlier one may have written any. */
+  #writtenAtMerge = Number.NEGATIVE_INFINITY;
   #writtenBytes: number;
 
   constructor(rows: ReclaimableRows, historyFrom: number, limits: ReclaimLimits = defaultReclaimLimits) {
@@ -122,23 +125,24 @@ export class SpaceReclaimer {
     if (this.#mergedTo === null) {
       if (!(await this.#isWorthMerging({ from, to }))) return "done";
       this.#deletedBytes = 0;
+      this.#writtenAtMerge = this.#rows.writtenBytes;
     }
     const piece = await this.#pieceOf({ from: this.#mergedTo ?? from, to });
     await this.#rows.reclaim(piece.from, piece.to);
     this.#mergedTo = compareBytes(piece.to, to) < 0 ? piece.to : null;
-    if (this.#mergedTo !== null) return "more";
-    this.#mergedBytes = await this.#rows.diskBytes(from, to);
-    return "done";
+    return this.#mergedTo === null ? "done" : "more";
   }
 
   /** Merging rewrites the live rows among the dropped ones, so a large part of the bytes must be dropped or new. */
   async #isWorthMerging({ from, to }: Range): Promise<boolean> {
-    const { bytesMin, mergesGrowth = false } = this.#limits;
+    const { bytesMin, changedShare } = this.#limits;
     const hasDeleted = this.#deletedBytes >= bytesMin;
-    if (!hasDeleted && !mergesGrowth) return false;
+    if (!hasDeleted && changedShare === undefined) return false;
     const bytes = await this.#rows.diskBytes(from, to);
     if (hasDeleted && this.#deletedBytes >= bytes / 2) return true;
-    return mergesGrowth && bytes >= Math.max(bytesMin, 1.5 * this.#mergedBytes);
+    if (changedShare === undefined || bytes < bytesMin) return false;
+    const changedBytes = this.#deletedBytes + this.#rows.writtenBytes - this.#writtenAtMerge;
+    return changedBytes >= Math.max(bytesMin, changedShare * bytes);
   }
 
   /** A prefix of the range that is about one step in size. */

@@ -66,15 +66,6 @@ describe("nodes on full disks", function () {
     for (const { node } of all) await responses(node, 204, "PUT", "/key/new", "1");
   });
 
-  it("give up their history for new writes", async () => {
-    const [leader] = await nodesWithDisks();
-    if (leader === undefined) throw new RangeError("there are three nodes");
-    // The history of these writes alone would take all the space beyond the reserve.
-    for (let count = 0; count < 160; count++)
-      await responses(leader.node, 204, "PUT", "/key/page", randomBytes(250_000).toString("hex"));
-    expect(await request(leader.node, "GET", "/key/page?revision=10")).to.equal(410);
-  });
-
   it("continue while one node has no free space, and that node catches up by itself", async () => {
     const [leader, , last] = await nodesWithDisks();
     if (leader === undefined || last === undefined) throw new RangeError("there are three nodes");
@@ -104,5 +95,20 @@ describe("nodes on full disks", function () {
     await responses(leader.node, 200, "GET", "/key/without-it?level=stale");
     expect(await request(leader.node, "GET", "/key/kept")).to.equal(200);
     await responses(leader.node, 204, "PUT", "/key/after", "1");
+  });
+
+  // Last, because it leaves the disks close to their reserve.
+  it("give up their history for new writes", async () => {
+    const [leader] = await nodesWithDisks();
+    if (leader === undefined) throw new RangeError("there are three nodes");
+    // The history of these writes alone would take all the space beyond the reserve.
+    for (let count = 0; count < 160; count++)
+      await responses(leader.node, 204, "PUT", "/key/page", randomBytes(250_000).toString("hex"));
+    expect(await request(leader.node, "GET", "/key/page?revision=10")).to.equal(410);
+    for (const { node } of await nodesWithDisks())
+      await eventually("the overwritten values are merged away", async () => {
+        const { alarms } = await fetchJson(`${node.url}/status`);
+        return !JSON.stringify(alarms).includes("storage-full") || undefined;
+      });
   });
 });

@@ -124,6 +124,29 @@ describe("the space of deleted keys", () => {
   });
 });
 
+describe("the space of overwritten values", () => {
+  cleansUp();
+
+  it("is reclaimed on a small disk once enough has been written, and only once", async () => {
+    const storage = await LevelStateStorage.open(await temporaryDirectory());
+    cleanUp(() => storage.close());
+    const space = new SpaceReclaimer(storage, 0, { ...bounds, busyBytesMin: Infinity, changedShare: 1 / 16 });
+    const diskBytes = () => storage.diskBytes(userKey(0), userKey(chunks + 1));
+    await fill(storage, (at) => userKey(at % 300));
+    await stepAll(space);
+    expect(await diskBytes()).to.be.within(5_000_000, 7_000_000);
+    // Less than half of the rows, and nothing is dropped.
+    await storage.write(Array.from({ length: 100 }, (_, at) => ({ key: userKey(at), value: bytes("small") })));
+    await storage.write(
+      Array.from({ length: 60 }, (_, at) => ({ key: userKey(100 + at), value: randomBytes(chunkBytes) })),
+    );
+    await stepAll(space);
+    expect(await diskBytes()).to.be.within(3_500_000, 4_500_000);
+    storage.reclaim = () => expect.fail("nothing has changed since the last merge");
+    expect(await space.step()).to.equal("done");
+  });
+});
+
 describe("a key between two others", () => {
   it("is above the first and below the second, until none exists", () => {
     const key = fc.uint8Array({ minLength: 1, maxLength: 12 });
