@@ -28,7 +28,9 @@ export function inspectNames(text: string, { marksMax, depthMax }: JsonBounds = 
   let repeated: Inspected = { kind: "fine" };
   let marks = 0;
   for (let at = 0; at < text.length; at++) {
-    switch (text.charCodeAt(at)) {
+    const code = text.charCodeAt(at);
+    if (code <= 0x20) continue;
+    switch (code) {
       case braceOpen:
         open.push(new Set());
         marks++;

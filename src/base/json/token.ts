@@ -9,10 +9,8 @@ export interface JsonFault {
   readonly why: string;
 }
 
-const [quote, backslash, space] = [0x22, 0x5c, 0x20];
-/** The characters of single-character escapes, as a set for speed: a text can have millions of them. */
-const escaped: ReadonlySet<number> = new Set(Array.from('"\\/bfnrt', (character) => character.charCodeAt(0)));
-const unicodeForm = /\\u[\da-fA-F]{4}/y;
+/** Valid content of a string. The count is bounded, because each repetition takes space on the matcher's stack. */
+const stringPartForm = /(?:[ !#-[\]-\uffff]|\\["\\/bfnrt]|\\u[\da-fA-F]{4}){1,4096}/y;
 const numberForm = /-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/y;
 const wordForm = /[\p{L}\p{N}_$.+-]+/uy;
 const literals: ReadonlySet<string> = new Set(["true", "false", "null"]);
@@ -27,15 +25,12 @@ const usual = '{}[],:"0123456789-tfn';
 
 /** The offset after the string that opens at `from`, or its error. */
 export function scanString(text: string, from: number): JsonFault | number {
-  for (let at = from + 1; at < text.length; at++) {
-    const code = text.charCodeAt(at);
-    if (code === quote) return at + 1;
-    if (code < space) return { at, why: controlReason(text.charAt(at)) };
-    if (code !== backslash) continue;
-    const end = escaped.has(text.charCodeAt(at + 1)) ? at + 2 : endOf(unicodeForm, text, at);
-    if (end === at) return { at, why: "a backslash in a text is written \\\\" };
-    at = end - 1;
-  }
+  let at = from + 1;
+  for (let end = endOf(stringPartForm, text, at); end > at; end = endOf(stringPartForm, text, at)) at = end;
+  const character = text.charAt(at);
+  if (character === '"') return at + 1;
+  if (character === "\\") return { at, why: "a backslash in a text is written \\\\" };
+  if (character !== "") return { at, why: controlReason(character) };
   return { at: from, why: "the text that begins here has no closing quote: it may have been cut off" };
 }
 

@@ -1,9 +1,9 @@
 import { expect } from "chai";
-import { describe, it } from "mocha";
+import { before, describe, it } from "mocha";
 import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
+import { inspectNames } from "../../../src/base/json/repeated-name.ts";
 import { parseTransaction } from "../../../src/server/http/writes/transaction-body.ts";
 import { durationOf } from "./duration.ts";
-import { hangMs } from "./target.ts";
 
 const bodyBytes = 2 * 1024 * 1024;
 const limits = { keyBytesMax: 4096, valueBytesMax: 1024 * 1024 };
@@ -37,11 +37,23 @@ function isRead(read: () => unknown): boolean {
   }
 }
 
+/** The work that the parser's bounds exist to prevent. It is measured in the same run, so a slow machine fails nothing. */
+function parseWithoutBounds(): void {
+  const text = `[${repeated("{},")}{}]`;
+  inspectNames(text);
+  JSON.parse(text);
+}
+
 describe("hostile transactions", () => {
+  let limitMs = 0;
+  before(() => {
+    limitMs = durationOf(parseWithoutBounds, 0) / 3;
+  });
+
   for (const [what, body] of large)
-    it(`2 MiB of ${what} are rejected within ${hangMs} ms`, () => {
+    it(`2 MiB of ${what} are rejected in a third of the time that parsing 2 MiB of braces takes`, () => {
       const bytes = Buffer.from(body);
-      const tookMs = durationOf(() => expect(isRead(() => parseTransaction(bytes, limits))).to.equal(false), hangMs);
-      expect(tookMs).to.be.below(hangMs);
+      const tookMs = durationOf(() => expect(isRead(() => parseTransaction(bytes, limits))).to.equal(false), limitMs);
+      expect(tookMs).to.be.below(limitMs);
     });
 });
