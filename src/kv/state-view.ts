@@ -46,7 +46,10 @@ export class ReadViewClosedError extends Error {
  */
 export type RevisionAvailability = "compacted" | "readable" | "future";
 
-/** A fixed view of the state at one revision. It pins disk space, so hold it for minutes at most. */
+/**
+ * A fixed view of the state at one revision. It pins disk space, so hold it for minutes at most. While the state is being
+ * written, the synchronous `get`, `lease` and `metadata` work only until the caller first waits for I/O or a timer.
+ */
 export interface ReadView {
   /** The exact revision of this view. */
   readonly revision: number;
@@ -76,11 +79,6 @@ export interface ReadView {
   hasExpiringKeys(): Promise<boolean>;
   /** All tokens and cache groups of the cluster. Synchronous. */
   metadata(): readonly MetadataItem[];
-  /**
-   * Call it early in a long read, so that the storage need not keep old rows. Afterwards only these work: open ranges at
-   * the view's revision; and, one at a time, ascending ranges at that revision and `leases`.
-   */
-  limitToScans(): void;
   close(): Promise<void>;
 }
 

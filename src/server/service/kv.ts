@@ -247,8 +247,6 @@ export class KvService {
       const revision = readableRevision(view, options.revision);
       const cursor = view.range({ range, order, values, revision });
       try {
-        // A stream lasts as long as its client takes.
-        if (streams !== undefined && revision === view.revision) view.limitToScans();
         await onRange({
           revision,
           ageMs,

@@ -23,8 +23,8 @@ export interface BackupSource {
   readonly withTokens: boolean;
 }
 
-/** Yields the whole file in chunks. Afterwards the view can only be closed. */
-export async function* backupChunks(
+/** Yields the whole file in chunks. Call it as soon as the view is open, because it reads `metadata`. */
+export function backupChunks(
   view: ReadView,
   { clusterId, withTokens }: BackupSource,
 ): AsyncGenerator<Buffer, void, void> {
@@ -32,10 +32,17 @@ export async function* backupChunks(
   const metadataItems = view
     .metadata()
     .filter(({ space }) => space !== "clientUrls" && (withTokens || space !== "tokens"));
+  return chunksOf(view, clusterId, metadataItems);
+}
+
+async function* chunksOf(
+  view: ReadView,
+  clusterId: string,
+  metadataItems: ReturnType<ReadView["metadata"]>,
+): AsyncGenerator<Buffer, void, void> {
   const encoder = new BackupEncoder();
   const { revision, appliedIndex } = view;
   const version = await formatVersionOf(view, metadataItems.length > 0);
-  view.limitToScans();
   yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, version);
   const cursor = view.range({ range: everything, order: "asc", revision, values: true });
   try {

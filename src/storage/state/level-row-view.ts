@@ -1,17 +1,18 @@
 /**
  * @module
- * A row view on LevelDB: a LevelDB snapshot, and iterators on it.
+ * A row view on LevelDB: it starts on a LevelDB snapshot, which it must not hold while it waits (pinned-iterator.ts).
+ * If it is still open by then, it continues on two pinned iterators, one for each order.
  */
 
-import { assert } from "../../base/errors/assert.ts";
 import { StorageError } from "../../base/errors/balsa-error.ts";
-import { compareBytes } from "../../kv/rows/keys.ts";
-import type { Row, Scan } from "../../kv/rows/row.ts";
+import { compareBytes, metaKey } from "../../kv/rows/keys.ts";
+import type { Order, Row, Scan } from "../../kv/rows/row.ts";
 import { ReadViewClosedError } from "../../kv/state-view.ts";
 import { errorCode } from "../disk/files.ts";
 import type { RowIterator, StateDatabase } from "./level-state-storage.ts";
-import { type LevelSnapshot, outlived } from "./pinned-iterator.ts";
-import { cursorBytes, type RowCursor, type RowView } from "./state-storage.ts";
+import { beforeWaiting, type LevelSnapshot, outlived } from "./pinned-iterator.ts";
+import { SharedIterator } from "./shared-iterator.ts";
+import { cursorBytes, type RowCursor, type RowView, ScanRequiredError } from "./state-storage.ts";
 
 /** LevelDB's error codes after the database was closed, which also closes its snapshots and iterators. */
 const closedCodes: ReadonlySet<string> = new Set([
@@ -20,46 +21,72 @@ const closedCodes: ReadonlySet<string> = new Set([
   "LEVEL_SNAPSHOT_NOT_OPEN",
 ]);
 
+const noRow = new Uint8Array(0);
+
 export class LevelRowView implements RowView {
   readonly #database: StateDatabase;
   readonly #snapshot: LevelSnapshot;
-  /** Serves all new scans once the snapshot is released. */
-  #pinned: (RowIterator & { seek(key: Uint8Array): void }) | null = null;
+  /** The meta row, which every batch changes; empty before the first. Null once it is known to have changed. */
+  #meta: Uint8Array | null = null;
+  /** Serve all new scans once the snapshot is released. */
+  #pinned: Readonly<Record<Order, SharedIterator>> | null = null;
+  readonly #pinnedIterators: RowIterator[] = [];
   #isClosed = false;
 
   constructor(database: StateDatabase) {
     this.#database = database;
     this.#snapshot = orReadError(database, () => database.snapshot());
+    beforeWaiting(() => this.#releaseSnapshot());
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
-    return orReadError(this.#database, () => this.#database.getSync(key, { snapshot: this.#snapshot }));
-  }
-
-  scan({ from, to, order }: Scan): RowCursor {
-    const pinned = this.#pinned;
-    if (pinned === null) {
-      const iterator = this.#iterator({ gte: from, lt: to, reverse: order === "desc" });
-      return { next: (rowsMax) => this.#next(iterator, rowsMax), close: () => iterator.close() };
+    if (this.#isClosed) throw new ReadViewClosedError();
+    if (this.#pinned === null)
+      return orReadError(this.#database, () => this.#database.getSync(key, { snapshot: this.#snapshot }));
+    if (this.#meta !== null) {
+      const row = this.getLatest(key);
+      const meta = this.getLatest(metaKey) ?? noRow;
+      if (compareBytes(meta, this.#meta) === 0) return row;
+      this.#meta = null;
     }
-    assert(order === "asc", "a view that is limited to scans reads upwards");
-    orReadError(this.#database, () => pinned.seek(from));
-    return {
-      next: async (rowsMax) => (await this.#next(pinned, rowsMax)).filter(({ key }) => compareBytes(key, to) < 0),
-      close: async () => undefined,
-    };
+    throw new ScanRequiredError(key);
   }
 
-  /** Releases the snapshot, for the reason given in pinned-iterator.ts. */
-  limitToScans(): void {
-    this.#pinned ??= this.#iterator({});
-    void this.#snapshot.close();
+  getLatest(key: Uint8Array): Uint8Array | undefined {
+    return orReadError(this.#database, () => this.#database.getSync(key));
+  }
+
+  scan(scan: Scan): RowCursor {
+    if (this.#pinned !== null) return this.#pinned[scan.order].cursor(scan);
+    const iterator = this.#iterator({ gte: scan.from, lt: scan.to, reverse: scan.order === "desc" });
+    return { next: (rowsMax) => this.#next(iterator, rowsMax), close: () => iterator.close() };
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     await this.#snapshot.close();
-    await this.#pinned?.close();
+    for (const iterator of this.#pinnedIterators) await iterator.close();
+  }
+
+  #releaseSnapshot(): void {
+    if (this.#isClosed) return;
+    try {
+      this.#meta = this.get(metaKey) ?? noRow;
+      this.#pinned = { asc: this.#pin("asc"), desc: this.#pin("desc") };
+    } catch {
+      // The database is closed or unreadable. The reader's next call fails, and it retries on a new view.
+      this.#isClosed = true;
+    }
+    void this.#snapshot.close();
+  }
+
+  #pin(order: Order): SharedIterator {
+    const iterator = this.#iterator({ reverse: order === "desc" });
+    this.#pinnedIterators.push(iterator);
+    return new SharedIterator({
+      seek: (key) => orReadError(this.#database, () => iterator.seek(key)),
+      next: (rowsMax) => this.#next(iterator, rowsMax),
+    });
   }
 
   #iterator(range: { readonly gte?: Uint8Array; readonly lt?: Uint8Array; readonly reverse?: boolean }) {

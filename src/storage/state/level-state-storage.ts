@@ -13,7 +13,7 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { RowChange, RowChanges } from "../../kv/rows/row.ts";
 import { LatchedLevel } from "../disk/latched-level.ts";
 import { stateDatabaseOptions } from "./generation.ts";
-import { outlived, pinnedIterator } from "./pinned-iterator.ts";
+import { beforeWaiting, outlived, pinnedIterator } from "./pinned-iterator.ts";
 import { readScattered, type ScannedRows, type ScatteredScan } from "./scattered-rows.ts";
 import type { ReclaimableRows } from "./space-reclaimer.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "./state-storage.ts";
@@ -232,6 +232,7 @@ class LevelStateSnapshot implements StateSnapshot {
     this.#database = database;
     this.#snapshot = database.snapshot();
     this.#iterator = database.iterator({ snapshot: outlived(this.#snapshot), highWaterMarkBytes: snapshotStepBytes });
+    beforeWaiting(() => void this.#snapshot.close());
   }
 
   get(key: Uint8Array): Uint8Array | undefined {
@@ -240,7 +241,6 @@ class LevelStateSnapshot implements StateSnapshot {
 
   async next(): Promise<readonly Row[]> {
     return orStorageError(`cannot read the state in ${this.#database.location}`, async () => {
-      await this.#snapshot.close(); // See pinned-iterator.ts.
       const entries = await this.#iterator.nextv(rowsPerRead);
       return entries.map(([key, value]) => ({ key, value }));
     });

@@ -57,7 +57,7 @@ export class PendingRows implements ReadableRows {
     return {
       get: (key) => getOverlaid(written, pending, key),
       scan: (scan) => overlaidCursor(written.scan(scan), changesWithin(scan, pending.changes.values()), scan),
-      limitToScans: () => written.limitToScans?.(),
+      getLatest: (key) => this.get(key),
       close: () => written.close(),
     };
   }

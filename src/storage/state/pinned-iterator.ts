@@ -33,3 +33,8 @@ export function pinnedIterator<Iterator>(
     void snapshot.close();
   }
 }
+
+/** Calls `release` once the current callback and its microtasks have run, so before this thread waits for anything. */
+export function beforeWaiting(release: () => void): void {
+  queueMicrotask(() => process.nextTick(release));
+}

@@ -34,7 +34,7 @@ export interface StateStorage extends RowReader {
   close(): Promise<void>;
 }
 
-/** Must be closed, before its storage. `get` works only until the first `next`. */
+/** Must be closed, before its storage. `get` works only until the caller first waits. */
 export interface StateSnapshot extends RowReader {
   /** The next rows in key order, about `snapshotStepBytes` of them; none at the end. */
   next(): Promise<readonly Row[]>;
@@ -47,12 +47,26 @@ export interface StateSnapshot extends RowReader {
  */
 export const snapshotStepBytes: number = 64 * 1024;
 
-/** A consistent view of the rows, for a thread that only reads. Must be closed, before its storage. */
+/** A row view can no longer `get` this row synchronously. A scan still reads it (read/point-reads.ts). */
+export class ScanRequiredError extends Error {
+  readonly key: Uint8Array;
+
+  constructor(key: Uint8Array) {
+    super("a row view that has waited can only be scanned");
+    this.name = "ScanRequiredError";
+    this.key = key;
+  }
+}
+
+/**
+ * A consistent view of the rows, for a thread that only reads. Must be closed, before its storage. `get` may throw
+ * `ScanRequiredError` once the caller has waited for I/O or a timer, and a batch was written meanwhile.
+ */
 export interface RowView extends RowReader {
   /** The cursor must be closed, before this view. */
   scan(scan: Scan): RowCursor;
-  /** Afterwards `get` may fail. Open cursors continue, and new ones must be ascending and used one after the other. */
-  limitToScans?(): void;
+  /** The row as of this view or any later time, if `get` can throw `ScanRequiredError`. */
+  getLatest?(key: Uint8Array): Uint8Array | undefined;
   close(): Promise<void>;
 }
 

@@ -3,8 +3,7 @@
  * Reads the changes after a position in the history, in order and a whole command at a time. Watches use it.
  */
 
-import { crc32 } from "node:zlib";
-import { changesOfChunk, chunkBytesTarget, decodeChange, type StoredChange } from "../../../kv/rows/history.ts";
+import { changesOfChunk, chunkBytesTarget, type DecodedChange, type StoredChange } from "../../../kv/rows/history.ts";
 import { afterRevision, type ChangePosition, positionOfHistory } from "../../../kv/rows/keys.ts";
 import type { ChangesQuery, ChangesRead, KeyChange } from "../../../kv/state-view.ts";
 import { isInRange } from "../../../kv/transaction.ts";
@@ -29,7 +28,7 @@ export async function readChanges(history: HistoryReader, revision: number, quer
 async function chunksAbove(history: HistoryReader, revision: number, after: ChangePosition): Promise<Chunks> {
   const isEnd = after.ordinal === afterRevision(after.revision).ordinal;
   const next = isEnd ? { revision: after.revision + 1, ordinal: 0 } : { ...after, ordinal: after.ordinal + 1 };
-  const chunk = history.chunkAt(next);
+  const chunk = await history.chunkAt(next);
   // The common case for a live watch: it lacks only the newest batch.
   if (chunk?.lastRevision === revision && !mayBeFull(chunk)) return new Chunks(null, [chunk]);
   return new Chunks(history.chunksFrom((chunk ?? (await history.chunkBefore(next)))?.first ?? next));
@@ -60,7 +59,9 @@ async function readFrom(
       bytes += change.omittedBytes;
       if (!isAbove(change, query.after)) continue;
       through = { revision: change.revision, ordinal: change.ordinal };
-      if (matchesQuery(change, query)) changes.push(keyChange(history, change));
+      if (!matchesQuery(change, query)) continue;
+      const decoded = history.decode(change);
+      changes.push(keyChange(decoded instanceof Promise ? await decoded : decoded));
     }
     if (bytes < query.bytesMax) continue;
     const next = await chunks.peek();
@@ -81,8 +82,7 @@ function matchesQuery({ key }: StoredChange, { ranges, isWanted }: ChangesQuery)
   return isInRanges && (isWanted === undefined || isWanted(key));
 }
 
-function keyChange(history: HistoryReader, change: StoredChange): KeyChange {
-  const { revision, ordinal, key, after, before } = decodeChange(change, history.records, crc32);
+function keyChange({ revision, ordinal, key, after, before }: DecodedChange): KeyChange {
   return {
     revision,
     ordinal,

@@ -9,7 +9,14 @@
  */
 
 import { crc32 } from "node:zlib";
-import { changesOfChunk, lastRevisionOfChunk, verifyChunk } from "../../../kv/rows/history.ts";
+import {
+  changesOfChunk,
+  type DecodedChange,
+  decodeChange,
+  lastRevisionOfChunk,
+  type StoredChange,
+  verifyChunk,
+} from "../../../kv/rows/history.ts";
 import { RecordFinder } from "../../../kv/rows/history-index.ts";
 import {
   afterRevision,
@@ -22,6 +29,7 @@ import {
 } from "../../../kv/rows/keys.ts";
 import { type CurrentRecord, decodeRecord, RecordFormatError } from "../../../kv/rows/record.ts";
 import type { RowCursor, RowView } from "../state-storage.ts";
+import { readRow, withRows } from "./point-reads.ts";
 
 /** A verified chunk of the history. */
 export interface HistoryChunk {
@@ -36,20 +44,33 @@ const history = rangeOf(rowPrefixes.history);
 
 export class HistoryReader {
   /** Finds the new records that chunks omit. */
-  readonly records: RecordFinder;
+  readonly #records: RecordFinder;
   readonly #rows: RowView;
   /** The newest last. */
   #cached: HistoryChunk[] = [];
 
   constructor(rows: RowView) {
     this.#rows = rows;
-    this.records = new RecordFinder(rows);
+    this.#records = new RecordFinder({ get: (key) => (rows.getLatest ? rows.getLatest(key) : rows.get(key)) });
   }
 
-  /** The chunk that begins exactly at this position. Needs no cursor, and so no other thread. */
-  chunkAt(position: ChangePosition): HistoryChunk | undefined {
+  /**
+   * Key and revision identify a record, so the latest rows serve as well as the view's, and need no scan. Only if they
+   * lack it, for example because history was dropped meanwhile, is the result a promise. Throws `RecordFormatError`.
+   */
+  decode(change: StoredChange): DecodedChange | Promise<DecodedChange> {
+    try {
+      return decodeChange(change, this.#records, crc32);
+    } catch (error) {
+      if (!(error instanceof RecordFormatError)) throw error;
+      return withRows(this.#rows, (rows) => decodeChange(change, new RecordFinder(rows), crc32));
+    }
+  }
+
+  /** The chunk that begins exactly at this position. A new view needs no cursor for it, and so no other thread. */
+  async chunkAt(position: ChangePosition): Promise<HistoryChunk | undefined> {
     const key = historyKey(position);
-    const value = this.#rows.get(key);
+    const value = await readRow(this.#rows, key);
     return value === undefined ? undefined : verifiedChunk(key, value);
   }
 

@@ -16,6 +16,7 @@ import {
   currentKey,
   currentScan,
   type KeyRange,
+  keyName,
   keyOfAttachment,
   keyOfCurrent,
   leaseIdOfKey,
@@ -29,7 +30,7 @@ import type { LeaseId } from "../../../kv/rows/lease-id.ts";
 import { decodeMeta, emptyMeta, type StateMeta } from "../../../kv/rows/meta.ts";
 import { ReadAhead } from "../../../kv/rows/read-ahead.ts";
 import { type CurrentRecord, decodeRecord, type KeyRecord, type ValueRecord } from "../../../kv/rows/record.ts";
-import type { Order, Scan } from "../../../kv/rows/row.ts";
+import type { Order, RowReader, Scan } from "../../../kv/rows/row.ts";
 import { itemsPerStep } from "../../../kv/rows/steps.ts";
 import type {
   ChangesQuery,
@@ -42,11 +43,12 @@ import type {
   RevisionAvailability,
 } from "../../../kv/state-view.ts";
 import { isEmptyRange, type Transaction } from "../../../kv/transaction.ts";
-import type { Row, RowView } from "../state-storage.ts";
+import { type Row, type RowView, ScanRequiredError } from "../state-storage.ts";
 import { verified, verifiedSync } from "../verify/verified.ts";
 import { readChanges } from "./changes-reader.ts";
 import { HistoryReader } from "./history-reader.ts";
 import { PastSearch } from "./past-search.ts";
+import { readRow } from "./point-reads.ts";
 import { RangeReader } from "./range-reader.ts";
 
 const rowsPerRead = 256;
@@ -89,12 +91,13 @@ export class RowReadView implements ReadView {
   }
 
   get(key: Uint8Array): KeyRecord | undefined {
-    return verifiedSync(() => this.#value(key));
+    return verifiedSync(() => valueIn(this.#rows, key));
   }
 
   async getAt(key: Uint8Array, revision: number, isWanted: () => boolean): Promise<KeyRecord | undefined> {
     assert(this.availabilityOf(revision) === "readable", "the requested revision is readable");
-    const current = verifiedSync(() => this.#current(key));
+    const row = await readRow(this.#rows, currentKey(key));
+    const current = row === undefined ? null : verifiedSync(() => decodeRecord(key, row, crc32));
     const search = new PastSearch(this.#history, key, current, revision);
     try {
       while (!search.found && isWanted()) await verified(() => search.step());
@@ -119,9 +122,21 @@ export class RowReadView implements ReadView {
   }
 
   async transact(transaction: Transaction): Promise<Result> {
+    try {
+      return await this.#transact(transaction, this.#rows);
+    } catch (error) {
+      if (!(error instanceof ScanRequiredError)) throw error;
+    }
+    const loaded = new Map<string, Uint8Array | undefined>();
+    for (const key of singleKeysOf(transaction).map(currentKey))
+      loaded.set(keyName(key), await readRow(this.#rows, key));
+    return await this.#transact(transaction, { get: (key) => loaded.get(keyName(key)) });
+  }
+
+  async #transact(transaction: Transaction, singleRows: RowReader): Promise<Result> {
     const readAhead = new ReadAhead();
     const source = {
-      present: (key: Uint8Array) => this.#value(key),
+      present: (key: Uint8Array) => valueIn(singleRows, key),
       records: (range: KeyRange, order: Order) => recordsOf(readAhead, range, order),
     };
     const options = { limits: machineLimits, revision: this.revision, newLeaseId: () => 0, itemsPerStep };
@@ -165,22 +180,8 @@ export class RowReadView implements ReadView {
     return (await this.#read({ ...rangeOf(rowPrefixes.expiry), order: "asc" }, 1)).length > 0;
   }
 
-  limitToScans(): void {
-    this.#rows.limitToScans?.();
-  }
-
   async close(): Promise<void> {
     await this.#rows.close();
-  }
-
-  #value(key: Uint8Array): ValueRecord | undefined {
-    const record = this.#current(key);
-    return record?.kind === "value" ? record : undefined;
-  }
-
-  #current(key: Uint8Array): CurrentRecord | null {
-    const row = this.#rows.get(currentKey(key));
-    return row === undefined ? null : decodeRecord(key, row, crc32);
   }
 
   #leaseIn(rowKey: Uint8Array, row: Uint8Array): Lease {
@@ -203,6 +204,21 @@ export class RowReadView implements ReadView {
       await cursor.close();
     }
   }
+}
+
+function valueIn(rows: RowReader, key: Uint8Array): ValueRecord | undefined {
+  const row = rows.get(currentKey(key));
+  const record: CurrentRecord | null = row === undefined ? null : decodeRecord(key, row, crc32);
+  return record?.kind === "value" ? record : undefined;
+}
+
+/** The keys that a read-only transaction may compare or get. */
+function singleKeysOf({ compares, success, failure }: Transaction): Uint8Array[] {
+  const read = [...success, ...failure].flatMap((operation) => {
+    if (operation.kind === "txn") return singleKeysOf(operation.transaction);
+    return operation.kind === "get" ? [operation.key] : [];
+  });
+  return [...compares.map(({ key }) => key), ...read];
 }
 
 function* recordsOf(readAhead: ReadAhead, range: KeyRange, order: Order): Generator<Keyed<ValueRecord>> {

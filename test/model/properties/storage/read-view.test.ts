@@ -2,7 +2,7 @@ import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
-import { afterRevision, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
+import { afterRevision, metaKey, rangeOf, rowPrefixes } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
 import { ReadViewClosedError } from "../../../../src/kv/state-view.ts";
 import { isReadOnly } from "../../../../src/kv/transaction.ts";
@@ -111,6 +111,12 @@ for (const [name, open] of [
           const command = { origin: 1, sequence: 1, operation: { kind: "txn", transaction } } as const;
           const responded = model.apply({ kind: "command", term: model.term, time: model.time, command });
           expect(plain(await view.transact(transaction))).to.deep.equal(responded?.result);
+          const overtaken = new RowReadView(openView());
+          const meta = storage.get(metaKey) ?? null;
+          await storage.write([{ key: metaKey, value: null }]);
+          expect(plain(await overtaken.transact(transaction))).to.deep.equal(responded?.result);
+          await overtaken.close();
+          await storage.write([{ key: metaKey, value: meta }]);
           const leases = [...model.leases].sort(([one], [other]) => one - other);
           const shown = await view.leases({ after: 0, limit: 100 });
           expect(shown.map(({ leaseId, dueTime }) => [leaseId, dueTime])).to.deep.equal(
@@ -150,13 +156,30 @@ for (const [name, open] of [
       await storage.write(rows.map(({ key }) => ({ key, value: null })));
       await apply(storage, meta, [put("a", "3"), put("c", "1")]);
       expect(view.revision).to.equal(3);
-      expect(latin1Of(view.get(bytes("a"))?.value ?? bytes(""))).to.equal("2");
+      expect(latin1Of((await view.getAt(bytes("a"), 3, wanted))?.value ?? bytes(""))).to.equal("2");
       expect(latin1Of((await view.getAt(bytes("a"), 1, wanted))?.value ?? bytes(""))).to.equal("1");
-      expect(view.get(bytes("c"))).to.equal(undefined);
+      expect(await view.getAt(bytes("c"), 3, wanted)).to.equal(undefined);
       expect(await view.changes({ after: afterRevision(0), ranges: null, bytesMax: 1e6 })).to.have.deep.property(
         "through",
         afterRevision(3),
       );
+      await view.close();
+    });
+
+    it("returns the large records of its changes after they were overwritten and the history was dropped", async () => {
+      const { storage, view: openView } = await (await open())();
+      const values = ["1", "2"].map((digit) => digit.repeat(1000));
+      const { meta } = await apply(
+        storage,
+        emptyMeta,
+        values.map((value) => put("a", value)),
+      );
+      const view = new RowReadView(openView());
+      await apply(storage, meta, [put("a", "3")]);
+      const rows = await storage.read({ ...rangeOf(rowPrefixes.history), rowsMax: 10, bytesMax: 1e9 });
+      await storage.write(rows.map(({ key }) => ({ key, value: null })));
+      const changes = await allChanges(view, afterRevision(0), null);
+      expect(changes.map(({ record }) => latin1Of(record?.value ?? bytes("")))).to.deep.equal(values);
       await view.close();
     });
 

@@ -3,13 +3,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
+import { metaKey } from "../../../../src/kv/rows/keys.ts";
 import { LevelRowView } from "../../../../src/storage/state/level-row-view.ts";
 import {
   LevelStateStorage,
   openStateDatabase,
   type StateDatabase,
 } from "../../../../src/storage/state/level-state-storage.ts";
-import type { RowCursor } from "../../../../src/storage/state/state-storage.ts";
+import { readRow } from "../../../../src/storage/state/read/point-reads.ts";
+import type { Row, RowCursor } from "../../../../src/storage/state/state-storage.ts";
 
 describe("rows that are overwritten during a long scan", function () {
   this.timeout(60_000);
@@ -20,7 +22,10 @@ describe("rows that are overwritten during a long scan", function () {
   let storage: LevelStateStorage;
 
   const writeRound = (round: number): Promise<void> =>
-    storage.write(keys.map((key) => ({ key, value: new Uint8Array(100_000).fill(round) })));
+    storage.write([
+      { key: metaKey, value: Uint8Array.of(round) },
+      ...keys.map((key) => ({ key, value: new Uint8Array(100_000).fill(round) })),
+    ]);
 
   beforeEach(async () => {
     directory = await realpath(await mkdtemp(join(tmpdir(), "balsa-pinned-")));
@@ -45,17 +50,16 @@ describe("rows that are overwritten during a long scan", function () {
 
   it("are merged into one version while a snapshot is made, which still gets the old ones", async () => {
     const snapshot = storage.snapshot();
-    const rows = [...(await snapshot.next())];
+    const rows: Row[] = [];
     await expectOneVersionAfterMerges();
     for (let read = await snapshot.next(); read.length > 0; read = await snapshot.next()) rows.push(...read);
     await snapshot.close();
-    expect(rows.map(({ value }) => value[0])).to.deep.equal(keys.map(() => 0));
+    expect(rows.map(({ value }) => value[0])).to.deep.equal([0, ...keys.map(() => 0)]);
   });
 
-  it("are merged into one version under a view that only scans, whose scans still get the old ones", async () => {
+  it("are merged into one version under a row view, whose reads still get the old ones", async () => {
     const view = new LevelRowView(database);
     const openBefore = view.scan({ from, to, order: "desc" });
-    view.limitToScans();
     await expectOneVersionAfterMerges();
     const readAll = async (cursor: RowCursor): Promise<unknown[]> => {
       const found: unknown[] = [];
@@ -69,6 +73,13 @@ describe("rows that are overwritten during a long scan", function () {
     expect(await readAll(view.scan({ from, to, order: "asc" }))).to.deep.equal(old);
     const part = view.scan({ from: Uint8Array.of(1, 5), to: Uint8Array.of(1, 9), order: "asc" });
     expect(await readAll(part)).to.deep.equal(old.slice(5, 9));
+    const inner = { from: Uint8Array.of(1, 2), to: Uint8Array.of(1, 17) };
+    const together = (["asc", "desc", "asc", "desc"] as const).map((order) => readAll(view.scan({ ...inner, order })));
+    const [up, down] = [old.slice(2, 17), old.slice(2, 17).toReversed()];
+    expect(await Promise.all(together)).to.deep.equal([up, down, up, down]);
+    expect(await readAll(view.scan({ from, to, order: "desc" }))).to.deep.equal(old.toReversed());
+    expect((await readRow(view, Uint8Array.of(1, 7)))?.[0]).to.equal(0);
+    expect(await readRow(view, Uint8Array.of(1, 7, 0))).to.equal(undefined);
     await view.close();
   });
 
