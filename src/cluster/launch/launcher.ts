@@ -33,6 +33,8 @@ export interface LaunchOptions {
   readonly config: string | undefined;
   /** The scheme of the nodes' HTTP ports. */
   readonly scheme: "http" | "https";
+  /** Whether the ports for etcd's clients require a certificate, and so TLS, whatever `scheme` is. */
+  readonly hasEtcdClientCa?: boolean;
   /** The curl command for the example that is printed. Undefined for a cluster with a secret, which curl cannot use. */
   readonly curl: string | undefined;
   /** Whether the nodes serve the web console. */
@@ -189,11 +191,16 @@ async function startAll(plans: readonly Plan[], fleet: Fleet): Promise<undefined
   return undefined;
 }
 
-function announce(plans: readonly Plan[], { curl, scheme, ui }: LaunchOptions, playgroundUrl?: string): void {
+function announce(
+  plans: readonly Plan[],
+  { curl, scheme, hasEtcdClientCa, ui }: LaunchOptions,
+  playgroundUrl?: string,
+): void {
   const urls = plans.map(({ url }) => url);
   const [first = "", last = ""] = [urls[0], urls[urls.length - 1]];
   process.stdout.write(`cluster ready ${urls.join(" ")}\n`);
-  const etcdUrls = plans.flatMap(({ etcd }) => (etcd === undefined ? [] : `${scheme}://${formatAddress(etcd)}`));
+  const etcdScheme = hasEtcdClientCa === true ? "https" : scheme;
+  const etcdUrls = plans.flatMap(({ etcd }) => (etcd === undefined ? [] : `${etcdScheme}://${formatAddress(etcd)}`));
   if (etcdUrls.length > 0) process.stdout.write(`etcd endpoints ${etcdUrls.join(",")}\n`);
   if (ui) process.stdout.write(`console ${first}/ui\n`);
   if (playgroundUrl !== undefined) process.stdout.write(`playground ${playgroundUrl}#/playground\n`);

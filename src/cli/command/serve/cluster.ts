@@ -20,6 +20,7 @@ import { shellWord } from "../io/print.ts";
 import { hasColor } from "../io/terminal.ts";
 
 const nodesMax = 9;
+const clientCaSettings = serveSettings.filter(({ name }) => name === "etcd-client-ca");
 
 export async function cluster(flags: Flags): Promise<number> {
   const settings = readSettings(clusterSettings, flags);
@@ -65,6 +66,7 @@ export async function cluster(flags: Flags): Promise<number> {
     log,
     config: configForNodes(configPathOf(flags)),
     scheme: isSecure ? "https" : "http",
+    hasEtcdClientCa: readSettings(clientCaSettings, flags).has("etcd-client-ca"),
     curl: usesSecret ? undefined : curl,
     ui,
     playground,
