@@ -63,7 +63,7 @@ export interface ReadView {
   readonly time: number;
   availabilityOf(revision: number): RevisionAvailability;
   get(key: Uint8Array): KeyRecord | undefined;
-  /** The key's record at `revision`, which must be "readable". Resolves to undefined once `isWanted` returns false. */
+  /** The key's record at `revision`, from `historyFrom` on. Resolves to undefined once `isWanted` returns false. */
   getAt(key: Uint8Array, revision: number, isWanted: () => boolean): Promise<KeyRecord | undefined>;
   /** Lists keys. The caller must close the cursor before the view. */
   range(query: RangeQuery): RangeCursor;
@@ -85,7 +85,7 @@ export interface ReadView {
 export interface RangeQuery {
   readonly range: KeyRange;
   readonly order: Order;
-  /** As of this revision, which must be "readable". */
+  /** As of this revision, which must not be below `historyFrom`. */
   readonly revision: number;
   readonly values: boolean;
 }

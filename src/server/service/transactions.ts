@@ -117,7 +117,9 @@ export class TransactionService {
         yieldToOthers: () => yieldToOthers(this.#dispatcher),
       });
       for (const [read, revision] of reads) {
-        if (view.availabilityOf(revision) !== "readable") throw badRequest(`revision ${revision} is compacted`);
+        // The read was ordered before any compaction since, so it may use history that is compacted but still stored.
+        if (revision < view.historyFrom || revision > view.revision)
+          throw badRequest(`revision ${revision} is not stored`);
         // A query takes revision 0 for the current one. The store was empty then.
         const { items, count, more } = revision === 0 ? nothing : await query.select({ ...read, revision });
         found.set(read, { items: [...items], count, more });

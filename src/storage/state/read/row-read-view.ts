@@ -95,7 +95,7 @@ export class RowReadView implements ReadView {
   }
 
   async getAt(key: Uint8Array, revision: number, isWanted: () => boolean): Promise<KeyRecord | undefined> {
-    assert(this.availabilityOf(revision) === "readable", "the requested revision is readable");
+    assert(this.#hasHistoryFor(revision), "the history reaches the requested revision");
     const row = await readRow(this.#rows, currentKey(key));
     const current = row === undefined ? null : verifiedSync(() => decodeRecord(key, row, crc32));
     const search = new PastSearch(this.#history, key, current, revision);
@@ -112,7 +112,7 @@ export class RowReadView implements ReadView {
   }
 
   range(query: RangeQuery): RangeCursor {
-    assert(this.availabilityOf(query.revision) === "readable", "the requested revision is readable");
+    assert(this.#hasHistoryFor(query.revision), "the history reaches the requested revision");
     return new RangeReader(query, this.#rows, this.#history);
   }
 
@@ -182,6 +182,10 @@ export class RowReadView implements ReadView {
 
   async close(): Promise<void> {
     await this.#rows.close();
+  }
+
+  #hasHistoryFor(revision: number): boolean {
+    return this.historyFrom <= revision && revision <= this.revision;
   }
 
   #leaseIn(rowKey: Uint8Array, row: Uint8Array): Lease {

@@ -130,7 +130,7 @@ describe("service: range transactions", () => {
 
     for (const [what, compacts, reply] of [
       ["does not see later writes", false, { "value.results[1].count": 1101 }],
-      ["does not report a rejection if its revision is compacted at once", true, { error: "INTERNAL" }],
+      ["succeeds if its revision is compacted at once", true, { "value.results[1].count": 1101 }],
     ] as const)
       it(what, async () => {
         fill(node);
