@@ -61,7 +61,7 @@ async function readFrom(
       through = { revision: change.revision, ordinal: change.ordinal };
       if (!matchesQuery(change, query)) continue;
       const decoded = history.decode(change);
-      changes.push(keyChange(decoded instanceof Promise ? await decoded : decoded));
+      changes.push(keyChange("then" in decoded ? await decoded : decoded));
     }
     if (bytes < query.bytesMax) continue;
     const next = await chunks.peek();
