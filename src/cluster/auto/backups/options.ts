@@ -1,0 +1,39 @@
+/**
+ * @module
+ * Where and how `auto` keeps backups. This file's declarations are published, so they use no internal types.
+ */
+
+/**
+ * A flat set of named files that outlasts the instances, such as a bucket. Names consist of letters, digits, `.`, `_`
+ * and `-`. Several instances use a store at once. Every method should stop when its `signal` aborts.
+ */
+export interface BackupStore {
+  /** Where the files are, for messages: `s3://bucket/prefix`. */
+  readonly location?: string | undefined;
+  /** The names of all complete files, including those just written. It must throw if it cannot tell. */
+  list(signal: AbortSignal): AsyncIterable<string>;
+  /** The bytes of a file. The caller may stop early. */
+  read(name: string, signal: AbortSignal): AsyncIterable<Uint8Array>;
+  /** Resolves once the file is durable. If `chunks` throws, it rejects, and no file may appear. Files can be empty. */
+  write(name: string, chunks: AsyncIterable<Uint8Array>, signal: AbortSignal): Promise<void>;
+  /** Succeeds if the file does not exist. */
+  delete(name: string, signal: AbortSignal): Promise<void>;
+}
+
+/** The backups of a cluster of `auto`. Give either `directory` or `store`. */
+export interface AutoBackups {
+  /** Created if missing. */
+  readonly directory?: string | undefined;
+  readonly store?: BackupStore | undefined;
+  /** Milliseconds from one backup to the next. Default: a day. */
+  readonly everyMs?: number | undefined;
+  /** How many backups of this name the destination retains. Default: 7. */
+  readonly keep?: number | undefined;
+  /** Whether periodic backups include the cluster's tokens: names, permissions and hashes. Default: false. */
+  readonly tokens?: boolean | undefined;
+  /**
+   * Whether a new cluster starts from the most advanced backup. A voter that stops while it is still a member then
+   * saves a final backup. Default: false.
+   */
+  readonly restore?: boolean | undefined;
+}
