@@ -21,9 +21,10 @@ const extension = ownUrl?.endsWith(".ts") === true ? ".ts" : ".js";
  * The build bundles each thread's modules into one file. If the compiler has run since, the unbundled modules are used:
  * the main thread runs those too, and both must be the same version.
  */
-export function threadEntry(name: ActorName | "ingress-etcd" | "job" | "hand-over"): URL {
+export function threadEntry(name: ActorName | "ingress-etcd" | "job" | "hand-over" | "recovery"): URL {
   const bundle = fileAt(`../../threads/${name}.cjs`);
-  const module = fileAt((name === "hand-over" ? "./auto/hand-over/thread-entry" : `../../workers/${name}`) + extension);
+  const isOfAuto = name === "hand-over" || name === "recovery";
+  const module = fileAt((isOfAuto ? `./auto/${name}/thread-entry` : `../../workers/${name}`) + extension);
   // The compiler rewrites this file whenever a thread's imports change. Published packages do not include it.
   const compiled = fileAt("../../workers/tsconfig.tsbuildinfo");
   const isOutdated = bundle !== null && compiled !== null && modifiedAtMs(bundle) < modifiedAtMs(compiled);

@@ -346,6 +346,10 @@ class IngressThread implements RunningActor, Backend {
     });
   }
 
+  requestRecovery(dead: readonly string[]): void {
+    this.#context.supervisor.recover?.(dead);
+  }
+
   instanceStatus(): object | undefined {
     return this.#instance?.status;
   }

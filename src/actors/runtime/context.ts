@@ -69,6 +69,8 @@ export interface Supervisor {
   release(realPath: string): Promise<void>;
   /** Reports the port that this actor's listener is bound to. Ingress names its second listener. */
   listening(port: number, listener?: "etcd"): void;
+  /** Ingress only. Passes a request for a recovery to the instance of `auto`. */
+  recover?(dead: readonly string[]): void;
   log(level: "debug" | "info" | "warn" | "error", message: string, fields?: LogFields): void;
 }
 

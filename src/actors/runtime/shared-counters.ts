@@ -18,6 +18,7 @@ export const counterCells = [
   "term",
   "commitIndex",
   "lastLogIndex",
+  "lastLogTerm",
   "persistedIndex",
   /** The last entry that was sent to the store. */
   "emittedIndex",

@@ -51,6 +51,7 @@ export interface SupervisorControl {
   keep(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
   listening(port: number, listener?: "etcd"): void;
+  recover(dead: readonly string[]): void;
   log(level: "debug" | "info" | "warn" | "error", message: string, fields: LogFields): void;
 }
 

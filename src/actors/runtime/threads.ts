@@ -42,6 +42,7 @@ export interface ThreadHandlers {
   keep(realPath: string): Promise<void>;
   release(realPath: string): Promise<void>;
   listening(listener: ListenerName, port: number): void;
+  recover?(dead: readonly string[]): void;
   log(level: "debug" | "info" | "warn" | "error", actor: ActorName, message: string, fields: LogFields): void;
 }
 
@@ -313,6 +314,7 @@ function supervisorFor(name: ActorName, handlers: ThreadHandlers, started: () =>
     keep: (realPath) => handlers.keep(realPath),
     release: (realPath) => handlers.release(realPath),
     listening: (port, listener) => handlers.listening(listener ?? name, port),
+    recover: (dead) => handlers.recover?.(dead),
     log: (level, message, fields) => handlers.log(level, name, message, fields),
   };
 }

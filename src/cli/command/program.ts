@@ -15,7 +15,7 @@ import { addTokenCommands } from "./admin/token-program.ts";
 import { arrange } from "./args/arrange.ts";
 import { addSettings, outputOption, yesOption } from "./args/option.ts";
 import { type Flags, pathFrom, UsageError } from "./args/resolve.ts";
-import { clientSettings, clusterSettings, doctorSettings, recoverSettings, serveSettings } from "./args/settings.ts";
+import { clientSettings, clusterSettings, doctorSettings, recoverSettings, secretSetting, serveSettings } from "./args/settings.ts";
 import { misspeltVariables } from "./args/variables.ts";
 import { addBackupCommands } from "./backup/backup-program.ts";
 import type { Shell } from "./completion/completion.ts";
@@ -41,8 +41,12 @@ What only the lost nodes had is lost, also acknowledged writes: choose the node 
 The new cluster takes its first revision from this machine's clock, which must be right. Conditions, watches, leases and
 fences of the old one are not valid there. Without a terminal, --yes is required.
 
-Example:
-  balsa recover --data ./data/n1`;
+With --endpoints, it recovers a running instance of auto, and the other instances follow by themselves. Every listed
+address must respond, or be named with --dead. It needs the secret, or --data with that instance's directory.
+
+Examples:
+  balsa recover --data ./data/n1
+  balsa recover --endpoints 10.0.0.1:8091 --secret-file balsa.secret --dead 10.0.0.2:8091 10.0.0.3:8091`;
 
 const completionHelp = `
 Examples:
@@ -128,8 +132,10 @@ export function makeProgram(run: Run): Command {
   const recover = program.command("recover").description("continue with one node after a majority is permanently lost");
   addSettings(
     recover.addOption(yesOption("do not ask before a new cluster begins")).addOption(outputOption()),
-    recoverSettings,
+    [...recoverSettings, secretSetting],
   )
+    .option("--endpoints <url>", "the running instance of auto to continue with", (url: string, urls: string[] = []) => [...urls, url])
+    .option("--dead <address...>", "with --endpoints: listed instances that are gone for good, as host:port")
     .addHelpText("after", recoverHelp)
     .action(async (flags: Flags) => {
       const { runRecover } = await import("./admin/recover-command.ts");

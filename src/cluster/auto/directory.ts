@@ -7,6 +7,7 @@
  *     auto/owner.json       for other processes on this directory: where the instance and the members are
  *     auto/retiring/        while a node's files are moved aside
  *     auto/dropped-<time>/  the files of a dropped node, until its successor has caught up
+ *     auto/replacing/, auto/replaced-<time>/  the same for a node whose cluster was replaced; its files stay
  */
 
 import { readdir, rename, rm, writeFile } from "node:fs/promises";
@@ -31,6 +32,7 @@ import type { InstanceRecord } from "./decide/instance.ts";
 /** `vote-hold` is not among them, because the hold still applies. */
 const nodeParts = ["identity.json", "log", "watermark", "begun", "state", "snapshots", "witness.json", "healing.json"];
 const droppedPrefix = "dropped-";
+const stagingFolders = { dropped: "retiring", replaced: "replacing" } as const;
 
 /** What the process that runs the instance tells the others on its directory. */
 export interface Owner {
@@ -98,19 +100,20 @@ export class InstanceDirectory {
 
   /** Whether there are files of a node, even damaged ones. First completes a `retireNode` that a crash interrupted. */
   async hasNode(): Promise<boolean> {
-    if (await isAccessible(this.#path("retiring"))) await this.retireNode();
+    for (const cause of ["dropped", "replaced"] as const)
+      if (await isAccessible(this.#path(stagingFolders[cause]))) await this.retireNode(cause);
     return await this.#hasNodeFiles();
   }
 
   /** Moves the files of the stopped node aside, and returns where they are. */
-  async retireNode(): Promise<string> {
-    const retiring = this.#path("retiring");
+  async retireNode(cause: keyof typeof stagingFolders = "dropped"): Promise<string> {
+    const retiring = this.#path(stagingFolders[cause]);
     await makeDirectoryDurably(retiring);
     const present = await readdir(this.root);
     for (const part of nodeParts.filter((name) => present.includes(name)))
       await renameDurably(join(this.root, part), join(retiring, part));
     await syncDirectory(this.root);
-    const dropped = this.#path(`${droppedPrefix}${new Date().toISOString().replaceAll(/[-:.]/g, "")}`);
+    const dropped = this.#path(`${cause}-${new Date().toISOString().replaceAll(/[-:.]/g, "")}`);
     await renameDurably(retiring, dropped);
     return dropped;
   }

@@ -27,6 +27,8 @@ export interface NodeHost {
   pauseMs(): number;
   /** Called when an observation differs from the previous one, and when the node fails. */
   onChange(): void;
+  /** Called when the node has received `POST /cluster/recover`. */
+  onRecoveryRequest(dead: readonly string[]): void;
 }
 
 /** How the first start creates the node. */
@@ -98,7 +100,12 @@ export class HostedNode {
   get view(): NodeView {
     const { policy: _policy, members, isShortOfSpace: _isShortOfSpace, ...shown } = this.observation;
     const voters = members.flatMap(({ role, raftAddr }) => (role === "voter" ? [raftAddr] : []));
-    return { ...shown, clusterId: this.clusterId, id: this.id, voters, isAccepted: this.#isAccepted };
+    const view = { ...shown, clusterId: this.clusterId, id: this.id, voters, isAccepted: this.#isAccepted };
+    const counters = this.#running?.counters;
+    if (counters === undefined || shown.hasLeader || shown.clusterVersion === 0) return view;
+    const [term, index] = [counters.get("lastLogTerm"), counters.get("lastLogIndex")];
+    const voterIds = members.flatMap(({ role, id }) => (role === "voter" ? [id] : []));
+    return { ...view, logEnd: { nodeId: this.id, term, index, voters: voterIds } };
   }
 
   /** Undefined unless the node runs. */
@@ -117,7 +124,7 @@ export class HostedNode {
   async start(signal: AbortSignal): Promise<void> {
     const host = this.#host;
     const limits = { standbysMax: host.standbysMax, clusterVersionLimit: assumedClusterVersion };
-    const managed = { ...this.#creation, limits, peerUrls: () => host.peerUrls() };
+    const managed = { ...this.#creation, limits, peerUrls: () => host.peerUrls(), onRecoveryRequest: (dead: readonly string[]) => host.onRecoveryRequest(dead) };
     const node = await startNodeIn({ ...host.environment, managed }, { ...host.options(), id: this.id, signal });
     this.#creation = undefined;
     this.#running = node;

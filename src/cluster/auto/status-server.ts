@@ -4,27 +4,40 @@
  * a 503, on which a client tries its next endpoint.
  */
 
+import { createHash, timingSafeEqual } from "node:crypto";
 import type { IncomingMessage } from "node:http";
 import type { InstanceReport } from "../../actors/runtime/context.ts";
 import { parseAddress } from "../../base/address/address.ts";
 import { assert } from "../../base/errors/assert.ts";
-import { StartError } from "../../base/errors/balsa-error.ts";
+import { BalsaError, StartError } from "../../base/errors/balsa-error.ts";
 import { NodeCallers } from "../../base/tls/node-callers.ts";
+import { parseDead, recoveryDenied } from "../../server/http/admin/status.ts";
 import { errorCode } from "../../storage/disk/files.ts";
+import type { LocalAccess } from "../host/local-access.ts";
 import { json, MainServer, problem, type Reply, readPathOf } from "../host/main-server.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
 import { isTestRunner } from "../host/process.ts";
+import { localUrl } from "../options/addresses.ts";
 import type { NodeOptions } from "../options/options.ts";
 import { statusPath } from "./polls.ts";
+
+export interface RecoveryAccess {
+  /** Has the token of the instance's nodes. */
+  readonly local: LocalAccess;
+  readonly onRequest: (dead: readonly string[]) => void;
+}
 
 export class StatusServer {
   readonly #options: NodeOptions;
   readonly #credentials: Pick<NodeCredentials, "of">;
   readonly #report: () => InstanceReport;
   readonly #callers: NodeCallers;
+  readonly #recovery: RecoveryAccess | undefined;
+  #isPublished = false;
   #server: MainServer | null = null;
 
-  constructor(options: NodeOptions, credentials: Pick<NodeCredentials, "of">, report: () => InstanceReport) {
+  constructor(options: NodeOptions, credentials: Pick<NodeCredentials, "of">, report: () => InstanceReport, recovery?: RecoveryAccess) {
+    this.#recovery = recovery;
     this.#options = options;
     this.#credentials = credentials;
     this.#report = report;
@@ -46,6 +59,13 @@ export class StatusServer {
     this.#server = server;
   }
 
+  /** Lets users of the directory reach this server, as they reach a node. For a node that is stopped for a recovery. */
+  async publishIn(directory: string): Promise<void> {
+    if (this.#isPublished) return;
+    await this.#recovery?.local.publish(directory, localUrl(this.#options.http, this.#credentials.of("http").mode));
+    this.#isPublished = true;
+  }
+
   /** Call it when the credentials were renewed. */
   reloadCredentials(): void {
     this.#callers.setCas(this.#peerCas);
@@ -57,6 +77,8 @@ export class StatusServer {
   async close(): Promise<void> {
     const server = this.#server;
     this.#server = null;
+    this.#isPublished = false;
+    this.#recovery?.local.close();
     await server?.close();
   }
 
@@ -73,18 +95,39 @@ export class StatusServer {
       const checks = [{ name: "instance", ok: false, detail: waitsFor }];
       return waitsFor === null ? json(200, { ready: true }) : json(503, { ready: false, checks });
     }
+    const [target, query = ""] = (request.url ?? "").split("?");
+    if (request.method === "POST" && target === "/cluster/recover") return this.#requestRecovery(request, query);
     if (path !== statusPath) return problem("NO_LEADER", "this instance runs no node now: try another one");
     // Tokens are stored in the state, so only a certificate can be verified here.
     const { socket } = request;
     if (
       this.#options.tokens === "required" &&
       this.#callers.idOf(socket) === undefined &&
-      !this.#callers.isAdmin(socket)
+      !this.#isOwner(request)
     )
       return problem(
         "UNAUTHENTICATED",
         "this instance runs no node, and accepts only the secret or a node's certificate",
       );
     return { ...json(200, this.#report().status), keepAlive: true };
+  }
+
+  #requestRecovery(request: IncomingMessage, query: string): Reply {
+    if (this.#options.tokens !== "off" && !this.#isOwner(request)) return problem("FORBIDDEN", recoveryDenied);
+    try {
+      this.#recovery?.onRequest(parseDead(query));
+      return json(202, {});
+    } catch (error) {
+      if (error instanceof BalsaError) return problem(error.code, error.message);
+      throw error;
+    }
+  }
+
+  /** Whether the caller has the secret, or the token from the directory. */
+  #isOwner({ socket, headers }: IncomingMessage): boolean {
+    if (this.#callers.isAdmin(socket)) return true;
+    const [, token] = /^Bearer (.+)$/.exec(headers.authorization ?? "") ?? [];
+    if (token === undefined || this.#recovery === undefined) return false;
+    return timingSafeEqual(createHash("sha256").update(token).digest(), this.#recovery.local.hash);
   }
 }

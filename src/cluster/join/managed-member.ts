@@ -38,6 +38,8 @@ export interface ManagedOptions {
   readonly limits?: Pick<RaftOptions, "standbysMax" | "clusterVersionLimit">;
   /** The standbys whose slot a joining node may take, in order of preference. */
   readonly displaces?: readonly string[];
+  /** Called for an authorized `POST /cluster/recover`. */
+  readonly onRecoveryRequest?: (dead: readonly string[]) => void;
 }
 
 /** What another thread needs to act for this member. Plain data. */

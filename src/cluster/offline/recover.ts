@@ -47,6 +47,8 @@ export interface RecoverOptions {
   readonly data: string;
   /** If set, the directory must belong to this node. */
   readonly nodeId: string | undefined;
+  /** Whether the caller has made sure that no other voter runs. Otherwise they are probed. */
+  readonly areOthersStopped?: boolean;
   /** Called before anything changes. Returning false cancels the recovery. */
   readonly shouldProceed: (survivor: Survivor) => Promise<boolean>;
   /** Called for each block while the backup is verified. */
@@ -82,14 +84,15 @@ async function recoverLocked(root: string, options: RecoverOptions): Promise<Rec
 }
 
 /** Writes the backup and, after confirmation, the new identity. Returns null if the confirmation is declined. */
-async function prepare(root: string, { nodeId, shouldProceed }: RecoverOptions): Promise<DirectoryIdentity | null> {
+async function prepare(root: string, options: RecoverOptions): Promise<DirectoryIdentity | null> {
+  const { nodeId, shouldProceed, areOthersStopped = false } = options;
   const old = await readIdentity(root);
   if (old === null) throw new StartError(`${root} holds no node: identity.json is missing`);
   const directory = await openDataDirectory(root, { nodeId: nodeId ?? old.nodeId });
   const { path: dataDirectory, logDirectory, watermarkFile } = directory;
   const config = { identity: old, dataDirectory, directory: logDirectory, watermarkFile };
   const prepareWith = async (log: InlineLog | null, logLoss: string | null): Promise<DirectoryIdentity | null> => {
-    const survivor = { ...(await saveAll(directory, old, log)), logLoss };
+    const survivor = { ...(await saveAll(directory, old, log, areOthersStopped)), logLoss };
     requireClockAbove(survivor, Date.now()); // Checked now, while the old directory is still usable.
     if (!(await shouldProceed(survivor))) return null;
     await removeReplaced(root);
@@ -112,6 +115,7 @@ async function saveAll(
   directory: DataDirectory,
   old: DirectoryIdentity,
   log: InlineLog | null,
+  areOthersStopped: boolean,
 ): Promise<Omit<Survivor, "logLoss">> {
   const { path, stateDirectory, snapshotDirectory, logDirectory } = directory;
   const { nodeId, clusterId } = old;
@@ -125,7 +129,7 @@ async function saveAll(
     const others = otherVoters(nodeId, configurations);
     if (others.length === 0)
       throw new StartError(`${nodeId} is the only voter of its cluster, so nothing is lost: start it as it is`);
-    await requireNoneRunning(old, others);
+    if (!areOthersStopped) await requireNoneRunning(old, others);
     await saveRevocations(path, configurations.at(-1) ?? {});
     const backup = await store.withReadView((view) =>
       saveBackup(backupIn(path), async () => backupChunks(view, { clusterId, withTokens: true })),

@@ -18,7 +18,7 @@ import {
   transferLeadership,
   updateMember,
 } from "./admin/members.ts";
-import { getFingerprint, getInstance, getLiveness, getMetrics, getReadiness, getStatus } from "./admin/status.ts";
+import { getFingerprint, getInstance, getLiveness, getMetrics, getReadiness, getStatus, requestRecovery } from "./admin/status.ts";
 import { createToken, getIdentity, getUnauthenticated, listTokens, revokeToken } from "./admin/tokens.ts";
 import { runBatch } from "./batch/batch.ts";
 import { deleteGroup, getGroup, listGroups, putGroup } from "./cache/groups.ts";
@@ -90,6 +90,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/cluster/status": { methods: { GET: observe(listStatuses) }, observes: true },
   "/cluster/transfer": { methods: { POST: admin(transferLeadership) } },
   "/cluster/instance": { methods: { GET: observe(getInstance) }, observes: true },
+  "/cluster/recover": { methods: { POST: admin(requestRecovery) } },
   "/cluster/fingerprint": { methods: { GET: open(getFingerprint) }, observes: true },
   "/status": { methods: { GET: observe(getStatus) }, observes: true },
   "/livez": { methods: { GET: open(getLiveness) }, observes: true },

@@ -64,6 +64,8 @@ export interface Backend {
   status(): object;
   /** The body of `GET /cluster/instance`; undefined unless `auto` runs this node. */
   instanceStatus(): object | undefined;
+  /** Passes the request to the instance of `auto`, whose status shows the outcome. */
+  requestRecovery?(dead: readonly string[]): void;
   readiness(): readonly ReadinessCheck[];
   metrics(): Promise<{ readonly contentType: string; readonly text: string }>;
   /** Logs a warning for the operator. */

@@ -137,6 +137,17 @@ export class MaintenanceService {
     this.#observe(call, () => onStatus(this.#dispatcher.backend.instanceStatus()));
   }
 
+  /** Without a leader, a token or a certificate may have been revoked. So neither is enough. */
+  recover(call: Call, dead: readonly string[], onResult: (result: "accepted" | "denied" | "noInstance") => void): void {
+    call.authorize({ kind: "admin" });
+    const { backend, options } = this.#dispatcher;
+    if (backend.instanceStatus() === undefined) return onResult("noInstance");
+    const { kind } = call.identity;
+    if (options.tokens !== "off" && kind !== "secret" && kind !== "owner") return onResult("denied");
+    backend.requestRecovery?.(dead);
+    onResult("accepted");
+  }
+
   metrics(call: Call, onMetrics: (contentType: string, text: string) => void): void {
     const { backend } = this.#dispatcher;
     this.#observe(call, () => {

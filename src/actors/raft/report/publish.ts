@@ -3,6 +3,7 @@
  * Publishes this node's Raft status in the shared counters.
  */
 
+import { lastTermOf } from "../../../raft/log/term-runs.ts";
 import { roleNumbers } from "../../protocol/status.ts";
 import type { SharedCounters } from "../../runtime/shared-counters.ts";
 import type { RaftActorState } from "../state.ts";
@@ -25,6 +26,7 @@ export function publishCounters(
   counters.set("leaderKnown", core.leaderId === null ? 0 : 1);
   counters.set("commitIndex", log.commitIndex);
   counters.set("lastLogIndex", log.lastIndex);
+  counters.set("lastLogTerm", lastTermOf(log));
   counters.set("persistedIndex", log.persistedIndex);
   counters.set("emittedIndex", log.emittedIndex);
   counters.set("installingSnapshot", core.installing === null ? 0 : 1);

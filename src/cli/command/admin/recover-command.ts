@@ -9,17 +9,21 @@ import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { recover, type Survivor } from "../../../cluster/offline/recover.ts";
 import { readSettings } from "../args/config-file.ts";
-import type { Flags } from "../args/resolve.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
 import { recoverSettings } from "../args/settings.ts";
 import { printFields, updateReadProgress } from "../backup/backup-print.ts";
-import { confirm, reportIfDeclined, terminalOf } from "../io/confirm.ts";
+import { confirmLoss } from "../io/confirm.ts";
 import { outputOf, printNotice } from "../io/open-client.ts";
+import { recoverRunning } from "./recover-running.ts";
 
 /**
  * Returns the exit code: 0, or 1 if it was declined or the disk failed. Throws a StartError if the directory must not
  * be recovered.
  */
 export async function runRecover(flags: Flags): Promise<number> {
+  // Only the flag counts: BALSA_ENDPOINTS may be set for other commands.
+  if (flags["endpoints"] !== undefined) return await recoverRunning(flags);
+  if (flags["dead"] !== undefined) throw new UsageError("--dead needs --endpoints");
   const settings = readSettings(recoverSettings, flags);
   const [data = ""] = recoverSettings.filter(({ name }) => name === "data").map((one) => settings.requiredText(one));
   const progress = { text: `reading ${data}` };
@@ -52,7 +56,6 @@ export async function runRecover(flags: Flags): Promise<number> {
   }
 }
 
-/** Scripts must pass --yes, because the data loss is irreversible. */
 async function confirmRecovery(survivor: Survivor, flags: Flags): Promise<boolean> {
   const { nodeId, others, revision, keys, logLoss } = survivor;
   if (logLoss !== null) printNotice(`The log is lost, so only what was applied is saved: ${logLoss}`);
@@ -61,9 +64,5 @@ async function confirmRecovery(survivor: Survivor, flags: Flags): Promise<boolea
     `Writes that only ${others.join(", ")} had are lost, also acknowledged ones. Never start ${others.join(", ")} on the ` +
       "old directories again: together they would go on as the old cluster.",
   );
-  if (flags["yes"] === true) return true;
-  const terminal = terminalOf(flags);
-  if (terminal !== undefined) return reportIfDeclined(await confirm(terminal, "Go on?"));
-  printNotice("nothing was changed: use --yes to confirm");
-  return false;
+  return await confirmLoss(flags);
 }

@@ -8,6 +8,7 @@ import type { Readable, Writable } from "node:stream";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import type { Flags } from "../args/resolve.ts";
 import { wasTypedAtPrompt } from "../args/typed-command.ts";
+import { printNotice } from "./open-client.ts";
 
 /** Deleting more keys than this needs confirmation, because the prefix may be a typo. */
 const unconfirmedKeysMax = 100;
@@ -90,4 +91,13 @@ export function deletesEverything(transaction: unknown): boolean {
       bounds.length > 0 && bounds.every(([field, bound]) => /^(prefix|start)(Base64)?$/.test(field) && bound === "")
     );
   });
+}
+
+/** Scripts must pass --yes, because the data loss is irreversible. */
+export async function confirmLoss(flags: Flags): Promise<boolean> {
+  if (flags["yes"] === true) return true;
+  const terminal = terminalOf(flags);
+  if (terminal !== undefined) return reportIfDeclined(await confirm(terminal, "Go on?"));
+  printNotice("nothing was changed: use --yes to confirm");
+  return false;
 }

@@ -12,12 +12,15 @@ import type {
   FoundingVoter,
   InstanceRecord,
   InstanceStatus,
+  LogEnd,
   NodeView,
   Participant,
   Promised,
+  Rejection,
   Settled,
   Stage,
   Vote,
+  VotingStop,
 } from "./instance.ts";
 import { assumedClusterVersion } from "./instance.ts";
 
@@ -68,6 +71,11 @@ function withDefault<T>(parse: Parser<T>, fallback: T): Parser<T> {
   return (value, path) => (value === undefined ? fallback : parse(value, path));
 }
 
+/** For a field that may be absent. It stays absent. */
+function optional<T>(parse: Parser<T>): Parser<T> {
+  return (value, path) => (value === undefined ? (value as T) : parse(value, path));
+}
+
 function listOf<T>(parse: Parser<T>): Parser<T[]> {
   const list = checked("a list", (value): value is unknown[] => Array.isArray(value));
   return (value, path) => list(value, path).map((item, index) => parse(item, `${path}[${index}]`));
@@ -78,11 +86,12 @@ const object = checked(
   (value): value is Record<string, unknown> => typeof value === "object" && value !== null && !Array.isArray(value),
 );
 
-function objectOf<T>(fields: { readonly [Name in keyof T]: Parser<T[Name]> }): Parser<T> {
+function objectOf<T>(fields: { readonly [Name in keyof T]-?: Parser<T[Name]> }): Parser<T> {
   return (value, path) => {
     const given = object(value, path);
     const parsers = Object.entries<Parser<unknown>>(fields);
-    return Object.fromEntries(parsers.map(([name, parse]) => [name, parse(given[name], `${path}.${name}`)])) as T;
+    const entries = parsers.map(([name, parse]) => [name, parse(given[name], `${path}.${name}`)]);
+    return Object.fromEntries(entries.filter(([, parsed]) => parsed !== undefined)) as T;
   };
 }
 
@@ -95,6 +104,8 @@ const address = textThat("host:port", (text) => parseDialledAddress(text) !== nu
 const nodeId = checked("a node id", isNodeId);
 
 const participant = { id: randomId, round: count };
+
+const logEnd = objectOf<LogEnd>({ nodeId, term: count, index: count, voters: listOf(nodeId) });
 
 const foundingFields = objectOf<Founding>({
   clusterId: randomId,
@@ -129,6 +140,7 @@ const stages: { readonly [Kind in Stage["kind"]]: Parser<Stage> } = {
     replaces: nullable(randomId),
     founding: nullable(founding),
     hadNode: flag,
+    stop: optional(objectOf<VotingStop>({ attempts: listOf(objectOf<Participant>(participant)), logEnd })),
   }),
 };
 
@@ -146,6 +158,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
   raftAddr: address,
   candidates: nullable(listOf(objectOf<Participant>(participant))),
   wantsSlot: flag,
+  rejection: optional(objectOf<Rejection>({ count, reason: textThat("a text", () => true) })),
   processId: withDefault(randomId, ""),
   mode: withDefault(oneOf("staying", "closing", "clientOnly", "halted"), "staying"),
   startedAtMs: withDefault(count, 0),
@@ -164,6 +177,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
       clusterVersion: withDefault(count, 0),
       isCaughtUp: withDefault(flag, false),
       isAccepted: withDefault(flag, false),
+      logEnd: optional(logEnd),
     }),
   ),
 });

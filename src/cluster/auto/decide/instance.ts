@@ -54,6 +54,28 @@ export interface Settled {
   readonly founding: Founding | null;
   /** Whether a node has existed in this round. */
   readonly hadNode: boolean;
+  /** Set while the node must not run, because its cluster may be replaced. */
+  readonly stop?: VotingStop;
+}
+
+/** The last entry of a node's log, and the ids of the voters as of that entry. */
+export interface LogEnd {
+  readonly nodeId: string;
+  readonly term: number;
+  readonly index: number;
+  readonly voters: readonly string[];
+}
+
+export interface VotingStop {
+  /** The instances that are being recovered, each in the round of its attempt. Never empty. */
+  readonly attempts: readonly Participant[];
+  readonly logEnd: LogEnd;
+}
+
+/** The latest rejected `balsa recover --endpoints`, and how many this process has rejected. */
+export interface Rejection {
+  readonly count: number;
+  readonly reason: string;
 }
 
 export type Stage = { readonly kind: "empty" } | Promised | Settled;
@@ -89,6 +111,8 @@ export interface NodeView {
   readonly isCaughtUp: boolean;
   /** Whether another voter has confirmed this process as the member, at any time since it started. */
   readonly isAccepted: boolean;
+  /** Only while the node runs without a leader. With one, it would change with every write. */
+  readonly logEnd?: LogEnd;
 }
 
 /** What an instance shows about its process. Release 0.3 sends none of it. */
@@ -121,6 +145,7 @@ export interface InstanceStatus extends InstanceRecord, ProcessView {
   readonly candidates: readonly Participant[] | null;
   /** Whether it is about to take a free slot, if there is one. */
   readonly wantsSlot: boolean;
+  readonly rejection?: Rejection;
   readonly node: NodeView | null;
 }
 

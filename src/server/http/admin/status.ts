@@ -1,8 +1,10 @@
 /**
  * @module
- * Requests about this node alone: liveness, readiness, status and metrics.
+ * Requests about this node alone: liveness, readiness, status, metrics and recovery.
  */
 
+import { parseDialledAddress } from "../../../base/address/address.ts";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { hangDetail } from "../../status/status.ts";
 import { type Context, type ExchangeCall, type Target } from "../context.ts";
 import type { Exchange } from "../exchange/exchange.ts";
@@ -43,6 +45,25 @@ export function getInstance({ service }: Context, call: ExchangeCall, { query }:
     if (status === undefined) call.request.reject("ROUTE_NOT_FOUND", "this node is no instance of auto");
     else call.request.json(200, status);
   });
+}
+
+export const recoveryDenied = "a recovery needs the cluster's secret, or the token in the node's directory";
+
+export function requestRecovery({ service }: Context, call: ExchangeCall, { query }: Target): void {
+  call.request.kind = "cluster";
+  validateTimeout(call.request.request.headers);
+  service.maintenance.recover(call, parseDead(query), (result) => {
+    if (result === "noInstance") call.request.reject("ROUTE_NOT_FOUND", "this node is no instance of auto");
+    else if (result === "denied") call.request.reject("FORBIDDEN", recoveryDenied);
+    else call.request.json(202, {});
+  });
+}
+
+/** The addresses in the query of `POST /cluster/recover`. Throws BAD_REQUEST. */
+export function parseDead(query: string): string[] {
+  const dead = (parseQuery(query, ["dead"]).get("dead") ?? "").split(",").filter((text) => text !== "");
+  if (dead.every((text) => parseDialledAddress(text) !== null)) return dead;
+  throw new BalsaError("BAD_REQUEST", "dead must be addresses as host:port, separated by commas");
 }
 
 export function getMetrics({ service }: Context, call: ExchangeCall, { query }: Target): void {

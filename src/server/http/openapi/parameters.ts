@@ -34,6 +34,7 @@ export const parameters: Readonly<Record<string, Parameter>> = {
   prev: [flag, "Events also have the item before the change"],
   tokens: [flag, "Include the tokens"],
   verbose: [flag, "List every check"],
+  dead: [text, "The listed instances that are gone for good, as host:port, separated by commas"],
   "If-Match": [text, "Only if the key has this ETag; * if it exists"],
   "If-None-Match": [text, "Only if the key does not have this ETag; * if it does not exist"],
   Range: [text, "One part of the value, such as bytes=5-"],

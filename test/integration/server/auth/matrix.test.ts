@@ -143,6 +143,7 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
   "PATCH /cluster/members/:id": [{ target: "/cluster/members/n9", body: "{}", allowed: adminOnly }],
   "DELETE /cluster/members/:id": [{ target: "/cluster/members/n9", allowed: adminOnly }],
   "POST /cluster/members/:id/promote": [{ target: "/cluster/members/n9/promote", allowed: adminOnly }],
+  "POST /cluster/recover": [{ target: "/cluster/recover", allowed: adminOnly }],
   "POST /cluster/transfer": [{ target: "/cluster/transfer", body: "{}", allowed: adminOnly }],
   "GET /cluster/status": [{ target: "/cluster/status", allowed: observers }],
   "GET /cluster/instance": [{ target: "/cluster/instance", allowed: observers }],

@@ -1,0 +1,196 @@
+/**
+ * @module
+ * The steps of `balsa recover --endpoints`, for the instance that is recovered and for those that follow it
+ * (docs/architecture/auto.md). An attempt is named by the id and the round of the instance that is recovered.
+ */
+
+import type { InstanceRecord, InstanceStatus, LogEnd, NodeView, Participant, Settled, Situation } from "./instance.ts";
+import { addressOf, latestStatus, nodesOf, processesOf } from "./survey.ts";
+
+/** How long an obstacle must last to reject a request. The polls and the nodes' views may be outdated at first. */
+const checkMs = 3_000;
+/** How long after the request the responders may take to stop voting. */
+const stopMs = 20_000;
+/** How long a node that took no part in a recovery gets to find a leader before it follows. */
+const leaderlessMs = 3_000;
+
+export interface RecoveryRequest {
+  /** The listed addresses that need not respond. */
+  readonly dead: readonly string[];
+  readonly ageMs: number;
+  /** Why the list of peers may be outdated; null if it is not. */
+  readonly listFailure: string | null;
+}
+
+export type RecoveryStep =
+  /** Stop the node, and then record that it must not start. */
+  | { readonly kind: "stop"; readonly attempts: readonly Participant[]; readonly voters: readonly string[] }
+  | { readonly kind: "write"; readonly record: InstanceRecord }
+  | { readonly kind: "wait"; readonly reason: string }
+  /** End the request. The next step withdraws the attempt. */
+  | { readonly kind: "reject"; readonly reason: string }
+  /** Make the stopped node the only voter of a new cluster. */
+  | { readonly kind: "replace" }
+  /** Stop the node and keep its files. The instance then follows like any other without a node. */
+  | { readonly kind: "follow" };
+
+/** The situation of an instance whose node belongs to the recorded cluster. */
+interface Member extends Situation {
+  readonly stage: Settled;
+  readonly node: NodeView;
+}
+
+interface Obstacle {
+  readonly reason: string;
+  /** Whether it is expected while the responders stop their nodes. */
+  readonly isTransient?: true;
+}
+
+/** Null if no recovery concerns this instance now. Its node may run only then. */
+export function decideRecovery(situation: Situation, request: RecoveryRequest | null): RecoveryStep | null {
+  const { record, node } = situation;
+  const { stage } = record;
+  if (stage.kind !== "settled" || node?.clusterId !== stage.clusterId) {
+    const reason = "this instance holds no copy of the data: name a remaining voter";
+    return request === null ? null : { kind: "reject", reason };
+  }
+  const member = { ...situation, stage, node };
+  return (request === null ? null : decideRequest(member, request)) ?? decideResponse(member);
+}
+
+/** Whether the instance has stopped voting for this attempt. */
+export function hasStoppedFor({ stage }: InstanceRecord, { id, round }: Participant): boolean {
+  return stage.kind === "settled" && stage.stop?.attempts.some((one) => one.id === id && one.round === round) === true;
+}
+
+function decideRequest(member: Member, request: RecoveryRequest): RecoveryStep | null {
+  const { record } = member;
+  const obstacle = obstacleTo(member, request);
+  if (!hasStoppedFor(record, record)) {
+    if (obstacle === null) return stopFor(member, [...(member.stage.stop?.attempts ?? []), attemptOf(record)]);
+    return request.ageMs < checkMs ? null : { kind: "reject", reason: obstacle.reason };
+  }
+  const awaited = obstacle ?? stillVoting(member);
+  if (awaited === null) return { kind: "replace" };
+  const mayPass = awaited.isTransient === true && request.ageMs < stopMs;
+  return mayPass ? { kind: "wait", reason: `recovering: ${awaited.reason}` } : { kind: "reject", reason: awaited.reason };
+}
+
+/** Checked before the responders stop voting, and again afterwards, when their logs can no longer change. */
+function obstacleTo(member: Member, { dead, listFailure }: RecoveryRequest): Obstacle | null {
+  const { node, stage, polls, process, options } = member;
+  if (node.hasLeader) return { reason: "this instance has a leader, so there is nothing to recover" };
+  for (const peer of processesOf(member)) {
+    const conflict = conflictWith(peer, stage);
+    if (conflict !== null) return { reason: `${addressOf(member, peer)} ${conflict}` };
+  }
+  if (listFailure !== null) return { reason: listFailure, isTransient: true };
+  for (const poll of polls) {
+    const isOwn = poll.address === options.httpAddr || latestStatus(poll)?.processId === process.processId;
+    if ("status" in poll || isOwn || (dead.includes(poll.address) && poll.isPending !== true)) continue;
+    const reason = `${poll.address} ${poll.failure}. If it is gone for good, add --dead ${poll.address}`;
+    return { reason, isTransient: true };
+  }
+  return obstacleInLogs(member);
+}
+
+function conflictWith(peer: InstanceStatus, { clusterId }: Settled): string | null {
+  if (peer.node?.hasLeader === true) return "has a leader";
+  if (peer.stage.kind === "settled" && peer.stage.replaces === clusterId) return "already belongs to a replacement cluster";
+  if (hasStoppedFor(peer, peer)) return "is being recovered";
+  if (peer.node === null || peer.processId !== "") return null;
+  return "runs Balsa 0.3, which cannot stop voting. Stop that instance, and name it with --dead";
+}
+
+function obstacleInLogs(member: Member): Obstacle | null {
+  const { record, stage, node } = member;
+  const own = stage.stop?.logEnd ?? node.logEnd;
+  if (own === undefined) return { reason: "this instance's node is not running yet", isTransient: true };
+  let latest = { address: "", end: own };
+  const available = stage.stop?.attempts.some(({ id }) => id !== record.id) === true ? [] : [own.nodeId];
+  for (const peer of processesOf(member)) {
+    if (peer.stage.kind !== "settled" || peer.stage.clusterId !== stage.clusterId) continue;
+    const { stop } = peer.stage;
+    if (stop === undefined && peer.node === null) continue;
+    const [address, end] = [addressOf(member, peer), stop?.logEnd ?? peer.node?.logEnd];
+    if (end === undefined) return { reason: `the node at ${address} is not running yet`, isTransient: true };
+    if (isLater(end, latest.end)) latest = { address, end };
+    // A voter that has stopped for another attempt elects no leader.
+    if (stop?.attempts.every(({ id }) => id === record.id) ?? true) available.push(end.nodeId);
+  }
+  const { voters, term, index } = latest.end;
+  const count = voters.filter((id) => available.includes(id)).length;
+  if (count * 2 > voters.length)
+    return { reason: `${count} of ${voters.length} voters respond. That is a majority, which can elect a leader` };
+  if (latest.end === own) return index > 0 ? null : { reason: "this instance holds no data yet" };
+  const ends = `term ${term}, index ${index}; this instance has term ${own.term}, index ${own.index}`;
+  return { reason: `${latest.address} has a later log (${ends}). Recover that instance instead` };
+}
+
+function stillVoting(member: Member): Obstacle | null {
+  const peer = nodesOrStopped(member).find((one) => !hasStoppedFor(one, member.record));
+  return peer === undefined ? null : { reason: `${addressOf(member, peer)} has not stopped voting`, isTransient: true };
+}
+
+function nodesOrStopped(member: Member): InstanceStatus[] {
+  return fellowsOf(member).filter(({ node, stage }) => node !== null || (stage.kind === "settled" && "stop" in stage));
+}
+
+function decideResponse(member: Member): RecoveryStep | null {
+  const { record, stage, node } = member;
+  if (node.hasLeader) return null;
+  const { stop, ...voting } = stage;
+  // Without its request, which a restart forgets, the attempt is withdrawn. The next round proves that to the others.
+  if (stop !== undefined && hasStoppedFor(record, record)) {
+    const attempts = stop.attempts.filter(({ id }) => id !== record.id);
+    const next = attempts.length === 0 ? voting : { ...stage, stop: { ...stop, attempts } };
+    return { kind: "write", record: { ...record, round: record.round + 1, stage: next } };
+  }
+  const isReplaced = processesOf(member).some(
+    (peer) => peer.stage.kind === "settled" && peer.stage.replaces === stage.clusterId,
+  );
+  if (isReplaced && (stop !== undefined || isStranded(member))) return { kind: "follow" };
+
+  const fellows = fellowsOf(member);
+  const known = stop?.attempts ?? [];
+  const added = fellows.filter((peer) => hasStoppedFor(peer, peer) && !hasStoppedFor(record, peer)).map(attemptOf);
+  const attempts = [...known, ...added].filter(
+    ({ id, round }) => !fellows.some((peer) => peer.id === id && peer.round > round) && id !== record.id,
+  );
+  if (stop === undefined) return attempts.length === 0 ? null : stopFor(member, attempts);
+  if (attempts.length === 0) return { kind: "write", record: { ...record, stage: voting } };
+  if (JSON.stringify(attempts) !== JSON.stringify(known)) return stopFor(member, attempts);
+  const reason =
+    "this instance has stopped voting for the recovery of another. If that one is gone for good, run " +
+    "`balsa recover --endpoints URL` with the URL of a remaining voter";
+  return { kind: "wait", reason };
+}
+
+/** Whether the old cluster neither has a leader nor can elect one, as far as this node can see. */
+function isStranded(member: Member): boolean {
+  const { node, stage, polls, ageMs } = member;
+  if (node.logEnd === undefined || ageMs < leaderlessMs || polls.some((poll) => "isPending" in poll)) return false;
+  const nodes = [node, ...nodesOf(member, stage.clusterId).map((peer) => peer.node)];
+  const running = nodes.filter(({ state }) => state === "voter" || state === "joining");
+  return !nodes.some(({ hasLeader }) => hasLeader) && running.length * 2 <= node.logEnd.voters.length;
+}
+
+/** Null while the node has not reported its voters. */
+function stopFor({ record, stage, node }: Member, attempts: readonly Participant[]): RecoveryStep | null {
+  if (stage.stop !== undefined)
+    return { kind: "write", record: { ...record, stage: { ...stage, stop: { ...stage.stop, attempts } } } };
+  return node.logEnd === undefined ? null : { kind: "stop", attempts, voters: node.logEnd.voters };
+}
+
+/** The other instances of the old cluster. */
+function fellowsOf(member: Member): InstanceStatus[] {
+  return processesOf(member).filter(({ stage }) => stage.kind === "settled" && stage.clusterId === member.stage.clusterId);
+}
+
+function attemptOf({ id, round }: Participant): Participant {
+  return { id, round };
+}
+
+function isLater(one: LogEnd, other: LogEnd): boolean {
+  return one.term === other.term ? one.index > other.index : one.term > other.term;
+}

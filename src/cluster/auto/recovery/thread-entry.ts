@@ -1,0 +1,43 @@
+/**
+ * @module
+ * The entry of the thread that works on the files of a stopped node, so that the program's thread is not blocked.
+ */
+
+import { parentPort, workerData } from "node:worker_threads";
+import { messageOf } from "../../../base/errors/caught.ts";
+import { readIdentity, resolveLayout } from "../../../storage/directory/data-directory.ts";
+import { withStoppedNode } from "../../host/directory-claim.ts";
+import { withInlineLog } from "../../offline/inline-log.ts";
+import { recover } from "../../offline/recover.ts";
+import type { LogPosition, ThreadResult, ThreadTask } from "./thread.ts";
+
+async function readLogEnd(root: string): Promise<LogPosition> {
+  const identity = await readIdentity(root);
+  if (identity === null) throw new Error(`${root} holds no node`);
+  const { logDirectory, watermarkFile } = await resolveLayout(root, identity);
+  const config = { identity, dataDirectory: root, directory: logDirectory, watermarkFile };
+  const { termRuns, logStart, lastIndex } = await withInlineLog(config, async ({ opened }) => opened);
+  return { term: termRuns.at(-1)?.term ?? logStart.term, index: lastIndex };
+}
+
+async function run({ kind, root }: ThreadTask): Promise<LogPosition | null> {
+  if (kind === "readLogEnd") return await withStoppedNode(root, readLogEnd);
+  await recover({
+    data: root,
+    nodeId: undefined,
+    areOthersStopped: true,
+    // The logs were compared, so one that turns out damaged may no longer be the latest.
+    shouldProceed: ({ logLoss }) => (logLoss === null ? Promise.resolve(true) : Promise.reject(new Error(logLoss))),
+    onRead: () => undefined,
+  });
+  return null;
+}
+
+function post(result: ThreadResult): void {
+  parentPort?.postMessage(result);
+}
+
+run(workerData as ThreadTask).then(
+  (value) => post({ value }),
+  (cause: unknown) => post({ error: messageOf(cause) }),
+);

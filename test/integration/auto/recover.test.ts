@@ -1,0 +1,82 @@
+import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { expect } from "chai";
+import type { AutoInstance } from "../../../src/cluster/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
+import { Instances } from "../../support/cluster/instances.ts";
+import { fetchJson } from "../../support/cluster/node-process.ts";
+import { until, untilTrue } from "../../support/until.ts";
+
+describe("balsa recover --endpoints", () => {
+  let instances: Instances;
+
+  beforeEach(async () => {
+    instances = await Instances.create(5);
+  });
+
+  afterEach(async () => {
+    await instances.close();
+  });
+
+  async function keepsOldFiles(slot: number): Promise<boolean> {
+    return (await readdir(join(instances.data(slot), "auto"))).some((name) => name.startsWith("replaced-"));
+  }
+
+  it("needs the secret or the directory, and a returning voter follows", async () => {
+    const secret = `balsa-secret-${"ab".repeat(32)}`;
+    const [survivor, ...others] = (await instances.startAll([0, 1, 2], { secret })) as [AutoInstance, AutoInstance];
+    await survivor.client.put("greeting", "hello");
+    await survivor.client.getText("greeting");
+    await Promise.all(others.map((other) => other.close()));
+    const command = ["recover", "--endpoints", `https://${instances.address(0)}`, "--yes"];
+    const dead = ["--dead", ...instances.addresses(1, 2)];
+    expect((await callCli([...command, ...dead])).code).to.equal(1);
+
+    const secretFile = join(instances.root, "secret");
+    await writeFile(secretFile, secret, { mode: 0o600 });
+    const rejected = await callCli([...command, "--secret-file", secretFile]);
+    expect(rejected.stderr).to.include("nothing was changed").and.include(`add --dead ${instances.address(1)}`);
+
+    const recovered = await callCli([...command, "--data", instances.data(0), ...dead]);
+    expect(recovered.code, recovered.stderr).to.equal(0);
+    expect(await survivor.client.getText("greeting")).to.equal("hello");
+
+    for (const { client } of await Promise.all([
+      instances.start(1, { secret }),
+      instances.start(2, { secret, data: instances.data(3) }),
+    ]))
+      expect(await client.getText("greeting")).to.equal("hello");
+    expect(await keepsOldFiles(1)).to.equal(true);
+  });
+
+  it("is undone if the files cannot be converted, and otherwise stops a responder, which follows", async () => {
+    const slots = [0, 1, 2, 3, 4];
+    const all = await instances.startAll(slots, { peers: instances.addresses(...slots), expect: 5, tickMs: 100 });
+    await all[0]?.client.put("greeting", "hello");
+    await Promise.all(all.slice(2).map((other) => other.close()));
+    const logEndOf = (slot: number): Promise<{ term: number; index: number }> =>
+      until("the node has no leader", async () => {
+        const { node } = await fetchJson(`http://${instances.address(slot)}/cluster/instance`).catch(() => ({ node: null }));
+        return (node as { logEnd?: { term: number; index: number } } | null)?.logEnd;
+      });
+    const [one, two] = [await logEndOf(0), await logEndOf(1)];
+    const [target, responder] = (one.term - two.term || one.index - two.index) >= 0 ? [0, 1] : [1, 0];
+    const command = ["recover", "--endpoints", instances.address(target), "--yes", "--dead", ...instances.addresses(2, 3, 4)];
+
+    const obstacle = join(instances.data(target), "recovery");
+    await mkdir(join(obstacle, "backup.balsa", "in-the-way"), { recursive: true });
+    expect((await callCli(command)).stderr).to.include("nothing was changed");
+    expect(instances.lines.filter((line) => line.includes("has stopped voting, for"))).to.have.length(2);
+    for (const slot of [0, 1]) {
+      await logEndOf(slot);
+      expect(await readFile(join(instances.data(slot), "auto", "instance.json"), "utf8")).not.to.include("stop");
+    }
+
+    const recovered = await callCli(command);
+    expect(recovered.code, recovered.stderr).to.equal(0);
+    await until("the responder has moved its files", async () => (await keepsOldFiles(responder)) || undefined);
+    await untilTrue("it votes again", () => all[responder]?.role === "voter");
+    expect(await all[responder]?.client.getText("greeting")).to.equal("hello");
+    expect(await keepsOldFiles(responder)).to.equal(true);
+  });
+});
