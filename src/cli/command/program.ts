@@ -15,7 +15,14 @@ import { addTokenCommands } from "./admin/token-program.ts";
 import { arrange } from "./args/arrange.ts";
 import { addSettings, outputOption, yesOption } from "./args/option.ts";
 import { type Flags, pathFrom, UsageError } from "./args/resolve.ts";
-import { clientSettings, clusterSettings, doctorSettings, recoverSettings, secretSetting, serveSettings } from "./args/settings.ts";
+import {
+  clientSettings,
+  clusterSettings,
+  doctorSettings,
+  recoverSettings,
+  secretSetting,
+  serveSettings,
+} from "./args/settings.ts";
 import { misspeltVariables } from "./args/variables.ts";
 import { addBackupCommands } from "./backup/backup-program.ts";
 import type { Shell } from "./completion/completion.ts";
@@ -130,11 +137,15 @@ export function makeProgram(run: Run): Command {
     });
 
   const recover = program.command("recover").description("continue with one node after a majority is permanently lost");
-  addSettings(
-    recover.addOption(yesOption("do not ask before a new cluster begins")).addOption(outputOption()),
-    [...recoverSettings, secretSetting],
-  )
-    .option("--endpoints <url>", "the running instance of auto to continue with", (url: string, urls: string[] = []) => [...urls, url])
+  addSettings(recover.addOption(yesOption("do not ask before a new cluster begins")).addOption(outputOption()), [
+    ...recoverSettings,
+    secretSetting,
+  ])
+    .option(
+      "--endpoints <url>",
+      "the running instance of auto to continue with",
+      (url: string, urls: string[] = []) => [...urls, url],
+    )
     .option("--dead <address...>", "with --endpoints: listed instances that are gone for good, as host:port")
     .addHelpText("after", recoverHelp)
     .action(async (flags: Flags) => {

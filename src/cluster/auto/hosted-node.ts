@@ -124,7 +124,12 @@ export class HostedNode {
   async start(signal: AbortSignal): Promise<void> {
     const host = this.#host;
     const limits = { standbysMax: host.standbysMax, clusterVersionLimit: assumedClusterVersion };
-    const managed = { ...this.#creation, limits, peerUrls: () => host.peerUrls(), onRecoveryRequest: (dead: readonly string[]) => host.onRecoveryRequest(dead) };
+    const managed = {
+      ...this.#creation,
+      limits,
+      peerUrls: () => host.peerUrls(),
+      onRecoveryRequest: (dead: readonly string[]) => host.onRecoveryRequest(dead),
+    };
     const node = await startNodeIn({ ...host.environment, managed }, { ...host.options(), id: this.id, signal });
     this.#creation = undefined;
     this.#running = node;

@@ -36,7 +36,12 @@ export class StatusServer {
   #isPublished = false;
   #server: MainServer | null = null;
 
-  constructor(options: NodeOptions, credentials: Pick<NodeCredentials, "of">, report: () => InstanceReport, recovery?: RecoveryAccess) {
+  constructor(
+    options: NodeOptions,
+    credentials: Pick<NodeCredentials, "of">,
+    report: () => InstanceReport,
+    recovery?: RecoveryAccess,
+  ) {
     this.#recovery = recovery;
     this.#options = options;
     this.#credentials = credentials;
@@ -100,11 +105,7 @@ export class StatusServer {
     if (path !== statusPath) return problem("NO_LEADER", "this instance runs no node now: try another one");
     // Tokens are stored in the state, so only a certificate can be verified here.
     const { socket } = request;
-    if (
-      this.#options.tokens === "required" &&
-      this.#callers.idOf(socket) === undefined &&
-      !this.#isOwner(request)
-    )
+    if (this.#options.tokens === "required" && this.#callers.idOf(socket) === undefined && !this.#isOwner(request))
       return problem(
         "UNAUTHENTICATED",
         "this instance runs no node, and accepts only the secret or a node's certificate",

@@ -18,7 +18,15 @@ import {
   transferLeadership,
   updateMember,
 } from "./admin/members.ts";
-import { getFingerprint, getInstance, getLiveness, getMetrics, getReadiness, getStatus, requestRecovery } from "./admin/status.ts";
+import {
+  getFingerprint,
+  getInstance,
+  getLiveness,
+  getMetrics,
+  getReadiness,
+  getStatus,
+  requestRecovery,
+} from "./admin/status.ts";
 import { createToken, getIdentity, getUnauthenticated, listTokens, revokeToken } from "./admin/tokens.ts";
 import { runBatch } from "./batch/batch.ts";
 import { deleteGroup, getGroup, listGroups, putGroup } from "./cache/groups.ts";

@@ -35,7 +35,9 @@ describe("balsa recover --endpoints", () => {
     const secretFile = join(instances.root, "secret");
     await writeFile(secretFile, secret, { mode: 0o600 });
     const rejected = await callCli([...command, "--secret-file", secretFile]);
-    expect(rejected.stderr).to.include("nothing was changed").and.include(`add --dead ${instances.address(1)}`);
+    expect(rejected.stderr)
+      .to.include("nothing was changed")
+      .and.include(`add --dead ${instances.address(1)}`);
 
     const recovered = await callCli([...command, "--data", instances.data(0), ...dead]);
     expect(recovered.code, recovered.stderr).to.equal(0);
@@ -56,12 +58,21 @@ describe("balsa recover --endpoints", () => {
     await Promise.all(all.slice(2).map((other) => other.close()));
     const logEndOf = (slot: number): Promise<{ term: number; index: number }> =>
       until("the node has no leader", async () => {
-        const { node } = await fetchJson(`http://${instances.address(slot)}/cluster/instance`).catch(() => ({ node: null }));
+        const { node } = await fetchJson(`http://${instances.address(slot)}/cluster/instance`).catch(() => ({
+          node: null,
+        }));
         return (node as { logEnd?: { term: number; index: number } } | null)?.logEnd;
       });
     const [one, two] = [await logEndOf(0), await logEndOf(1)];
     const [target, responder] = (one.term - two.term || one.index - two.index) >= 0 ? [0, 1] : [1, 0];
-    const command = ["recover", "--endpoints", instances.address(target), "--yes", "--dead", ...instances.addresses(2, 3, 4)];
+    const command = [
+      "recover",
+      "--endpoints",
+      instances.address(target),
+      "--yes",
+      "--dead",
+      ...instances.addresses(2, 3, 4),
+    ];
 
     const obstacle = join(instances.data(target), "recovery");
     await mkdir(join(obstacle, "backup.balsa", "in-the-way"), { recursive: true });

@@ -73,7 +73,9 @@ function decideRequest(member: Member, request: RecoveryRequest): RecoveryStep |
   const awaited = obstacle ?? stillVoting(member);
   if (awaited === null) return { kind: "replace" };
   const mayPass = awaited.isTransient === true && request.ageMs < stopMs;
-  return mayPass ? { kind: "wait", reason: `recovering: ${awaited.reason}` } : { kind: "reject", reason: awaited.reason };
+  return mayPass
+    ? { kind: "wait", reason: `recovering: ${awaited.reason}` }
+    : { kind: "reject", reason: awaited.reason };
 }
 
 /** Checked before the responders stop voting, and again afterwards, when their logs can no longer change. */
@@ -96,7 +98,8 @@ function obstacleTo(member: Member, { dead, listFailure }: RecoveryRequest): Obs
 
 function conflictWith(peer: InstanceStatus, { clusterId }: Settled): string | null {
   if (peer.node?.hasLeader === true) return "has a leader";
-  if (peer.stage.kind === "settled" && peer.stage.replaces === clusterId) return "already belongs to a replacement cluster";
+  if (peer.stage.kind === "settled" && peer.stage.replaces === clusterId)
+    return "already belongs to a replacement cluster";
   if (hasStoppedFor(peer, peer)) return "is being recovered";
   if (peer.node === null || peer.processId !== "") return null;
   return "runs Balsa 0.3, which cannot stop voting. Stop that instance, and name it with --dead";
@@ -184,7 +187,9 @@ function stopFor({ record, stage, node }: Member, attempts: readonly Participant
 
 /** The other instances of the old cluster. */
 function fellowsOf(member: Member): InstanceStatus[] {
-  return processesOf(member).filter(({ stage }) => stage.kind === "settled" && stage.clusterId === member.stage.clusterId);
+  return processesOf(member).filter(
+    ({ stage }) => stage.kind === "settled" && stage.clusterId === member.stage.clusterId,
+  );
 }
 
 function attemptOf({ id, round }: Participant): Participant {

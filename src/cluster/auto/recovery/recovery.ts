@@ -57,7 +57,9 @@ export class Recovery {
     const step = decideRecovery(situation, { dead: request.dead, ageMs, listFailure });
     // An instance that was named dead but responds is awaited, because it falls silent while its node stops.
     if (step?.kind === "stop" || hasStoppedFor(situation.record, situation.record))
-      request.dead = request.dead.filter((dead) => !situation.polls.some((one) => "status" in one && one.address === dead));
+      request.dead = request.dead.filter(
+        (dead) => !situation.polls.some((one) => "status" in one && one.address === dead),
+      );
     return step;
   }
 
@@ -84,7 +86,10 @@ export class Recovery {
       case "follow": {
         await stopNode();
         const path = await directory.retireNode("replaced");
-        log("warn", `the cluster was replaced by balsa recover. The old files stay in ${path}: remove them when all is well`);
+        log(
+          "warn",
+          `the cluster was replaced by balsa recover. The old files stay in ${path}: remove them when all is well`,
+        );
         return await loadNode();
       }
     }

@@ -78,7 +78,8 @@ describe("an instance beside a recovery", () => {
 
   it("stops voting until every attempt is withdrawn, and never because of silence or an old status", () => {
     expect(step(2, [attempt])).to.eql({ kind: "stop", attempts: [candidate(1)], voters });
-    for (const poll of [attempt, down(1), running(1)]) expect(step(2, [poll], stopped(endOf(2), 1))?.kind).to.equal("wait");
+    for (const poll of [attempt, down(1), running(1)])
+      expect(step(2, [poll], stopped(endOf(2), 1))?.kind).to.equal("wait");
     expect(step(2, [withdrawn], stopped(endOf(2), 1))).to.eql({ kind: "write", record: recordOf(2, member) });
     const record = recordOf(2, stopped(endOf(2), 3));
     expect(step(2, [withdrawn], stopped(endOf(2), 1, 3))).to.eql({ kind: "write", record });
