@@ -111,6 +111,7 @@ function readOptions(command: Command, commandArgs: readonly string[]): ParsedOp
     const option = optionOf(command, word);
     if (option === undefined) throw unknownOption(command, word);
     if (consumesNextWord(option, word)) at += 1;
+    if (option.variadic && consumesNextWord(option, word)) while (/^[^-]/.test(commandArgs[at + 1] ?? "")) at += 1;
   }
   return { operands, dashesAt: undefined };
 }
