@@ -9,7 +9,7 @@ import { sleep } from "../../../base/async/timer.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
-import { Cancellation } from "../../../client/transport/transport.ts";
+import { Cancellation, TransportError } from "../../../client/transport/transport.ts";
 import { parseStatus } from "../../../cluster/auto/decide/format.ts";
 import type { InstanceStatus } from "../../../cluster/auto/decide/instance.ts";
 import { readLocalEndpoint } from "../../../cluster/host/local-access.ts";
@@ -24,7 +24,7 @@ import { openClient, outputOf, printNotice, textFlag } from "../io/open-client.t
 import { isSameAddress } from "../status/survey.ts";
 
 const pollMs = 200;
-const requestTimeoutMs = 5_000;
+const requestTimeoutMs = 15_000;
 const silenceMsMax = 60_000;
 const responseBytesMax = 1 << 20;
 
@@ -112,7 +112,9 @@ function senderTo(transport: NodeTransport, endpoint: URL, token: string | undef
       const advice = response.status === 401 ? ". A recovery needs the secret (--secret-file), or --data" : "";
       throw new Error(`${/"detail":"((?:[^"\\]|\\.)*)"/.exec(text)?.[1] ?? `status ${response.status}`}${advice}`);
     } catch (cause) {
-      throw new StartError(`${endpoint.host}: ${messageOf(cause)}`, { cause });
+      const mayRun = method === "POST" && cause instanceof TransportError && cause.sent;
+      const outcome = mayRun ? ". The recovery may have started: run this command again" : "";
+      throw new StartError(`${endpoint.host}: ${messageOf(cause)}${outcome}`, { cause });
     } finally {
       clearTimeout(timer);
     }
