@@ -99,7 +99,11 @@ export class HostedNode {
 
   get view(): NodeView {
     const { policy: _policy, members, isShortOfSpace: _isShortOfSpace, ...shown } = this.observation;
-    const voters = members.flatMap(({ role, raftAddr }) => (role === "voter" ? [raftAddr] : []));
+    // A recovered node is listed without an address until it has announced one.
+    const own = this.contact?.localNode.raftAddr ?? "";
+    const voters = members.flatMap(({ role, raftAddr }) =>
+      role === "voter" ? [raftAddr === "" ? own : raftAddr] : [],
+    );
     const view = { ...shown, clusterId: this.clusterId, id: this.id, voters, isAccepted: this.#isAccepted };
     const counters = this.#running?.counters;
     if (counters === undefined || shown.hasLeader || shown.clusterVersion === 0) return view;

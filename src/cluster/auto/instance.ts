@@ -13,6 +13,7 @@ import { removeDurably } from "../../storage/disk/files.ts";
 import { clusterVersionMax } from "../../storage/format/cluster-version.ts";
 import { RemovedError } from "../heal/lost-member.ts";
 import { isLoss, operatorErrorIn } from "../host/end-cause.ts";
+import { LocalAccess, newLocalToken } from "../host/local-access.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";
 import { isTestRunner } from "../host/process.ts";
 import { etcdListenOf, localUrl } from "../options/addresses.ts";
@@ -34,6 +35,7 @@ import { isOwnPoll, leave, type OwnProcess, pollOthers } from "./hand-over/leave
 import type { Siblings } from "./hand-over/siblings.ts";
 import { HostedNode, type NodeHost } from "./hosted-node.ts";
 import { Polls } from "./polls.ts";
+import { Recovery } from "./recovery/recovery.ts";
 import { StatusServer } from "./status-server.ts";
 import { WaitLog } from "./wait-log.ts";
 
@@ -75,6 +77,7 @@ export class Instance implements NodeHost {
   readonly #config: InstanceConfig;
   readonly #polls: Polls;
   readonly #server: StatusServer;
+  readonly #recovery: Recovery;
   readonly #waitLog = new WaitLog((text) => this.#log(this.#waitLevel, `waiting: ${text}`));
   readonly #versionLog = new WaitLog((text) => this.#log("error", text));
   readonly #alarmLog = new WaitLog((text) => this.#log("error", `alarm: ${text}`));
@@ -106,7 +109,9 @@ export class Instance implements NodeHost {
   #wake: () => void = () => undefined;
 
   constructor(config: InstanceConfig) {
-    this.environment = config.environment;
+    // One token for all nodes and the status server, so that it outlasts a recovery.
+    const local = new LocalAccess(config.environment.localToken ?? newLocalToken());
+    this.environment = { ...config.environment, localToken: local.token };
     this.#config = config;
     this.standbysMax = config.cluster.standbys;
     this.#record = config.record;
@@ -114,7 +119,18 @@ export class Instance implements NodeHost {
     const mode = nodeObstacle === null ? "staying" : "clientOnly";
     this.#process = { processId: randomBytes(16).toString("hex"), mode, startedAtMs, readyAtMs, clusterVersionMax };
     this.#polls = new Polls(config.credentials, () => this.onChange());
-    this.#server = new StatusServer(config.options, config.credentials, () => this.#report());
+    const access = { local, onRequest: (dead: readonly string[]) => this.onRecoveryRequest(dead) };
+    this.#server = new StatusServer(config.options, config.credentials, () => this.#report(), access);
+    this.#recovery = new Recovery({
+      ...config,
+      stopNode: async () => {
+        await this.#node?.stop();
+        await this.#server.open();
+      },
+      loadNode: () => this.#loadNode(),
+      write: (record) => this.#write(record),
+      log: (level, message) => this.#log(level, message),
+    });
   }
 
   get role(): "voter" | "client" {
@@ -138,11 +154,10 @@ export class Instance implements NodeHost {
    * failures are logged, and the instance tries again.
    */
   async run(signal: AbortSignal): Promise<void> {
-    const { directory, credentials } = this.#config;
-    credentials.watch(() => this.#server.reloadCredentials());
+    this.#config.credentials.watch(() => this.#server.reloadCredentials());
     try {
-      if (await directory.hasNode()) this.#node = await HostedNode.existing(this, directory, this.#record);
-      this.#isNewcomer = this.#node === null;
+      await this.#recovery.resume(this.#record);
+      await this.#loadNode();
       for (let failures = 0; !signal.aborted; ) {
         try {
           await this.#step(signal);
@@ -235,6 +250,18 @@ export class Instance implements NodeHost {
     if (this.#hasLoopEnded) this.#node?.publish(this.#report());
   }
 
+  onRecoveryRequest(dead: readonly string[]): void {
+    this.#recovery.request(dead);
+    this.onChange();
+  }
+
+  async #loadNode(): Promise<void> {
+    const { directory } = this.#config;
+    this.#node = (await directory.hasNode()) ? await HostedNode.existing(this, directory, this.#record) : null;
+    this.#isNewcomer = this.#node === null;
+    this.#announced = { role: "", owner: "" };
+  }
+
   async #step(signal: AbortSignal): Promise<void> {
     const changed = new Promise<void>((resolve) => {
       this.#wake = resolve;
@@ -242,13 +269,17 @@ export class Instance implements NodeHost {
     this.#node?.throwIfFailed();
     const situation = this.#situation();
     this.#twinSeenAtMs = twinOf(situation) === undefined ? null : (this.#twinSeenAtMs ?? performance.now());
-    const action = this.#decide(situation);
+    const recovery = this.#recovery.decide(situation);
+    if (recovery !== null && recovery.kind !== "wait") return await this.#recovery.perform(recovery, situation);
+    const action = recovery ?? this.#decide(situation);
     if (action.kind === "reject") throw new StartError(action.message);
     // The record follows a node only once that has started, and thus exists on disk.
-    if (this.#node?.isRunning === false && this.#halt === null) return await this.#startNode(this.#node, signal);
+    const mayRun = this.#halt === null && recovery === null;
+    if (this.#node?.isRunning === false && mayRun) return await this.#startNode(this.#node, signal);
     if (!this.#hasStepped) this.#config.siblings.confirmTakeOver();
     this.#hasStepped = true;
     if (this.#node?.isRunning !== true && action.kind !== "found" && action.kind !== "join") await this.#server.open();
+    if (recovery !== null) await this.#server.publishIn(this.#config.directory.root);
     this.#alarmLog.update(alarmOf(situation));
     this.#versionLog.update(versionError(situation));
     if (this.#node?.observation.state === "standby" && this.#node.observation.isShortOfSpace) {
@@ -345,7 +376,7 @@ export class Instance implements NodeHost {
   #report(): InstanceReport {
     const situation = this.#situation();
     const report = {
-      status: statusOf(situation),
+      status: { ...statusOf(situation), rejection: this.#recovery.rejection },
       alarm: alarmOf(situation),
       clusterVersionLimit: clusterVersionLimit(situation),
     };

@@ -85,7 +85,9 @@ function deadOf(flags: Flags): string[] {
 async function awaitOutcome(send: Send, before: InstanceStatus): Promise<string> {
   const oldId = before.stage.kind === "settled" ? before.stage.clusterId : undefined;
   for (let seenAtMs = performance.now(); performance.now() - seenAtMs < silenceMsMax; await sleep(pollMs)) {
-    const status = await send("GET", "/cluster/instance").then(parseStatus, () => null);
+    const status = await send("GET", "/cluster/instance")
+      .then(parseStatus)
+      .catch(() => null);
     if (status === null) continue;
     seenAtMs = performance.now();
     const { stage, node, rejection, processId } = status;

@@ -52,7 +52,8 @@ export function statusOf(situation: Situation): InstanceStatus {
 }
 
 /** A closing voter shows its slot as free, because an instance of release 0.3 looks at nothing else. */
-function shownNode({ node, process }: Situation): NodeView | null {
+function shownNode({ node, process, record: { stage } }: Situation): NodeView | null {
+  if (stage.kind === "settled" && stage.stop !== undefined) return null;
   if (node?.state !== "voter" || process.mode !== "closing") return node;
   return { ...node, toleratesLoss: false, freeSlots: Math.max(1, node.freeSlots) };
 }
@@ -101,9 +102,10 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
 
 function decideWithoutNode(situation: Situation, stage: Settled): Action {
   const { record } = situation;
-  if (stage.hadNode) return write({ ...record, round: record.round + 1 }, { ...stage, hadNode: false });
+  if (stage.hadNode) return write({ ...record, round: record.round + 1 }, withoutNode(stage));
   const successor = currentPeers(situation).find((peer) => peer.stage.replaces === stage.clusterId);
-  if (successor !== undefined) return follow(situation, successor);
+  const hasLeader = entryPoints(situation, stage.clusterId).some(({ node }) => node.hasLeader);
+  if (successor !== undefined && !hasLeader) return follow(situation, successor);
   const { clusterId, founding } = stage;
   const voter = founding?.voters.find(({ id }) => id === record.id);
   if (founding !== null && voter !== undefined) {
@@ -123,7 +125,11 @@ function decideWithoutNode(situation: Situation, stage: Settled): Action {
 }
 
 function follow({ record }: Situation, { stage }: SettledPeer): Action {
-  return write(record, { ...stage, founding: null, hadNode: false });
+  return write(record, { ...withoutNode(stage), founding: null });
+}
+
+function withoutNode({ stop: _stop, ...stage }: Settled): Settled {
+  return { ...stage, hadNode: false };
 }
 
 /** A learner never campaigns, so it names its last leader even after all voters have gone. */
@@ -139,7 +145,7 @@ function describeNoLeader(situation: Situation, stage: Settled): string {
   const state = `${describePolls(situation)}; the cluster has no leader`;
   if (situation.recordAgeMs < electionMs || showsMajority(situation, stage)) return state;
   return (
-    `${state}. If a majority of its voters has lost its disks, run \`balsa recover\` on a remaining one. ` +
+    `${state}. If a majority of its voters has lost its disks, run \`balsa recover\` on a remaining one (--endpoints URL). ` +
     "If none remains, delete the data directories of all instances to start with no data"
   );
 }
