@@ -144,7 +144,7 @@ export function makeProgram(run: Run): Command {
     .option(
       "--endpoints <url>",
       "the running instance of auto to continue with",
-      (url: string, urls: string[] = []) => [...urls, url],
+      (url: string, urls: readonly string[] | undefined) => [...(urls ?? []), url],
     )
     .option("--dead <address...>", "with --endpoints: listed instances that are gone for good, as host:port")
     .addHelpText("after", recoverHelp)
