@@ -24,7 +24,7 @@ export { type KeyLike, textOf } from "../client/support/bytes.ts";
 export type { Task, TaskOptions, Turn } from "../client/tasks/task.ts";
 export { auto } from "./auto/auto.ts";
 export type { AutoBackups, BackupStore } from "./auto/backups/options.ts";
-export type { AutoInstance, AutoOptions } from "./auto/options.ts";
+export type { AutoInstance, AutoOptions, AutoSetup } from "./auto/options.ts";
 export type { Cluster, ClusterOptions } from "./options/cluster-options.ts";
 export type {
   BackupPlan,

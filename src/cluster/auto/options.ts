@@ -5,6 +5,7 @@
 
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import type { StartOptions } from "../options/options.ts";
+import type { AutoBackups } from "./backups/options.ts";
 
 /** The options of `startNode` without `id` and `begin`, and those that describe the cluster. */
 export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers" | "secret"> {
@@ -30,6 +31,17 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   readonly handOver?: boolean | undefined;
   /** What `balsa secret` prints. Of a list, the first signs and all are trusted. */
   readonly secret?: string | readonly string[] | undefined;
+}
+
+/** What `auto` takes. Every `AutoOptions` is one. */
+export interface AutoSetup extends Omit<AutoOptions, "peers" | "backups"> {
+  /**
+   * The `http` addresses of all instances: a list of `host:port`, `"dns:host:port"`, or a function that returns a list.
+   * Without it, the variables of `balsa serve` supply what the options leave out, such as `BALSA_PEERS`. If they name
+   * no peers either, the instance runs alone on loopback, which is rejected in production.
+   */
+  readonly peers?: AutoOptions["peers"] | undefined;
+  readonly backups?: AutoBackups | undefined;
 }
 
 /** One of the identical processes that form a cluster. */
