@@ -33,6 +33,7 @@ import { onProcessEnd, type Participant } from "./hand-over/process-end.ts";
 import { Siblings } from "./hand-over/siblings.ts";
 import { Instance } from "./instance.ts";
 import type { AutoInstance } from "./options.ts";
+import { aloneLine, chooseAloneAddresses } from "./setup/alone.ts";
 import { WaitLog } from "./wait-log.ts";
 
 const retryMs = 200;
@@ -183,6 +184,7 @@ export class AutoProcess implements Participant {
         successorSource: () => this.#recordedClusterId(),
       });
       signal?.throwIfAborted();
+      if (this.#checked.isAlone) this.#log("info", aloneLine(await ready, this.#directory.root));
     } catch (cause) {
       client?.close();
       await close().catch(() => undefined);
@@ -246,8 +248,8 @@ export class AutoProcess implements Participant {
     this.#owner = (await this.#directory.readOwner()) ?? this.#owner;
     if (this.#isReady) return;
     const owner = this.#owner;
-    // The file may be from an earlier run, so the instance has to confirm that it is ready.
-    if (owner === null || !(await isReadyAt(owner.url))) {
+    // The file may be from an earlier run, and another cluster may have its port by now.
+    if (owner === null || !(await isReadyAt(owner.url, await this.#recordedClusterId()))) {
       this.#waitLog.update(`another process runs the instance in ${this.#directory.root}, and is not ready`);
       return;
     }
@@ -264,11 +266,12 @@ export class AutoProcess implements Participant {
 
   async #runInstance(): Promise<void> {
     const directory = this.#directory;
-    const list = new PeerList(this.#checked.peers);
-    const addresses = await this.#awaitAddresses(list);
+    const { peers, cluster, node, isAlone } = this.#checked;
+    const alone = isAlone ? await chooseAloneAddresses(node, await directory.readOwner()) : null;
+    const list = new PeerList(alone === null ? peers : { kind: "list", addresses: [alone.advertiseHttp] });
+    const addresses = alone ?? (await this.#awaitAddresses(list));
     if (addresses === null) return;
     requireSecured(this.#options, [addresses.http, addresses.raft]);
-    const { peers, cluster } = this.#checked;
     const stored = await directory.readRecord();
     const record = stored ?? emptyRecord(cluster.name, randomBytes(16).toString("hex"));
     if (stored === null) await directory.writeRecord(record);
@@ -340,7 +343,7 @@ async function withCleanup(work: Promise<void>, cleanUp: () => void | Promise<vo
   }
 }
 
-async function isReadyAt(url: string): Promise<boolean> {
-  const options = { timeoutMs: 1_000, ...(url.startsWith("https:") && { agent: probeAgent }) };
+async function isReadyAt(url: string, clusterId: string | undefined): Promise<boolean> {
+  const options = { timeoutMs: 1_000, clusterId, ...(url.startsWith("https:") && { agent: probeAgent }) };
   return (await exchangeJson("GET", `${url}/readyz`, undefined, options).catch(() => null))?.status === 200;
 }

@@ -4,23 +4,24 @@
  * types.
  */
 
-import { checkAutoOptions } from "./check-options.ts";
-import type { AutoInstance, AutoOptions } from "./options.ts";
+import type { AutoInstance, AutoSetup } from "./options.ts";
+import { completeSetup } from "./setup/complete.ts";
 
 /**
  * Makes this process an instance of a cluster. All instances pass the same options: together they found the cluster,
- * and later ones join it. Up to five vote, and the others are clients.
+ * and later ones join it. Up to five vote, and the others are clients. Without `peers`, it reads `BALSA_PEER` and
+ * the related variables. If there are none, it runs alone with its data in `.balsa`, except in production.
  *
  * Resolves when the instance can be used. With an empty directory and `expect` 3 or 5, that is when the cluster could
  * lose any one voter. Waits until `signal` aborts, and logs for what. Throws a StartError if waiting cannot help.
  *
  * @example
- * const balsa = await auto({ name: "shop", peers: "dns:shop.internal:8091", secret, data: "./balsa" });
+ * const balsa = await auto({ name: "shop" });
  * await balsa.client.put("greeting", "hello");
  * process.on("SIGTERM", () => void balsa.close());
  */
-export async function auto(options: AutoOptions): Promise<AutoInstance> {
-  const checked = checkAutoOptions(options);
+export async function auto(options: AutoSetup): Promise<AutoInstance> {
+  const checked = await completeSetup(options, process.env);
   // Imported lazily: it loads an HTTP server that other users of the package do not need.
   const { AutoProcess } = await import("./auto-process.ts");
   return await AutoProcess.start(checked);

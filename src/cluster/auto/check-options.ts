@@ -18,6 +18,8 @@ import type { AutoOptions } from "./options.ts";
 export interface CheckedOptions {
   readonly cluster: Omit<InstanceOptions, "httpAddr" | "raftAddr">;
   readonly peers: PeerSource;
+  /** Whether nothing names peers. The instance then lists only itself. */
+  readonly isAlone?: boolean;
   readonly handOver: boolean;
   readonly node: StartOptions;
 }

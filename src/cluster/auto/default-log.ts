@@ -1,10 +1,12 @@
 /**
  * @module
- * What `auto` writes to stderr if the program passes no `log`: warnings, errors, and what it has long been waiting for.
+ * What `auto` writes to stderr if the program passes no `log`: warnings, errors, what it has long been waiting for,
+ * and that it runs alone.
  */
 
 import { startBackgroundTimer } from "../../base/async/timer.ts";
 import type { LogLine } from "../options/options.ts";
+import { alonePrefix } from "./setup/alone.ts";
 
 /** A usual start ends within this time, and prints nothing. */
 const quietMs = 5_000;
@@ -22,6 +24,7 @@ export class DefaultLog {
   readonly log = ({ level, message }: LogLine): void => {
     if (level === "warn" || level === "error")
       this.#write(`balsa: ${level === "warn" ? "warning" : level}: ${message}`);
+    else if (message.startsWith(alonePrefix)) this.#write(`balsa: ${message}`);
     else if (message.startsWith("waiting: ")) {
       this.#waitsFor = message;
       if (this.#phase === "waiting") this.#write(`balsa: ${message}`);

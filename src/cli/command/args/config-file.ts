@@ -10,16 +10,9 @@ import { messageOf } from "../../../base/errors/caught.ts";
 import { parseJsonText, positionOf } from "../../../base/json/parse.ts";
 import { inspectNames } from "../../../base/json/repeated-name.ts";
 import { decodeJsonText } from "../../../base/json/text.ts";
+import { variableValue } from "../../../cluster/options/variables.ts";
 import { readSmallFile } from "./file-name.ts";
-import {
-  type ConfigFile,
-  type Flags,
-  pathFrom,
-  resolveSettings,
-  type Settings,
-  UsageError,
-  variableValue,
-} from "./resolve.ts";
+import { type ConfigFile, type Flags, pathFrom, resolveSettings, type Settings, UsageError } from "./resolve.ts";
 import type { Setting } from "./setting.ts";
 
 /** Resolves a command's settings from all sources. Throws a UsageError that says what to fix. */

@@ -3,10 +3,10 @@
  * Resolves a setting's value. Precedence: flag, environment, config file, default.
  */
 
-import { existsSync } from "node:fs";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { nearest } from "../../../base/errors/nearest.ts";
-import { intendedPath, unquote } from "../../../cluster/options/user-path.ts";
+import { intendedPath } from "../../../cluster/options/user-path.ts";
+import { isText, parseCount, parseList, variableValue } from "../../../cluster/options/variables.ts";
 import { otherOptions } from "./other-names.ts";
 import { byteUnits, durationUnits, flagOf, type Setting, type SettingValue, type Unit, variableOf } from "./setting.ts";
 import { everySetting } from "./settings.ts";
@@ -127,14 +127,6 @@ function valueOf(setting: Setting, { flags, env, file }: Sources): SettingValue 
   return setting.default;
 }
 
-/** A variable without the quotes and the CR that an environment file may leave. Undefined if it is unset or empty. */
-export function variableValue(text: string | undefined, type: Setting["type"]): string | undefined {
-  if (text === undefined) return undefined;
-  if (type === "path") return unquote(text) === "" && !existsSync(text) ? undefined : text; // `pathFrom` unquotes it.
-  const value = type === "list" ? unquote(text).split(",").map(unquote).join(",") : unquote(text);
-  return value === "" ? undefined : value;
-}
-
 /** The path that the user meant. Throws a UsageError that begins with `where` if that is unclear. */
 export function pathFrom(input: string, where: string): string {
   try {
@@ -171,18 +163,9 @@ function parse(setting: Setting, input: unknown, where: string): SettingValue {
   return setting.type === "path" ? pathFrom(String(value), where) : value;
 }
 
-function isText(input: unknown): input is string {
-  return typeof input === "string" && input !== "";
-}
-
 function parseBoolean(input: unknown): boolean | undefined {
   if (input === true || input === "true" || input === "1") return true;
   return input === false || input === "false" || input === "0" ? false : undefined;
-}
-
-function parseCount(input: unknown): number | undefined {
-  const count = typeof input === "string" && /^\d{1,15}$/.test(input) ? Number(input) : input;
-  return typeof count === "number" && Number.isSafeInteger(count) && count >= 0 ? count : undefined;
 }
 
 /** Undefined if the input is not a number of bytes. */
@@ -200,14 +183,4 @@ function parseInUnits(input: string, units: readonly Unit[]): number | undefined
   const [, digits, name] = /^(\d{1,12})([A-Za-z]*)$/.exec(input) ?? [];
   const unit = units.find((candidate) => candidate.name === name);
   return digits === undefined || unit === undefined ? undefined : parseCount(Number(digits) * unit.size);
-}
-
-function parseList(input: unknown): readonly string[] | undefined {
-  const parts: unknown[] = Array.isArray(input) ? input : [input];
-  const texts: string[] = [];
-  for (const part of parts) {
-    if (typeof part !== "string") return undefined;
-    texts.push(...part.split(",").map((text) => text.trim()));
-  }
-  return texts.every(isText) ? texts : undefined;
 }

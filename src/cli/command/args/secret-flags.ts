@@ -7,8 +7,9 @@ import { messageOf } from "../../../base/errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../../../base/errors/secret.ts";
 import { containsSecret, parseSecrets } from "../../../base/tls/cluster-secret.ts";
 import { tokenTextIn } from "../../../base/tls/token-file.ts";
+import { variableValue } from "../../../cluster/options/variables.ts";
 import { readSmallFile } from "./file-name.ts";
-import { type Flags, type Settings, UsageError, variableValue } from "./resolve.ts";
+import { type Flags, type Settings, UsageError } from "./resolve.ts";
 import { secretVariable } from "./variables.ts";
 
 /**

@@ -9,8 +9,9 @@ import { fileErrorReason, pathForMessage } from "../../../base/errors/secret.ts"
 import { containsSecret } from "../../../base/tls/cluster-secret.ts";
 import { isToken, tokenTextIn } from "../../../base/tls/token-file.ts";
 import type { TlsOptions } from "../../../client/check/client-options.ts";
+import { variableValue } from "../../../cluster/options/variables.ts";
 import { isStream, readSmallFile } from "../args/file-name.ts";
-import { type Flags, type Settings, UsageError, variableValue } from "../args/resolve.ts";
+import { type Flags, type Settings, UsageError } from "../args/resolve.ts";
 import { pemSourceOf } from "../args/tls-flags.ts";
 import { tokenVariable } from "../args/variables.ts";
 

@@ -1,0 +1,99 @@
+/**
+ * @module
+ * Takes the options that a call of `auto` leaves out from the variables of `balsa serve`.
+ */
+
+import { readFile } from "node:fs/promises";
+import { parseAddress } from "../../../base/address/address.ts";
+import { StartError } from "../../../base/errors/balsa-error.ts";
+import { messageOf } from "../../../base/errors/caught.ts";
+import { fileErrorReason, pathForMessage, quoted } from "../../../base/errors/secret.ts";
+import { parseSecrets } from "../../../base/tls/cluster-secret.ts";
+import { tokenTextIn } from "../../../base/tls/token-file.ts";
+import { intendedPath } from "../../options/user-path.ts";
+import { parseCount, parseList, type Variables, variableValue } from "../../options/variables.ts";
+import { peerSourceOf } from "../discovery.ts";
+import type { AutoSetup } from "../options.ts";
+
+const addressVariables = [
+  ["http", "BALSA_HTTP"],
+  ["raft", "BALSA_RAFT"],
+  ["advertiseHttp", "BALSA_ADVERTISE_HTTP"],
+  ["advertiseRaft", "BALSA_ADVERTISE_RAFT"],
+] as const;
+
+/** Reads no variable whose option is given. Throws a StartError that names an invalid or empty variable. */
+export async function withVariables(setup: AutoSetup, env: Variables): Promise<AutoSetup> {
+  const found: { -readonly [Name in keyof AutoSetup]?: AutoSetup[Name] } = { peers: peersIn(env) };
+  if (setup.expect === undefined) found.expect = expectIn(env);
+  if (setup.secret === undefined) found.secret = await secretIn(env);
+  const data = setup.data === undefined ? pathIn(env, "BALSA_DATA") : undefined;
+  if (data !== undefined) found.data = data;
+  for (const [option, variable] of addressVariables) {
+    const address = setup[option] === undefined ? addressIn(env, variable) : undefined;
+    if (address !== undefined) found[option] = address;
+  }
+  return { ...setup, ...found };
+}
+
+/** An empty variable is usually a failed substitution. As if it were unset, it could cost the secret or the data. */
+function textIn(env: Variables, variable: string, type: "string" | "list" | "path"): string | undefined {
+  const text = variableValue(env[variable], type);
+  if (text !== undefined || env[variable] === undefined) return text;
+  throw new StartError(`${variable} is empty: give it a value, or remove it`);
+}
+
+function peersIn(env: Variables): readonly string[] | undefined {
+  const text = textIn(env, "BALSA_PEER", "list");
+  if (text === undefined) return undefined;
+  const peers = parseList(text);
+  try {
+    peerSourceOf(peers);
+    return peers;
+  } catch {
+    return reject("BALSA_PEER", text, "host:port of every instance, separated by commas, or dns:host:port");
+  }
+}
+
+function expectIn(env: Variables): AutoSetup["expect"] {
+  const text = textIn(env, "BALSA_EXPECT", "string");
+  if (text === undefined) return undefined;
+  return ([1, 3, 5] as const).find((count) => count === parseCount(text)) ?? reject("BALSA_EXPECT", text, "1, 3 or 5");
+}
+
+function addressIn(env: Variables, variable: string): string | undefined {
+  const text = textIn(env, variable, "string");
+  if (text === undefined || parseAddress(text) !== null) return text;
+  return reject(variable, text, "host:port, as 127.0.0.1:8091 or [::1]:8091");
+}
+
+function pathIn(env: Variables, variable: string): string | undefined {
+  const text = textIn(env, variable, "path");
+  return text === undefined ? undefined : intendedPath(text, variable);
+}
+
+async function secretIn(env: Variables): Promise<readonly string[] | undefined> {
+  const text = textIn(env, "BALSA_SECRET", "list");
+  if (text !== undefined) return parseSecretOf("BALSA_SECRET", text);
+  const path = pathIn(env, "BALSA_SECRET_FILE");
+  if (path === undefined) return undefined;
+  const source = `BALSA_SECRET_FILE: ${pathForMessage(path)}`;
+  const content = await readFile(path)
+    .then(tokenTextIn)
+    .catch((cause: unknown) => {
+      throw new StartError(`${source}: ${fileErrorReason(cause) ?? messageOf(cause)}`);
+    });
+  return parseSecretOf(source, content);
+}
+
+function parseSecretOf(source: string, text: string): readonly string[] {
+  try {
+    return parseSecrets(text, source);
+  } catch (cause) {
+    throw new StartError(messageOf(cause));
+  }
+}
+
+function reject(variable: string, text: string, expected: string): never {
+  throw new StartError(`${variable} is ${quoted(text, 200)}, and has to be ${expected}`);
+}

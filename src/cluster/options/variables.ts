@@ -1,0 +1,37 @@
+/**
+ * @module
+ * Parses environment variables, for the command line and for `auto`.
+ */
+
+import { existsSync } from "node:fs";
+import { unquote } from "./user-path.ts";
+
+export type Variables = Readonly<Record<string, string | undefined>>;
+
+/** A variable without the quotes and the CR that an environment file may leave. Undefined if it is unset or empty. */
+export function variableValue(text: string | undefined, type: string): string | undefined {
+  if (text === undefined) return undefined;
+  if (type === "path") return unquote(text) === "" && !existsSync(text) ? undefined : text; // `intendedPath` unquotes it.
+  const value = type === "list" ? unquote(text).split(",").map(unquote).join(",") : unquote(text);
+  return value === "" ? undefined : value;
+}
+
+export function isText(input: unknown): input is string {
+  return typeof input === "string" && input !== "";
+}
+
+export function parseCount(input: unknown): number | undefined {
+  const count = typeof input === "string" && /^\d{1,15}$/.test(input) ? Number(input) : input;
+  return typeof count === "number" && Number.isSafeInteger(count) && count >= 0 ? count : undefined;
+}
+
+/** Splits at commas. Undefined if an entry is empty. */
+export function parseList(input: unknown): readonly string[] | undefined {
+  const parts: unknown[] = Array.isArray(input) ? input : [input];
+  const texts: string[] = [];
+  for (const part of parts) {
+    if (typeof part !== "string") return undefined;
+    texts.push(...part.split(",").map((text) => text.trim()));
+  }
+  return texts.every(isText) ? texts : undefined;
+}
