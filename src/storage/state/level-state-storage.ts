@@ -7,6 +7,8 @@
  * large rows are written as an array, whose copy is freed right after the write.
  */
 
+import { readdir, stat } from "node:fs/promises";
+import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import type { Level } from "level";
 import { StorageError } from "../../base/errors/balsa-error.ts";
@@ -149,6 +151,20 @@ export class LevelStateStorage implements StateStorage, ReclaimableRows {
     return orStorageError(`cannot measure the state in ${this.#database.location}`, () =>
       database.approximateSize(bufferOf(from), bufferOf(to)),
     );
+  }
+
+  async replacedBytes(): Promise<number> {
+    const { location } = this.#database;
+    const names = await orStorageError(`cannot list ${location}`, () => readdir(location));
+    // A merge may delete a table meanwhile.
+    const sizeOf = (name: string): Promise<number> =>
+      stat(join(location, name)).then(
+        ({ size }) => size,
+        () => 0,
+      );
+    const sizes = await Promise.all(names.filter((name) => name.endsWith(".ldb")).map(sizeOf));
+    const usedBytes = await this.diskBytes(Uint8Array.of(0), Uint8Array.of(0xff));
+    return Math.max(0, sizes.reduce((sum, size) => sum + size, 0) - usedBytes);
   }
 
   async reclaim(from: Uint8Array, to: Uint8Array): Promise<void> {

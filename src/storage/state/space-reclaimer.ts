@@ -20,6 +20,8 @@ export interface ReclaimableRows extends Pick<StateStorage, "write"> {
    * not count.
    */
   diskBytes(from: Uint8Array, to: Uint8Array): Promise<number>;
+  /** The size of the tables that merges have replaced, and that are still on disk. */
+  replacedBytes(): Promise<number>;
   /**
    * Merges the tables with keys in [from, to). That removes deleted rows, unless an open LevelDB snapshot still sees
    * them.
@@ -93,7 +95,16 @@ export class SpaceReclaimer {
     this.#writtenBytes += written;
     if (written >= this.#limits.busyBytesMin) return "later";
     const history = await this.#stepOfHistory();
-    return history === "done" ? this.#stepOfCurrent() : history;
+    const rows = history === "done" ? await this.#stepOfCurrent() : history;
+    return rows === "done" ? this.#stepOfReplaced() : rows;
+  }
+
+  /** An open iterator keeps replaced tables. LevelDB deletes them only after its next merge, however small. */
+  async #stepOfReplaced(): Promise<ReclaimResult> {
+    const isDone = async (): Promise<boolean> => (await this.#rows.replacedBytes()) < this.#limits.bytesMin;
+    if (await isDone()) return "done";
+    await this.#rows.reclaim(Uint8Array.of(0), Uint8Array.of(0, 0));
+    return (await isDone()) ? "done" : "later";
   }
 
   /** All chunks below `historyFrom` are dropped, so that range holds only garbage on disk. */

@@ -22,6 +22,10 @@ class FilesDouble implements ReclaimableRows {
     return from[0] === "h".charCodeAt(0) ? filed : 0;
   }
 
+  async replacedBytes(): Promise<number> {
+    return 0;
+  }
+
   async write(): Promise<void> {
     throw new Error("what can be reclaimed at once needs no help");
   }

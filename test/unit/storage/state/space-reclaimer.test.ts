@@ -86,7 +86,10 @@ describe("the space of dropped history", () => {
     await drop(storage, chunkKey);
     const space = new SpaceReclaimer(storage, chunks + 1, bounds);
     expect((await stepAll(space)).last).to.equal("later");
-    expect(snapshot.get(chunkKey(7))).to.have.length(chunkBytes);
+    const sizes: number[] = [];
+    for (let rows = await snapshot.next(); rows.length > 0; rows = await snapshot.next())
+      sizes.push(...rows.map(({ value }) => value.length));
+    expect(sizes.filter((size) => size === chunkBytes)).to.have.length(chunks);
     await snapshot.close();
     expect((await stepAll(space)).last).to.equal("done");
     expect(await bytesIn(path)).to.be.lessThan(2_000_000);

@@ -99,9 +99,10 @@ for (const [name, open] of storages)
       const storage = await open();
       await storage.write([row("b", "1"), row("c", "2")]);
       const snapshot = storage.snapshot();
-      await storage.write([row("b", "changed"), row("c", null), row("d", "new")]);
+      const written = storage.write([row("b", "changed"), row("c", null), row("d", "new")]);
       expect(new TextDecoder().decode(snapshot.get(bytes("b")))).to.equal("1");
       expect(snapshot.get(bytes("d"))).to.equal(undefined);
+      await written;
       expect(words(await snapshot.next())).to.deep.equal(["b=1", "c=2"]);
       expect(await snapshot.next()).to.deep.equal([]);
       await snapshot.close();
