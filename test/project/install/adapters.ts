@@ -13,6 +13,7 @@ import { after, before, describe, it } from "mocha";
 import { install, Skipped } from "../../../scripts/install/project.ts";
 import { packBuild } from "../../../scripts/install/source.ts";
 import { run } from "../../../scripts/stage/child.ts";
+import { s3ConfigOf } from "../../../scripts/stage/s3-server.ts";
 
 interface Manifest {
   readonly peerDependencies: Readonly<Record<string, string>>;
@@ -66,7 +67,7 @@ describe("the installed adapters", function () {
     const manifestText = await readFile(new URL("../../../../package.json", import.meta.url), "utf8");
     const { peerDependencies, devDependencies } = JSON.parse(manifestText) as Manifest;
     const peers = Object.keys(peerDependencies);
-    expect(peers).to.have.length(5);
+    expect(peers).to.have.length(6);
     await writeFile(join(cwd, "package.json"), '{"type":"module"}');
     await packBuild(join(cwd, "balsa.tgz"));
     try {
@@ -93,6 +94,19 @@ describe("the installed adapters", function () {
     await writeFile(join(cwd, "program.cjs"), commonProgram);
     const { stdout } = await run(process.execPath, ["program.cjs"], { cwd, timeoutMs: 60_000 });
     expect(stdout).to.equal("true true 1 true true\n");
+  });
+
+  it("include balsa/s3, with import and with require", async () => {
+    const config = JSON.stringify(s3ConfigOf("http://127.0.0.1:1", "unused"));
+    const print = `console.log(s3Backups(new S3Client(${config}), { bucket: "b", prefix: "p" }).location);`;
+    const programs = {
+      "s3.mjs": 'import { S3Client } from "@aws-sdk/client-s3"; import { s3Backups } from "balsa/s3";',
+      "s3.cjs": 'const { S3Client } = require("@aws-sdk/client-s3"), { s3Backups } = require("balsa/s3");',
+    };
+    for (const [name, imports] of Object.entries(programs)) {
+      await writeFile(join(cwd, name), imports + print);
+      expect((await run(process.execPath, [name], { cwd, timeoutMs: 60_000 })).stdout).to.equal("s3://b/p\n");
+    }
   });
 
   it("pass @keyv/test-suite, with its iterator tests", async () => {

@@ -1,0 +1,91 @@
+/**
+ * @module
+ * Bounds the time of a request to S3, and explains its failure. Retries are left to the user's client, which backs
+ * off from throttling (503 SlowDown), other server errors and broken connections.
+ */
+
+import type { S3ServiceException } from "@aws-sdk/client-s3";
+import { joinSignals, onAbort } from "../../base/async/abort.ts";
+import { isError, messageOf } from "../../base/errors/caught.ts";
+import type { S3Object } from "./folder.ts";
+
+/** The permission that each action needs, and its time limit with all retries. By default the SDK has no limit. */
+const actions = {
+  list: { permission: "s3:ListBucket", limitMs: 60_000 },
+  read: { permission: "s3:GetObject", limitMs: 60_000 },
+  // S3 may take several minutes to complete a multipart upload.
+  write: { permission: "s3:PutObject", limitMs: 600_000 },
+  delete: { permission: "s3:DeleteObject", limitMs: 60_000 },
+  // Short, because it delays a caller that may be shutting down.
+  "abort the upload of": { permission: "s3:AbortMultipartUpload", limitMs: 5_000 },
+} as const;
+
+type Action = keyof typeof actions;
+
+const credentialAdvice = "Check the client's credentials";
+const regionAdvice = "Set the client's region to that of the bucket";
+
+/** Advice by error code. Wrong credentials and a wrong clock are a 403, too, which no permission fixes. */
+const adviceByCode: Readonly<Record<string, string>> = {
+  NoSuchBucket: "Create the bucket, or correct its name",
+  NoSuchKey: "The file does not exist",
+  InvalidObjectState: "The file is archived: restore it in S3, and exempt the backups from that lifecycle rule",
+  CredentialsProviderError: credentialAdvice,
+  InvalidAccessKeyId: credentialAdvice,
+  SignatureDoesNotMatch: credentialAdvice,
+  ExpiredToken: credentialAdvice,
+  RequestTimeTooSkewed: "Set this machine's clock",
+  PermanentRedirect: regionAdvice,
+  AuthorizationHeaderMalformed: regionAdvice,
+  SlowDown: "S3 is throttling requests; a higher maxAttempts makes the client retry for longer",
+};
+
+/** Runs `send`. Rejects with the reason of `signal`, or with an error whose `cause` is that of the SDK. */
+export async function request<T>(
+  action: Action,
+  object: S3Object,
+  signal: AbortSignal | undefined,
+  send: (abortSignal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  signal?.throwIfAborted();
+  const { limitMs } = actions[action];
+  const timeout = new AbortController();
+  const timer = setTimeout(() => timeout.abort(new Error(`no response within ${limitMs / 1000} s`)), limitMs);
+  const joined = joinSignals([signal, timeout.signal]);
+  try {
+    // The SDK does not observe the signal while it waits for credentials.
+    return await unlessAborted(send(joined.signal), joined.signal);
+  } catch (cause) {
+    signal?.throwIfAborted();
+    throw new Error(`cannot ${action} s3://${object.Bucket}/${object.Key}: ${explain(cause, action, object)}`, {
+      cause,
+    });
+  } finally {
+    clearTimeout(timer);
+    joined.release();
+  }
+}
+
+/** Settles like `work`, or rejects with the signal's reason as soon as it aborts. */
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const unsubscribe = onAbort(signal, () => reject(signal.reason));
+    work.finally(unsubscribe).then(resolve, reject);
+  });
+}
+
+function explain(cause: unknown, action: Action, object: S3Object): string {
+  if (!isError(cause)) return messageOf(cause);
+  const { name, message, $metadata, code } = cause as Partial<S3ServiceException> & NodeJS.ErrnoException;
+  const status = $metadata?.httpStatusCode;
+  // A failed connection to a host with several addresses has a code, but no message.
+  const text = (message || (code ?? name)).replace(/\.$/, "");
+  const advice = adviceByCode[name] ?? (status === 403 ? permissionAdvice(action, object) : undefined);
+  return `${status === undefined ? text : `${status} ${name}: ${text}`}${advice === undefined ? "" : `. ${advice}`}`;
+}
+
+function permissionAdvice(action: Action, { Bucket, Key }: S3Object): string {
+  const resource = action === "list" ? `the bucket ${Bucket}` : `${Bucket}/${Key.replace(/[^/]*$/, "*")}`;
+  const advice = `The client needs the permission ${actions[action].permission} on ${resource}`;
+  return action === "read" ? `${advice}. Without s3:ListBucket, S3 also responds with 403 to a missing file` : advice;
+}

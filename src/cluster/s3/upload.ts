@@ -1,0 +1,132 @@
+/**
+ * @module
+ * Uploads a stream of unknown length in bounded memory. The object appears only when it is complete.
+ */
+
+import {
+  AbortMultipartUploadCommand,
+  type CompletedPart,
+  CompleteMultipartUploadCommand,
+  CreateMultipartUploadCommand,
+  PutObjectCommand,
+  type S3Client,
+  UploadPartCommand,
+} from "@aws-sdk/client-s3";
+import { joinSignals } from "../../base/async/abort.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { isError, messageOf } from "../../base/errors/caught.ts";
+import { warnOnce } from "../../client/support/warn.ts";
+import type { S3Object } from "./folder.ts";
+import { type Part, partsMax, partsOf } from "./parts.ts";
+import { request, unlessAborted } from "./request.ts";
+
+const partsInFlightMax = 3;
+/** How long a failed upload waits for its parts in flight. */
+const drainMsMax = 3_000;
+
+/** A multipart upload that has started. */
+interface Upload extends S3Object {
+  readonly UploadId: string | undefined;
+}
+
+/** Resolves once S3 has stored the object. An error of `chunks` is passed on unchanged. */
+export async function upload(
+  client: S3Client,
+  object: S3Object,
+  chunks: AsyncIterable<Uint8Array>,
+  signal: AbortSignal,
+): Promise<void> {
+  const parts = partsOf(chunks);
+  try {
+    const first = await nextPart(parts, signal);
+    if (first.isLast) {
+      const command = new PutObjectCommand({ ...object, Body: first.bytes });
+      await request("write", object, signal, (abortSignal) => client.send(command, { abortSignal }));
+    } else await uploadInParts(client, object, first, parts, signal);
+  } finally {
+    // Closes the source. Not awaited, because it queues behind a read that may never end.
+    parts.return(undefined).catch(() => undefined);
+  }
+}
+
+async function nextPart(parts: AsyncIterator<Part>, signal: AbortSignal): Promise<Part> {
+  signal.throwIfAborted();
+  return (await unlessAborted(parts.next(), signal)).value as Part;
+}
+
+async function uploadInParts(
+  client: S3Client,
+  object: S3Object,
+  first: Part,
+  rest: AsyncIterator<Part>,
+  signal: AbortSignal,
+): Promise<void> {
+  const { UploadId } = await request("write", object, signal, async (abortSignal) => {
+    // Since 3.729, the SDK adds a CRC32 to each part by default, and the upload has to announce it.
+    const hasChecksums = (await client.config.requestChecksumCalculation?.()) === "WHEN_SUPPORTED";
+    const command = new CreateMultipartUploadCommand(hasChecksums ? { ...object, ChecksumAlgorithm: "CRC32" } : object);
+    return await client.send(command, { abortSignal });
+  });
+  const started = { ...object, UploadId };
+  try {
+    const Parts = await sendParts(client, started, first, rest, signal);
+    const command = new CompleteMultipartUploadCommand({ ...started, MultipartUpload: { Parts } });
+    // S3 can report a failure in the body of a 200. The SDK throws for that, too.
+    await request("write", object, signal, (abortSignal) => client.send(command, { abortSignal }));
+  } catch (cause) {
+    await abortUpload(client, started);
+    throw cause;
+  }
+}
+
+/** Sends several parts at once. No part is in flight when it settles. */
+async function sendParts(
+  client: S3Client,
+  started: Upload,
+  first: Part,
+  rest: AsyncIterator<Part>,
+  callerSignal: AbortSignal,
+): Promise<CompletedPart[]> {
+  const [failure, cancellation] = [new AbortController(), new AbortController()];
+  const { signal, release } = joinSignals([callerSignal, failure.signal]);
+  const sent: Promise<CompletedPart>[] = [];
+  try {
+    for (let part = first; ; part = await nextPart(rest, signal)) {
+      const sending = sendPart(client, started, part, cancellation.signal);
+      sending.catch((cause: unknown) => failure.abort(cause));
+      sent.push(sending);
+      if (part.isLast) return await unlessAborted(Promise.all(sent), signal);
+      await unlessAborted(Promise.resolve(sent.at(-partsInFlightMax)), signal);
+    }
+  } catch (cause) {
+    // S3 may keep a part that it is still storing when the upload is aborted, even if its request was cancelled.
+    await sleep(drainMsMax, undefined, { until: Promise.allSettled(sent) });
+    cancellation.abort();
+    throw cause;
+  } finally {
+    release();
+  }
+}
+
+function sendPart(client: S3Client, started: Upload, part: Part, signal: AbortSignal): Promise<CompletedPart> {
+  const { number: PartNumber, bytes: Body } = part;
+  return request("write", started, signal, async (abortSignal) => {
+    if (PartNumber > partsMax) throw new Error(`the file needs more than the ${partsMax} parts that S3 allows`);
+    // The SDK can retry a request whose body is a buffer, but not one whose body is a stream.
+    const command = new UploadPartCommand({ ...started, PartNumber, Body });
+    const { ETag, ChecksumCRC32 } = await client.send(command, { abortSignal });
+    return { PartNumber, ETag, ChecksumCRC32 };
+  });
+}
+
+/** S3 charges for the parts of an upload until it is aborted. A failure is a warning, since the caller has an error. */
+async function abortUpload(client: S3Client, started: Upload): Promise<void> {
+  try {
+    await request("abort the upload of", started, undefined, (abortSignal) =>
+      client.send(new AbortMultipartUploadCommand(started), { abortSignal }),
+    );
+  } catch (error) {
+    if (isError(error) && isError(error.cause) && error.cause.name === "NoSuchUpload") return;
+    warnOnce(`${messageOf(error)}. Its parts stay in the bucket until a lifecycle rule removes them`);
+  }
+}

@@ -1,0 +1,14 @@
+/**
+ * @module
+ * Converts between arrays and asynchronous iterables.
+ */
+
+export async function* streamOf<T>(...items: readonly T[]): AsyncGenerator<T> {
+  for (const item of items) yield await Promise.resolve(item);
+}
+
+export async function collect<T>(stream: AsyncIterable<T>): Promise<T[]> {
+  const items: T[] = [];
+  for await (const item of stream) items.push(item);
+  return items;
+}
