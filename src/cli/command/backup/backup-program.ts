@@ -36,7 +36,9 @@ The file is verified before anything is written. Without --into, --data becomes 
 cluster. Other nodes join it on empty directories. It takes its first revision from this machine's clock, which must be right.
 Older revisions cannot be read. Conditions, watches, leases and fences of earlier clusters are not valid there.
 
-With --into, the keys are put into a running cluster. No keys may exist there under --prefix.
+With --into, the keys are put into a running cluster. No keys may exist there under --prefix, except what a running
+app creates by itself: keys with a lease, and the state of schedules. --overwrite loads into any cluster, and deletes no
+key. Neither replaces a key that has a lease, or moves a schedule's last tick back.
 
 The file - is stdin. A backup from stdin or a pipe is first copied to the temporary directory (TMPDIR).
 
@@ -94,6 +96,7 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
   restore
     .addOption(new Option("--into <url>", "put the keys into the running cluster of the node at this URL"))
     .addOption(new Option("--prefix <prefix>", "with --into: add this in front of every key"))
+    .addOption(new Option("--overwrite", "with --into: replace the keys that exist, except those with a lease"))
     .addOption(new Option("--with-tokens", "let the tokens of the backup be valid in the new cluster"))
     .addOption(outputOption());
   addSettings(restore, [...restoreSettings, ...accessSettings])

@@ -8,15 +8,17 @@ import { textOf } from "../../../client/support/bytes.ts";
 import { BackupFormatError, readBackup } from "../../../storage/backup/backup-file.ts";
 import type { BackupInput } from "../../../storage/backup/source.ts";
 import type { Flags } from "../args/resolve.ts";
-import { KeyLoader } from "../import/key-loader.ts";
+import { KeyLoader, quoteKey } from "../import/key-loader.ts";
 import { outputOf, printNotice, withClient } from "../io/open-client.ts";
 import { printFields, updateReadProgress } from "./backup-print.ts";
+import { firstDataKey, resolveConflicts } from "./existing-keys.ts";
 
 /**
- * Verifies the entire file first. The prefix must hold no keys, so nothing is overwritten, and a partial restore can be
- * deleted by prefix. A key that had a lease gets that lease's TTL as its own.
+ * Verifies the entire file first. Without `--overwrite`, the prefix must hold no data. A key that had a lease gets that
+ * lease's TTL as its own.
  */
 export async function restoreInto(input: BackupInput, flags: Flags, prefix: string): Promise<number> {
+  const overwrite = flags["overwrite"] === true;
   return await withClient(flags, true, async (client, progress) => {
     const waiting = progress.text;
     const ttls = new Map<number | bigint, number>();
@@ -25,25 +27,31 @@ export async function restoreInto(input: BackupInput, flags: Flags, prefix: stri
       if (block.kind === "leases") for (const { leaseId, ttlMs } of block.leases) ttls.set(leaseId, ttlMs);
     });
     progress.text = waiting;
-    const { items } = await client.keysPage({ prefix }, { limit: 1 });
-    const [found] = items;
+    const found = overwrite ? undefined : await firstDataKey(client, prefix);
     if (found !== undefined) {
       const where = prefix === "" ? "the cluster is not empty" : `there are keys under ${JSON.stringify(prefix)}`;
-      const advice = "name a --prefix under which there are none";
-      printNotice(`nothing was written: ${where}, as ${JSON.stringify(displayKey(found.key))}; ${advice}`);
+      const advice = "name a --prefix under which there are none, or replace them with --overwrite";
+      printNotice(`nothing was written: ${where}, as ${JSON.stringify(displayKey(found))}; ${advice}`);
       return 1;
     }
-    const loader = new KeyLoader(client, { onlyAbsent: true });
+    const loader = new KeyLoader(client, (puts) => resolveConflicts(client, puts, { overwrite }));
     try {
       await load(input, loader, { start: Buffer.from(prefix), ttls }, () => {
         progress.text = `putting keys: ${loader.loaded} of ${keys}`;
       });
     } catch (cause) {
-      printNotice(`ended after ${loader.loaded} of ${keys} keys; balsa del --prefix removes them`);
+      printNotice(
+        `ended after ${loader.loaded} of ${keys} keys; to load the rest, repeat the command with --overwrite`,
+      );
       throw cause;
     }
-    printFields(outputOf(flags), { keys: loader.loaded, prefix, revision });
-    return 0;
+    const { loaded, contended } = loader;
+    const skipped = keys - loaded - contended.length;
+    if (skipped > 0)
+      printNotice(`keys left as they are, because they have a lease or a schedule's last tick: ${skipped}`);
+    for (const key of contended) printNotice(`${quoteKey(key)} was not restored: another client keeps changing it`);
+    printFields(outputOf(flags), { keys: loaded, prefix, revision });
+    return contended.length === 0 ? 0 : 1;
   });
 }
 
@@ -71,7 +79,7 @@ async function load(
     for (const { key, value, leaseId, expiresAt } of block.keys) {
       const ttlMs = leaseId === 0 ? undefined : ttls.get(leaseId);
       if (leaseId !== 0 && ttlMs === undefined) throw new BackupFormatError(input, "is damaged: it lacks a lease");
-      await loader.add({ key: Buffer.concat([start, key]), value, ...lifetimeOf(ttlMs, expiresAt) });
+      await loader.add({ key: Buffer.concat([start, key]), value, modRevision: 0, ...lifetimeOf(ttlMs, expiresAt) });
     }
     onBlock();
   });

@@ -137,6 +137,8 @@ async function restore(path: string, flags: Flags): Promise<number> {
   }
   if (prefix !== undefined)
     throw new UsageError("--prefix works only with --into; a new cluster keeps the keys as they are");
+  if (flags["overwrite"] !== undefined)
+    throw new UsageError("--overwrite works only with --into; a new cluster needs an empty directory");
   const settings = readSettings(restoreSettings, flags);
   const [nodeId = "", data = ""] = restoreSettings.map((setting) => settings.requiredText(setting));
   if (!isNodeId(nodeId))

@@ -47,7 +47,7 @@ export async function runImport(file: string | undefined, flags: Flags): Promise
       if (process.stdin.isTTY) printNotice("reading lines of JSON from stdin until its end (Ctrl-D)");
       progress.text = "";
     }
-    const loader = new KeyLoader(client, { onlyAbsent: false });
+    const loader = new KeyLoader(client);
     const position = { line: 0 };
     let skipped = 0;
     try {

@@ -40,7 +40,7 @@ export function encodeRecord(ticks: Ticks, times: Times): string {
 }
 
 /** Throws `BAD_REQUEST` if the key holds something else. Replacing it could repeat a tick. */
-export function decodeRecord({ key, value }: Item): ScheduleRecord {
+export function decodeRecord({ key, value }: Pick<Item, "key" | "value">): ScheduleRecord {
   const fields = parseJson(value);
   if (isObject(fields)) {
     const { cron, timezone } = fields;

@@ -1,0 +1,58 @@
+/**
+ * @module
+ * What `balsa snapshot restore --into` does with the keys that a cluster already has. A running app creates leased keys
+ * and schedule state by itself. They do not count as data, and a restore never takes them from the app.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Item, KeyHead } from "../../../client/api/item.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { type LoadedKey, quoteKey } from "../import/key-loader.ts";
+import { isScheduleState, mayBeScheduleState, mergeScheduleStates } from "./schedule-state.ts";
+
+/** The first key under the prefix that has no lease, and is not a schedule's state. */
+export async function firstDataKey(client: BalsaClient, prefix: string): Promise<Uint8Array | undefined> {
+  for await (const { key, lease } of client.keys({ prefix })) {
+    if (lease !== null) continue;
+    if (!mayBeScheduleState(key)) return key;
+    const item = await client.getItem(key);
+    if (item !== undefined && !isScheduleState(item)) return key;
+  }
+  return undefined;
+}
+
+/**
+ * Reads the keys, and returns the puts that are still to be made. Each holds only while its key is as it was read, so a
+ * lease or a tick that comes in between is not lost. Without `overwrite`, existing data is a `PRECONDITION_FAILED`.
+ */
+export async function resolveConflicts(
+  client: BalsaClient,
+  puts: readonly LoadedKey[],
+  { overwrite }: { readonly overwrite: boolean },
+): Promise<readonly LoadedKey[]> {
+  const existing = await readExisting(client, puts);
+  return puts.flatMap((put, at): LoadedKey[] => {
+    const current = existing[at];
+    if (current === undefined) return [{ ...put, modRevision: 0 }];
+    if (current.lease !== null) return [];
+    const [{ key }, { modRevision }] = [put, current];
+    if ("value" in current && isScheduleState(current)) {
+      const value = mergeScheduleStates(current, put);
+      return value === undefined ? [] : [{ key, value, modRevision }];
+    }
+    if (overwrite) return [{ ...put, modRevision }];
+    throw new BalsaError("PRECONDITION_FAILED", `another client has put the key ${quoteKey(key)} meanwhile`);
+  });
+}
+
+/** Reads values only where they may be a schedule's state, since others can be large. */
+async function readExisting(client: BalsaClient, puts: readonly LoadedKey[]): Promise<(KeyHead | Item | undefined)[]> {
+  // If a key exists, it is the first one with itself as the prefix.
+  const ranges = puts.map(({ key }) => ({ range: { prefix: key, limit: 1, values: mayBeScheduleState(key) } }));
+  const { results } = await client.txn({ then: ranges });
+  return puts.map(({ key }, at) => {
+    const result = results?.[at];
+    const first = result !== undefined && "range" in result ? result.range.items[0] : undefined;
+    return first !== undefined && Buffer.compare(first.key, key) === 0 ? first : undefined;
+  });
+}

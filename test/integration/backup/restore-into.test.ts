@@ -1,0 +1,192 @@
+/**
+ * @module
+ * `balsa snapshot restore --into` beside the keys of a running app, with and without `--overwrite`.
+ */
+
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { after, before, beforeEach, describe, it } from "mocha";
+import { resolveConflicts } from "../../../src/cli/command/backup/existing-keys.ts";
+import { KeyLoader } from "../../../src/cli/command/import/key-loader.ts";
+import { type BalsaClient, type BalsaNode, startNode, textOf } from "../../../src/cluster/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
+import type { CliResult } from "../../support/cluster/run-cli.ts";
+import { failureOf, until } from "../../support/until.ts";
+
+const large = "v".repeat(200_000);
+
+const timeOf = (year: number): string => `${year}-01-01T00:00:00.000Z`;
+const stateKey = (name: string): string => `balsa/schedule/${name}/state`;
+
+function stateOf(since: number, last?: number): object {
+  return { cron: "0 0 1 1 *", timezone: "UTC", since: timeOf(since), last: last === undefined ? null : timeOf(last) };
+}
+
+describe("a restore into a running cluster", () => {
+  let directory: string;
+  let file: string;
+  let node: BalsaNode;
+  let client: BalsaClient;
+
+  before(async () => {
+    directory = mkdtempSync(join(tmpdir(), "balsa-into-"));
+    file = join(directory, "backup");
+    node = await startNode({});
+    await node.ready();
+    client = node.client;
+  });
+
+  beforeEach(() => client.deleteRange({ prefix: "" }));
+
+  after(async () => {
+    await node.close();
+    rmSync(directory, { recursive: true });
+  });
+
+  async function putAll(values: Readonly<Record<string, string | object>>): Promise<void> {
+    const textOfValue = (value: string | object): string => (typeof value === "string" ? value : JSON.stringify(value));
+    await Promise.all(Object.entries(values).map(([key, value]) => client.put(key, textOfValue(value))));
+  }
+
+  /** Saves a backup with these keys, and empties the cluster. */
+  async function saveAndLose(values: Readonly<Record<string, string | object>>): Promise<void> {
+    await putAll(values);
+    rmSync(file, { force: true });
+    expect(await callCli(["snapshot", "save", file, "--endpoints", node.httpUrl])).to.include({ code: 0 });
+    await client.deleteRange({ prefix: "" });
+  }
+
+  function restore(...args: readonly string[]): Promise<CliResult> {
+    return callCli(["snapshot", "restore", file, "--into", node.httpUrl, ...args]);
+  }
+
+  it("takes a cluster with a lock and a schedule for empty, and leaves the lock with its holder", async () => {
+    const lost = await client.lock("mailer");
+    await saveAndLose({ order: "paid" });
+    await lost.release();
+    const lock = await client.lock("mailer");
+    const task = client.schedule("report", "0 0 1 1 *", () => undefined);
+    try {
+      await until("the schedule's state", () => client.getItem(stateKey("report")));
+      const { code, stderr } = await restore();
+      expect([code, stderr]).to.deep.equal([0, ""]);
+      expect(await client.getText("order")).to.equal("paid");
+      expect(await client.txn({ if: [lock.held] })).to.include({ succeeded: true });
+    } finally {
+      await Promise.all([task.stop(), lock.release()]);
+    }
+  });
+
+  it("finds data behind a page of leased keys, and under a schedule's name", async () => {
+    await saveAndLose({ order: "paid" });
+    await Promise.all(Array.from({ length: 1001 }, (_, at) => client.put(`a/${at}`, "", { ttl: "1h" })));
+    for (const key of ["z", "cron/settings", stateKey("report")]) {
+      await client.put(key, "mine");
+      const { code, stderr } = await restore();
+      expect(code).to.equal(1);
+      expect(stderr).to.include(`the cluster is not empty, as "${key}"`).and.include("--overwrite");
+    }
+    expect(await client.getItem("order")).to.equal(undefined);
+  });
+
+  for (const args of [[], ["--overwrite"]]) {
+    const mode = args.length === 0 ? "by default" : "with --overwrite";
+
+    it(`replaces no leased key ${mode}`, async () => {
+      await saveAndLose({ leader: "old", large, order: "paid" });
+      for (const key of ["leader", "large", "order/next"]) await client.put(key, "live", { ttl: "1h" });
+      const leased = [await client.getItem("leader"), await client.getItem("large")];
+      const { code, stdout, stderr } = await restore(...args);
+      expect([code, String(stdout).split(" ")[0]]).to.deep.equal([0, "keys=1"]);
+      expect(stderr).to.match(/keys left as they are.*: 2\n$/);
+      expect([await client.getItem("leader"), await client.getItem("large")]).to.deep.equal(leased);
+      expect(await client.getText("order")).to.equal("paid");
+    });
+
+    it(`keeps the later tick of each schedule ${mode}`, async () => {
+      const cases: Readonly<Record<string, Record<"saved" | "live" | "merged", string | object>>> = {
+        [stateKey("ran")]: { saved: stateOf(2001, 2002), live: stateOf(2003, 2004), merged: stateOf(2003, 2004) },
+        [stateKey("new")]: { saved: stateOf(2001, 2002), live: stateOf(2003), merged: stateOf(2003, 2002) },
+        [stateKey("behind")]: { saved: stateOf(2001, 2005), live: stateOf(2001, 2002), merged: stateOf(2001, 2005) },
+        [stateKey("idle")]: { saved: stateOf(2005), live: stateOf(2001, 2002), merged: stateOf(2001, 2002) },
+        [stateKey("damaged")]: { saved: "?", live: stateOf(2001, 2002), merged: stateOf(2001, 2002) },
+        "cron/ran": { saved: timeOf(2001), live: timeOf(2002), merged: timeOf(2002) },
+        "cron/behind": { saved: timeOf(2002), live: timeOf(2001), merged: timeOf(2002) },
+      };
+      const valuesOf = (column: "saved" | "live" | "merged"): Record<string, string | object> =>
+        Object.fromEntries(Object.entries(cases).map(([key, row]) => [key, row[column]]));
+      await saveAndLose(valuesOf("saved"));
+      await putAll(valuesOf("live"));
+      expect(await restore(...args)).to.include({ code: 0 });
+      for (const [key, merged] of Object.entries(valuesOf("merged")))
+        expect(await (typeof merged === "string" ? client.getText(key) : client.getJson(key)), key).to.deep.equal(
+          merged,
+        );
+    });
+  }
+
+  it("replaces data with --overwrite, and deletes none", async () => {
+    const keys = Array.from({ length: 250 }, (_, at) => `k/${at}`);
+    await saveAndLose({ ...Object.fromEntries(keys.map((key) => [key, "saved"])), large });
+    await putAll({ ...Object.fromEntries(keys.slice(100).map((key) => [key, "live"])), large: "live", other: "live" });
+    const { code, stdout } = await restore("--overwrite");
+    expect([code, String(stdout).split(" ")[0]]).to.deep.equal([0, "keys=251"]);
+    const { items } = await client.listPage({ prefix: "k/" });
+    expect(items.map(({ value }) => textOf(value))).to.deep.equal(keys.map(() => "saved"));
+    expect([await client.getText("large"), await client.getText("other")]).to.deep.equal([large, "live"]);
+  });
+
+  it("rejects --overwrite without --into", async () => {
+    const { code, stderr } = await callCli([
+      "snapshot",
+      "restore",
+      file,
+      "--overwrite",
+      "--id",
+      "n1",
+      "--data",
+      directory,
+    ]);
+    expect(code).to.equal(2);
+    expect(stderr).to.include("only with --into");
+  });
+
+  describe("while the app writes", () => {
+    /** Loads the keys `a` and `b`. `meanwhile` runs between each read of existing keys and the write that follows. */
+    async function load(overwrite: boolean, meanwhile: () => Promise<unknown>): Promise<KeyLoader> {
+      const loader = new KeyLoader(client, async (puts) => {
+        const resolved = await resolveConflicts(client, puts, { overwrite });
+        await meanwhile();
+        return resolved;
+      });
+      for (const key of ["a", "b"])
+        await loader.add({ key: Buffer.from(key), value: Buffer.from("saved"), modRevision: 0 });
+      await loader.flush();
+      return loader;
+    }
+
+    it("does not replace a key that gets a lease", async () => {
+      await client.put("a", "live");
+      expect(await load(true, () => client.put("a", "leased", { ttl: "1h" }))).to.deep.include({
+        loaded: 1,
+        contended: [],
+      });
+      expect([await client.getText("a"), await client.getText("b")]).to.deep.equal(["leased", "saved"]);
+    });
+
+    it("gives up on a key that keeps changing, and loads the others", async () => {
+      await client.put("a", "live");
+      const { contended } = await load(true, () => client.put("a", "live"));
+      expect(contended.map((key) => textOf(key))).to.deep.equal(["a"]);
+      expect([await client.getText("a"), await client.getText("b")]).to.deep.equal(["live", "saved"]);
+    });
+
+    it("stops at new data without --overwrite", async () => {
+      await client.put("a", "leased", { ttl: "1h" });
+      expect(await failureOf(load(false, () => client.put("b", "live")))).to.include({ code: "PRECONDITION_FAILED" });
+      expect(await client.getText("b")).to.equal("live");
+    });
+  });
+});
