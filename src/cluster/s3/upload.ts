@@ -62,8 +62,10 @@ async function uploadInParts(
   signal: AbortSignal,
 ): Promise<void> {
   const { UploadId } = await request("write", object, signal, async (abortSignal) => {
-    // Since 3.729, the SDK adds a CRC32 to each part by default, and the upload has to announce it.
-    const hasChecksums = (await client.config.requestChecksumCalculation?.()) === "WHEN_SUPPORTED";
+    // The SDK adds a CRC32 to each part by default, and the upload has to announce it. Older versions add none, and
+    // leave this option as the user gave it.
+    const { requestChecksumCalculation: mode } = client.config;
+    const hasChecksums = typeof mode === "function" && (await mode()) === "WHEN_SUPPORTED";
     const command = new CreateMultipartUploadCommand(hasChecksums ? { ...object, ChecksumAlgorithm: "CRC32" } : object);
     return await client.send(command, { abortSignal });
   });
