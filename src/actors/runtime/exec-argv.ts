@@ -27,6 +27,11 @@ const withoutValue: ReadonlySet<string> = new Set([
   "--trace-warnings",
 ]);
 
+/** The modules that `tsx` and `node --import tsx` preload. */
+const tsxModule = /^tsx(?:\/(?:cjs|esm))?$|[\\/]node_modules[\\/]tsx[\\/]dist[\\/]/;
+/** Usual flags in development that a thread does not need for itself. */
+const processWide = /^--(?:env-file(?:-if-exists)?=|max-old-space-size=|watch(?:-preserve-output)?$)/;
+
 /**
  * The `execArgv` for a thread; undefined to inherit all of the process's flags.
  *
@@ -34,6 +39,7 @@ const withoutValue: ReadonlySet<string> = new Set([
  * cannot hold every flag either (V8's, for example), so in that case only the flags above are passed on.
  */
 export function threadFlags(processFlags: readonly string[]): string[] | undefined {
+  if (loadsOnlyTsx(processFlags)) return processFlags.filter((flag) => withoutValue.has(flag));
   if (!processFlags.some((flag) => nameOf(flag) === "--input-type")) return undefined;
   const selected: string[] = [];
   for (const [at, flag] of processFlags.entries()) {
@@ -42,6 +48,18 @@ export function threadFlags(processFlags: readonly string[]): string[] | undefin
     else if (withValue.has(flag) && value !== undefined) selected.push(flag, value);
   }
   return selected;
+}
+
+/**
+ * The threads run compiled code. In each of them, tsx would start a loader, which triples the cost of a node's start.
+ * It stays beside any unknown flag, because another preloaded module may be in TypeScript.
+ */
+function loadsOnlyTsx(processFlags: readonly string[]): boolean {
+  const words = processFlags
+    .filter((flag) => !withoutValue.has(flag) && !processWide.test(flag))
+    .map((flag) => flag.replace(/^(?:--import|--require|-r)(?:=|$)/, ""))
+    .filter((word) => word !== "");
+  return words.length > 0 && words.every((word) => tsxModule.test(word));
 }
 
 function nameOf(flag: string): string {
