@@ -4,7 +4,7 @@
  */
 
 import { once } from "node:events";
-import { mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -95,6 +95,22 @@ describe("auto, running alone", function () {
       expect(portOf(moved)).to.not.equal(portOf(first));
     } finally {
       blocker.close();
+    }
+  });
+
+  it("runs a copy of a project beside the original, with its own data and without a warning", async () => {
+    const first = start("a");
+    await countOf(first);
+    await stop(first, "SIGTERM");
+    await cp(join(root, "a"), join(root, "b"), { recursive: true });
+    const original = start("a");
+    expect(await countOf(original)).to.equal(2);
+    const copy = start("b");
+    expect(await countOf(copy)).to.equal(2);
+    for (const child of [original, copy]) {
+      child.process.stdin.write("\n");
+      expect(await countOf(child, 1)).to.equal(3);
+      expect(String(child.output("stderr"))).to.not.match(/warning|error/);
     }
   });
 

@@ -115,7 +115,8 @@ export class StatusLog {
       ? "start it there, or change them back with balsa member update"
       : "it will tell them. If all nodes have moved, give each the new URLs of the others with --peer";
     const message = `this node is known to others as ${knownAs}, and is started at ${says}: ${remedy}`;
-    this.#log("warn", message, { node: identity.nodeId, term, knownAs, says });
+    const isHarmless = !this.#hadMatchingAddresses && Object.keys(configuration.members).length === 1;
+    this.#log(isHarmless ? "info" : "warn", message, { node: identity.nodeId, term, knownAs, says });
   }
 }
 

@@ -22,13 +22,16 @@ const addressVariables = [
   ["advertiseRaft", "BALSA_ADVERTISE_RAFT"],
 ] as const;
 
-/** Reads no variable whose option is given. Throws a StartError that names an invalid or empty variable. */
+/** Reads no variable whose option is given. Throws a StartError that names an invalid variable. */
 export async function withVariables(setup: AutoSetup, env: Variables): Promise<AutoSetup> {
   const found: { -readonly [Name in keyof AutoSetup]?: AutoSetup[Name] } = { peers: peersIn(env) };
   if (setup.expect === undefined) found.expect = expectIn(env);
   if (setup.secret === undefined) found.secret = await secretIn(env);
   const data = setup.data === undefined ? pathIn(env, "BALSA_DATA") : undefined;
   if (data !== undefined) found.data = data;
+  // An empty variable counts as unset. Here, a failed substitution would put a cluster's data in a temporary directory.
+  else if (setup.data === undefined && found.peers !== undefined && env["BALSA_DATA"] !== undefined)
+    throw new StartError("BALSA_DATA is empty: name a directory, or remove the variable to use a temporary one");
   for (const [option, variable] of addressVariables) {
     const address = setup[option] === undefined ? addressIn(env, variable) : undefined;
     if (address !== undefined) found[option] = address;
@@ -36,15 +39,8 @@ export async function withVariables(setup: AutoSetup, env: Variables): Promise<A
   return { ...setup, ...found };
 }
 
-/** An empty variable is usually a failed substitution. As if it were unset, it could cost the secret or the data. */
-function textIn(env: Variables, variable: string, type: "string" | "list" | "path"): string | undefined {
-  const text = variableValue(env[variable], type);
-  if (text !== undefined || env[variable] === undefined) return text;
-  throw new StartError(`${variable} is empty: give it a value, or remove it`);
-}
-
 function peersIn(env: Variables): readonly string[] | undefined {
-  const text = textIn(env, "BALSA_PEER", "list");
+  const text = variableValue(env["BALSA_PEER"], "list");
   if (text === undefined) return undefined;
   const peers = parseList(text);
   try {
@@ -56,24 +52,24 @@ function peersIn(env: Variables): readonly string[] | undefined {
 }
 
 function expectIn(env: Variables): AutoSetup["expect"] {
-  const text = textIn(env, "BALSA_EXPECT", "string");
+  const text = variableValue(env["BALSA_EXPECT"], "string");
   if (text === undefined) return undefined;
   return ([1, 3, 5] as const).find((count) => count === parseCount(text)) ?? reject("BALSA_EXPECT", text, "1, 3 or 5");
 }
 
 function addressIn(env: Variables, variable: string): string | undefined {
-  const text = textIn(env, variable, "string");
+  const text = variableValue(env[variable], "string");
   if (text === undefined || parseAddress(text) !== null) return text;
   return reject(variable, text, "host:port, as 127.0.0.1:8091 or [::1]:8091");
 }
 
 function pathIn(env: Variables, variable: string): string | undefined {
-  const text = textIn(env, variable, "path");
+  const text = variableValue(env[variable], "path");
   return text === undefined ? undefined : intendedPath(text, variable);
 }
 
 async function secretIn(env: Variables): Promise<readonly string[] | undefined> {
-  const text = textIn(env, "BALSA_SECRET", "list");
+  const text = variableValue(env["BALSA_SECRET"], "list");
   if (text !== undefined) return parseSecretOf("BALSA_SECRET", text);
   const path = pathIn(env, "BALSA_SECRET_FILE");
   if (path === undefined) return undefined;

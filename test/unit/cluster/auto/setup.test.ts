@@ -63,9 +63,16 @@ describe("auto without peers", () => {
     expect((await complete({ BALSA_SECRET_FILE: file })).node.secret).to.eql([secret]);
   });
 
-  it("rejects empty and invalid variables by name, without showing a secret", async () => {
+  it("takes empty variables as unset, except a cluster's directory", async () => {
+    for (const empty of ["", '""\r'])
+      expect(await errorOf({ ...variables, BALSA_DATA: empty })).to.include("BALSA_DATA is empty");
+    const env = Object.fromEntries([...Object.keys(variables), "BALSA_SECRET_FILE"].map((name) => [name, ""]));
+    expect(await errorOf({ ...env, NODE_ENV: "production" })).to.include("has no peers");
+    expect(await complete(env)).to.include({ isAlone: true });
+  });
+
+  it("rejects invalid variables by name, without showing a secret", async () => {
     for (const name of [...Object.keys(variables), "BALSA_SECRET_FILE"]) {
-      for (const empty of ["", '""\r']) expect(await errorOf({ [name]: empty })).to.include(`${name} is empty`);
       const invalid = name === "BALSA_DATA" ? "$HOME/data" : `${secret}x`;
       expect(await errorOf({ [name]: invalid }))
         .to.include(name)
