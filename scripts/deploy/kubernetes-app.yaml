@@ -42,8 +42,8 @@ spec:
             - name: BALSA_SECRET
               valueFrom: { secretKeyRef: { name: shop-balsa, key: secret } }
             # The pods use this port and the next one.
-            - { name: PEERS, value: "dns:shop-peers:8091" }
-            - { name: DATA, value: "/data/node" }
+            - { name: BALSA_PEER, value: "dns:shop-peers:8091" }
+            - { name: BALSA_DATA, value: "/data/node" }
             - { name: PORT, value: "3000" }
           # The app listens only after auto() has resolved: the cluster could then lose any one voter.
           readinessProbe:

@@ -100,15 +100,15 @@ describe("the example of the README", () => {
   it("counts on in a second process when the first gets Ctrl-C", async () => {
     const cwd = await mkdtemp(join(tmpdir(), "balsa-readme-"));
     const [, code = ""] = /^```ts\n(.*?)^```/ms.exec(await readFile(join(root, "README.md"), "utf8")) ?? [];
-    await writeFile(join(cwd, "app.mjs"), code.replace(":8191", `:${await freePortRange(2)}`));
+    await writeFile(join(cwd, "app.mjs"), code);
     await mkdir(join(cwd, "node_modules"));
     await symlink(root, join(cwd, "node_modules/balsa"));
     const linesOf = (child: Child): string[] => String(child.output("stdout")).split("\n").slice(0, -1);
-    const first = new Child(process.execPath, ["app.mjs"], { cwd });
+    const first = new Child(process.execPath, ["app.mjs"], { cwd, env: {} });
     const children = [first];
     try {
       await untilTrue("the first counts", () => linesOf(first).length > 0, 40_000);
-      const second = new Child(process.execPath, ["app.mjs"], { cwd });
+      const second = new Child(process.execPath, ["app.mjs"], { cwd, env: {} });
       children.push(second);
       await untilTrue("they count on", () => children.flatMap(linesOf).length > 2, 40_000);
       first.process.kill("SIGINT");

@@ -96,10 +96,14 @@ describe("the deployments with auto", function () {
   });
 
   it("the app of kubernetes-app.yaml serves once it has a cluster, and exits at SIGTERM", async () => {
-    const source = textIn("README.md", /```js\n([^`]+)```/).replace("auto({", "auto({ expect: 1,");
-    const env = { PEERS: `dns:127.0.0.1:${port}`, DATA: join(directory, "node"), PORT: String(port + 2) };
+    const source = textIn("README.md", /```js\n([^`]+)```/);
+    const env = { BALSA_PEER: `dns:127.0.0.1:${port}`, BALSA_DATA: join(directory, "node"), PORT: String(port + 2) };
     for (const name of Object.keys(env)) textIn("kubernetes-app.yaml", new RegExp(`{ name: (${name}), value: `));
-    const app = start(["--input-type=module", "-e", source.replace("listen(PORT)", 'listen(PORT, "127.0.0.1")')], env);
+    const app = start(["--input-type=module", "-e", source.replace("listen(PORT)", 'listen(PORT, "127.0.0.1")')], {
+      ...env,
+      BALSA_EXPECT: "1",
+      NODE_ENV: "production",
+    });
     const request = (): Promise<Response | undefined> => fetch(`http://127.0.0.1:${port + 2}`).catch(() => undefined);
     expect(await (await until("the app listens", request, readyMsMax)).text()).to.equal("hello");
     app.process.kill("SIGTERM");

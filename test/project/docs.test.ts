@@ -41,6 +41,8 @@ const foreignFlags = [
   "--eval",
   "--ulimit",
   "--experimental-vm-modules",
+  "--watch",
+  "--ignore",
   "--ignore-scripts",
   "--allow-git",
   "--omit",

@@ -6,7 +6,7 @@
 
 import { auto } from "balsa";
 
-const balsa = await auto({ name: "shop", peers: ["127.0.0.1:8191"], expect: 1, data: "./data/shop" });
+const balsa = await auto({ name: "shop" });
 const { client } = balsa;
 
 await client.putJson("flags/greeting", "hello");
