@@ -5,6 +5,8 @@
  */
 
 import { existsSync, readFileSync, statSync } from "node:fs";
+// Renamed, because the banner of many ESM bundles declares `createRequire`.
+import { createRequire as requireFrom } from "node:module";
 import { fileURLToPath } from "node:url";
 import type { Level as LevelClass } from "level";
 import type { ActorName } from "../actors/runtime/context.ts";
@@ -15,13 +17,24 @@ import { isError, messageOf } from "../base/errors/caught.ts";
 const ownUrl: string | undefined = import.meta.url;
 const extension = ownUrl?.endsWith(".ts") === true ? ".ts" : ".js";
 
+export type ThreadName = ActorName | "ingress-etcd" | "job" | "hand-over" | "recovery";
+
+/**
+ * Never called: it leads file tracers to `traced-files.ts`. Bundlers must not follow it, or they would bundle the
+ * threads and their native addons. So package.json maps the name to this module under their conditions.
+ */
+export function tracedFiles(): string {
+  const require = requireFrom(import.meta.url);
+  return require.resolve("#traced-files");
+}
+
 /**
  * Returns the entry point of an actor or a job thread. Throws a StartError if a bundler has omitted it.
  *
  * The build bundles each thread's modules into one file. If the compiler has run since, the unbundled modules are used:
  * the main thread runs those too, and both must be the same version.
  */
-export function threadEntry(name: ActorName | "ingress-etcd" | "job" | "hand-over" | "recovery"): URL {
+export function threadEntry(name: ThreadName): URL {
   const bundle = fileAt(`../../threads/${name}.cjs`);
   const isOfAuto = name === "hand-over" || name === "recovery";
   const module = fileAt((isOfAuto ? `./auto/${name}/thread-entry` : `../../workers/${name}`) + extension);
@@ -30,10 +43,16 @@ export function threadEntry(name: ActorName | "ingress-etcd" | "job" | "hand-ove
   const isOutdated = bundle !== null && compiled !== null && modifiedAtMs(bundle) < modifiedAtMs(compiled);
   const entry = isOutdated ? module : (bundle ?? module);
   if (entry !== null) return entry;
+  if (ownUrl?.endsWith(`/src/cluster/package-files${extension}`) === true && fileAt(`./index${extension}`) !== null) {
+    throw new StartError(
+      `this copy of balsa lacks the file that its ${name} thread starts from. If a build step copied only some of the ` +
+        "package's files, install balsa and its dependencies in full where the program runs",
+    );
+  }
   throw new StartError(
     "this program was bundled without the files that the threads of a node start from. Keep balsa external, and install " +
       'it where the bundle runs. esbuild: --external:balsa. Rollup and Vite: external: ["balsa"]. ' +
-      'webpack: externals: { balsa: "commonjs balsa" }',
+      'webpack: externals: { balsa: "commonjs balsa" }. Next.js: serverExternalPackages: ["balsa"]',
   );
 }
 

@@ -33,7 +33,7 @@ describe("a program that embeds a node", () => {
     expect(output).to.contain("Start it only where isMainThread of node:worker_threads is true");
   });
 
-  it("is told to keep the package external when a bundler left the threads' files behind", async () => {
+  it("is told to install the package in full when a copy lacks the threads' files", async () => {
     await cp(new URL("dist/src", root), join(directory, "dist/src"), { recursive: true });
     await symlink(fileURLToPath(new URL("node_modules", root)), join(directory, "node_modules"));
     await writeFile(join(directory, "package.json"), '{"type":"module"}');
@@ -48,7 +48,7 @@ describe("a program that embeds a node", () => {
     );
     const { code, output } = await outcomeOf([program]);
     expect(code).to.equal(0);
-    expect(output).to.match(/^StartError this program was bundled .* Keep balsa external/);
+    expect(output).to.match(/^StartError this copy of balsa lacks .* install balsa and its dependencies in full/);
     expect(existsSync(data), "nothing is made before").to.equal(false);
   });
 });

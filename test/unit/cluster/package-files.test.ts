@@ -1,9 +1,11 @@
-import { cp, mkdir, utimes, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { cp, mkdir, readdir, utimes, writeFile } from "node:fs/promises";
+import { basename, join } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import type { threadEntry } from "../../../src/cluster/package-files.ts";
+import { consoleDirectory, type ThreadName, threadEntry, tracedFiles } from "../../../src/cluster/package-files.ts";
+import { consoleFiles, threads } from "../../../src/cluster/traced-files.ts";
+import { failureOf } from "../../support/until.ts";
 import { cleansUp, temporaryDirectory } from "../storage/state/support.ts";
 
 const built = fileURLToPath(new URL("../../../src", import.meta.url));
@@ -41,5 +43,28 @@ describe("what a thread starts from", () => {
   it("is its modules when only the compiler ran, or ran last, since the bundle would be outdated", async () => {
     expect(await entryWith({ [module]: 1, [compiled]: 1 })).to.equal(module);
     expect(await entryWith({ [module]: 1, [bundle]: 2, [compiled]: 3 })).to.equal(module);
+  });
+
+  it("is missing from a bundle, and the error says to keep the package external", async () => {
+    expect(String(await failureOf(entryWith({})))).to.match(
+      /was bundled .* Keep balsa external.* serverExternalPackages/,
+    );
+  });
+});
+
+describe("what file tracers are shown", () => {
+  it("is reached from the module that locates the package's files", () => {
+    expect(tracedFiles()).to.equal(join(built, "cluster/traced-files.js"));
+  });
+
+  it("has the file that each thread starts from", () => {
+    for (const [name, path] of Object.entries(threads)) {
+      expect(path, name).to.equal(fileURLToPath(threadEntry(name as ThreadName)));
+    }
+  });
+
+  it("has each file of the console", async () => {
+    const names = consoleFiles.map((file) => basename(fileURLToPath(file)));
+    expect(names).to.have.members(await readdir(consoleDirectory()));
   });
 });

@@ -1,0 +1,34 @@
+/**
+ * @module
+ * Names what a node loads by path, in forms that file tracers follow: Turbopack and `@vercel/nft`, which fill Next.js's
+ * standalone output. No node loads this module.
+ *
+ * Both follow the imports of a file that `require.resolve` names. Turbopack copies one that `new URL` names without its
+ * imports, and no directory.
+ */
+
+import { createRequire } from "node:module";
+import type { ThreadName } from "./package-files.ts";
+
+const require = createRequire(import.meta.url);
+
+export const threads: Readonly<Record<ThreadName, string>> = {
+  ingress: require.resolve("../../threads/ingress.cjs"),
+  "ingress-etcd": require.resolve("../../threads/ingress-etcd.cjs"),
+  raft: require.resolve("../../threads/raft.cjs"),
+  log: require.resolve("../../threads/log.cjs"),
+  store: require.resolve("../../threads/store.cjs"),
+  job: require.resolve("../../threads/job.cjs"),
+  "hand-over": require.resolve("../../threads/hand-over.cjs"),
+  recovery: require.resolve("./auto/recovery/thread-entry.js"),
+};
+
+/** Loaded by a `require` that is created at run time. */
+export const packages: readonly string[] = [require.resolve("level"), require.resolve("piscina")];
+
+export const consoleFiles: readonly URL[] = [
+  new URL("../../console/index.html", import.meta.url),
+  new URL("../../console/console.js", import.meta.url),
+  new URL("../../console/console.css", import.meta.url),
+  new URL("../../console/icon.svg", import.meta.url),
+];
