@@ -1,0 +1,9 @@
+import type { AutoInstance } from "balsa";
+import { connection } from "next/server";
+
+/** The client of this process's instance. A page that calls this is rendered per request, never in `next build`. */
+export async function getClient(): Promise<AutoInstance["client"]> {
+  await connection();
+  if (globalThis.balsa === undefined) throw new Error("instrumentation.ts has not started Balsa");
+  return (await globalThis.balsa).client;
+}

@@ -1,0 +1,118 @@
+/**
+ * @module
+ * Builds and runs docs/examples/nextjs with the packed package. Skipped if the registry is unreachable.
+ */
+
+import { once } from "node:events";
+import { cp, mkdtemp, readdir, rename, rm } from "node:fs/promises";
+import { type IncomingMessage, request } from "node:http";
+import { connect } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text } from "node:stream/consumers";
+import { fileURLToPath } from "node:url";
+import { expect } from "chai";
+import { after, afterEach, before, describe, it } from "mocha";
+import { install, Skipped } from "../../../scripts/install/project.ts";
+import { packBuild } from "../../../scripts/install/source.ts";
+import { Child, run } from "../../../scripts/stage/child.ts";
+import { freePortRange } from "../../../scripts/stage/ports.ts";
+import { failureOf, until } from "../../support/until.ts";
+
+const root = fileURLToPath(new URL("../../../../", import.meta.url));
+const next = "node_modules/next/dist/bin/next";
+const baseEnv = { PATH: process.env["PATH"], NEXT_TELEMETRY_DISABLED: "1", HOSTNAME: "127.0.0.1" };
+
+function statusOf(url: string): Promise<number | undefined> {
+  return fetch(url).then(
+    async (response) => (await response.arrayBuffer()) && response.status,
+    () => undefined,
+  );
+}
+
+/** Uses a new connection: a server that has stopped listening still serves those that it kept alive. */
+async function isListening(port: number): Promise<boolean> {
+  const socket = connect(port, "127.0.0.1");
+  const failure = await failureOf(once(socket, "connect"));
+  socket.destroy();
+  return failure === undefined;
+}
+
+describe("the Next.js example", function () {
+  this.timeout(300_000);
+  let directory: string;
+  let app: string;
+  let image: string;
+  const children: Child[] = [];
+
+  before(async function () {
+    directory = await mkdtemp(join(tmpdir(), "balsa-nextjs-"));
+    [app, image] = [join(directory, "app"), join(directory, "image")];
+    await cp(join(root, "docs/examples/nextjs"), app, { recursive: true });
+    await packBuild(join(directory, "balsa.tgz"));
+    try {
+      await install(["npm", "install", "--prefer-offline", "--no-audit", "--no-fund", "../balsa.tgz"], app);
+    } catch (cause) {
+      if (!(cause instanceof Skipped)) throw cause;
+      process.stdout.write(`skipped: ${cause.message}\n`);
+      this.skip();
+    }
+    // In production and without peers, `auto` throws. So this would fail if it started a node.
+    await run(process.execPath, [next, "build"], { cwd: app, env: baseEnv });
+    // Away from the app, so that it cannot resolve the app's packages.
+    await rename(join(app, ".next/standalone"), image);
+  });
+
+  afterEach(async () => {
+    for (const child of children) child.process.kill("SIGKILL");
+    await Promise.all(children.splice(0).map((child) => child.exited));
+  });
+
+  after(async () => {
+    await rm(directory, { recursive: true, force: true });
+  });
+
+  async function serve(cwd: string, args: readonly string[], port: number, env: NodeJS.ProcessEnv): Promise<Child> {
+    const child = new Child(process.execPath, args, { cwd, env: { ...baseEnv, ...env, PORT: String(port) } });
+    children.push(child);
+    const status = await until("it responds", () => child.process.exitCode ?? statusOf(visitsAt(port)), 60_000);
+    expect(status, String(child.output("both"))).to.equal(200);
+    return child;
+  }
+
+  function visitsAt(port: number): string {
+    return `http://127.0.0.1:${port}/visits`;
+  }
+
+  it("has every thread, the pool and the console in its standalone output", async () => {
+    const threads = (await readdir(join(root, "dist/threads"))).filter((name) => name !== "main.cjs");
+    expect(await readdir(join(image, "node_modules/balsa/dist/threads"))).to.include.members(threads);
+    expect(await readdir(join(image, "node_modules/piscina/dist"))).to.include("worker.js");
+    const files = await readdir(join(root, "dist/console"));
+    expect(await readdir(join(image, "node_modules/balsa/dist/console"))).to.have.members(files);
+  });
+
+  it("finishes a request after SIGTERM, and hands over from next start to the standalone server", async () => {
+    const port = await freePortRange(6);
+    const peers = [port + 2, port + 4].map((each) => `127.0.0.1:${each}`);
+    const envOf = (data: string, listed: readonly string[]): NodeJS.ProcessEnv => ({
+      BALSA_PEER: listed.join(),
+      BALSA_EXPECT: "1",
+      BALSA_DATA: join(directory, data),
+    });
+    const old = await serve(app, [next, "start", "-H", "127.0.0.1"], port, envOf("old", peers.slice(0, 1)));
+    const successor = await serve(image, ["server.js"], port + 1, envOf("new", peers));
+
+    const inFlight = request(visitsAt(port), { method: "POST", agent: false, headers: { expect: "100-continue" } });
+    await once(inFlight, "continue");
+    old.process.kill("SIGTERM");
+    await until("it stops listening", async () => !(await isListening(port)) || undefined);
+    const [response] = (await once(inFlight.end("Ada"), "response")) as [IncomingMessage];
+    expect(await text(response)).to.equal('{"visits":1}');
+    expect((await old.exited).code, String(old.output("both"))).to.equal(143);
+
+    expect(await (await fetch(visitsAt(port + 1), { method: "POST", body: "Bo" })).text()).to.equal('{"visits":2}');
+    successor.process.kill("SIGTERM");
+    expect((await successor.exited).code, String(successor.output("both"))).to.equal(143);
+  });
+});
