@@ -4,7 +4,7 @@
  */
 
 import { once } from "node:events";
-import { cp, mkdtemp, readdir, rename, rm } from "node:fs/promises";
+import { cp, mkdtemp, readdir, readFile, rename, rm, writeFile } from "node:fs/promises";
 import { type IncomingMessage, request } from "node:http";
 import { connect } from "node:net";
 import { tmpdir } from "node:os";
@@ -22,6 +22,13 @@ import { failureOf, until } from "../../support/until.ts";
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const next = "node_modules/next/dist/bin/next";
 const baseEnv = { PATH: process.env["PATH"], NEXT_TELEMETRY_DISABLED: "1", HOSTNAME: "127.0.0.1" };
+
+/** A preload that prints when `close()` has resolved. Balsa would also hand over without it, during `process.exit()`. */
+const closeSpy = `process.once("SIGTERM", async () => {
+  const instance = await globalThis.balsa;
+  const { close } = instance;
+  instance.close = () => close().then(() => console.log("instance closed"));
+});`;
 
 function statusOf(url: string): Promise<number | undefined> {
   return fetch(url).then(
@@ -100,8 +107,10 @@ describe("the Next.js example", function () {
       BALSA_EXPECT: "1",
       BALSA_DATA: join(directory, data),
     });
-    const old = await serve(app, [next, "start", "-H", "127.0.0.1"], port, envOf("old", peers.slice(0, 1)));
-    const successor = await serve(image, ["server.js"], port + 1, envOf("new", peers));
+    const spy = join(directory, "spy.cjs");
+    await writeFile(spy, closeSpy);
+    const old = await serve(app, ["-r", spy, next, "start", "-H", "127.0.0.1"], port, envOf("old", peers.slice(0, 1)));
+    const successor = await serve(image, ["-r", spy, "server.js"], port + 1, envOf("new", peers));
 
     const inFlight = request(visitsAt(port), { method: "POST", agent: false, headers: { expect: "100-continue" } });
     await once(inFlight, "continue");
@@ -114,5 +123,27 @@ describe("the Next.js example", function () {
     expect(await (await fetch(visitsAt(port + 1), { method: "POST", body: "Bo" })).text()).to.equal('{"visits":2}');
     successor.process.kill("SIGTERM");
     expect((await successor.exited).code, String(successor.output("both"))).to.equal(143);
+    for (const child of [old, successor]) expect(String(child.output("stdout"))).to.contain("instance closed");
+  });
+
+  it("runs alone in next dev, and keeps its instance across a hot reload", async () => {
+    const port = await freePortRange(1);
+    const dev = await serve(app, [next, "dev", "-H", "127.0.0.1"], port, {});
+    try {
+      await (await fetch(visitsAt(port), { method: "POST", body: "Ada" })).text();
+      for (const file of ["lib/start-balsa.ts", "app/visits/route.ts"].map((name) => join(app, name))) {
+        const source = await readFile(file, "utf8");
+        await writeFile(file, source.replace("10_000", "9_000").replace("{ visits:", "{ reloaded:"));
+      }
+      const isReloaded = async (): Promise<boolean> =>
+        (await (await fetch(visitsAt(port))).text()) === '{"reloaded":1}';
+      await until("the route is reloaded", async () => (await isReloaded()) || undefined, 60_000);
+      const output = String(dev.output("both"));
+      expect(output.match(/with its data in|this one is a client/g), output).to.deep.equal(["with its data in"]);
+    } finally {
+      // SIGKILL would not reach the server, which is a child process.
+      dev.process.kill("SIGTERM");
+      await dev.exited;
+    }
   });
 });
