@@ -23,9 +23,10 @@ export type ThreadName = ActorName | "ingress-etcd" | "job" | "hand-over" | "rec
  * Never called: it leads file tracers to `traced-files.ts`. Bundlers must not follow it, or they would bundle the
  * threads and their native addons. So package.json maps the name to this module under their conditions.
  */
-export function tracedFiles(): string {
+export function tracedFiles(): readonly string[] {
   const require = requireFrom(import.meta.url);
-  return require.resolve("#traced-files");
+  // Turbopack follows only the first form, and `@vercel/nft` only the second.
+  return [require.resolve("#traced-files"), fileURLToPath(new URL("./traced-files.js", import.meta.url))];
 }
 
 /**

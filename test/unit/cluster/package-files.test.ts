@@ -54,7 +54,8 @@ describe("what a thread starts from", () => {
 
 describe("what file tracers are shown", () => {
   it("is reached from the module that locates the package's files", () => {
-    expect(tracedFiles()).to.equal(join(built, "cluster/traced-files.js"));
+    const path = join(built, "cluster/traced-files.js");
+    expect(tracedFiles()).to.deep.equal([path, path]);
   });
 
   it("has the file that each thread starts from", () => {
