@@ -226,6 +226,11 @@ export class RunningNode implements BalsaNode {
     return this.#closing;
   }
 
+  /** While the process exits: the node stops voting and acknowledging at once. */
+  terminateNow(): void {
+    this.#threads.terminateNow();
+  }
+
   async crash(actor?: ActorName): Promise<void> {
     if (actor !== undefined) checkActor(actor);
     if (this.#closing === null && actor !== undefined) this.#threads.crash(actor);

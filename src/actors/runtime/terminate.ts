@@ -32,6 +32,12 @@ export async function terminateThread(worker: Worker): Promise<void> {
   await worker.terminate();
 }
 
+/** For a main thread that will not return to its event loop. The thread runs no more JavaScript after this. */
+export function terminateThreadNow(worker: Worker): void {
+  threads.get(worker)?.close(exitWaitMsMax);
+  void worker.terminate();
+}
+
 /** Terminates all threads. Returns false if one is still running after `waitMsMax`, blocked in a system call. */
 export async function terminateAllThreads(waitMsMax: number): Promise<boolean> {
   const ended = Promise.all([...threads.keys()].map(terminateThread));

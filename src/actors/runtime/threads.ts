@@ -24,7 +24,7 @@ import {
 } from "./context.ts";
 import { threadFlags } from "./exec-argv.ts";
 import { createCounterMemory, SharedCounters } from "./shared-counters.ts";
-import { registerThread, terminateThread } from "./terminate.ts";
+import { registerThread, terminateThread, terminateThreadNow } from "./terminate.ts";
 import {
   exposeOn,
   type Failure,
@@ -159,6 +159,11 @@ export class Threads {
     await Promise.all(actors.map((actor) => actor.exited));
     for (const actor of actors) for (const port of actor.ports) port.close();
     this.#ingressPort.close();
+  }
+
+  /** Like `terminate`, while the process exits. */
+  terminateNow(): void {
+    for (const { worker } of this.#actors.values()) terminateThreadNow(worker);
   }
 
   /** Ends one thread as if it had crashed. */

@@ -28,7 +28,7 @@ import { emptyRecord } from "./decide/instance.ts";
 import { DefaultLog } from "./default-log.ts";
 import { InstanceDirectory, type Owner } from "./directory.ts";
 import { PeerList } from "./discovery.ts";
-import { startExitThread } from "./hand-over/exit-thread.ts";
+import { startExit } from "./hand-over/exit.ts";
 import { onProcessEnd, type Participant } from "./hand-over/process-end.ts";
 import { Siblings } from "./hand-over/siblings.ts";
 import { Instance } from "./instance.ts";
@@ -66,6 +66,9 @@ export class AutoProcess implements Participant {
   #owner: Owner | null = null;
   #readyAtMs: number | null = null;
   #isAskedToStop = false;
+  /** Set when a signal is about to end the process. */
+  #isEnding = false;
+  #stopped: Promise<void> = Promise.resolve();
   #onReady: (owner: Owner) => void = () => undefined;
 
   private constructor(
@@ -117,6 +120,11 @@ export class AutoProcess implements Participant {
   async prepareExit(): Promise<void> {
     await this.#awaitNode();
     await this.#instance?.refreshList();
+    // The program's store needs the event loop. The client stays open, so that its calls do not fail meanwhile.
+    if (typeof this.#instance?.finalBackup()?.destination !== "object") return;
+    this.#isEnding = true;
+    this.#stop.abort();
+    await this.#stopped.catch(() => undefined);
   }
 
   startExit(): () => boolean {
@@ -130,8 +138,7 @@ export class AutoProcess implements Participant {
     };
     try {
       this.#siblings.withdraw();
-      const plan = this.#instance?.exitPlan() ?? null;
-      if (plan !== null) return startExitThread(plan, log);
+      if (this.#instance !== null) return startExit(this.#instance, log);
     } catch (cause) {
       log("error", `this instance could not hand over: ${messageOf(cause)}`);
     }
@@ -168,9 +175,10 @@ export class AutoProcess implements Participant {
       unsubscribe();
       endParticipation();
       this.#siblings.withdraw();
-      client?.close();
+      if (!this.#isEnding) client?.close();
       if (isTemporary) await removeDirectory(data);
     });
+    this.#stopped = stopped;
     const close = (): Promise<void> => {
       void this.#stopAfterTasks(client);
       return stopped;
@@ -289,6 +297,7 @@ export class AutoProcess implements Participant {
       list,
       credentials,
       siblings: this.#siblings,
+      backups: this.#checked.backups,
       nodeObstacle: this.#nodeObstacle,
       startedAtMs: this.#startedAtMs,
       readyAtMs: this.#readyAtMs,

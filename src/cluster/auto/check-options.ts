@@ -11,6 +11,7 @@ import { etcdListenOf, securedPorts } from "../options/addresses.ts";
 import { checkNodeOptions } from "../options/check-options.ts";
 import { describeValue } from "../options/expectation.ts";
 import type { StartOptions } from "../options/options.ts";
+import { type CheckedBackups, checkBackups } from "./backups/check-options.ts";
 import type { InstanceOptions } from "./decide/instance.ts";
 import { type PeerSource, peerSourceOf } from "./discovery.ts";
 import type { AutoOptions } from "./options.ts";
@@ -21,10 +22,11 @@ export interface CheckedOptions {
   /** Whether nothing names peers. The instance then lists only itself. */
   readonly isAlone?: boolean;
   readonly handOver: boolean;
+  readonly backups?: CheckedBackups | undefined;
   readonly node: StartOptions;
 }
 
-const ownNames = ["name", "peers", "expect", "dropAfter", "found", "standbys", "handOver"];
+const ownNames = ["name", "peers", "expect", "dropAfter", "found", "standbys", "handOver", "backups"];
 
 /** Throws a StartError that names the option. Undefined options count as omitted. */
 export function checkAutoOptions(options: AutoOptions): CheckedOptions {
@@ -45,6 +47,7 @@ export function checkAutoOptions(options: AutoOptions): CheckedOptions {
     standbys = 5,
     handOver = true,
     secret,
+    backups,
     ...others
   } = options;
   const node: StartOptions = { ...others, ...(secret !== undefined && { secret }) };
@@ -71,7 +74,8 @@ export function checkAutoOptions(options: AutoOptions): CheckedOptions {
       'with tokens: "required", auto needs a secret, or tls and peerTls: a new cluster has no token that its instances could use',
     );
   }
-  return { cluster: { name, expect, dropAfterMs, found, standbys }, peers: source, handOver, node };
+  const checked = { cluster: { name, expect, dropAfterMs, found, standbys }, peers: source, handOver, node };
+  return backups === undefined ? checked : { ...checked, backups: checkBackups(backups) };
 }
 
 /** Throws a StartError if one of the addresses is outside loopback, and the options leave a port open. */

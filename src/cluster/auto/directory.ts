@@ -5,6 +5,8 @@
  *     auto/                 locked by the process that runs the instance
  *     auto/instance.json    the record
  *     auto/owner.json       for other processes on this directory: where the instance and the members are
+ *     auto/restore/, auto/final/  the backup that a founding starts from, and the work on a final one
+ *     auto/restoring/       while a node's files are written from a backup
  *     auto/retiring/        while a node's files are moved aside
  *     auto/dropped-<time>/  the files of a dropped node, until its successor has caught up
  *     auto/replacing/, auto/replaced-<time>/  the same for a node whose cluster was replaced; its files stay
@@ -102,7 +104,21 @@ export class InstanceDirectory {
   async hasNode(): Promise<boolean> {
     for (const cause of ["dropped", "replaced"] as const)
       if (await isAccessible(this.#path(stagingFolders[cause]))) await this.retireNode(cause);
+    await this.#removeUnfinishedNode();
     return await this.#hasNodeFiles();
+  }
+
+  /** Calls `write`, which writes a node's files. Unless it finishes, they never count as a node. */
+  async createNode<Result>(write: () => Promise<Result>): Promise<Result> {
+    await this.#removeUnfinishedNode();
+    await makeDirectoryDurably(this.#path("restoring"));
+    const result = await write();
+    await removeDurably(this.#path("restoring"));
+    return result;
+  }
+
+  workPath(work: "restore" | "final"): string {
+    return this.#path(work);
   }
 
   /** Moves the files of the stopped node aside, and returns where they are. */
@@ -138,6 +154,12 @@ export class InstanceDirectory {
     await rm(`${file}.tmp`, { force: true });
     await writeFile(`${file}.tmp`, `${JSON.stringify(owner)}\n`, { mode: privateFileMode });
     await rename(`${file}.tmp`, file);
+  }
+
+  async #removeUnfinishedNode(): Promise<void> {
+    if (!(await isAccessible(this.#path("restoring")))) return;
+    for (const part of nodeParts) await removeDurably(join(this.root, part));
+    await removeDurably(this.#path("restoring"));
   }
 
   async #hasNodeFiles(): Promise<boolean> {

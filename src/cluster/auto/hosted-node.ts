@@ -14,7 +14,14 @@ import { type ManagedOptions, type MemberContact, type Observation, unobserved }
 import type { NodeOptions } from "../options/options.ts";
 import type { RunningNode } from "../running-node.ts";
 import { type NodeEnvironment, startNodeIn } from "../start-node-in.ts";
-import { assumedClusterVersion, type InstanceRecord, type NodeView } from "./decide/instance.ts";
+import {
+  type Action,
+  assumedClusterVersion,
+  type Founding,
+  type InstanceRecord,
+  type NodeIdentity,
+  type NodeView,
+} from "./decide/instance.ts";
 import type { InstanceDirectory } from "./directory.ts";
 
 export interface NodeHost {
@@ -67,6 +74,23 @@ export class HostedNode {
     this.isNew = creation !== undefined;
   }
 
+  /** A first voter. If `isRestored`, its files exist already. */
+  static founding(host: NodeHost, founding: Founding, identity: NodeIdentity, isRestored: boolean): HostedNode {
+    const { clusterId, expect, dropAfterMs } = founding;
+    const ids = { nodeId: identity.nodeId, clusterId };
+    if (isRestored) return new HostedNode(host, ids);
+    const voters = founding.voters.map(({ id: _id, round: _round, ...voter }) => voter);
+    const begin = { kind: "found", voters, policy: { expect, dropAfterMs } } as const;
+    return new HostedNode(host, ids, { identity: { clusterId, incarnation: identity.incarnation, begin } });
+  }
+
+  static joining(host: NodeHost, action: Extract<Action, { kind: "join" }>, url: string): HostedNode {
+    const { clusterId, asStandby, displaces } = action;
+    const { nodeId, incarnation } = action.identity;
+    const identity = { clusterId, incarnation, begin: { kind: "join", url, learner: false } } as const;
+    return new HostedNode(host, { nodeId, clusterId }, { identity, asStandby, displaces });
+  }
+
   /**
    * The node whose files are in the directory. If its identity is damaged, the watermark names it, and its start repairs
    * it. If both are lost, the node cannot return: its files are set aside, and the result is null.
@@ -91,6 +115,10 @@ export class HostedNode {
     const message = `${problem}. The node's files stay in ${await directory.retireNode()} until this instance votes again`;
     log({ level: "error", actor: "main", message, fields: {} });
     return null;
+  }
+
+  get running(): RunningNode | null {
+    return this.#running;
   }
 
   get isRunning(): boolean {

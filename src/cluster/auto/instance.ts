@@ -14,50 +14,36 @@ import { clusterVersionMax } from "../../storage/format/cluster-version.ts";
 import { RemovedError } from "../heal/lost-member.ts";
 import { isLoss, operatorErrorIn } from "../host/end-cause.ts";
 import { LocalAccess, newLocalToken } from "../host/local-access.ts";
-import type { NodeCredentials } from "../host/node-credentials.ts";
 import { isTestRunner } from "../host/process.ts";
 import { etcdListenOf, localUrl } from "../options/addresses.ts";
 import type { LogLine, NodeOptions } from "../options/options.ts";
 import type { NodeEnvironment } from "../start-node-in.ts";
+import { Backups, requireNoRestore } from "./backups/backups.ts";
+import { type FinalBackup, saveFinalBackup } from "./backups/final-backup.ts";
 import { twinOf } from "./decide/copies.ts";
 import { alarmOf, decide, statusOf } from "./decide/decide.ts";
 import type { DepartingNode } from "./decide/departure.ts";
-import { awaitsOtherVoters, votersMax } from "./decide/founding.ts";
-import type { Action, InstanceOptions, InstanceRecord, Poll, ProcessView, Situation } from "./decide/instance.ts";
+import { delayFounding, needsNode } from "./decide/founding.ts";
+import {
+  type Action,
+  type InstanceRecord,
+  type Poll,
+  type ProcessView,
+  type Situation,
+  votersMax,
+} from "./decide/instance.ts";
 import { slotReservedMs } from "./decide/slots.ts";
 import { latestStatus, listStableMs } from "./decide/survey.ts";
 import { clusterVersionLimit, versionError } from "./decide/versions.ts";
-import type { InstanceDirectory, Owner } from "./directory.ts";
-import type { PeerList } from "./discovery.ts";
 import { foundingLine } from "./founding-line.ts";
 import type { ExitPlan } from "./hand-over/exit-thread.ts";
 import { isOwnPoll, leave, type OwnProcess, pollOthers } from "./hand-over/leave.ts";
-import type { Siblings } from "./hand-over/siblings.ts";
 import { HostedNode, type NodeHost } from "./hosted-node.ts";
+import type { InstanceConfig } from "./instance-config.ts";
 import { Polls } from "./polls.ts";
 import { Recovery } from "./recovery/recovery.ts";
 import { StatusServer } from "./status-server.ts";
 import { WaitLog } from "./wait-log.ts";
-
-export interface InstanceConfig {
-  readonly cluster: InstanceOptions;
-  /** With all addresses. Each node replaces the id with its own. */
-  readonly options: NodeOptions;
-  readonly environment: NodeEnvironment;
-  readonly directory: InstanceDirectory;
-  /** The record that is on disk. */
-  readonly record: InstanceRecord;
-  readonly list: PeerList;
-  readonly credentials: NodeCredentials;
-  readonly siblings: Siblings;
-  /** Why this process cannot run a node; null if it can. */
-  readonly nodeObstacle: StartError | null;
-  /** When `auto` was called and when it resolved, by the wall clock. A process that takes over has resolved before. */
-  readonly startedAtMs: number;
-  readonly readyAtMs: number | null;
-  /** Called once, when `auto` may resolve. */
-  readonly onReady: (owner: Owner) => void;
-}
 
 /** After this long without a change, an instance that waits polls as slowly as a ready one. */
 const eagerMs = 5_000;
@@ -78,6 +64,7 @@ export class Instance implements NodeHost {
   readonly #polls: Polls;
   readonly #server: StatusServer;
   readonly #recovery: Recovery;
+  readonly #backups: Backups | null;
   readonly #waitLog = new WaitLog((text) => this.#log(this.#waitLevel, `waiting: ${text}`));
   readonly #versionLog = new WaitLog((text) => this.#log("error", text));
   readonly #alarmLog = new WaitLog((text) => this.#log("error", `alarm: ${text}`));
@@ -92,6 +79,7 @@ export class Instance implements NodeHost {
   #halt: { readonly message: string; readonly atMs: number } | null = null;
   #hasLoopEnded = false;
   #hasLeft = false;
+  #mayNeedFinalBackup = true;
   #hasStepped = false;
   readonly #startedAtMs = performance.now();
   #twinSeenAtMs: number | null = null;
@@ -131,6 +119,12 @@ export class Instance implements NodeHost {
       write: (record) => this.#write(record),
       log: (level, message) => this.#log(level, message),
     });
+    this.#backups = Backups.of(config, {
+      situation: () => this.#situation(),
+      node: () => this.#node,
+      log: (level, message) => this.#log(level, message),
+      onChange: () => this.#wake(),
+    });
   }
 
   get role(): "voter" | "client" {
@@ -158,6 +152,7 @@ export class Instance implements NodeHost {
     try {
       await this.#recovery.resume(this.#record);
       await this.#loadNode();
+      await this.#backups?.start();
       for (let failures = 0; !signal.aborted; ) {
         try {
           await this.#step(signal);
@@ -169,10 +164,12 @@ export class Instance implements NodeHost {
       }
       this.markClosing();
       this.#hasLoopEnded = true;
+      this.#backups?.stop();
       await this.#server.close();
       await this.#leave();
     } finally {
       this.#hasLeft = true;
+      this.#backups?.stop();
       this.#polls.close();
       await this.#server.close();
       await this.#node?.stop();
@@ -214,6 +211,13 @@ export class Instance implements NodeHost {
       nodeTokenFile: environment.nodeTokenFile,
       root: directory.root,
     };
+  }
+
+  /** The backup that is due if the node stops now as a member; null if none is. */
+  finalBackup(): FinalBackup | null {
+    const node = this.#node;
+    if (node === null || node.isStandby || this.#halt !== null || !this.#mayNeedFinalBackup) return null;
+    return this.#backups?.final(node) ?? null;
   }
 
   /** Reads the list once more. A function of the program cannot be awaited while the process exits. */
@@ -267,6 +271,7 @@ export class Instance implements NodeHost {
       this.#wake = resolve;
     });
     this.#node?.throwIfFailed();
+    await this.#backups?.refresh();
     const situation = this.#situation();
     this.#twinSeenAtMs = twinOf(situation) === undefined ? null : (this.#twinSeenAtMs ?? performance.now());
     const recovery = this.#recovery.decide(situation);
@@ -291,8 +296,9 @@ export class Instance implements NodeHost {
       case "write":
         return await this.#write(action.record);
       case "found":
+        return await this.#found(action);
       case "join":
-        return this.#createNode(action);
+        return this.#join(action);
       case "retire":
         return await this.#retire();
       case "halt":
@@ -344,6 +350,8 @@ export class Instance implements NodeHost {
       options: nowMs - this.#standbyFailedAtMs < standbyBackoffMs ? { ...cluster, standbys: 0 } : cluster,
       process: this.#process,
       ageMs: nowMs - this.#startedAtMs,
+      wallMs: Date.now(),
+      backups: this.#backups?.sight,
       twinAgeMs: nowMs - (this.#twinSeenAtMs ?? nowMs),
       record: this.#record,
       recordAgeMs: nowMs - this.#recordAtMs,
@@ -376,7 +384,7 @@ export class Instance implements NodeHost {
   #report(): InstanceReport {
     const situation = this.#situation();
     const report = {
-      status: { ...statusOf(situation), rejection: this.#recovery.rejection },
+      status: { ...statusOf(situation), rejection: this.#recovery.rejection, isBackingUp: this.#backups?.isBackingUp },
       alarm: alarmOf(situation),
       clusterVersionLimit: clusterVersionLimit(situation),
     };
@@ -416,27 +424,17 @@ export class Instance implements NodeHost {
     this.onChange();
   }
 
-  #createNode(action: Extract<Action, { kind: "found" | "join" }>): void {
-    const { nodeId, incarnation } = action.identity;
-    if (action.kind === "found") {
-      const { clusterId, expect, dropAfterMs } = action.founding;
-      const voters = action.founding.voters.map((voter) => ({
-        nodeId: voter.nodeId,
-        incarnation: voter.incarnation,
-        httpAddr: voter.httpAddr,
-        raftAddr: voter.raftAddr,
-      }));
-      const begin = { kind: "found", voters, policy: { expect, dropAfterMs } } as const;
-      this.#node = new HostedNode(this, { nodeId, clusterId }, { identity: { clusterId, incarnation, begin } });
-      const { level, message } = foundingLine(action.founding, nodeId);
-      this.#log(level, message);
-    } else {
-      const { clusterId, addresses, asStandby, displaces } = action;
-      const begin = { kind: "join", url: this.#polls.urlOf(addresses[0] ?? ""), learner: false } as const;
-      const identity = { clusterId, incarnation, begin };
-      this.#node = new HostedNode(this, { nodeId, clusterId }, { identity, asStandby, displaces });
-      this.#log("info", `joining the cluster ${clusterId} as ${nodeId}`);
-    }
+  async #found({ founding, identity }: Extract<Action, { kind: "found" }>): Promise<void> {
+    const { level, message } = foundingLine(founding, identity.nodeId);
+    this.#log(level, message);
+    if (this.#backups === null) requireNoRestore(founding);
+    const isRestored = (await this.#backups?.prepare(founding, identity.nodeId)) === true;
+    this.#node = HostedNode.founding(this, founding, identity, isRestored);
+  }
+
+  #join(action: Extract<Action, { kind: "join" }>): void {
+    this.#node = HostedNode.joining(this, action, this.#polls.urlOf(action.addresses[0] ?? ""));
+    this.#log("info", `joining the cluster ${action.clusterId} as ${action.identity.nodeId}`);
   }
 
   async #startNode(node: HostedNode, signal: AbortSignal): Promise<void> {
@@ -547,16 +545,17 @@ export class Instance implements NodeHost {
 
   async #leave(): Promise<void> {
     const [node, departing] = [this.#node, this.#departing()];
-    if (node === null || departing === null) return;
+    if (node === null) return;
     const { list, siblings } = this.#config;
-    const hasLeft = await leave(departing, {
-      node,
-      siblings,
-      poll: () => pollOthers(list, this.#polls, this.#own),
-      log: (level, message) => this.#log(level, message),
-    });
+    const poll = (): Promise<readonly Poll[]> => pollOthers(list, this.#polls, this.#own);
+    const log = this.#log.bind(this);
+    const outcome = departing === null ? "stays" : await leave(departing, { node, siblings, poll, log });
     this.#hasLeft = true;
-    if (hasLeft) await this.#retire();
+    this.#mayNeedFinalBackup = outcome === "stays";
+    if (outcome === "left") return await this.#retire();
+    const final = this.finalBackup();
+    if (final !== null) await saveFinalBackup(final);
+    this.#mayNeedFinalBackup = false;
   }
 
   get #own(): OwnProcess {
@@ -566,16 +565,4 @@ export class Instance implements NodeHost {
   #log(level: LogLine["level"], message: string): void {
     this.#config.options.log({ level, actor: "main", message, fields: {} });
   }
-}
-
-/** Whether an instance would have to run a node: to found a cluster, or because a voter's slot is free. */
-function needsNode({ record, polls }: Situation): boolean {
-  const statuses = polls.flatMap((poll) => ("status" in poll ? [poll.status] : []));
-  if (record.stage.kind === "settled") return statuses.some(({ node }) => (node?.freeSlots ?? 0) > 0);
-  return polls.every((poll) => !("isPending" in poll)) && statuses.every(({ stage }) => stage.kind !== "settled");
-}
-
-function delayFounding(action: Action, situation: Situation): Action {
-  const isDelayed = action.kind === "found" && awaitsOtherVoters(situation, action.founding);
-  return isDelayed ? { kind: "wait", reason: "the other voters have not seen the outcome of the founding" } : action;
 }

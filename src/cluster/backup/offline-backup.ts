@@ -11,9 +11,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { applyWholeLog } from "../../actors/raft/whole-log.ts";
 import { LostDataError, StartError, StorageError } from "../../base/errors/balsa-error.ts";
+import type { ReadView } from "../../kv/state-view.ts";
+import type { Configuration } from "../../raft/types.ts";
 import type { VerifiedBackup } from "../../storage/backup/backup-file.ts";
 import { backupChunks } from "../../storage/backup/chunks.ts";
-import { readIdentity, recoveryPathOf, resolveLayout } from "../../storage/directory/data-directory.ts";
+import {
+  type DirectoryIdentity,
+  readIdentity,
+  recoveryPathOf,
+  resolveLayout,
+} from "../../storage/directory/data-directory.ts";
 import { copyPart, errorCode } from "../../storage/disk/files.ts";
 import { restoreLostIdentity } from "../../storage/log/lost-identity.ts";
 import { readRecord } from "../heal/record.ts";
@@ -38,7 +45,7 @@ export interface OfflineBackup extends VerifiedBackup {
   readonly loss: string | null;
 }
 
-const copiedParts = ["identity.json", "begun", "watermark", "log", "state", "snapshots"];
+export const copiedParts: readonly string[] = ["identity.json", "begun", "watermark", "log", "state", "snapshots"];
 
 /**
  * Saves the state with every entry of the log applied. A stopped node cannot tell which of its last entries are committed,
@@ -74,30 +81,52 @@ async function copyNode(root: string, copy: string, signal: AbortSignal): Promis
 
 async function saveCopy(copy: string, options: OfflineBackupOptions): Promise<OfflineBackup> {
   const { data, path, withTokens, signal } = options;
+  const onBytes = (bytes: number): void => {
+    signal.throwIfAborted();
+    options.onBytes(bytes);
+  };
+  return await withWholeState(copy, data, async ({ identity, view, loss }) => {
+    if (view.appliedIndex === 0) throw new StartError(`${data} holds no data: ${loss ?? "its log is empty"}`);
+    const pieces = backupChunks(view, { clusterId: identity.clusterId, withTokens });
+    return { ...(await saveBackup(path, async () => pieces, onBytes)), loss };
+  });
+}
+
+/** A node's state with its whole log applied. */
+export interface WholeState {
+  readonly identity: DirectoryIdentity;
+  readonly view: ReadView;
+  readonly configuration: Configuration;
+  /** The term of the last entry; 0 if the log is damaged. */
+  readonly lastTerm: number;
+  /** Why only the applied state is there. Null if the log is intact. */
+  readonly loss: string | null;
+}
+
+/** Changes `copy`, the real path of a copy of the directory `data`. */
+export async function withWholeState<Result>(
+  copy: string,
+  data: string,
+  work: (state: WholeState) => Promise<Result>,
+): Promise<Result> {
   await restoreLostIdentity(copy);
   const identity = await readIdentity(copy);
   if (identity === null) throw new StartError(`${data} holds no node: identity.json is missing`);
   const { logDirectory, watermarkFile, stateDirectory, snapshotDirectory } = await resolveLayout(copy, identity);
   const { historyBytesMax } = defaults;
   const storeConfig = { identity, stateDirectory, snapshotDirectory, logDirectory, origin: 0, historyBytesMax };
-  const onBytes = (bytes: number): void => {
-    signal.throwIfAborted();
-    options.onBytes(bytes);
-  };
-  const saveWith = (log: InlineLog | null, loss: string | null): Promise<OfflineBackup> =>
+  const workWith = (log: InlineLog | null, loss: string | null): Promise<Result> =>
     withInlineStore(storeConfig, async (store) => {
-      if (log !== null) await applyWholeLog(log, store);
-      return await store.withReadView(async (view) => {
-        if (view.appliedIndex === 0) throw new StartError(`${data} holds no data: ${loss ?? "its log is empty"}`);
-        const pieces = backupChunks(view, { clusterId: identity.clusterId, withTokens });
-        return { ...(await saveBackup(path, async () => pieces, onBytes)), loss };
-      });
+      const configurations = log === null ? [] : await applyWholeLog(log, store);
+      const configuration = configurations.at(-1) ?? store.opened.configuration;
+      const lastTerm = log?.opened.termRuns.at(-1)?.term ?? log?.opened.logStart.term ?? 0;
+      return await store.withReadView((view) => work({ identity, view, configuration, lastTerm, loss }));
     });
   try {
     const logConfig = { identity, dataDirectory: copy, directory: logDirectory, watermarkFile };
-    return await withInlineLog(logConfig, (log) => saveWith(log, null));
+    return await withInlineLog(logConfig, (log) => workWith(log, null));
   } catch (cause) {
     if (!(cause instanceof LostDataError)) throw cause;
-    return await saveWith(null, cause.message.replaceAll(copy, data));
+    return await workWith(null, cause.message.replaceAll(copy, data));
   }
 }

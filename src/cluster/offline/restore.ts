@@ -88,14 +88,14 @@ export function restoredFrom({ verified, meta, tokens }: ScannedBackup, newClust
 }
 
 /**
- * Writes the log and the snapshot of a cluster whose only member is `identity`. The caller writes the identity
- * afterwards.
+ * Writes the log and the snapshot of a cluster whose only member is `identity`, unless `overrides` names others. The
+ * caller writes the identity afterwards.
  */
 export async function fillFromBackup(
   directory: DataDirectory,
   survey: ScannedBackup,
   identity: DirectoryIdentity,
-  revocations: Revocations = {},
+  overrides: Partial<Configuration> = {},
 ): Promise<void> {
   const { nodeId, incarnation } = identity;
   // The node announces its addresses when it starts.
@@ -108,7 +108,7 @@ export async function fillFromBackup(
     autoLeave: false,
     members: { [nodeId]: member },
     ...(survey.clusterVersion > 1 ? { level: survey.clusterVersion } : {}),
-    ...revocations,
+    ...overrides,
   };
   const jobs = new PoolJobs(threadEntry("job").href);
   try {

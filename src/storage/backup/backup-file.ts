@@ -3,6 +3,7 @@
  * Reads a backup file from start to end, one block at a time, and verifies everything that it reads.
  */
 
+import { isNodeId } from "../../base/address/node-id.ts";
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
 import { CodecError } from "../../base/cbor/codec-error.ts";
 import { defaultCodecLimits } from "../../base/cbor/well-formed.ts";
@@ -75,6 +76,7 @@ export class BackupFile {
   async *blocks(): AsyncGenerator<BackupBlock, BackupTotals, void> {
     const source = this.#source;
     let [keys, leases] = [0, 0];
+    let revoked: readonly string[] | undefined;
     for (;;) {
       const at = source.offset;
       const digest = source.digest();
@@ -95,6 +97,8 @@ export class BackupFile {
           kind: "settings",
           settings: list.map((item) => metadataItemOf(item) ?? fail(blockError("holds an invalid metadata item"))),
         };
+      } else if (kind === blockKinds.revoked) {
+        revoked = list.map((id) => (isNodeId(id) ? id : fail(blockError("holds an invalid node id"))));
       } else {
         const [expectedKeys, expectedLeases, expectedDigest] = list;
         if (expectedKeys !== keys || expectedLeases !== leases)
@@ -104,7 +108,7 @@ export class BackupFile {
         if (!isBytes(expectedDigest) || !digest.equals(expectedDigest))
           throw blockError("has a checksum that does not match the file");
         await readTrailer(source);
-        return { keys, leases };
+        return { keys, leases, ...(revoked && { revoked }) };
       }
     }
   }

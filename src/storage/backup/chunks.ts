@@ -21,28 +21,32 @@ export interface BackupSource {
   readonly clusterId: string;
   /** Whether to include tokens. They are optional, because a backup is often restored by someone else. */
   readonly withTokens: boolean;
+  /** The ids of revoked nodes. */
+  readonly revoked?: readonly string[] | undefined;
 }
 
 /** Yields the whole file in chunks. Call it as soon as the view is open, because it reads `metadata`. */
 export function backupChunks(
   view: ReadView,
-  { clusterId, withTokens }: BackupSource,
+  { clusterId, withTokens, revoked = [] }: BackupSource,
 ): AsyncGenerator<Buffer, void, void> {
   // A restored cluster has other members, so their URLs are left out.
   const metadataItems = view
     .metadata()
     .filter(({ space }) => space !== "clientUrls" && (withTokens || space !== "tokens"));
-  return chunksOf(view, clusterId, metadataItems);
+  return chunksOf(view, clusterId, metadataItems, revoked);
 }
 
 async function* chunksOf(
   view: ReadView,
   clusterId: string,
   metadataItems: ReturnType<ReadView["metadata"]>,
+  revoked: readonly string[],
 ): AsyncGenerator<Buffer, void, void> {
   const encoder = new BackupEncoder();
   const { revision, appliedIndex } = view;
-  const version = await formatVersionOf(view, metadataItems.length > 0);
+  const version =
+    revoked.length > 0 ? formatVersions.withRevoked : await formatVersionOf(view, metadataItems.length > 0);
   yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, version);
   const cursor = view.range({ range: everything, order: "asc", revision, values: true });
   try {
@@ -63,6 +67,7 @@ async function* chunksOf(
   }
   for (let at = 0; at < metadataItems.length; at += metadataItemsPerBlock)
     yield encoder.metadata(metadataItems.slice(at, at + metadataItemsPerBlock));
+  if (revoked.length > 0) yield encoder.revoked(revoked);
   yield encoder.end();
 }
 

@@ -19,7 +19,7 @@ import {
   magicPrefix,
 } from "./format.ts";
 
-/** Call its methods in file order: `head` once; `keys`, `leases` and `metadata` for each block; `end` once. */
+/** Call its methods in file order: `head` once; `keys`, `leases` and `metadata` for each block; `revoked` and `end` once. */
 export class BackupEncoder {
   readonly #fileHash = createHash("sha256");
   #keys = 0;
@@ -56,6 +56,10 @@ export class BackupEncoder {
       blockKinds.metadata,
       metadata.map(({ space, name, value }) => [metadataSpaceCodes[space], name, value]),
     );
+  }
+
+  revoked(nodeIds: readonly string[]): Buffer {
+    return this.#block(blockKinds.revoked, nodeIds);
   }
 
   end(): Buffer {

@@ -15,6 +15,7 @@
  * | `l` | a list of leases, ascending, after all keys: `[lease, time to live in ms, whether it was granted with a put]`
  * |
  * | `s` | cluster metadata, after all leases: `[kind, name, document]`; kind 1: tokens, 2: cache groups |
+ * | `r` | the ids of revoked nodes, after the metadata; only in a final backup of `auto` |
  * | `e` | the end: `[keys, leases, sha-256 of all bytes before this block]` |
  *
  * A lease id outside 0 to 2^53 - 1 is 8 bytes (`leaseIdToWire`), and sorts by them.
@@ -50,12 +51,20 @@ export interface BackupLease {
 export interface BackupTotals {
   readonly keys: number;
   readonly leases: number;
+  /** The ids of revoked nodes, if the backup has any. */
+  readonly revoked?: readonly string[];
 }
 
 /** A backup has the lowest version that can hold its content, so that earlier builds can read as many as possible. */
-export const formatVersions = { plain: 1, withMetadata: 2, withExpiry: 3, withWideLeaseIds: 4 } as const;
+export const formatVersions = {
+  plain: 1,
+  withMetadata: 2,
+  withExpiry: 3,
+  withWideLeaseIds: 4,
+  withRevoked: 5,
+} as const;
 export const magicPrefix = "balsa backup ";
-export const blockKinds = { keys: 0x6b, leases: 0x6c, metadata: 0x73, end: 0x65 } as const;
+export const blockKinds = { keys: 0x6b, leases: 0x6c, metadata: 0x73, revoked: 0x72, end: 0x65 } as const;
 export const blockHeadBytes = 9;
 /** Bounds what a damaged length makes a reader allocate. A block ends with the first key above 64 KiB; a value has 8 MiB at most. */
 export const payloadBytesMax: number = 64 * 1024 * 1024;

@@ -111,8 +111,8 @@ export async function scanBackup(
   input: BackupInput,
   withTokens: boolean,
   onRead: (file: BackupFile) => void,
+  nowMs: number = Date.now(),
 ): Promise<ScannedBackup> {
-  const nowMs = Date.now();
   const renumbering = new Renumbering(await readBackupHeader(input), nowMs);
   const found: PlainMetadataItem[] = [];
   let stateHash = 0;

@@ -177,6 +177,7 @@ export class Host {
       options: { name: "app", expect, dropAfterMs: 4_000, found: true, standbys: 0, ...this.#addresses },
       process: { processId: this.#processId, mode: "staying", startedAtMs: 0, readyAtMs: null, clusterVersionMax: 9 },
       ageMs: nowMs - this.#recordAtMs,
+      wallMs: nowMs,
       twinAgeMs: 0,
       record: this.record,
       recordAgeMs: nowMs - this.#recordAtMs,

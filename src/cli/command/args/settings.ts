@@ -272,6 +272,11 @@ export const serveSettings: readonly Setting[] = [
     help: "with --backup-dir: how many backups to keep; older ones are removed",
   },
   { name: "backup-tokens", type: "boolean", help: "with --backup-dir: include tokens, but not their secrets" },
+  {
+    name: "backup-restore",
+    type: "boolean",
+    help: "with --auto and --backup-dir: start a new cluster from the last backup",
+  },
   noUi,
   leaseReads,
   logLevel,

@@ -28,7 +28,9 @@ export function nodeOptionsOf(
   log: (line: LogLine) => void,
   secret?: readonly string[],
 ): NodeOptions {
-  const automatic = ["expect", "drop-after", "standbys", "no-found"].find((name) => isSet(settings, name));
+  const automatic = ["expect", "drop-after", "standbys", "no-found", "backup-restore"].find((name) =>
+    isSet(settings, name),
+  );
   if (automatic !== undefined) throw new UsageError(`--${automatic} can only be used with --auto`);
   const id = requiredId(settings);
   const data = settings.requiredText(settingNamed("data"));
@@ -98,7 +100,16 @@ export function autoOptionsOf(
     insecure: settings.switch("insecure"),
     ...securityOf(settings, log, secret),
     ...commonOptionsOf(settings, log),
+    ...restoreOf(settings),
   };
+}
+
+function restoreOf(settings: Settings): Pick<NodeOptions, "backups"> {
+  if (!settings.switch("backup-restore")) return {};
+  const { backups } = backupsOf(settings);
+  if (backups === undefined) throw new UsageError("--backup-restore needs --backup-dir");
+  const restoring = { ...backups, restore: true };
+  return { backups: restoring };
 }
 
 /** A switch that is `false` in a variable or a config file counts as unset. */

@@ -4,7 +4,7 @@
  */
 
 import { decideAboutTwin } from "./copies.ts";
-import { decideEmpty, decidePromised, votersMax, write } from "./founding.ts";
+import { decideEmpty, decidePromised, write } from "./founding.ts";
 import {
   type Action,
   type Expect,
@@ -13,8 +13,10 @@ import {
   type NodeView,
   type Settled,
   type Situation,
+  votersMax,
 } from "./instance.ts";
 import { awaitedResilience } from "./resilience.ts";
+import { recoveredLineage } from "./restore.ts";
 import { awaitedStandbys, entryPoints, isSeekingSlot, slotFor } from "./slots.ts";
 import { addressOf, candidatesOf, describePolls, peersOf } from "./survey.ts";
 
@@ -48,7 +50,9 @@ export function statusOf(situation: Situation): InstanceStatus {
   const node = shownNode(situation);
   const { expect, httpAddr, raftAddr } = situation.options;
   const [candidates, wantsSlot] = [candidatesOf(situation), isSeekingSlot(situation)];
-  return { name, id, round, stage, expect, httpAddr, raftAddr, candidates, wantsSlot, node, ...situation.process };
+  const backups = stage.kind === "settled" ? undefined : situation.backups;
+  const shown = { name, id, round, stage, expect, httpAddr, raftAddr, candidates, wantsSlot, node };
+  return { ...shown, ...(backups && { backups }), ...situation.process };
 }
 
 /** A closing voter shows its slot as free, because an instance of release 0.3 looks at nothing else. */
@@ -85,6 +89,7 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
       replaces,
       founding: null,
       hadNode: true,
+      ...(stage.kind === "settled" && { lineage: recoveredLineage(stage.lineage, situation.wallMs) }),
     });
   }
   if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });

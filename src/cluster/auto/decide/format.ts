@@ -7,16 +7,20 @@
 import { parseDialledAddress } from "../../../base/address/address.ts";
 import { isNodeId } from "../../../base/address/node-id.ts";
 import { parseJsonText } from "../../../base/json/parse.ts";
+import { parseBackupName } from "./backup-name.ts";
 import type {
+  BackupSight,
   Founding,
   FoundingVoter,
   InstanceRecord,
   InstanceStatus,
+  Lineage,
   LogEnd,
   NodeView,
   Participant,
   Promised,
   Rejection,
+  Restore,
   Settled,
   Stage,
   Vote,
@@ -107,6 +111,15 @@ const participant = { id: randomId, round: count };
 
 const logEnd = objectOf<LogEnd>({ nodeId, term: count, index: count, voters: listOf(nodeId) });
 
+const anyText = textThat("a text", () => true);
+const backupName = textThat("the name of a backup", (name) => parseBackupName(name) !== null);
+
+const lineage = objectOf<Lineage>({
+  line: count,
+  generation: count,
+  restore: optional(objectOf<Restore>({ backup: nullable(backupName), isComplete: flag, startMs: count })),
+});
+
 const foundingFields = objectOf<Founding>({
   clusterId: randomId,
   voters: listOf(
@@ -115,12 +128,15 @@ const foundingFields = objectOf<Founding>({
   clients: listOf(objectOf<Participant>(participant)),
   expect,
   dropAfterMs: duration,
+  lineage: optional(lineage),
 });
 
 function founding(value: unknown, path: string): Founding {
   const parsed = foundingFields(value, path);
   const ids = [...parsed.voters, ...parsed.clients].map(({ id }) => id);
-  if (parsed.voters.length < parsed.expect) throw new RangeError(`${path} must have at least ${parsed.expect} voters`);
+  // Only those that see the backup can load it.
+  const votersMin = (parsed.lineage?.restore?.backup ?? null) === null ? parsed.expect : 1;
+  if (parsed.voters.length < votersMin) throw new RangeError(`${path} must have at least ${votersMin} voters`);
   if (new Set(ids).size < ids.length) throw new RangeError(`${path} must name each instance once`);
   return parsed;
 }
@@ -141,6 +157,7 @@ const stages: { readonly [Kind in Stage["kind"]]: Parser<Stage> } = {
     founding: nullable(founding),
     hadNode: flag,
     stop: optional(objectOf<VotingStop>({ attempts: listOf(objectOf<Participant>(participant)), logEnd })),
+    lineage: optional(lineage),
   }),
 };
 
@@ -158,7 +175,16 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
   raftAddr: address,
   candidates: nullable(listOf(objectOf<Participant>(participant))),
   wantsSlot: flag,
-  rejection: optional(objectOf<Rejection>({ count, reason: textThat("a text", () => true) })),
+  rejection: optional(objectOf<Rejection>({ count, reason: anyText })),
+  backups: optional(
+    objectOf<BackupSight>({
+      names: listOf(backupName),
+      obstacle: nullable(anyText),
+      verified: nullable(backupName),
+      hasWaited: flag,
+    }),
+  ),
+  isBackingUp: optional(flag),
   processId: withDefault(randomId, ""),
   mode: withDefault(oneOf("staying", "closing", "clientOnly", "halted"), "staying"),
   startedAtMs: withDefault(count, 0),

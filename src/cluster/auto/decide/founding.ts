@@ -14,10 +14,10 @@ import {
   type Promised,
   type Situation,
   type Vote,
+  votersMax,
 } from "./instance.ts";
+import { acceptsOrigin, foundedLineage, type RestorePlan, restorePlan } from "./restore.ts";
 import { addressOf, byId, candidatesOf, describePolls, obstacleToFounding, peersOf } from "./survey.ts";
-
-export const votersMax = 5;
 
 /** How long a voter keeps showing the outcome to the others before it starts its node. */
 const outcomeShownMs = 500;
@@ -35,15 +35,18 @@ export function decideEmpty(situation: Situation): Action {
   const offer = peers
     .flatMap(({ stage }) => (stage.kind === "promised" ? [stage.founding] : []))
     .find((founding) => roundIn(founding, record) === record.round);
-  if (offer !== undefined)
-    return sameIds(candidates, participantsOf(offer)) ? promise(record, offer) : nextRound(record);
+  if (offer !== undefined) {
+    const isAcceptable = sameIds(candidates, participantsOf(offer)) && acceptsOrigin(situation, offer);
+    return isAcceptable ? promise(record, offer) : nextRound(record);
+  }
   if (candidates === null) return { kind: "wait", reason: obstacleToFounding(situation) ?? describePolls(situation) };
   for (const peer of peers) {
     const delay = delayBy(peer, candidates);
     if (delay !== null)
       return { kind: "wait", reason: `${describePolls(situation)}; ${addressOf(situation, peer)} ${delay}` };
   }
-  if (candidates[0]?.id === record.id) return promise(record, proposal(situation, peers));
+  const plan = situation.backups === undefined ? null : restorePlan(situation, peers);
+  if ((plan?.holders[0] ?? candidates[0]?.id) === record.id) return promise(record, proposal(situation, peers, plan));
   return { kind: "wait", reason: `${describePolls(situation)}; one of them is about to propose a new cluster` };
 }
 
@@ -56,20 +59,23 @@ function delayBy(peer: InstanceStatus, candidates: readonly Participant[]): stri
   return isCurrent ? null : "has not noticed yet that the last founding failed";
 }
 
-function proposal({ options, record, unusedId }: Situation, peers: readonly InstanceStatus[]): Founding {
+function proposal(situation: Situation, peers: readonly InstanceStatus[], plan: RestorePlan | null): Founding {
+  const { options, record, unusedId } = situation;
   const all = [{ ...options, ...record }, ...peers.toSorted(byId)];
+  const voters = plan === null ? all.slice(0, votersMax) : all.filter(({ id }) => plan.holders.includes(id));
   return {
     clusterId: unusedId,
-    voters: all.slice(0, votersMax).map(({ id, round, httpAddr, raftAddr }) => ({
+    voters: voters.map(({ id, round, httpAddr, raftAddr }) => ({
       id,
       round,
       ...identityOf({ id, round }),
       httpAddr,
       raftAddr,
     })),
-    clients: all.slice(votersMax).map(({ id, round }) => ({ id, round })),
+    clients: all.filter((each) => !voters.includes(each)).map(({ id, round }) => ({ id, round })),
     expect: options.expect,
     dropAfterMs: options.dropAfterMs,
+    lineage: foundedLineage(situation, plan),
   };
 }
 
@@ -165,9 +171,10 @@ function promise(record: InstanceRecord, founding: Founding): Action {
 }
 
 function settle(record: InstanceRecord, founding: Founding): Action {
-  const { clusterId, expect } = founding;
+  const { clusterId, expect, lineage } = founding;
   const toStore = positionOf(founding, record.id) >= 0 ? founding : null;
-  return write(record, { kind: "settled", clusterId, expect, replaces: null, founding: toStore, hadNode: false });
+  const stage = { kind: "settled", clusterId, expect, replaces: null, founding: toStore, hadNode: false } as const;
+  return write(record, { ...stage, ...(lineage && { lineage }) });
 }
 
 /** Leaves or declines every founding that names the current round. */
@@ -202,4 +209,16 @@ function votesOf(voters: readonly Promised[]): Vote[] {
 
 function sameIds(some: readonly Participant[] | null, others: readonly Participant[]): boolean {
   return some?.length === others.length && some.every(({ id }) => others.some((other) => other.id === id));
+}
+
+/** Whether an instance would have to run a node: to found a cluster, or because a voter's slot is free. */
+export function needsNode({ record, polls }: Situation): boolean {
+  const statuses = polls.flatMap((poll) => ("status" in poll ? [poll.status] : []));
+  if (record.stage.kind === "settled") return statuses.some(({ node }) => (node?.freeSlots ?? 0) > 0);
+  return polls.every((poll) => !("isPending" in poll)) && statuses.every(({ stage }) => stage.kind !== "settled");
+}
+
+export function delayFounding(action: Action, situation: Situation): Action {
+  const isDelayed = action.kind === "found" && awaitsOtherVoters(situation, action.founding);
+  return isDelayed ? { kind: "wait", reason: "the other voters have not seen the outcome of the founding" } : action;
 }

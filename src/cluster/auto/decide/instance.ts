@@ -6,6 +6,39 @@
 
 export type Expect = 1 | 3 | 5;
 
+export const votersMax = 5;
+
+/** Where a cluster stands among those of its name. It orders their backups. Absent if release 0.3 founded it. */
+export interface Lineage {
+  /** The generation of the empty cluster that this one descends from, through restores and recoveries. */
+  readonly line: number;
+  /** Rises with each founding and recovery. */
+  readonly generation: number;
+  /** Set if it was founded with `restore`. */
+  readonly restore?: Restore;
+}
+
+export interface Restore {
+  /** The file that the cluster starts from; null if there was none. */
+  readonly backup: string | null;
+  /** Whether a majority of the last voters had saved a final backup. */
+  readonly isComplete: boolean;
+  /** The proposer's wall clock, from which all voters derive the first revision. */
+  readonly startMs: number;
+}
+
+/** What an instance with `restore` sees in its destination, until it has a cluster. */
+export interface BackupSight {
+  /** The most advanced backup, and the final backups of its cluster. */
+  readonly names: readonly string[];
+  /** Why the instance can neither restore nor start empty. It follows the address: "cannot list the backups". */
+  readonly obstacle: string | null;
+  /** The backup of which the instance has a verified copy. */
+  readonly verified: string | null;
+  /** Whether the listing started after the time that late uploads get. */
+  readonly hasWaited: boolean;
+}
+
 /** An instance in one of its rounds. */
 export interface Participant {
   readonly id: string;
@@ -27,6 +60,7 @@ export interface Founding {
   readonly clients: readonly Participant[];
   readonly expect: Expect;
   readonly dropAfterMs: number;
+  readonly lineage?: Lineage;
 }
 
 export interface Vote {
@@ -56,6 +90,7 @@ export interface Settled {
   readonly hadNode: boolean;
   /** Set while the node must not run, because its cluster may be replaced. */
   readonly stop?: VotingStop;
+  readonly lineage?: Lineage;
 }
 
 /** The last entry of a node's log, and the ids of the voters as of that entry. */
@@ -146,6 +181,9 @@ export interface InstanceStatus extends InstanceRecord, ProcessView {
   /** Whether it is about to take a free slot, if there is one. */
   readonly wantsSlot: boolean;
   readonly rejection?: Rejection;
+  readonly backups?: BackupSight;
+  /** Set while it writes a periodic backup. */
+  readonly isBackingUp?: boolean | undefined;
   readonly node: NodeView | null;
 }
 
@@ -180,6 +218,10 @@ export interface Situation {
   readonly process: ProcessView;
   /** The time since the instance started. */
   readonly ageMs: number;
+  /** The wall clock. */
+  readonly wallMs: number;
+  /** Undefined without `restore`. */
+  readonly backups?: BackupSight | undefined;
   /** The record that is on disk. */
   readonly record: InstanceRecord;
   /** The time since the record was written or the process started, whichever is shorter. */

@@ -6,8 +6,8 @@
  * counts only if it has itself responded to this process.
  */
 
-import { votersMax } from "./founding.ts";
 import type { Situation } from "./instance.ts";
+import { votersMax } from "./instance.ts";
 import { describePolls, nodesOf } from "./survey.ts";
 
 /** Why a newcomer is not ready yet, or null. */

@@ -4,8 +4,7 @@
  * decides on admission. These rules only keep many instances from starting a node for one slot.
  */
 
-import { votersMax } from "./founding.ts";
-import { type InstanceStatus, type Situation, standbyClusterVersion } from "./instance.ts";
+import { type InstanceStatus, type Situation, standbyClusterVersion, votersMax } from "./instance.ts";
 import { type HostingPeer, nodesOf, processesOf } from "./survey.ts";
 import { clusterVersionLimit } from "./versions.ts";
 

@@ -4,6 +4,7 @@
  */
 
 import type { InstanceStatus, NodeView, Participant, Poll, Situation } from "./instance.ts";
+import { obstacleToRestore } from "./restore.ts";
 
 /** How long a list that can change must be unchanged before a founding. */
 export const listStableMs = 2_000;
@@ -62,8 +63,15 @@ export function byId(a: Participant, b: Participant): number {
   return a.id < b.id ? -1 : 1;
 }
 
-/** Why the list allows no founding, or null if it does. */
+/** Why the list or the backups allow no founding, or null if they do. */
 export function obstacleToFounding(situation: Situation): string | null {
+  const inList = obstacleInList(situation);
+  if (inList !== null) return inList;
+  const inBackups = obstacleToRestore(situation, peersOf(situation));
+  return inBackups === null ? null : `${describePolls(situation)}; ${inBackups}`;
+}
+
+export function obstacleInList(situation: Situation): string | null {
   const { options, record, polls, listAgeMs } = situation;
   if (polls.length === 0) return "the list of peers is empty";
   const because = (reason: string): string => `${describePolls(situation)}; ${reason}`;

@@ -15,7 +15,7 @@ import { threadEntry } from "../../package-files.ts";
 import type { DepartingNode } from "../decide/departure.ts";
 import type { Poll } from "../decide/instance.ts";
 import type { DnsSource } from "../discovery.ts";
-import type { OwnProcess } from "./leave.ts";
+import type { LeaveOutcome, OwnProcess } from "./leave.ts";
 
 /** Everything that the thread knows about the instance. Plain data. */
 export interface ExitPlan {
@@ -40,7 +40,8 @@ export interface ExitThreadData extends ExitPlan {
 }
 
 export type ExitThreadMessage =
-  | { readonly kind: "started" | "done" }
+  | { readonly kind: "started" }
+  | { readonly kind: "done"; readonly outcome: LeaveOutcome }
   | { readonly kind: "log"; readonly level: LogLine["level"]; readonly message: string };
 
 /** A blocked main thread cannot learn that a thread has failed to load, except by its silence. */
@@ -48,11 +49,11 @@ const startMsMax = 10_000;
 /** Covers the checks before and after the wait for the removal. */
 const slackMs = 5_000;
 
-/** Starts the hand-over. Returns a function that never blocks, logs what has happened, and tells whether it has ended. */
+/** Starts the hand-over. Returns a function that never blocks, logs what has happened, and gives null until the end. */
 export function startExitThread(
   plan: ExitPlan,
   log: (level: LogLine["level"], message: string) => void,
-): () => boolean {
+): () => LeaveOutcome | null {
   const { port1, port2 } = new MessageChannel();
   const workerData: ExitThreadData = { ...plan, dnsServers: dns.getServers(), port: port2 };
   const options = {
@@ -66,15 +67,15 @@ export function startExitThread(
   return () => {
     for (let next = receiveMessageOnPort(port1); next !== undefined; next = receiveMessageOnPort(port1)) {
       const message = next.message as ExitThreadMessage;
-      if (message.kind === "done") return true;
+      if (message.kind === "done") return message.outcome;
       if (message.kind === "log") log(message.level, message.message);
       else deadlineMs = performance.now() + leaveMsMax + slackMs;
     }
-    if (performance.now() < deadlineMs) return false;
+    if (performance.now() < deadlineMs) return null;
     log(
       "error",
       `${plan.departing.nodeId} may still be a member: the thread that hands over its vote does not respond`,
     );
-    return true;
+    return "stays";
   };
 }

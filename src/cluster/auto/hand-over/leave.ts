@@ -47,13 +47,16 @@ export async function pollOthers(list: PeerList, polls: Polls, own: OwnProcess):
   return polls.of(list.addresses).filter((poll) => !isOwnPoll(poll, own));
 }
 
-/** Resolves with true once the node's removal is committed, and with false if it stays a member. Logs the outcome. */
-export async function leave(departing: DepartingNode, dependencies: LeaveDependencies): Promise<boolean> {
+/** `left`: the node's removal is committed. `passedOn`: another process runs it next. `stays`: it stops as a member. */
+export type LeaveOutcome = "left" | "passedOn" | "stays";
+
+/** Logs the outcome. */
+export async function leave(departing: DepartingNode, dependencies: LeaveDependencies): Promise<LeaveOutcome> {
   const { node, siblings, log } = dependencies;
   const { nodeId } = departing;
   if (await siblings.passOn()) {
     log("info", `${nodeId} stays a member: another process takes over its directory`);
-    return false;
+    return "passedOn";
   }
   const departure = new Departure(departing);
   const { reason, polls, hadSuccessor } = await awaitRemoval(departure, dependencies);
@@ -67,7 +70,7 @@ export async function leave(departing: DepartingNode, dependencies: LeaveDepende
         "directory, or run `balsa recover --endpoints URL` with the URL of a remaining voter",
     );
   } else log("info", `${nodeId} stays a member: ${reason}`);
-  return reason === null;
+  return reason === null ? "left" : "stays";
 }
 
 interface Outcome {

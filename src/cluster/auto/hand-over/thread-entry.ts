@@ -13,7 +13,7 @@ import { NodeCalls } from "../../join/node-calls.ts";
 import { PeerList } from "../discovery.ts";
 import { Polls } from "../polls.ts";
 import type { ExitThreadData, ExitThreadMessage } from "./exit-thread.ts";
-import { type LeaveDependencies, leave, pollOthers } from "./leave.ts";
+import { type LeaveDependencies, type LeaveOutcome, leave, pollOthers } from "./leave.ts";
 import { Siblings } from "./siblings.ts";
 
 const data = workerData as ExitThreadData;
@@ -22,7 +22,7 @@ function post(message: ExitThreadMessage): void {
   data.port.postMessage(message);
 }
 
-async function handOver(): Promise<void> {
+async function handOver(): Promise<LeaveOutcome> {
   const { contact, tls, own, dnsServers } = data;
   if (dnsServers.join() !== dns.getServers().join()) dns.setServers(dnsServers);
   const credentials = { of: (port: TlsPort): PortTls => tls[port] };
@@ -60,14 +60,14 @@ async function handOver(): Promise<void> {
     poll: () => pollOthers(list, polls, own),
     log: (level, message) => post({ kind: "log", level, message }),
   };
-  await leave(data.departing, dependencies).finally(() => stop.abort());
+  return await leave(data.departing, dependencies).finally(() => stop.abort());
 }
 
 function fail(cause: unknown): void {
   post({ kind: "log", level: "error", message: `${data.departing.nodeId} could not hand over: ${messageOf(cause)}` });
-  post({ kind: "done" });
+  post({ kind: "done", outcome: "stays" });
 }
 
 process.on("uncaughtException", fail);
 post({ kind: "started" });
-handOver().then(() => post({ kind: "done" }), fail);
+handOver().then((outcome) => post({ kind: "done", outcome }), fail);

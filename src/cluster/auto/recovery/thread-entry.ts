@@ -9,7 +9,8 @@ import { readIdentity, resolveLayout } from "../../../storage/directory/data-dir
 import { withStoppedNode } from "../../host/directory-claim.ts";
 import { withInlineLog } from "../../offline/inline-log.ts";
 import { recover } from "../../offline/recover.ts";
-import type { LogPosition, ThreadResult, ThreadTask } from "./thread.ts";
+import { writeFinalBackup, writeRestoredNode } from "../backups/node-files.ts";
+import type { LogPosition, ThreadData, ThreadResult, ThreadTask } from "./thread.ts";
 
 async function readLogEnd(root: string): Promise<LogPosition> {
   const identity = await readIdentity(root);
@@ -20,7 +21,10 @@ async function readLogEnd(root: string): Promise<LogPosition> {
   return { term: termRuns.at(-1)?.term ?? logStart.term, index: lastIndex };
 }
 
-async function run({ kind, root }: ThreadTask): Promise<LogPosition | null> {
+async function run(task: ThreadTask): Promise<unknown> {
+  if (task.kind === "restore") return await writeRestoredNode(task);
+  if (task.kind === "final") return await writeFinalBackup(task);
+  const { kind, root } = task;
   if (kind === "readLogEnd") return await withStoppedNode(root, readLogEnd);
   await recover({
     data: root,
@@ -33,11 +37,16 @@ async function run({ kind, root }: ThreadTask): Promise<LogPosition | null> {
   return null;
 }
 
+const data = workerData as ThreadData;
+
 function post(result: ThreadResult): void {
-  parentPort?.postMessage(result);
+  (data.port ?? parentPort)?.postMessage(result);
 }
 
-run(workerData as ThreadTask).then(
-  (value) => post({ value }),
-  (cause: unknown) => post({ error: messageOf(cause) }),
-);
+function fail(cause: unknown): void {
+  post({ error: messageOf(cause) });
+}
+
+process.on("uncaughtException", fail);
+data.port?.postMessage("started");
+run(data).then((value) => post({ value }), fail);

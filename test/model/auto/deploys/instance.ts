@@ -5,7 +5,7 @@
  */
 
 import { decide, statusOf } from "../../../../src/cluster/auto/decide/decide.ts";
-import { awaitsOtherVoters, votersMax } from "../../../../src/cluster/auto/decide/founding.ts";
+import { awaitsOtherVoters } from "../../../../src/cluster/auto/decide/founding.ts";
 import {
   type Action,
   emptyRecord,
@@ -14,6 +14,7 @@ import {
   type Poll,
   type ProcessView,
   type Situation,
+  votersMax,
 } from "../../../../src/cluster/auto/decide/instance.ts";
 import { slotReservedMs } from "../../../../src/cluster/auto/decide/slots.ts";
 import { latestStatus } from "../../../../src/cluster/auto/decide/survey.ts";
@@ -268,6 +269,7 @@ export class SimInstance {
       options: { name: "app", expect, dropAfterMs: 30_000, found, standbys, ...this.#addresses },
       process: this.#process,
       ageMs: nowMs - this.#process.startedAtMs,
+      wallMs: nowMs,
       twinAgeMs: 0,
       record: this.#record,
       recordAgeMs: nowMs - this.#atMs.record,

@@ -54,7 +54,8 @@ describe("an empty instance", () => {
   const forbidding = { ...at(1, []).options, found: false };
 
   it("proposes a founding if it has the lowest id", () => {
-    expect(written(at(1, both)).stage).to.deep.equal(promised);
+    const lineage = { line: 1, generation: 1 };
+    expect(written(at(1, both)).stage).to.deep.equal({ ...promised, founding: { ...founding, lineage } });
     expect(reason(at(2, [peer(1), peer(3)]))).to.include("about to propose");
   });
 
@@ -236,7 +237,7 @@ describe("an instance of a cluster", () => {
   it("follows a recovered cluster if it has no node", () => {
     const node = { ...voter, clusterId: theirs };
     const { stage } = written(at(2, [], running(node)));
-    expect(stage).to.deep.equal({ ...member, clusterId: theirs, replaces: ours });
+    expect(stage).to.deep.equal({ ...member, clusterId: theirs, replaces: ours, lineage: { line: 0, generation: 1 } });
     const recovered = peer(3, { stage, node });
     expect(written(at(2, [recovered], client)).stage).to.deep.equal({ ...stage, hadNode: false });
     expect(written(at(1, [peer(2, { stage: settled }), recovered])).stage).to.include({ clusterId: theirs });

@@ -75,6 +75,7 @@ export function at(n: number, others: readonly Poll[], changes: Partial<Situatio
     record: recordOf(n),
     process: processOf(n),
     ageMs: 0,
+    wallMs: 0,
     twinAgeMs: 0,
     recordAgeMs: 0,
     polls: [peer(n), ...others],

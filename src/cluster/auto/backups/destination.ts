@@ -1,0 +1,69 @@
+/**
+ * @module
+ * Where the backups of one `name` are: the program's store, or a directory with the same interface.
+ */
+
+import { createReadStream } from "node:fs";
+import { readdir, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { errorCode, makeDirectoryDurably, syncParents } from "../../../storage/disk/files.ts";
+import { unfinishedPattern, writeAtomically } from "../../backup/save-backup.ts";
+import { isNodeBackupName, seriesOf } from "../decide/backup-name.ts";
+import type { BackupStore } from "./options.ts";
+
+/** An unfinished file that has not grown for this long was left by a process that has gone. */
+const abandonedMs = 60 * 60 * 1000;
+
+export interface Listing {
+  /** The files of the series. */
+  readonly names: readonly string[];
+  /** The backups that name only a node, such as those of release 0.3, newest first. */
+  readonly older: readonly string[];
+}
+
+export async function listBackups(store: BackupStore, name: string, signal: AbortSignal): Promise<Listing> {
+  const prefix = `${seriesOf(name)}.`;
+  const names: string[] = [];
+  const older: string[] = [];
+  for await (const file of store.list(signal)) {
+    if (file.startsWith(prefix)) names.push(file);
+    else if (isNodeBackupName(file)) older.push(file);
+  }
+  const timeOf = (file: string): string => file.slice(file.lastIndexOf("-"));
+  return { names, older: older.sort((a, b) => timeOf(b).localeCompare(timeOf(a))) };
+}
+
+export function locationOf(store: BackupStore): string {
+  return store.location ?? "the backup store";
+}
+
+export function directoryStore(directory: string): BackupStore {
+  return {
+    location: directory,
+    async *list() {
+      await makeDirectoryDurably(directory);
+      yield* (await readdir(directory)).filter((name) => !unfinishedPattern.test(name));
+    },
+    read: (name, signal) => createReadStream(join(directory, name), { signal }),
+    async write(name, chunks) {
+      await prepareDirectory(directory);
+      await writeAtomically(join(directory, name), async () => chunks);
+    },
+    delete: (name) => rm(join(directory, name), { force: true }),
+  };
+}
+
+/** Creates the directory durably, and removes abandoned files. */
+export async function prepareDirectory(directory: string): Promise<void> {
+  await makeDirectoryDurably(directory);
+  await syncParents(directory);
+  for (const name of (await readdir(directory)).filter((each) => unfinishedPattern.test(each))) {
+    const path = join(directory, name);
+    try {
+      if (Date.now() - (await stat(path)).mtimeMs > abandonedMs) await rm(path);
+    } catch (cause) {
+      // Another instance has finished or removed it.
+      if (errorCode(cause) !== "ENOENT") throw cause;
+    }
+  }
+}

@@ -1,0 +1,36 @@
+/**
+ * @module
+ * What an instance does while the process exits: it tries to leave, and otherwise saves a final backup if one is due.
+ */
+
+import { messageOf } from "../../../base/errors/caught.ts";
+import type { LogLine } from "../../options/options.ts";
+import { type FinalBackup, startFinalBackup } from "../backups/final-backup.ts";
+import { type ExitPlan, startExitThread } from "./exit-thread.ts";
+
+interface ExitingInstance {
+  exitPlan(): ExitPlan | null;
+  finalBackup(): FinalBackup | null;
+}
+
+/** Returns a function that neither blocks nor throws, and tells whether the process may end. */
+export function startExit(
+  instance: ExitingInstance,
+  log: (level: LogLine["level"], message: string) => void,
+): () => boolean {
+  const [plan, final] = [instance.exitPlan(), instance.finalBackup()];
+  const pollLeave = plan === null ? () => "stays" : startExitThread(plan, log);
+  let pollBackup: (() => boolean) | null = null;
+  return () => {
+    if (pollBackup !== null) return pollBackup();
+    const outcome = pollLeave();
+    if (outcome !== "stays" || final === null) return outcome !== null;
+    try {
+      pollBackup = startFinalBackup({ ...final, log });
+      return false;
+    } catch (cause) {
+      log("error", `no final backup was saved: ${messageOf(cause)}`);
+      return true;
+    }
+  };
+}

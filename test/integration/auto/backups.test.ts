@@ -1,0 +1,215 @@
+import { createWriteStream, readdirSync } from "node:fs";
+import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { pipeline } from "node:stream/promises";
+import { expect } from "chai";
+import { rankBackups } from "../../../src/cluster/auto/decide/backup-name.ts";
+import type { AutoInstance, BackupStore } from "../../../src/cluster/index.ts";
+import { Instances } from "../../support/cluster/instances.ts";
+import { failureOf, until, untilTrue } from "../../support/until.ts";
+
+/** A store in memory that can be made unreachable. */
+class MemoryStore implements BackupStore {
+  readonly location = "memory";
+  readonly files = new Map<string, Buffer>();
+  isReachable = true;
+
+  async *list(): AsyncIterable<string> {
+    if (!this.isReachable) throw new Error("the store is down");
+    yield* [...this.files.keys()];
+  }
+
+  async *read(name: string): AsyncIterable<Uint8Array> {
+    yield this.files.get(name) ?? expect.fail(`${name} is missing`);
+  }
+
+  async write(name: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    const parts: Uint8Array[] = [];
+    for await (const chunk of chunks) parts.push(chunk);
+    this.files.set(name, Buffer.concat(parts));
+  }
+
+  async delete(name: string): Promise<void> {
+    this.files.delete(name);
+  }
+}
+
+describe("the backups of auto", function () {
+  this.timeout(90_000);
+  let instances: Instances;
+  let directory: string;
+  beforeEach(async () => {
+    instances = await Instances.create(3);
+    directory = join(instances.root, "backups");
+  });
+  afterEach(() => instances.close());
+
+  const logged = (pattern: RegExp): Promise<unknown> =>
+    untilTrue(`a line like ${pattern}`, () => instances.lines.some((line) => pattern.test(line)), 45_000);
+  const startAlone = (backups: object): Promise<AutoInstance> =>
+    instances.start(0, { peers: instances.addresses(0), expect: 1, backups });
+
+  async function destroy(all: readonly AutoInstance[]): Promise<void> {
+    await Promise.all(all.map((instance) => instance.close()));
+    for (const slot of [0, 1, 2]) await rm(instances.data(slot), { recursive: true, force: true });
+    instances.lines.length = 0;
+  }
+
+  it("bring back every acknowledged write after all instances have stopped and lost their disks", async () => {
+    const options = { backups: { directory, restore: true } };
+    const old = await instances.startAll([0, 1, 2], options);
+    await logged(/a backup of revision/);
+    const client = old[0]?.client ?? expect.fail();
+    const { fence } = await client.lock("report", { ttl: "2s" });
+    await client.queue("mail").add({ to: "a" });
+    await client.put("last", "write");
+    await destroy(old);
+    expect(rankBackups(await readdir(directory)).map(({ final }) => final !== null)).to.eql([true, true, true, false]);
+
+    const fresh = await instances.startAll([0, 1, 2], options);
+    for (const instance of fresh)
+      expect([instance.role, await instance.client.getText("last")]).to.eql(["voter", "write"]);
+    const restored = fresh[1]?.client ?? expect.fail();
+    expect((await restored.lock("report")).fence).to.be.above(fence);
+    expect(await restored.queue("mail").counts()).to.include({ waiting: 1 });
+    expect(instances.lines.filter((line) => /^. (warn|error) .*backup/.test(line))).to.eql([]);
+  });
+
+  it("are restored by the one instance whose directory has the most advanced", async () => {
+    const own = (slot: number): object => ({ backups: { directory: join(directory, String(slot)), restore: true } });
+    const old = await Promise.all([0, 1, 2].map((slot) => instances.start(slot, own(slot))));
+    await old[0]?.client.put("last", "write");
+    await destroy(old);
+    const fresh = await Promise.all([0, 1, 2].map((slot) => instances.start(slot, own(slot))));
+    for (const instance of fresh)
+      expect([instance.role, await instance.client.getText("last")]).to.eql(["voter", "write"]);
+    expect(instances.lines.filter((line) => line.includes("info restored"))).to.have.length(1);
+  });
+
+  it("keep a founding waiting while the store is unreachable or the backup is damaged", async () => {
+    const store = new MemoryStore();
+    const old = await startAlone({ store, restore: true });
+    await old.client.put("last", "write");
+    await destroy([old]);
+    const name = rankBackups(store.files.keys())[0]?.name ?? "";
+    const intact = store.files.get(name) ?? expect.fail();
+    store.files.set(name, intact.subarray(0, -1));
+    store.isReachable = false;
+
+    const starting = startAlone({ store, restore: true });
+    await logged(/waiting: .*cannot list the backups in memory: the store is down/);
+    store.isReachable = true;
+    await logged(/waiting: .*cannot restore .* is incomplete/);
+    store.files.set(name, intact);
+    expect(await (await starting).client.getText("last")).to.equal("write");
+  });
+
+  it("are restored with a warning after a wait if no final one exists, and a late one is reported and kept", async () => {
+    const store = new MemoryStore();
+    const backups = { store, restore: true, everyMs: 1_000, keep: 1 };
+    const old = await startAlone(backups);
+    const { revision } = await old.client.put("early", "write");
+    await logged(new RegExp(`a backup of revision ${revision} `));
+    await old.client.put("last", "write");
+    await destroy([old]);
+    const name = rankBackups(store.files.keys())[0]?.name ?? "";
+    const final = store.files.get(name) ?? expect.fail();
+    store.files.delete(name);
+
+    const { client } = await startAlone(backups);
+    await logged(/uploads get 30 s/);
+    await logged(/warn restored .* writes since .* may be gone/);
+    expect(await client.getText("early")).to.equal("write");
+    store.files.set(name, final);
+    await logged(/error the backup .* arrived in memory after/);
+    const later = await client.put("later", "write");
+    await logged(new RegExp(`a backup of revision ${later.revision} `));
+    await untilTrue("the pruning", () => store.files.size === 3);
+    expect([...store.files.keys()]).to.include.members([name, `${name}.late`]);
+  });
+
+  it("are restored again after a crash during the restore", async () => {
+    const backups = { directory, restore: true };
+    const old = await startAlone(backups);
+    await old.client.put("last", "write");
+    await destroy([old]);
+    const file = join(instances.data(0), "auto", "instance.json");
+    const log = ({ message }: { message: string }): void => {
+      if (message.startsWith("founding")) throw new Error("the crash");
+    };
+    await failureOf(instances.start(0, { peers: instances.addresses(0), expect: 1, backups, log }));
+    expect(JSON.parse(await readFile(file, "utf8")).stage).to.include({ kind: "settled", hadNode: false });
+    for (const part of ["auto/restoring", "snapshots", "log"]) await mkdir(join(instances.data(0), part));
+    await writeFile(join(instances.data(0), "log", "partial"), "half of a log");
+    await writeFile(join(instances.data(0), "identity.json"), "{");
+    await rm(join(instances.data(0), "auto", "restore"), { recursive: true });
+
+    expect(await (await startAlone(backups)).client.getText("last")).to.equal("write");
+  });
+
+  it("never replace a cluster that exists, and a voter that runs again withdraws its final backup", async () => {
+    const backups = { directory, restore: true };
+    const first = await startAlone(backups);
+    const { revision } = await first.client.put("last", "write");
+    await first.close();
+    const { client } = await startAlone(backups);
+    expect((await client.get("last"))?.modRevision).to.equal(revision);
+    const isWithdrawn = (): boolean => readdirSync(directory).every((name) => !name.includes("final"));
+    await untilTrue("the final backup has gone", isWithdrawn);
+    expect(rankBackups(await readdir(directory))[0]?.index).to.be.above(revision);
+  });
+
+  it("are made once per interval by voters that share a destination", async () => {
+    await instances.startAll([0, 1, 2], { backups: { directory, everyMs: 2_000, keep: 100 } });
+    const backups = await until("three backups", async () => {
+      const ranked = rankBackups(await readdir(directory).catch(() => []));
+      return ranked.length >= 3 ? ranked : undefined;
+    });
+    const times = backups.map(({ timeMs }) => timeMs).sort((a, b) => a - b);
+    for (let at = 1; at < times.length; at++) expect((times[at] ?? 0) - (times[at - 1] ?? 0)).to.be.at.least(2_000);
+  });
+
+  it("of release 0.3 are pruned only by their own cluster, and block an empty founding with restore", async () => {
+    const first = await instances.start(0, { peers: instances.addresses(0), expect: 1 });
+    await mkdir(directory, { mode: 0o700 });
+    const [own, foreign] = ["abc-1-20260101T000000Z.balsa", "n1-20260101T000000Z.balsa"];
+    await pipeline(await first.client.snapshot(), createWriteStream(join(directory, own)));
+    const other = (await readFile(join(directory, own), "latin1")).replace(/"clusterId":"./, '"clusterId":"x');
+    await writeFile(join(directory, foreign), other, "latin1");
+    await first.close();
+    const second = await startAlone({ directory, keep: 1 });
+    await untilTrue("the pruning", () => !readdirSync(directory).includes(own));
+    await destroy([second]);
+    const [made] = rankBackups(await readdir(directory));
+    expect(await readdir(directory)).to.have.members([foreign, made?.name]);
+
+    await rm(join(directory, made?.name ?? ""));
+    void startAlone({ directory, restore: true });
+    await logged(/waiting: .*n1-20260101T000000Z\.balsa.*snapshot restore FILE --into URL/);
+  });
+
+  it("get a warning when a cluster starts empty beside them, and it keeps the last of them", async () => {
+    const backups = { directory, everyMs: 1_000, keep: 1 };
+    const old = await startAlone(backups);
+    await logged(/a backup of revision/);
+    await destroy([old]);
+    const last = rankBackups(await readdir(directory))[0]?.name;
+    await startAlone(backups);
+    await logged(/warn this cluster starts empty, although .* holds backups/);
+    await untilTrue("two backups", () => instances.lines.filter((line) => line.includes("a backup of")).length >= 2);
+    expect(await readdir(directory)).to.include(last);
+  });
+
+  it("need exactly one destination, and valid values", async () => {
+    const store = new MemoryStore();
+    for (const [backups, message] of [
+      [{ restore: true }, "either a directory or a store"],
+      [{ directory, store }, "either a directory or a store"],
+      [{ store: {} }, "backups.store needs the methods"],
+      [{ directory, everyMs: 10 }, "backups.everyMs is 10"],
+      [{ directory, keep: 0 }, "backups.keep is 0"],
+      [{ directory, restore: "yes" }, "backups.restore is"],
+    ] as const)
+      expect(String(await failureOf(startAlone(backups)))).to.include(message);
+  });
+});
