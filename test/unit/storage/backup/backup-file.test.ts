@@ -57,6 +57,16 @@ describe("a backup file", () => {
     return "none";
   }
 
+  it("holds the ids of revoked nodes, and no other text", async () => {
+    const withRevoked = (ids: readonly string[]): Buffer => {
+      const encoder = new BackupEncoder();
+      return Buffer.concat([encoder.head(header, 5), encoder.revoked(ids), encoder.end()]);
+    };
+    writeFileSync(path, withRevoked(["n1", "n2"]));
+    expect((await readBackup(path, () => undefined)).revoked).to.deep.equal(["n1", "n2"]);
+    expect(await errorOf(withRevoked(["../n1"]))).to.include("holds an invalid node id");
+  });
+
   it("round-trips its contents", async () => {
     writeFileSync(path, whole);
     const blocks: BackupBlock[] = [];
@@ -135,7 +145,7 @@ describe("a backup file", () => {
     const text = whole.toString("latin1");
     const newer = Buffer.from(text.replace("balsa backup 1\n", "balsa backup 12\n"), "latin1");
     expect(await errorOf(newer)).to.match(
-      /^is a backup of format 12, and this version of Balsa reads formats up to 4:/,
+      /^is a backup of format 12, and this version of Balsa reads formats up to 5:/,
     );
     expect(await errorOf(gzipSync(whole))).to.match(/^is not a backup, but compressed.* gunzip$/);
     expect(await errorOf(readFileSync(process.execPath).subarray(0, 100))).to.equal("is not a backup");
