@@ -13,7 +13,18 @@ import { type Invariant, Violation } from "./checker.ts";
 import type { Logic } from "./host.ts";
 import { simulate } from "./simulation.ts";
 
-const files = ["copies", "decide", "founding", "instance", "resilience", "slots", "survey", "versions"] as const;
+const files = [
+  "backup-name",
+  "restore",
+  "copies",
+  "decide",
+  "founding",
+  "instance",
+  "resilience",
+  "slots",
+  "survey",
+  "versions",
+] as const;
 
 export interface AutoBug extends PlantedBug {
   readonly file: (typeof files)[number];
