@@ -110,6 +110,7 @@ export class RunningNode implements BalsaNode {
         log: (level, actor, message, fields) => options.log({ level, actor, message, fields }),
       },
     });
+    config.managed?.onThreads?.(() => this.#threads.terminateNow());
     this.counters = new SharedCounters(this.#threads.counterMemory);
     if (options.caches !== undefined) this.#serveCaches(options.caches).catch((cause: unknown) => this.#fail(cause));
     this.#loopTimer = watchEventLoop(this.counters, "loopDelay:main");
@@ -224,11 +225,6 @@ export class RunningNode implements BalsaNode {
   close(): Promise<void> {
     this.#closing ??= this.#close();
     return this.#closing;
-  }
-
-  /** While the process exits: the node stops voting and acknowledging at once. */
-  terminateNow(): void {
-    this.#threads.terminateNow();
   }
 
   async crash(actor?: ActorName): Promise<void> {

@@ -138,6 +138,8 @@ export class AutoProcess implements Participant {
     };
     try {
       this.#siblings.withdraw();
+      if (this.#checked.backups?.restore === true && this.#siblings.isPassedOn && !this.#instance?.finalBackup())
+        log("error", `no final backup was saved: the process exits while it takes over ${this.#directory.root}`);
       if (this.#instance !== null) return startExit(this.#instance, log);
     } catch (cause) {
       log("error", `this instance could not hand over: ${messageOf(cause)}`);
@@ -170,6 +172,8 @@ export class AutoProcess implements Participant {
     });
     let client: BalsaClient | undefined;
     const unsubscribe = onAbort(signal, () => void this.#stopAfterTasks(client));
+    if (!this.#checked.handOver && this.#checked.backups?.restore === true)
+      this.#log("warn", "with handOver: false, only an awaited close() saves a final backup");
     const endParticipation = this.#checked.handOver ? onProcessEnd(this) : () => undefined;
     const stopped = withCleanup(this.#run(), async () => {
       unsubscribe();

@@ -53,6 +53,8 @@ export class HostedNode {
   isStandby: boolean;
   /** Whether it has never caught up, and so holds nothing that a quorum relies on. */
   isNew: boolean;
+  /** While the process exits: stops the voting and acknowledging at once, also during a start or a stop. */
+  terminateNow: () => void = () => undefined;
   readonly #host: NodeHost;
   #isAccepted = false;
   #isLeaving = false;
@@ -160,6 +162,9 @@ export class HostedNode {
       ...this.#creation,
       limits,
       peerUrls: () => host.peerUrls(),
+      onThreads: (terminateNow: () => void): void => {
+        this.terminateNow = terminateNow;
+      },
       onRecoveryRequest: (dead: readonly string[]) => host.onRecoveryRequest(dead),
     };
     const node = await startNodeIn({ ...host.environment, managed }, { ...host.options(), id: this.id, signal });

@@ -438,6 +438,7 @@ export class Instance implements NodeHost {
   }
 
   async #startNode(node: HostedNode, signal: AbortSignal): Promise<void> {
+    await this.#backups?.markResumed(node);
     await this.#server.close();
     try {
       await node.start(signal);

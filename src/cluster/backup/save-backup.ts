@@ -32,8 +32,7 @@ export async function saveBackup(
   request: BackupRequest,
   onBytes: (bytes: number) => void = () => undefined,
 ): Promise<VerifiedBackup> {
-  if (typeof target === "string")
-    return await saveToFile(target, request, onBytes, (file) => readBackup(file, () => undefined));
+  if (typeof target === "string") return await saveToFile(target, request, onBytes);
   const chunks = await request();
   let bytes = 0;
   const saved = await copyBackup({ name: "the backup", read: () => chunks }, async (chunk) => {
@@ -45,26 +44,15 @@ export async function saveBackup(
   return saved;
 }
 
-/** Writes any bytes as `saveBackup` writes a file, without verifying them. */
-export async function writeAtomically(path: string, request: BackupRequest): Promise<void> {
-  await saveToFile(
-    path,
-    request,
-    () => undefined,
-    async () => undefined,
-  );
-}
-
 /**
- * Calls `request` once the file is open. The bytes are written to a temporary file next to `path`, synced and verified.
- * Only then does the file replace `path`. Durable when it resolves.
+ * Calls `request` once the file is open. The bytes are written to a temporary file next to `path`, synced, read back
+ * and verified. Only then does the file replace `path`. Durable when it resolves.
  */
-async function saveToFile<Verified>(
+async function saveToFile(
   path: string,
   request: BackupRequest,
   onBytes: (bytes: number) => void,
-  verify: (temporary: string) => Promise<Verified>,
-): Promise<Verified> {
+): Promise<VerifiedBackup> {
   const found = await stat(path).catch(() => undefined);
   if (found?.isFile() === false) throw new StorageError(`cannot write ${path}: it is no file`);
   const temporary = `${path}.${randomBytes(4).toString("hex")}.unfinished`;
@@ -75,7 +63,7 @@ async function saveToFile<Verified>(
     } finally {
       await file.close();
     }
-    const saved = await verify(temporary);
+    const saved = await readBackup(temporary, () => undefined);
     await renameDurably(temporary, path);
     return saved;
   } catch (cause) {

@@ -135,3 +135,6 @@ export function raftOptions(
     clusterVersionMax,
   };
 }
+
+/** How long the final backup of an instance of `auto` may delay the end of its process. */
+export const finalBackupMsMax: number = 30 * 60_000;

@@ -128,6 +128,18 @@ describe("the backups of auto", function () {
     expect([...store.files.keys()]).to.include.members([name, `${name}.late`]);
   });
 
+  it("no longer count as complete once a restored cluster has run, even if it made no backup", async () => {
+    const store = new MemoryStore();
+    await destroy([await startAlone({ store, restore: true })]);
+    const write = store.write.bind(store);
+    store.write = (name, chunks) => (name.endsWith(".balsa") ? Promise.reject(new Error("full")) : write(name, chunks));
+    const restored = await startAlone({ store, restore: true });
+    await restored.client.put("not", "saved");
+    await destroy([restored]);
+    void startAlone({ store, restore: true });
+    await logged(/waiting: .*no majority of the last voters/);
+  });
+
   it("are restored again after a crash during the restore", async () => {
     const backups = { directory, restore: true };
     const old = await startAlone(backups);

@@ -14,7 +14,7 @@ import { isLoss, LostBootstrapNodeError, operatorErrorIn } from "../../../cluste
 import { statusLogFields } from "../../../cluster/host/node-status.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { endIfHungUp, onStopSignal } from "../../../cluster/launch/stop-signal.ts";
-import { leaveMsMax } from "../../../cluster/options/defaults.ts";
+import { finalBackupMsMax, leaveMsMax } from "../../../cluster/options/defaults.ts";
 import type { BalsaNode, LogLine, NodeOptions } from "../../../cluster/options/options.ts";
 import type { startNodeOfFlags as StartNode } from "../../../cluster/start-node.ts";
 import { readSettings } from "../args/config-file.ts";
@@ -107,7 +107,8 @@ async function serveInstance(
   process.on("SIGUSR2", () => printer.toggleDebug({}));
   const logMessage = loggerOf({ log: printer.print }, () => ({}));
   const exit = loadExit();
-  const stop = onStopRequest(logMessage, exit, leaveMsMax + closeMsMax);
+  const backupMsMax = settings.switch("backup-restore") ? finalBackupMsMax : 0;
+  const stop = onStopRequest(logMessage, exit, leaveMsMax + closeMsMax + backupMsMax);
   const cancellation = new AbortController();
   void stop.requested.then((reason) => cancellation.abort(new Error(reason)));
   onParentEnd(stop.request);

@@ -4,17 +4,19 @@
  */
 
 import { stat } from "node:fs/promises";
+import { sleep } from "../../../base/async/timer.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
+import { messageOf } from "../../../base/errors/caught.ts";
 import { openModeWarning, removeDurably } from "../../../storage/disk/files.ts";
 import type { LogLine } from "../../options/options.ts";
-import { rankBackups } from "../decide/backup-name.ts";
+import { rankBackups, resumedSuffix, tagOf } from "../decide/backup-name.ts";
 import type { BackupSight, Founding, Situation } from "../decide/instance.ts";
 import { peersOf } from "../decide/survey.ts";
 import type { InstanceDirectory } from "../directory.ts";
 import type { HostedNode } from "../hosted-node.ts";
 import type { InstanceConfig } from "../instance-config.ts";
 import type { CheckedBackups } from "./check-options.ts";
-import { directoryStore, listBackups, locationOf } from "./destination.ts";
+import { directoryStore, listBackups, locationOf, writeMarker } from "./destination.ts";
 import type { FinalBackup } from "./final-backup.ts";
 import type { BackupStore } from "./options.ts";
 import { Restorer } from "./restorer.ts";
@@ -33,6 +35,9 @@ interface BackupsDependencies extends BackupsHost {
   readonly plan: CheckedBackups;
   readonly directory: InstanceDirectory;
 }
+
+/** How long a store may delay the start of a node. */
+const markMsMax = 5_000;
 
 export class Backups {
   readonly #dependencies: BackupsDependencies;
@@ -92,6 +97,36 @@ export class Backups {
     if (restore === undefined || restore.backup === null) return false;
     await this.#restorer.restore(founding, nodeId, { ...restore, backup: restore.backup });
     return true;
+  }
+
+  /** Call it before a node starts on existing files. The final backups up to now then no longer show that none is missing. */
+  async markResumed(node: HostedNode): Promise<void> {
+    const { name, plan, situation, log } = this.#dependencies;
+    const { stage } = situation().record;
+    if (!plan.restore || node.isNew) return;
+    const generation = (stage.kind === "settled" ? stage.lineage?.generation : undefined) ?? 0;
+    const { signal } = this.#stop;
+    const mark = async (): Promise<void> => {
+      const ranked = rankBackups((await listBackups(this.#store, name, signal)).names);
+      for (const backup of ranked.filter(({ clusterId }) => clusterId === ranked[0]?.clusterId)) {
+        const isOutdated =
+          backup.clusterId === node.clusterId
+            ? backup.final?.node === tagOf(node.id)
+            : backup.final !== null && backup.generation < generation;
+        if (isOutdated) await writeMarker(this.#store, backup.name + resumedSuffix, signal);
+      }
+    };
+    const outcome: { failure: string | null } = { failure: `no response within ${markMsMax / 1_000} s` };
+    const marked = mark()
+      .then(() => null, messageOf)
+      .then((failure) => Object.assign(outcome, { failure }));
+    await sleep(markMsMax, signal, { until: marked });
+    if (outcome.failure === null) return;
+    log(
+      "warn",
+      `cannot mark the final backups in ${locationOf(this.#store)} as outdated: ${outcome.failure}. Until this cluster ` +
+        "has a backup, a restore would not warn that later writes are missing",
+    );
   }
 
   /** Null without `restore`. */

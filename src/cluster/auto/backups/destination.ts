@@ -4,10 +4,17 @@
  */
 
 import { createReadStream } from "node:fs";
-import { readdir, rm, stat } from "node:fs/promises";
+import { readdir, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { errorCode, makeDirectoryDurably, syncParents } from "../../../storage/disk/files.ts";
-import { unfinishedPattern, writeAtomically } from "../../backup/save-backup.ts";
+import { Readable } from "node:stream";
+import {
+  errorCode,
+  makeDirectoryDurably,
+  privateFileMode,
+  syncDirectory,
+  syncParents,
+} from "../../../storage/disk/files.ts";
+import { saveBackup, unfinishedPattern } from "../../backup/save-backup.ts";
 import { isNodeBackupName, seriesOf } from "../decide/backup-name.ts";
 import type { BackupStore } from "./options.ts";
 
@@ -37,6 +44,12 @@ export function locationOf(store: BackupStore): string {
   return store.location ?? "the backup store";
 }
 
+/** Writes an empty file. */
+export function writeMarker(store: BackupStore, name: string, signal: AbortSignal): Promise<void> {
+  return store.write(name, Readable.from([]), signal);
+}
+
+/** It verifies a backup before the file appears. */
 export function directoryStore(directory: string): BackupStore {
   return {
     location: directory,
@@ -47,7 +60,9 @@ export function directoryStore(directory: string): BackupStore {
     read: (name, signal) => createReadStream(join(directory, name), { signal }),
     async write(name, chunks) {
       await prepareDirectory(directory);
-      await writeAtomically(join(directory, name), async () => chunks);
+      if (name.endsWith(".balsa")) return void (await saveBackup(join(directory, name), async () => chunks));
+      await writeFile(join(directory, name), chunks, { mode: privateFileMode });
+      await syncDirectory(directory);
     },
     delete: (name) => rm(join(directory, name), { force: true }),
   };

@@ -4,10 +4,12 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { once } from "node:events";
 import { createReadStream, writeSync } from "node:fs";
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../../base/errors/caught.ts";
+import { finalBackupMsMax } from "../../options/defaults.ts";
 import type { LogLine } from "../../options/options.ts";
 import type { Lineage } from "../decide/instance.ts";
 import type { InstanceDirectory } from "../directory.ts";
@@ -21,13 +23,12 @@ export interface FinalBackup {
   readonly lineage: Lineage | undefined;
   readonly directory: InstanceDirectory;
   readonly destination: string | BackupStore;
-  readonly node: Pick<HostedNode, "stop" | "running">;
+  readonly node: Pick<HostedNode, "stop" | "terminateNow">;
   readonly log: (level: LogLine["level"], message: string) => void;
 }
 
 /** A longer backup is logged as a warning, since it delays the end of the process. */
 const quietMs = 5_000;
-const uploadMsMax = 30 * 60_000;
 
 /** Stops the node first. Never rejects. */
 export async function saveFinalBackup(final: FinalBackup): Promise<void> {
@@ -36,13 +37,20 @@ export async function saveFinalBackup(final: FinalBackup): Promise<void> {
   const upload = new AbortController();
   const timers = [
     setTimeout(() => log("warn", `still saving a final backup in ${placeOf(final)}`), quietMs),
-    setTimeout(() => upload.abort(new Error(`it took more than ${uploadMsMax / 60_000} minutes`)), uploadMsMax),
+    setTimeout(
+      () => upload.abort(new Error(`it took more than ${finalBackupMsMax / 60_000} minutes`)),
+      finalBackupMsMax,
+    ),
   ];
   try {
     await final.node.stop();
     const file = await saveFinalFile(task);
     if (file !== null && typeof destination !== "string")
-      await destination.write(file, chunksOf(join(task.directory, file), upload.signal), upload.signal);
+      // The program's store may ignore the signal.
+      await Promise.race([
+        destination.write(file, chunksOf(join(task.directory, file), upload.signal), upload.signal),
+        once(upload.signal, "abort").then(() => upload.signal.throwIfAborted()),
+      ]);
     logSaved(final, file);
   } catch (cause) {
     logFailure(final, messageOf(cause));
@@ -60,7 +68,7 @@ export function startFinalBackup(final: FinalBackup): () => boolean {
     writeSync(process.stderr.fd, `balsa: no final backup was saved in ${placeOf(final)}: ${reason}\n`);
     return () => true;
   }
-  final.node.running?.terminateNow();
+  final.node.terminateNow();
   const poll = startFinalFile(taskOf(final));
   let quietUntilMs = performance.now() + quietMs;
   return () => {

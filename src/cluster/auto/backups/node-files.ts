@@ -6,6 +6,7 @@
 import { existsSync } from "node:fs";
 import { link, mkdir, readdir, rm, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { sleep } from "../../../base/async/timer.ts";
 import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { backupChunks } from "../../../storage/backup/chunks.ts";
 import { resolveLayout, writeIdentity } from "../../../storage/directory/data-directory.ts";
@@ -98,7 +99,7 @@ async function copyAtRest(root: string, copy: string): Promise<void> {
     } catch (cause) {
       if (errorCode(cause) !== "ENOENT") throw cause;
     }
-    await new Promise((resolve) => setTimeout(resolve, 50 * attempt));
+    await sleep(50 * attempt);
   }
   throw new StorageError(`the files in ${root} keep changing`);
 }

@@ -12,7 +12,7 @@ import { isAccessible, makeDirectoryDurably, removeDurably } from "../../../stor
 import { requireClockAbove } from "../../../storage/snapshot/start-position.ts";
 import { saveBackup } from "../../backup/save-backup.ts";
 import type { LogLine } from "../../options/options.ts";
-import { parseBackupName, rankBackups } from "../decide/backup-name.ts";
+import { parseBackupName, rankBackups, resumedSuffix } from "../decide/backup-name.ts";
 import type { BackupSight, Founding, Restore, Situation } from "../decide/instance.ts";
 import { restorePlan, shownBackups, uploadWaitMs } from "../decide/restore.ts";
 import { obstacleInList, peersOf } from "../decide/survey.ts";
@@ -32,9 +32,15 @@ export interface RestorerDependencies {
 }
 
 const relistMs = 1_000;
-/** A founding rests on no older listing. */
+/** A founding rests on no older listing, unless listings themselves take long. */
 const listingAgeMsMax = 10_000;
 const refetchMs = 10_000;
+
+interface SeenListing extends Pick<BackupSight, "names" | "resumed" | "obstacle"> {
+  /** When it started. */
+  readonly atMs: number;
+  readonly staleAtMs: number;
+}
 
 interface Fetch {
   readonly name: string;
@@ -45,8 +51,7 @@ interface Fetch {
 
 export class Restorer {
   readonly #dependencies: RestorerDependencies;
-  #listing: { readonly names: readonly string[]; readonly obstacle: string | null; readonly atMs: number } | null =
-    null;
+  #listing: SeenListing | null = null;
   #firstListedAtMs: number | null = null;
   #nextListAtMs = 0;
   #fetch: Fetch | null = null;
@@ -57,11 +62,12 @@ export class Restorer {
 
   get sight(): BackupSight {
     const [listing, fetch] = [this.#listing, this.#fetch];
-    const isFresh = listing !== null && performance.now() - listing.atMs < listingAgeMsMax;
+    const isFresh = listing !== null && performance.now() < listing.staleAtMs;
     const failure = typeof fetch?.state === "object" ? fetch.state.failure : null;
     const pending = `is waiting for ${locationOf(this.#dependencies.store)} to list the backups`;
     return {
       names: listing?.names ?? [],
+      resumed: listing?.resumed ?? [],
       obstacle: listing?.obstacle ?? (isFresh ? failure : pending),
       verified: fetch?.state === "verified" ? fetch.name : null,
       hasWaited: listing !== null && listing.atMs - (this.#firstListedAtMs ?? listing.atMs) >= uploadWaitMs,
@@ -114,11 +120,15 @@ export class Restorer {
       const { names, older } = await listBackups(store, name, signal);
       const ranked = rankBackups(names);
       const obstacle = ranked.length === 0 && older[0] !== undefined ? olderBackupAdvice(older[0], store) : null;
-      this.#listing = { names: shownBackups(ranked), obstacle, atMs };
+      const shown = shownBackups(ranked);
+      const resumed = shown.filter((file) => names.includes(file + resumedSuffix));
+      // It stays in use while the next one runs.
+      const staleAtMs = atMs + listingAgeMsMax + 3 * (performance.now() - atMs);
+      this.#listing = { names: shown, resumed, obstacle, atMs, staleAtMs };
       this.#firstListedAtMs ??= atMs;
     } catch (cause) {
       const obstacle = `cannot list the backups in ${locationOf(store)}: ${messageOf(cause)}`;
-      this.#listing = { names: [], obstacle, atMs };
+      this.#listing = { names: [], resumed: [], obstacle, atMs, staleAtMs: atMs };
     }
     this.#nextListAtMs = performance.now() + relistMs;
     if (!signal.aborted) onChange();

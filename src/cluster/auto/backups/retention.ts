@@ -3,7 +3,7 @@
  * Which backups a cluster may delete, as a pure function of a listing.
  */
 
-import { compareProgress, lateSuffix, type NamedBackup, rankBackups } from "../decide/backup-name.ts";
+import { compareProgress, lateSuffix, type NamedBackup, rankBackups, resumedSuffix } from "../decide/backup-name.ts";
 import type { Lineage } from "../decide/instance.ts";
 
 export interface Pruner {
@@ -39,7 +39,13 @@ export function expiredBackups(names: readonly string[], older: readonly string[
     (backup.line !== latest.line && lastOfLine(backup.line) === group) ||
     (backup.clusterId === clusterId && backup.final !== null && voters.includes(backup.final.node));
   const expired = groups.slice(keep).flatMap((group) => group.filter((backup) => !isKept(backup, group)));
-  return [...[...outdated, ...expired].map(({ name }) => name), ...older.slice(Math.max(0, keep - groups.length))];
+  const files = [...outdated, ...expired].map(({ name }) => name);
+  const remaining = names.filter((name) => !files.includes(name));
+  // Last, because a final backup without its marker would count as evidence again.
+  const markers = names.filter(
+    (name) => name.endsWith(resumedSuffix) && !remaining.includes(name.slice(0, -resumedSuffix.length)),
+  );
+  return [...files, ...older.slice(Math.max(0, keep - groups.length)), ...markers];
 }
 
 /** The backups of earlier clusters that are more advanced than the one that this cluster was restored from. */

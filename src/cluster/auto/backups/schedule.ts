@@ -18,7 +18,7 @@ import {
 } from "../decide/backup-name.ts";
 import type { Lineage } from "../decide/instance.ts";
 import type { CheckedBackups } from "./check-options.ts";
-import { type Listing, listBackups, locationOf } from "./destination.ts";
+import { type Listing, listBackups, locationOf, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { expiredBackups, lateBackups } from "./retention.ts";
 
@@ -60,7 +60,7 @@ export class Schedule {
   readonly #dependencies: ScheduleDependencies;
   /** The latest periodic backup of the cluster, and its time, or when it was first listed if that is earlier. */
   #latest = { name: "", timeMs: 0 };
-  #lastWritten: string | null = null;
+  #lastWritten = { name: "", timeMs: 0 };
   /** When this instance first found that a backup is due regardless of the interval. */
   #neededAtMs: number | null = null;
   readonly #reported = new Set<string>();
@@ -102,7 +102,7 @@ export class Schedule {
       return Math.min(-overdueMs, listMs);
     }
     if (voter.isPeerBackingUp && overdueMs < deferMsMax) return turnMs;
-    await this.#backUp(voter, signal);
+    await this.#backUp(voter, own[0], signal);
     await this.#prune(await listBackups(store, name, signal), currentVoter() ?? voter, signal);
     return checkMs;
   }
@@ -120,13 +120,17 @@ export class Schedule {
       return this.#neededAtMs + turn * turnMs;
     }
     this.#neededAtMs = null;
-    const delayMs = latest.name === this.#lastWritten ? 0 : (turn + 1) * turnMs;
-    return this.#latest.timeMs + this.#dependencies.plan.everyMs + delayMs;
+    const delayMs = latest.name === this.#lastWritten.name ? 0 : (turn + 1) * turnMs;
+    // Without writes, a new backup does not outrank one whose time is in the future.
+    const timeMs = Math.max(this.#latest.timeMs, Math.min(this.#lastWritten.timeMs, Date.now()));
+    return timeMs + this.#dependencies.plan.everyMs + delayMs;
   }
 
-  async #backUp(voter: BackupVoter, signal: AbortSignal): Promise<void> {
+  async #backUp(voter: BackupVoter, listed: NamedBackup | undefined, signal: AbortSignal): Promise<void> {
     const { name, plan, store, log } = this.#dependencies;
-    const { clusterId, lineage: { line = 0, generation = 0 } = {} } = voter;
+    const { clusterId, lineage = { line: 0, generation: 0 } } = voter;
+    // An instance that has followed one of release 0.3 has no lineage of its own.
+    const { line, generation } = listed !== undefined && listed.generation > lineage.generation ? listed : lineage;
     this.#show(true);
     let chunks: AsyncIterator<Uint8Array> | undefined;
     try {
@@ -137,7 +141,7 @@ export class Schedule {
       if (voter.term() !== term) return;
       const file = formatBackupName(name, { line, generation, clusterId, term, index, timeMs, final: null });
       await store.write(file, all, signal);
-      this.#lastWritten = file;
+      this.#lastWritten = { name: file, timeMs };
       log("info", `a backup of revision ${revision} was written to ${locationOf(store)} as ${file}`);
     } finally {
       this.#show(false);
@@ -183,7 +187,7 @@ export class Schedule {
         `the backup ${file} arrived in ${locationOf(store)} after this cluster was founded, and may have writes that ` +
           "it lacks. It is never pruned. Compare it with `balsa snapshot restore FILE --into URL --prefix late/`",
       );
-      if (!names.includes(file + lateSuffix)) await store.write(file + lateSuffix, nothing(), signal);
+      if (!names.includes(file + lateSuffix)) await writeMarker(store, file + lateSuffix, signal);
     }
     const ranked = rankBackups(names);
     const generation = ranked.find((each) => each.clusterId === clusterId)?.generation ?? lineage?.generation ?? 0;
@@ -196,8 +200,6 @@ export class Schedule {
     );
   }
 }
-
-async function* nothing(): AsyncGenerator<Uint8Array> {}
 
 /** Reads the header. `all` then yields the whole backup. */
 async function withHeader(

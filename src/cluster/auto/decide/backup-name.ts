@@ -25,6 +25,8 @@ export interface NamedBackup extends BackupFacts {
 
 /** Follows a backup's name, as the name of an empty file: the backup came too late for a restore. */
 export const lateSuffix = ".late";
+/** Likewise: its node, or a later cluster, has run after this final backup. */
+export const resumedSuffix = ".resumed";
 
 const pattern =
   /^[\w-]+\.(\d{1,15})\.(\d{1,15})\.([0-9a-f]{32})\.(\d{1,16})\.(\d{1,16})\.(\d{8}T\d{9}Z)(?:\.final-([0-9a-f]{8})-((?:[0-9a-f]{8})+))?\.balsa$/;
@@ -77,7 +79,7 @@ export function compareProgress(a: BackupFacts, b: BackupFacts): number {
   return a.generation - b.generation || a.term - b.term || a.index - b.index;
 }
 
-/** Of two equally advanced backups, a final one comes first, since it has the tokens. */
+/** If two backups have the same position, a final backup sorts first, because it includes the tokens. */
 function byRank(a: NamedBackup, b: NamedBackup): number {
   const finals = Number(b.final !== null) - Number(a.final !== null);
   return compareProgress(b, a) || finals || (a.name < b.name ? 1 : -1);

@@ -89,7 +89,7 @@ function decideWithNode(situation: Situation, node: NodeView): Action {
       replaces,
       founding: null,
       hadNode: true,
-      ...(stage.kind === "settled" && { lineage: recoveredLineage(stage.lineage, situation.wallMs) }),
+      lineage: recoveredLineage(stage.kind === "settled" ? stage.lineage : undefined, situation.wallMs),
     });
   }
   if (!stage.hadNode) return write(record, { ...stage, founding: null, hadNode: true });

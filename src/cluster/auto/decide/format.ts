@@ -179,6 +179,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
   backups: optional(
     objectOf<BackupSight>({
       names: listOf(backupName),
+      resumed: listOf(backupName),
       obstacle: nullable(anyText),
       verified: nullable(backupName),
       hasWaited: flag,

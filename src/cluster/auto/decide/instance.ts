@@ -31,6 +31,8 @@ export interface Restore {
 export interface BackupSight {
   /** The most advanced backup, and the final backups of its cluster. */
   readonly names: readonly string[];
+  /** The final backups among them after which more writes may have been acknowledged. */
+  readonly resumed: readonly string[];
   /** Why the instance can neither restore nor start empty. It follows the address: "cannot list the backups". */
   readonly obstacle: string | null;
   /** The backup of which the instance has a verified copy. */

@@ -28,7 +28,10 @@ export function restorePlan(situation: Situation, peers: readonly Viewer[]): Res
   const [backup] = ranked;
   if (backup === undefined) return null;
   const holders = all.filter(({ backups }) => backups?.names.includes(backup.name)).map(({ id }) => id);
-  const saved = ranked.flatMap(({ clusterId, final }) => (clusterId === backup.clusterId ? (final?.node ?? []) : []));
+  const resumed = all.flatMap(({ backups }) => backups?.resumed ?? []);
+  const saved = ranked
+    .filter(({ name, clusterId }) => clusterId === backup.clusterId && !resumed.includes(name))
+    .map(({ final }) => final?.node);
   const voters = backup.final?.voters ?? [];
   const isComplete = voters.filter((voter) => saved.includes(voter)).length * 2 > voters.length;
   return { backup, holders: holders.sort().slice(0, votersMax), isComplete };
@@ -82,7 +85,7 @@ export function recoveredLineage(replaced: Lineage | undefined, wallMs: number):
 
 /** The clock lifts it above earlier clusters that the instance has no record of. */
 function generationAfter(known: number, wallMs: number): number {
-  return Math.max(known + 1, Math.floor(wallMs / 1_000));
+  return Math.max(known + 1, wallMs);
 }
 
 /** What an instance shows of a listing: the most advanced backup, and its cluster's final ones. */

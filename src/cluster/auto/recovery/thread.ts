@@ -7,6 +7,7 @@ import { once } from "node:events";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { threadFlags } from "../../../actors/runtime/exec-argv.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
+import { finalBackupMsMax } from "../../options/defaults.ts";
 import { threadEntry } from "../../package-files.ts";
 import type { Founding, Lineage, LogEnd } from "../decide/instance.ts";
 
@@ -48,7 +49,6 @@ export type ThreadResult<Value = unknown> = { readonly value: Value } | { readon
 
 /** A blocked main thread cannot learn that a thread has failed to load, or has died, except by its silence. */
 const startMsMax = 10_000;
-const finalMsMax = 30 * 60_000;
 
 /** The last entry on disk. */
 export function readLogEnd(root: string): Promise<LogPosition> {
@@ -77,7 +77,7 @@ export function startFinalFile(task: FinalTask): () => ThreadResult<string | nul
   let deadlineMs = performance.now() + startMsMax;
   return () => {
     const message = receiveMessageOnPort(port1)?.message as ThreadResult<string | null> | "started" | undefined;
-    if (message === "started") deadlineMs = performance.now() + finalMsMax;
+    if (message === "started") deadlineMs = performance.now() + finalBackupMsMax;
     else if (message !== undefined) return message;
     return performance.now() < deadlineMs ? null : { error: "its thread does not respond" };
   };

@@ -25,8 +25,8 @@ describe("the names of auto's backups", () => {
   it("hold all facts, and fit a file system for any name", () => {
     const final = { node: tagOf("n1"), voters: ["1", "2", "3", "4", "5"].map(tagOf) };
     const facts = {
-      line: 2e9,
-      generation: 2e9,
+      line: 2e12,
+      generation: 2e12,
       clusterId: ours,
       term: 1e6,
       index: 7e13,
@@ -88,6 +88,12 @@ describe("pruning the backups of auto", () => {
     expect(lateBackups(names, lineage)).to.eql([backup(8, before)]);
     expect(expiredBackups(names, [], { ...pruner, lineage })).to.eql(names.slice(2));
     expect(expiredBackups([...names, `${backup(8, before)}.late`], [], pruner)).to.eql(names.slice(2));
+  });
+
+  it("deletes the marker of a final backup after that backup", () => {
+    const [own, other] = [backup(3, by("n1")), backup(3, by("n2"))];
+    const names = [`${own}.resumed`, `${other}.resumed`, backup(9), own, other];
+    expect(expiredBackups(names, [], pruner)).to.eql([own, `${own}.resumed`]);
   });
 
   it("counts the cluster's files of release 0.3 as its oldest", () => {
