@@ -42,6 +42,26 @@ describe("balsa serve --auto", () => {
     expect(await program.client.getText("greeting")).to.equal("hello");
   });
 
+  it("saves a final backup with --backup-restore, and starts from it on an empty disk", async () => {
+    const flags = [
+      "--expect",
+      "1",
+      "--peer",
+      instances.address(0),
+      "--backup-dir",
+      instances.data(2),
+      "--backup-restore",
+    ];
+    const url = `http://${instances.address(0)}/key/greeting`;
+    const first = await serve(...flags);
+    expect((await fetch(url, { method: "PUT", body: "hello", headers: { connection: "close" } })).ok).to.equal(true);
+    first.process.kill("SIGTERM");
+    expect((await first.exited).stderr).to.include("a final backup was written");
+    await rm(instances.data(0), { recursive: true });
+    await serve(...flags);
+    expect(await (await fetch(url)).text()).to.equal("hello");
+  });
+
   it("continues after balsa recover, takes newcomers, and exits 0 on SIGTERM", async () => {
     const first = await instances.startAll([0, 1, 2]);
     await first[0]?.client.put("greeting", "hello");

@@ -64,6 +64,10 @@ describe("what file tracers are shown", () => {
     }
   });
 
+  it("has a bundle for each thread, because the binary finds no other entry", () => {
+    for (const [name, path] of Object.entries(threads)) expect(basename(path)).to.equal(`${name}.cjs`);
+  });
+
   it("has each file of the console", async () => {
     const names = consoleFiles.map((file) => basename(fileURLToPath(file)));
     expect(names).to.have.members(await readdir(consoleDirectory()));
