@@ -32,7 +32,7 @@ function kindOf(path: string): string {
 /** The files of the package that a file imports. */
 function importsOf(path: string): readonly string[] {
   const text = readFileSync(posix.join(root, path), "utf8");
-  const imports = text.matchAll(/^(?:import|export|\}).*?["'](\.[^"']+)["']/gm);
+  const imports = text.matchAll(/^(?:import|export(?! const | declare const )|\}).*?["'](\.[^"']+)["']/gm);
   return [...imports].map(([, specifier = ""]) => {
     const target = posix.join(posix.dirname(path), specifier);
     return path.endsWith(".d.ts") ? target.replace(/\.(ts|js)$/, ".d.ts") : target;

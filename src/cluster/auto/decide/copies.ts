@@ -36,7 +36,10 @@ export function decideAboutTwin(situation: Situation, node: NodeView): Action | 
     "Each instance needs a directory of its own that starts empty, so keep it out of images (.dockerignore)";
   if (isRivalled && !node.isAccepted)
     return { kind: "halt", message: `${cause}. The other voters accept that one, so this one stops. ${advice}` };
-  if (!isOnlyVoter && situation.twinAgeMs < acceptanceMs) return { kind: "run", waitsFor: cause };
+  // A halt closes the port for a moment. A twin that is starting could miss this process then, and become ready.
+  const isStarting =
+    situation.process.readyAtMs !== null && twin.processId !== "" && twin.readyAtMs === null && twin.mode === "staying";
+  if ((!isOnlyVoter || isStarting) && situation.twinAgeMs < acceptanceMs) return { kind: "run", waitsFor: cause };
   const remedy =
     "Both stop, and no files are deleted. Keep the directory with the current data, and move the other away";
   return { kind: "halt", message: `${cause}. ${remedy}. ${advice}` };
