@@ -38,6 +38,14 @@ function fire(this: AbortSignal): void {
   for (const callback of [...callbacks]) callback();
 }
 
+/** Settles like `work`, or rejects with the signal's reason as soon as it aborts. */
+export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+  return new Promise((resolve, reject) => {
+    const unsubscribe = onAbort(signal, () => reject(signal.reason));
+    work.finally(unsubscribe).then(resolve, reject);
+  });
+}
+
 /** A signal that fires when the first of several others does, until it is released. */
 export interface JoinedSignal {
   readonly signal: AbortSignal;

@@ -5,7 +5,7 @@
  */
 
 import type { S3ServiceException } from "@aws-sdk/client-s3";
-import { joinSignals, onAbort } from "../../base/async/abort.ts";
+import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import type { S3Object } from "./folder.ts";
 
@@ -64,14 +64,6 @@ export async function request<T>(
     clearTimeout(timer);
     joined.release();
   }
-}
-
-/** Settles like `work`, or rejects with the signal's reason as soon as it aborts. */
-export function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
-  return new Promise((resolve, reject) => {
-    const unsubscribe = onAbort(signal, () => reject(signal.reason));
-    work.finally(unsubscribe).then(resolve, reject);
-  });
 }
 
 function explain(cause: unknown, action: Action, object: S3Object): string {

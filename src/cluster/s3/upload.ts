@@ -12,13 +12,13 @@ import {
   type S3Client,
   UploadPartCommand,
 } from "@aws-sdk/client-s3";
-import { joinSignals } from "../../base/async/abort.ts";
+import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import { warnOnce } from "../../client/support/warn.ts";
 import type { S3Object } from "./folder.ts";
 import { type Part, partsMax, partsOf } from "./parts.ts";
-import { request, unlessAborted } from "./request.ts";
+import { request } from "./request.ts";
 
 const partsInFlightMax = 3;
 /** How long a failed upload waits for its parts in flight. */

@@ -21,6 +21,7 @@ import type { FinalBackup } from "./final-backup.ts";
 import type { BackupStore } from "./options.ts";
 import { Restorer } from "./restorer.ts";
 import { type BackupVoter, Schedule } from "./schedule.ts";
+import { watchedStore } from "./watched-store.ts";
 
 export interface BackupsHost {
   readonly situation: () => Situation;
@@ -49,7 +50,12 @@ export class Backups {
 
   private constructor(dependencies: BackupsDependencies) {
     const { destination } = dependencies.plan;
-    const store = typeof destination === "string" ? directoryStore(destination) : destination;
+    const isDirectory = typeof destination === "string";
+    const store = watchedStore(isDirectory ? directoryStore(destination) : destination, {
+      warn: (message) => dependencies.log("warn", message),
+      // Each call to a hung file system blocks a thread of libuv's pool, which the node and the program need.
+      hasTimeLimits: !isDirectory,
+    });
     this.#dependencies = dependencies;
     this.#store = store;
     this.#schedule = new Schedule({ ...dependencies, store, voter: () => this.#voter() });
