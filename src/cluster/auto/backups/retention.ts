@@ -48,14 +48,17 @@ export function expiredBackups(names: readonly string[], older: readonly string[
   return [...files, ...older.slice(Math.max(0, keep - groups.length)), ...markers];
 }
 
-/** The backups of earlier clusters that are more advanced than the one that this cluster was restored from. */
+/** The backups of earlier clusters that may have acknowledged writes which this cluster's founding lacked. */
 export function lateBackups(names: readonly string[], lineage: Lineage | undefined): string[] {
   if (lineage?.restore === undefined) return [];
-  const { backup } = lineage.restore;
+  const { backup, isComplete } = lineage.restore;
   const ranked = rankBackups(backup === null ? names : [...names, backup]);
   const restored = ranked.find(({ name }) => name === backup);
+  // After a majority of final backups, another voter's log can add only entries that were never committed.
+  const isSurplus = ({ clusterId, final }: NamedBackup): boolean =>
+    isComplete && final !== null && clusterId === restored?.clusterId;
   return ranked
-    .filter((each) => each.generation < lineage.generation)
+    .filter((each) => each.generation < lineage.generation && !isSurplus(each))
     .filter((each) => restored === undefined || compareProgress(each, restored) > 0)
     .map(({ name }) => name);
 }

@@ -90,6 +90,17 @@ describe("pruning the backups of auto", () => {
     expect(expiredBackups([...names, `${backup(8, before)}.late`], [], pruner)).to.eql(names.slice(2));
   });
 
+  it("does not count the last voter's final backup as late after a complete restore", () => {
+    const restore = { backup: backup(7, { ...before, ...by("n1") }), isComplete: true, startMs: 0 };
+    const lineage = { line: 1, generation: 5, restore };
+    const third = backup(8, { ...before, ...by("n3") });
+    expect(lateBackups([third], lineage)).to.eql([]);
+    expect(expiredBackups([backup(1), third], [], { ...pruner, lineage })).to.eql([third]);
+    expect(lateBackups([third], { ...lineage, restore: { ...restore, isComplete: false } })).to.eql([third]);
+    const committed = [backup(8, before), backup(9, { ...before, ...by("n3"), clusterId: "c".repeat(32) })];
+    expect(lateBackups(committed, lineage), "a periodic one, or of another cluster").to.have.members(committed);
+  });
+
   it("deletes the marker of a final backup after that backup", () => {
     const [own, other] = [backup(3, by("n1")), backup(3, by("n2"))];
     const names = [`${own}.resumed`, `${other}.resumed`, backup(9), own, other];
