@@ -3,8 +3,10 @@ import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { expect } from "chai";
-import { rankBackups } from "../../../src/cluster/auto/decide/backup-name.ts";
+import { formatBackupName, rankBackups, tagOf } from "../../../src/cluster/auto/decide/backup-name.ts";
 import type { AutoInstance, BackupStore } from "../../../src/cluster/index.ts";
+import { BackupEncoder } from "../../../src/storage/backup/encoder.ts";
+import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
 import { Instances } from "../../support/cluster/instances.ts";
 import { failureOf, until, untilTrue } from "../../support/until.ts";
 
@@ -75,6 +77,25 @@ describe("the backups of auto", function () {
     expect(instances.lines.filter((line) => /^. (warn|error) .*backup/.test(line))).to.eql([]);
   });
 
+  it("bring back tokens and revoked node ids", async () => {
+    // A managed cluster revokes no id itself. It inherits them, here from a first backup.
+    const [encoder, clusterId, node] = [new BackupEncoder(), "a".repeat(32), tagOf("n1")];
+    const facts = { line: 1, generation: 1, clusterId, term: 1, index: 1, timeMs: 0, final: { node, voters: [node] } };
+    const head = encoder.head({ clusterId, revision: 1, time: new Date(0).toISOString(), appliedIndex: 1 }, 5);
+    await mkdir(directory, { mode: 0o700 });
+    await writeFile(join(directory, formatBackupName("shop", facts)), [head, encoder.revoked(["n2"]), encoder.end()]);
+    const old = await startAlone({ directory, restore: true });
+    for (const name of ["kept", "revoked"]) await old.client.tokens.create(name, { read: ["app/"] });
+    await old.client.tokens.revoke("revoked");
+    await destroy([old]);
+
+    const { client } = await startAlone({ directory, restore: true });
+    expect((await client.tokens.list()).map(({ name, read }) => [name, read])).to.eql([["kept", ["app/"]]]);
+    const snapshots = join(instances.data(0), "snapshots");
+    const { header } = inspectSnapshot(join(snapshots, readdirSync(snapshots).find((n) => n.endsWith(".snap")) ?? ""));
+    expect(header?.metadata.configuration.revoked).to.eql(["n2"]);
+  });
+
   it("are restored by the one instance whose directory has the most advanced", async () => {
     const own = (slot: number): object => ({ backups: { directory: join(directory, String(slot)), restore: true } });
     const old = await Promise.all([0, 1, 2].map((slot) => instances.start(slot, own(slot))));
@@ -128,12 +149,15 @@ describe("the backups of auto", function () {
     expect([...store.files.keys()]).to.include.members([name, `${name}.late`]);
   });
 
-  it("no longer count as complete once a restored cluster has run, even if it made no backup", async () => {
+  it("no longer count as complete once a restored cluster has run, even if it made no backup and the store was down at first", async () => {
     const store = new MemoryStore();
     await destroy([await startAlone({ store, restore: true })]);
     const write = store.write.bind(store);
-    store.write = (name, chunks) => (name.endsWith(".balsa") ? Promise.reject(new Error("full")) : write(name, chunks));
+    store.write = () => Promise.reject(new Error("down"));
     const restored = await startAlone({ store, restore: true });
+    await logged(/warn cannot mark the final backups in memory as outdated: down/);
+    store.write = (name, chunks) => (name.endsWith(".balsa") ? Promise.reject(new Error("full")) : write(name, chunks));
+    await untilTrue("the marker", () => [...store.files.keys()].some((name) => name.endsWith(".resumed")));
     await restored.client.put("not", "saved");
     await destroy([restored]);
     void startAlone({ store, restore: true });

@@ -39,6 +39,14 @@ interface BackupsDependencies extends BackupsHost {
 
 /** How long a store may delay the start of a node. */
 const markMsMax = 5_000;
+const remarkMs = 1_000;
+
+/** The attempts to mark the final backups that one start of a node outdates. */
+interface Marking {
+  readonly node: HostedNode;
+  /** Null once the markers are written. */
+  failure: string | null;
+}
 
 export class Backups {
   readonly #dependencies: BackupsDependencies;
@@ -47,6 +55,7 @@ export class Backups {
   readonly #schedule: Schedule;
   readonly #restorer: Restorer;
   #hasDiscarded = false;
+  #marking: Marking | null = null;
 
   private constructor(dependencies: BackupsDependencies) {
     const { destination } = dependencies.plan;
@@ -107,31 +116,17 @@ export class Backups {
 
   /** Call it before a node starts on existing files. The final backups up to now then no longer show that none is missing. */
   async markResumed(node: HostedNode): Promise<void> {
-    const { name, plan, situation, log } = this.#dependencies;
-    const { stage } = situation().record;
+    const { plan, log } = this.#dependencies;
     if (!plan.restore || node.isNew) return;
-    const generation = (stage.kind === "settled" ? stage.lineage?.generation : undefined) ?? 0;
     const { signal } = this.#stop;
-    const mark = async (): Promise<void> => {
-      const ranked = rankBackups((await listBackups(this.#store, name, signal)).names);
-      for (const backup of ranked.filter(({ clusterId }) => clusterId === ranked[0]?.clusterId)) {
-        const isOutdated =
-          backup.clusterId === node.clusterId
-            ? backup.final?.node === tagOf(node.id)
-            : backup.final !== null && backup.generation < generation;
-        if (isOutdated) await writeMarker(this.#store, backup.name + resumedSuffix, signal);
-      }
-    };
-    const outcome: { failure: string | null } = { failure: `no response within ${markMsMax / 1_000} s` };
-    const marked = mark()
-      .then(() => null, messageOf)
-      .then((failure) => Object.assign(outcome, { failure }));
-    await sleep(markMsMax, signal, { until: marked });
-    if (outcome.failure === null) return;
+    const marking: Marking = { node, failure: `no response within ${markMsMax / 1_000} s` };
+    this.#marking = marking;
+    await sleep(markMsMax, signal, { until: this.#keepMarking(marking) });
+    if (marking.failure === null || signal.aborted) return;
     log(
       "warn",
-      `cannot mark the final backups in ${locationOf(this.#store)} as outdated: ${outcome.failure}. Until this cluster ` +
-        "has a backup, a restore would not warn that later writes are missing",
+      `cannot mark the final backups in ${locationOf(this.#store)} as outdated: ${marking.failure}. Until a retry ` +
+        "or a backup succeeds, a restore would not warn that later writes are missing",
     );
   }
 
@@ -146,6 +141,31 @@ export class Backups {
   /** Does not wait for the program's store, which may ignore the signal. */
   stop(): void {
     this.#stop.abort();
+  }
+
+  /** Tries until it succeeds, the instance stops, or a later start takes over. Never rejects. */
+  async #keepMarking(marking: Marking): Promise<void> {
+    const { signal } = this.#stop;
+    while (this.#marking === marking && !signal.aborted) {
+      marking.failure = await this.#markOutdated(marking.node).then(() => null, messageOf);
+      if (marking.failure === null) return;
+      await sleep(remarkMs, signal, { background: true });
+    }
+  }
+
+  async #markOutdated(node: HostedNode): Promise<void> {
+    const { name, situation } = this.#dependencies;
+    const { stage } = situation().record;
+    const generation = (stage.kind === "settled" ? stage.lineage?.generation : undefined) ?? 0;
+    const { signal } = this.#stop;
+    const ranked = rankBackups((await listBackups(this.#store, name, signal)).names);
+    for (const backup of ranked.filter(({ clusterId }) => clusterId === ranked[0]?.clusterId)) {
+      const isOutdated =
+        backup.clusterId === node.clusterId
+          ? backup.final?.node === tagOf(node.id)
+          : backup.final !== null && backup.generation < generation;
+      if (isOutdated) await writeMarker(this.#store, backup.name + resumedSuffix, signal);
+    }
   }
 
   #voter(): BackupVoter | null {
