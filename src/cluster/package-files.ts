@@ -17,7 +17,7 @@ import { isError, messageOf } from "../base/errors/caught.ts";
 const ownUrl: string | undefined = import.meta.url;
 const extension = ownUrl?.endsWith(".ts") === true ? ".ts" : ".js";
 
-export type ThreadName = ActorName | "ingress-etcd" | "job" | "hand-over" | "recovery";
+export type ThreadName = ActorName | "ingress-etcd" | "job" | "hand-over" | "offline";
 
 /**
  * Never called: it leads file tracers to `traced-files.ts`. Bundlers must not follow it, or they would bundle the
@@ -37,7 +37,7 @@ export function tracedFiles(): readonly string[] {
  */
 export function threadEntry(name: ThreadName): URL {
   const bundle = fileAt(`../../threads/${name}.cjs`);
-  const isOfAuto = name === "hand-over" || name === "recovery";
+  const isOfAuto = name === "hand-over" || name === "offline";
   const module = fileAt((isOfAuto ? `./auto/${name}/thread-entry` : `../../workers/${name}`) + extension);
   // The compiler rewrites this file whenever a thread's imports change. Published packages do not include it.
   const compiled = fileAt("../../workers/tsconfig.tsbuildinfo");

@@ -20,7 +20,7 @@ export const threads: Readonly<Record<ThreadName, string>> = {
   store: require.resolve("../../threads/store.cjs"),
   job: require.resolve("../../threads/job.cjs"),
   "hand-over": require.resolve("../../threads/hand-over.cjs"),
-  recovery: require.resolve("../../threads/recovery.cjs"),
+  offline: require.resolve("../../threads/offline.cjs"),
 };
 
 /** Loaded by a `require` that is created at run time. */

@@ -41,7 +41,7 @@ import { isOwnPoll, leave, type OwnProcess, pollOthers } from "./hand-over/leave
 import { HostedNode, type NodeHost } from "./hosted-node.ts";
 import type { InstanceConfig } from "./instance-config.ts";
 import { Polls } from "./polls.ts";
-import { Recovery } from "./recovery/recovery.ts";
+import { Recovery } from "./recovery.ts";
 import { StatusServer } from "./status-server.ts";
 import { WaitLog } from "./wait-log.ts";
 

@@ -14,7 +14,7 @@ import type { LogLine } from "../../options/options.ts";
 import type { Lineage } from "../decide/instance.ts";
 import type { InstanceDirectory } from "../directory.ts";
 import type { HostedNode } from "../hosted-node.ts";
-import { type FinalTask, saveFinalFile, startFinalFile } from "../recovery/thread.ts";
+import { type FinalTask, saveFinalFile, startFinalFile } from "../offline/thread.ts";
 import { locationOf } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 

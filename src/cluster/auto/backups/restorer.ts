@@ -17,7 +17,7 @@ import type { BackupSight, Founding, Restore, Situation } from "../decide/instan
 import { restorePlan, shownBackups, uploadWaitMs } from "../decide/restore.ts";
 import { obstacleInList, peersOf } from "../decide/survey.ts";
 import type { InstanceDirectory } from "../directory.ts";
-import { restoreNode } from "../recovery/thread.ts";
+import { restoreNode } from "../offline/thread.ts";
 import { listBackups, locationOf } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 

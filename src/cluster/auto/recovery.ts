@@ -3,15 +3,15 @@
  * The I/O around `decideRecovery`: holds the operator's request, and carries out the steps.
  */
 
-import { assert } from "../../../base/errors/assert.ts";
-import { messageOf } from "../../../base/errors/caught.ts";
-import { readIdentity, recoveryPathOf } from "../../../storage/directory/data-directory.ts";
-import type { LogLine } from "../../options/options.ts";
-import type { InstanceRecord, Rejection, Situation } from "../decide/instance.ts";
-import { decideRecovery, hasStoppedFor, type RecoveryStep } from "../decide/recovery.ts";
-import type { InstanceDirectory } from "../directory.ts";
-import type { PeerList } from "../discovery.ts";
-import { readLogEnd, replaceCluster } from "./thread.ts";
+import { assert } from "../../base/errors/assert.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { readIdentity, recoveryPathOf } from "../../storage/directory/data-directory.ts";
+import type { LogLine } from "../options/options.ts";
+import type { InstanceRecord, Rejection, Situation } from "./decide/instance.ts";
+import { decideRecovery, hasStoppedFor, type RecoveryStep } from "./decide/recovery.ts";
+import type { InstanceDirectory } from "./directory.ts";
+import type { PeerList } from "./discovery.ts";
+import { readLogEnd, replaceCluster } from "./offline/thread.ts";
 
 export interface RecoveryDependencies {
   readonly directory: InstanceDirectory;

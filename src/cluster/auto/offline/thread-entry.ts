@@ -9,7 +9,7 @@ import { readIdentity, resolveLayout } from "../../../storage/directory/data-dir
 import { withStoppedNode } from "../../host/directory-claim.ts";
 import { withInlineLog } from "../../offline/inline-log.ts";
 import { recover } from "../../offline/recover.ts";
-import { writeFinalBackup, writeRestoredNode } from "../backups/node-files.ts";
+import { writeFinalBackup, writeRestoredNode } from "./node-files.ts";
 import type { LogPosition, ThreadData, ThreadResult, ThreadTask } from "./thread.ts";
 
 async function readLogEnd(root: string): Promise<LogPosition> {

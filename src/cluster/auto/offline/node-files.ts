@@ -16,9 +16,9 @@ import { copiedParts, withWholeState } from "../../backup/offline-backup.ts";
 import { saveBackup } from "../../backup/save-backup.ts";
 import { readRecord } from "../../heal/record.ts";
 import { fillFromBackup } from "../../offline/restore.ts";
+import { prepareDirectory } from "../backups/destination.ts";
 import { formatBackupName, tagOf } from "../decide/backup-name.ts";
-import type { FinalTask, RestoredCounts, RestoreTask } from "../recovery/thread.ts";
-import { prepareDirectory } from "./destination.ts";
+import type { FinalTask, RestoredCounts, RestoreTask } from "./thread.ts";
 
 const copyAttemptsMax = 20;
 /** The first cluster version with a policy, as in `src/raft/members/configuration.ts`. */

@@ -85,8 +85,8 @@ export function startFinalFile(task: FinalTask): () => ThreadResult<string | nul
 
 function startThread(workerData: ThreadData): Worker {
   const transferList = workerData.port === undefined ? [] : [workerData.port];
-  const options = { name: "balsa-recovery", execArgv: threadFlags(process.execArgv), workerData, transferList };
-  return new Worker(threadEntry("recovery"), options).on("error", () => undefined);
+  const options = { name: "balsa-offline", execArgv: threadFlags(process.execArgv), workerData, transferList };
+  return new Worker(threadEntry("offline"), options).on("error", () => undefined);
 }
 
 async function runOnThread<Value>(task: ThreadTask): Promise<Value> {
