@@ -4,10 +4,12 @@
  * checks the expiry too.
  */
 
+import type { KeyValue } from "../api/key-values.ts";
 import type { Condition } from "../api/put.ts";
 import type { StoreClient } from "../store-client.ts";
 import { textOf } from "../support/bytes.ts";
 import { clockOf } from "../support/client-clock.ts";
+import { Combiner } from "./combiner.ts";
 import { clearFolder, isDirectlyBelow, segmentOf } from "./folder.ts";
 
 export interface Entry<Value> {
@@ -24,14 +26,18 @@ const timeMax = Date.UTC(9999, 0);
 export class Entries<Value> {
   readonly #client: StoreClient;
   readonly #prefix: string;
+  readonly #reads: Combiner<KeyValue | undefined>;
 
   constructor(client: StoreClient, prefix: string) {
     this.#client = client;
     this.#prefix = prefix;
+    this.#reads = new Combiner(clockOf(client));
   }
 
+  /** Concurrent calls share a read. Each gets its own copy of the value. */
   async get(name: string): Promise<(Entry<Value> & { readonly modRevision: number }) | undefined> {
-    const found = await this.#client.get(this.#keyOf(name));
+    const key = this.#keyOf(name);
+    const { result: found } = await this.#reads.join(key, () => this.#client.get(key));
     if (found === undefined) return undefined;
     const entry = this.#liveEntryOf(found.value);
     return entry === undefined ? undefined : { ...entry, modRevision: found.modRevision };

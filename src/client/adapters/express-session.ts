@@ -8,8 +8,9 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { StoreClient } from "../store-client.ts";
 import { clockOf } from "../support/client-clock.ts";
 import { warnOnce } from "../support/warn.ts";
-import { Entries } from "./entries.ts";
+import { Entries, type Entry } from "./entries.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { RecentExpiries } from "./recent-expiries.ts";
 
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
@@ -40,19 +41,21 @@ export function sessionStore(client: StoreClient, options?: AdapterOptions): Ses
 class BalsaSessionStore extends session.Store implements SessionStore {
   readonly #client: StoreClient;
   readonly #entries: Entries<SessionData>;
+  readonly #expiries: RecentExpiries;
 
   constructor(client: StoreClient, prefix: string) {
     super();
     this.#client = client;
     this.#entries = new Entries(client, prefix);
+    this.#expiries = new RecentExpiries(clockOf(client));
   }
 
   get(id: string, callback: Callback<SessionData | null>): void {
-    void respond(callback, async () => (await this.#entries.get(id))?.value ?? null);
+    void respond(callback, async () => (await this.#read(id))?.value ?? null);
   }
 
   set(id: string, data: SessionData, callback?: Callback): void {
-    void respond(callback, () => this.#entries.put({ name: id, value: data, expiresAt: this.#lifeOf(data).expiresAt }));
+    void respond(callback, () => this.#write({ name: id, value: data, expiresAt: this.#lifeOf(data).expiresAt }));
   }
 
   destroy(id: string, callback?: Callback): void {
@@ -86,16 +89,32 @@ class BalsaSessionStore extends session.Store implements SessionStore {
     void respond(callback, () => this.#entries.clear());
   }
 
+  async #read(id: string): ReturnType<Entries<SessionData>["get"]> {
+    const stored = await this.#entries.get(id);
+    this.#expiries.set(id, stored?.expiresAt);
+    return stored;
+  }
+
+  async #write(entry: Entry<SessionData>, condition?: { readonly modRevision: number }): Promise<void> {
+    // A write that fails may have been applied.
+    this.#expiries.set(entry.name, undefined);
+    await this.#entries.put(entry, condition);
+    this.#expiries.set(entry.name, entry.expiresAt);
+  }
+
   /** Writes the stored data back by compare-and-set, since the request's copy may be outdated or destroyed. */
   async #touch(id: string, data: SessionData): Promise<void> {
     const { expiresAt, lifeMs } = this.#lifeOf(data);
+    const isNear = (other: number | undefined): boolean =>
+      other !== undefined && Math.abs(expiresAt - other) < lifeMs / 10;
+    if (isNear(this.#expiries.get(id))) return;
     for (let attempt = 0; attempt < touchAttemptsMax; attempt++) {
-      const stored = await this.#entries.get(id);
-      if (stored === undefined || Math.abs(expiresAt - (stored.expiresAt ?? expiresAt)) < lifeMs / 10) return;
+      const stored = await this.#read(id);
+      if (stored === undefined || isNear(stored.expiresAt ?? expiresAt)) return;
       // The cookie moves too: a later `request.session.save()` takes the expiry from it.
       const value = { ...stored.value, cookie: data.cookie ?? stored.value.cookie };
       try {
-        return await this.#entries.put({ name: id, value, expiresAt }, { modRevision: stored.modRevision });
+        return await this.#write({ name: id, value, expiresAt }, { modRevision: stored.modRevision });
       } catch (error) {
         if (!(error instanceof BalsaError && error.code === "PRECONDITION_FAILED")) throw error;
       }

@@ -1,12 +1,13 @@
 /**
  * @module
- * What the tests of the adapters share: awkward keys, and Express apps on free ports.
+ * What the tests of the adapters share: awkward keys, counted requests, and Express apps on free ports.
  */
 
 import { once } from "node:events";
 import type { Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import type { Express } from "express";
+import { linkOf } from "../../../src/client/call/client-link.ts";
 import type { StoreClient } from "../../../src/client/store-client.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
 
@@ -21,6 +22,22 @@ export async function keysOf(client: StoreClient, prefix = ""): Promise<string[]
   const keys: string[] = [];
   for await (const { key } of client.keys({ prefix })) keys.push(textOf(key));
   return keys;
+}
+
+/** Counts the client's reads of keys and its writes from now on. */
+export function countRequests(client: StoreClient): { reads: number; writes: number } {
+  const link = linkOf(client);
+  const [read, write] = [link.read.bind(link), link.write.bind(link)];
+  const counts = { reads: 0, writes: 0 };
+  link.read = (...args) => {
+    counts.reads += 1;
+    return read(...args);
+  };
+  link.write = (...args) => {
+    counts.writes += 1;
+    return write(...args);
+  };
+  return counts;
 }
 
 export class Apps {

@@ -4,8 +4,10 @@ import express from "express";
 import session, { type SessionData } from "express-session";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type SessionStore, sessionStore } from "../../../../src/client/adapters/express-session.ts";
+import { RecentExpiries } from "../../../../src/client/adapters/recent-expiries.ts";
+import { clockOf } from "../../../../src/client/support/client-clock.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/cluster/testing/index.ts";
-import { Apps, awkwardKeys, keysOf } from "../../../support/client/adapters.ts";
+import { Apps, awkwardKeys, countRequests, keysOf } from "../../../support/client/adapters.ts";
 import { failureOf } from "../../../support/until.ts";
 import { warningsDuring } from "../../../support/warnings.ts";
 
@@ -44,11 +46,11 @@ describe("sessionStore", () => {
     await cluster.close();
   });
 
-  function serve(): Promise<string> {
+  function serve(client = cluster.connect()): Promise<string> {
     const options = { secret: "s", resave: false, saveUninitialized: false, cookie: { maxAge: 100_000 } };
     return apps.serve(
       express()
-        .use(session({ ...options, store: sessionStore(cluster.connect()) }))
+        .use(session({ ...options, store: sessionStore(client) }))
         .get("/login", (request, response) => response.json(Object.assign(request.session, { user: "ann" }).user))
         .get("/logout", (request, response) => request.session.destroy(() => response.json("nobody")))
         .get("/", (request, response) => response.json((request.session as Data).user ?? "nobody")),
@@ -68,6 +70,50 @@ describe("sessionStore", () => {
     expect(await visit(other)).to.equal("ann");
     await visit(`${other}/logout`);
     expect(await visit(one)).to.equal("nobody");
+  });
+
+  it("makes one read for a request, also where the session was not written", async () => {
+    const client = cluster.connect();
+    const [visit, url] = [await logIn(await serve()), await serve(client)];
+    const requests = countRequests(client);
+    for (let round = 0; round < 3; round++) expect(await visit(url)).to.equal("ann");
+    expect(requests).to.deep.equal({ reads: 3, writes: 0 });
+  });
+
+  it("shares a read between concurrent gets, each with its own copy", async () => {
+    const plain = sessionStore(cluster.client);
+    await store.set("a", dataOf("ann"));
+    const requests = countRequests(cluster.client);
+    const found = await Promise.all(Array.from({ length: 10 }, () => promisify(plain.get.bind(plain))("a")));
+    expect(requests.reads).to.equal(2);
+    expect(new Set(found.map((data) => data?.cookie)).size).to.equal(10);
+  });
+
+  it("does not serve a get from a read that was sent before a logout", async () => {
+    await store.set("a", dataOf("ann"));
+    const get = cluster.client.get.bind(cluster.client);
+    const other = promised(sessionStore(cluster.connect()));
+    let late: Promise<unknown> | undefined;
+    cluster.client.get = async (key) => {
+      cluster.client.get = get;
+      const found = await get(key);
+      await other.destroy("a");
+      late = store.userOf("a");
+      return found;
+    };
+    expect([await store.userOf("a"), await late]).to.deep.equal(["ann", undefined]);
+  });
+
+  it("reads in a touch once it has forgotten the expiry, by age or by number", async () => {
+    await store.set("a", dataOf("ann", 1_000_000));
+    await promised(sessionStore(cluster.connect())).set("a", dataOf("bob", 20_000));
+    await cluster.advance("10s");
+    await store.touch("a", dataOf("ann", 1_000_000));
+    await cluster.advance("20s");
+    expect(await store.userOf("a")).to.equal("bob");
+    const expiries = new RecentExpiries(clockOf(cluster.client));
+    for (let id = 0; id < 5_000; id++) expiries.set(String(id), id);
+    expect([expiries.get("0"), expiries.get("4999")]).to.deep.equal([undefined, 4_999]);
   });
 
   it("keeps a session while it is used, and then deletes it", async () => {
