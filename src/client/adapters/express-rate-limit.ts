@@ -4,11 +4,11 @@
  */
 
 import type { ClientRateLimitInfo, Store } from "express-rate-limit";
+import { durationMsOf } from "../check/value.ts";
 import type { StoreClient } from "../store-client.ts";
-import { badRequest, formatValue } from "../support/call-error.ts";
-import { clockOf } from "../support/client-clock.ts";
-import { clearFolder, segmentOf } from "./folder.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
+import { BalsaSyncedRateLimitStore } from "./rate-limit/synced-store.ts";
 
 /** A store of express-rate-limit with its optional methods. */
 export interface RateLimitStore extends Store {
@@ -20,92 +20,32 @@ export interface RateLimitStore extends Store {
   resetAll(): Promise<void>;
 }
 
-/** The tolerated difference between the clocks of this process and the leader. */
-const skewMs = 1_000;
-/** How long a counter outlives its window, for requests in flight. */
-const graceMs = 2 * skewMs;
+export interface RateLimitOptions extends AdapterOptions {
+  /**
+   * Counts in the process, and exchanges counts at this interval: `"10ms"` or more. No request waits for the cluster,
+   * and a limit can be exceeded by what other instances admit until their counts arrive. Default: exact counts.
+   */
+  readonly syncEvery?: string | undefined;
+}
+
+const syncMsMin = 10;
 
 /**
- * Returns a store for one limiter of express-rate-limit. It counts exactly, in fixed windows that are aligned to the
- * clock. Limiters with the same prefix and `windowMs` share their counts. The default prefix is `rate-limits/`.
+ * Returns a store for one limiter of express-rate-limit. It counts in fixed windows that are aligned to the clock, and
+ * exactly unless `syncEvery` is given. Limiters with the same prefix and `windowMs` share their counts. The default
+ * prefix is `rate-limits/`.
  *
  * @example
  * app.use("/login", rateLimit({ windowMs: 60_000, limit: 5, store: rateLimitStore(client, { prefix: "logins/" }) }));
+ * app.use(rateLimit({ windowMs: 60_000, limit: 600, store: rateLimitStore(client, { syncEvery: "100ms" }) }));
  */
-export function rateLimitStore(client: StoreClient, options?: AdapterOptions): RateLimitStore {
-  const prefix = prefixOf(client, options, { adapter: "rateLimitStore", prefix: "rate-limits/" });
-  return new BalsaRateLimitStore(client, prefix);
-}
-
-class BalsaRateLimitStore implements RateLimitStore {
-  readonly localKeys = false;
-  readonly #client: StoreClient;
-  readonly #prefix: string;
-  /** The default of express-rate-limit, until it calls `init`. */
-  #windowMs = 60_000;
-
-  constructor(client: StoreClient, prefix: string) {
-    this.#client = client;
-    this.#prefix = prefix;
-  }
-
-  /** Where the counters are. The middleware reads it to detect a request that is counted twice. */
-  get prefix(): string {
-    return `${this.#prefix}${this.#windowMs}/`;
-  }
-
-  init({ windowMs }: { readonly windowMs: number }): void {
-    this.#windowMs = windowMs;
-    this.#checkWindow();
-  }
-
-  async get(key: string): Promise<ClientRateLimitInfo | undefined> {
-    const { counter, end } = this.#windowOf(key);
-    const count = await this.#client.getText(counter);
-    return count === undefined ? undefined : { totalHits: Math.max(0, Number(count)), resetTime: new Date(end) };
-  }
-
-  async increment(key: string): Promise<ClientRateLimitInfo> {
-    const counted = await this.#count(key);
-    // After a long delay the counter may have expired and started again at 1. The request then counts in this window.
-    const isLate = clockOf(this.#client).now() >= counted.resetTime.getTime() + graceMs - skewMs;
-    return isLate ? await this.#count(key) : counted;
-  }
-
-  async decrement(key: string): Promise<void> {
-    const { counter, expires } = this.#windowOf(key);
-    if (Number((await this.#client.getText(counter)) ?? 0) <= 0) return;
-    // A reset or another decrement may come between the read and the write.
-    const count = await this.#client.increment(counter, -1, { expires });
-    if (count < 0) await this.#client.increment(counter, 1, { expires });
-  }
-
-  async resetKey(key: string): Promise<void> {
-    await this.#client.delete(this.#windowOf(key).counter);
-  }
-
-  resetAll(): Promise<void> {
-    return clearFolder(this.#client, this.prefix);
-  }
-
-  async #count(key: string): Promise<{ readonly totalHits: number; readonly resetTime: Date }> {
-    const { counter, end, expires } = this.#windowOf(key);
-    const count = await this.#client.increment(counter, 1, { expires });
-    return { totalHits: Math.max(1, count), resetTime: new Date(end) };
-  }
-
-  #windowOf(key: string): { readonly counter: string; readonly end: number; readonly expires: Date } {
-    this.#checkWindow();
-    const index = Math.floor(clockOf(this.#client).now() / this.#windowMs);
-    const end = Math.ceil((index + 1) * this.#windowMs);
-    // A `keyGenerator` in JavaScript may return a number, such as a user's id.
-    const name = segmentOf(typeof key === "number" ? String(key) : key);
-    return { counter: `${this.prefix}${end}:${name}`, end, expires: new Date(end + graceMs) };
-  }
-
-  /** Every call checks it, since the middleware only logs an error of `init`. */
-  #checkWindow(): void {
-    if (Number.isFinite(this.#windowMs) && this.#windowMs >= 1) return;
-    throw badRequest(`rateLimitStore: windowMs is ${formatValue(this.#windowMs)}, and has to be a number from 1`);
-  }
+export function rateLimitStore(client: StoreClient, options?: RateLimitOptions): RateLimitStore {
+  const prefix = prefixOf(client, options, {
+    adapter: "rateLimitStore",
+    prefix: "rate-limits/",
+    others: ["syncEvery"],
+  });
+  if (options?.syncEvery === undefined) return new BalsaRateLimitStore(client, prefix);
+  const intervalMs = durationMsOf("rateLimitStore: syncEvery", options.syncEvery, syncMsMin);
+  return new BalsaSyncedRateLimitStore(client, prefix, intervalMs);
 }

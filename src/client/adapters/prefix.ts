@@ -16,16 +16,19 @@ export interface AdapterOptions {
 /** A quarter of the longest key, which leaves space for a namespace and a name. */
 const prefixBytesMax = 1024;
 
-/** Returns the prefix of the options, or the default. Throws `BAD_REQUEST`, with the adapter's name. */
+/**
+ * Returns the prefix of the options, or the default. `others` names the adapter's further options. Throws
+ * `BAD_REQUEST`, with the adapter's name.
+ */
 export function prefixOf(
   client: unknown,
   options: AdapterOptions | undefined,
-  defaults: { readonly adapter: string; readonly prefix: string },
+  defaults: { readonly adapter: string; readonly prefix: string; readonly others?: readonly string[] },
 ): string {
   try {
     if (typeof client !== "object" || client === null || !("txn" in client))
       throw badRequest("the first argument has to be a Balsa client, such as the `client` of `await auto(…)`");
-    checkOptions("the adapter", options, { known: ["prefix"], critical: ["prefix"] });
+    checkOptions("the adapter", options, { known: ["prefix", ...(defaults.others ?? [])], critical: ["prefix"] });
     const { prefix = defaults.prefix } = options ?? {};
     // An empty prefix would make `clear` delete the keys of the whole program.
     if (typeof prefix !== "string" || prefix === "" || bytesOf(prefix).length > prefixBytesMax)

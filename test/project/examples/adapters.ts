@@ -20,6 +20,7 @@ import { rateLimitStore } from "balsa/express-rate-limit";
 import { rateLimit } from "express-rate-limit";
 
 app.use("/login", rateLimit({ windowMs: 60_000, limit: 5, store: rateLimitStore(client, { prefix: "logins/" }) }));
+app.use("/api", rateLimit({ windowMs: 60_000, limit: 600, store: rateLimitStore(client, { syncEvery: "100ms" }) }));
 
 import { keyvStore } from "balsa/keyv";
 import { Keyv } from "keyv";

@@ -4,7 +4,7 @@ import { type Options, rateLimit } from "express-rate-limit";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type RateLimitStore, rateLimitStore } from "../../../../src/client/adapters/express-rate-limit.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/cluster/testing/index.ts";
-import { Apps, awkwardKeys, keysOf } from "../../../support/client/adapters.ts";
+import { Apps, awkwardKeys, countRequests, keysOf } from "../../../support/client/adapters.ts";
 import { failureOf, until } from "../../../support/until.ts";
 
 describe("rateLimitStore", () => {
@@ -39,6 +39,27 @@ describe("rateLimitStore", () => {
       expect(statuses).to.deep.equal([...Array(5).fill(200), ...Array(7).fill(429)]);
       await cluster.advance("10s");
     }
+  });
+
+  it("combines concurrent increments of a key, and gives each caller its own count", async () => {
+    const store = rateLimitStore(cluster.client);
+    const requests = countRequests(cluster.client);
+    const first = store.increment("a");
+    expect(requests.writes, "a lone caller waits for nothing").to.equal(1);
+    const counted = await Promise.all([first, ...["a", "a", "b", "a"].map((key) => store.increment(key))]);
+    expect(counted.map(({ totalHits }) => totalHits)).to.deep.equal([1, 2, 3, 1, 4]);
+    expect(requests.writes).to.equal(3);
+  });
+
+  it("fails every caller of a combined write, within little more than one timeout", async () => {
+    const client = cluster.connect({ timeoutMs: 1_000 });
+    const store = rateLimitStore(client);
+    cluster.disconnect(client);
+    const failures = Promise.all([1, 2, 3].map(() => failureOf(store.increment("a"))));
+    await cluster.advance("1100ms");
+    cluster.reconnect(client);
+    for (const failure of await failures) expect(failure).to.include({ outcome: "not-applied" });
+    expect((await store.increment("a")).totalHits).to.equal(1);
   });
 
   it("takes back a request that the middleware skips", async () => {
