@@ -6,6 +6,7 @@
 import { randomBytes, randomInt } from "node:crypto";
 import type { Addresses, Identity } from "../actors/protocol/config.ts";
 import type { IngressToMain, MainToIngress } from "../actors/protocol/main-ingress.ts";
+import type { Channel } from "../actors/runtime/channel.ts";
 import type { ActorName, InstanceReport, LinkCuts, ListenerName } from "../actors/runtime/context.ts";
 import { watchEventLoop } from "../actors/runtime/loop-delay.ts";
 import { SharedCounters } from "../actors/runtime/shared-counters.ts";
@@ -22,6 +23,7 @@ import { removeSetAside, resetDirectory } from "./heal/set-aside.ts";
 import { isDivergence, isLoss, LostBootstrapNodeError } from "./host/end-cause.ts";
 import { LevelHandles } from "./host/level-handles.ts";
 import { LocalAccess, makeLocalClient } from "./host/local-access.ts";
+import { LocalPort } from "./host/local-port.ts";
 import type { NodeCredentials } from "./host/node-credentials.ts";
 import { readNodeStatus, statusLogFields } from "./host/node-status.ts";
 import { isTestRunner } from "./host/process.ts";
@@ -36,7 +38,7 @@ import { watchForReplacement } from "./join/replaced.ts";
 import { localAddress, localUrl, withPorts } from "./options/addresses.ts";
 import { checkActor, checkCuts, checkDuration } from "./options/check-arguments.ts";
 import { healSilenceMs } from "./options/defaults.ts";
-import type { BalsaNode, NodeOptions, NodeStanding, ProgramCaches } from "./options/options.ts";
+import type { BalsaNode, NodeOptions, NodeStanding } from "./options/options.ts";
 import { ProgramLoader } from "./options/program-caches.ts";
 
 /** Ingress stops first, so no new requests arrive. Then raft transfers leadership, and then the disk actors stop. */
@@ -51,6 +53,7 @@ export class RunningNode implements BalsaNode {
   readonly data: string;
   readonly closed: Promise<void>;
   readonly counters: SharedCounters;
+  readonly messagePort: LocalPort = new LocalPort(() => this.#connect());
   /** Set once a node of a managed cluster has started. */
   managed: ManagedMember | null = null;
   readonly #isTemporary: boolean;
@@ -68,6 +71,7 @@ export class RunningNode implements BalsaNode {
   readonly #threads: Threads;
   readonly #cancellation = new AbortController();
   readonly #loopTimer: NodeJS.Timeout;
+  #channel: Promise<Channel<IngressToMain, MainToIngress>> | undefined;
   #client: BalsaClient | null = null;
   #joining: Promise<void> = Promise.resolve();
   #readiness: Promise<void> | null = null;
@@ -112,7 +116,7 @@ export class RunningNode implements BalsaNode {
     });
     config.managed?.onThreads?.(() => this.#threads.terminateNow());
     this.counters = new SharedCounters(this.#threads.counterMemory);
-    if (options.caches !== undefined) this.#serveCaches(options.caches).catch((cause: unknown) => this.#fail(cause));
+    if (options.caches !== undefined) this.#connect().catch((cause: unknown) => this.#fail(cause));
     this.#loopTimer = watchEventLoop(this.counters, "loopDelay:main");
     void this.#threads.firstEnd.then((end) => this.#fail(end));
   }
@@ -146,7 +150,7 @@ export class RunningNode implements BalsaNode {
 
   /** Creates a client like `client`. The caller must close it. */
   makeClient(): BalsaClient {
-    return makeLocalClient({ endpoints: [this.httpUrl], token: this.#localAccess.token });
+    return makeLocalClient({ endpoints: [this.httpUrl], token: this.#localAccess.token }, () => this.messagePort);
   }
 
   /** Sends an HTTP request to this node with its local token. */
@@ -250,11 +254,22 @@ export class RunningNode implements BalsaNode {
     await this.close();
   }
 
-  async #serveCaches(caches: ProgramCaches): Promise<void> {
-    const loader = new ProgramLoader(caches, this.#options);
-    const channel = await this.#threads.channelToIngress<IngressToMain, MainToIngress>((messages) => {
-      for (const message of messages) void loader.handleLoad(message).then((response) => channel.send([response]));
-    });
+  /** Opens the channel to ingress, once the program needs it. */
+  #connect(): Promise<Channel<IngressToMain, MainToIngress>> {
+    this.#channel ??= this.#openChannel();
+    return this.#channel;
+  }
+
+  async #openChannel(): Promise<Channel<IngressToMain, MainToIngress>> {
+    const loader = new ProgramLoader(this.#options.caches ?? {}, this.#options);
+    const onMessage = (message: IngressToMain): void => {
+      if (message.kind === "loadValue") void loader.handleLoad(message).then((result) => channel.send([result]));
+      else this.messagePort.onMessage(message);
+    };
+    const channel = await this.#threads.channelToIngress<IngressToMain, MainToIngress>(onMessage, () =>
+      this.messagePort.close(),
+    );
+    return channel;
   }
 
   /** Sends the actors their advertised addresses if the OS assigned a port. They already know fixed ports. */
@@ -268,6 +283,7 @@ export class RunningNode implements BalsaNode {
   }
 
   async #close(): Promise<void> {
+    this.messagePort.isOpen = false;
     this.#cancellation.abort();
     try {
       await this.#threads.stop(stopOrder, stopGraceMs);
@@ -287,6 +303,7 @@ export class RunningNode implements BalsaNode {
 
   /** Stops all threads immediately, and rejects `closed` with the cause. */
   async #terminate(cause: unknown): Promise<void> {
+    this.messagePort.close();
     this.#cancellation.abort();
     try {
       await this.#threads.terminate();
@@ -305,6 +322,7 @@ export class RunningNode implements BalsaNode {
 
   async #release(): Promise<void> {
     clearInterval(this.#loopTimer);
+    this.messagePort.close();
     this.#credentials.close();
     this.#localAccess.close();
     this.#client?.close();

@@ -11,6 +11,7 @@ import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { isErrorCode } from "../base/errors/codes.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
 import { makeLocalClient, newLocalToken } from "./host/local-access.ts";
+import type { FindPort } from "./host/local-transport.ts";
 import { removeDirectory, temporaryDirectory } from "./host/temporary-directory.ts";
 import { NodeLinks } from "./node-links.ts";
 import { etcdListenOf, followingAddress } from "./options/addresses.ts";
@@ -103,7 +104,8 @@ class RunningCluster implements Cluster {
     const endpoints = this.nodes.map((node) => node.httpUrl);
     const newest = this.#clients.at(-1);
     if (newest !== undefined && this.#clientEndpoints === endpoints.join()) return newest;
-    const client = makeLocalClient({ endpoints, token: this.#token });
+    const findPort: FindPort = ({ origin }) => this.nodes.find(({ httpUrl }) => httpUrl === origin)?.messagePort;
+    const client = makeLocalClient({ endpoints, token: this.#token }, findPort);
     this.#clientEndpoints = endpoints.join();
     this.#clients.push(client);
     return client;

@@ -37,6 +37,7 @@ import type { CacheMember } from "./cache/group.ts";
 import { ProgramLoads } from "./cache/program-loads.ts";
 import { ClientPorts, type CreateListener } from "./client-ports.ts";
 import { caCertificatesOf, hostOf, limitsOf, serviceOptionsOf } from "./from-config.ts";
+import { LocalSocket } from "./http/local/local-connection.ts";
 import { KeyCount } from "./key-count.ts";
 import type { Backend } from "./service/backend.ts";
 import { Service } from "./service/service.ts";
@@ -80,8 +81,8 @@ class IngressThread implements RunningActor, Backend {
   readonly #raft: Channel<RaftToIngress, IngressToRaft>;
   readonly #store: Channel<StoreToIngress, IngressToStore>;
   readonly #tls: Record<TlsPort, PortTls>;
-  /** Created on the first load. */
-  #program: ProgramLoads | undefined;
+  readonly #main: Channel<MainToIngress, IngressToMain>;
+  readonly #loads = new ProgramLoads((message) => this.#main.send([message]));
   /** Created on the first scrape: a node starts faster without loading the library. */
   #metrics: Promise<Registry> | undefined;
   readonly #keyCount = new KeyCount();
@@ -125,6 +126,14 @@ class IngressThread implements RunningActor, Backend {
       this.#mailbox.push({ kind: "raft", messages }, this.#ingress.pending > 1 ? "batched" : "immediate");
     });
     this.#store.onMessages((messages) => this.#mailbox.push({ kind: "store", messages }, "immediate"));
+    this.#main = context.channel<MainToIngress, IngressToMain>("main");
+    const local = this.#ports.http.connectLocal((messages) => this.#main.send(messages));
+    this.#main.onMessages((messages) => {
+      for (const message of messages) {
+        if (message.kind === "request" || message.kind === "cancel") local.onMessage(message);
+        else this.#loads.onMessage(message);
+      }
+    });
   }
 
   async listen(): Promise<void> {
@@ -176,7 +185,8 @@ class IngressThread implements RunningActor, Backend {
     this.#mailbox.stop();
     this.#raft.close();
     this.#store.close();
-    this.#program?.close();
+    this.#main.close();
+    this.#loads.close();
   }
 
   #step(inputs: readonly IngressInput[]): void {
@@ -264,13 +274,16 @@ class IngressThread implements RunningActor, Backend {
 
   nodeAt(connection: object): string | undefined {
     if (!(connection instanceof Socket)) return undefined;
+    if (connection instanceof LocalSocket)
+      return this.#tls.peer.mode === "off" ? undefined : this.#context.config.identity.nodeId;
     const { members } = this.#ingress.node.leadership.configuration;
     const hosts = Object.entries(members).map(([id, { raftAddr }]) => [id, hostOf(raftAddr)] as const);
     return this.#nodes.idOf(connection, hosts);
   }
 
   isAdminAt(connection: object): boolean {
-    return connection instanceof Socket && hasSecret(this.#tls.peer) && this.#nodes.isAdmin(connection);
+    if (!(connection instanceof Socket) || !hasSecret(this.#tls.peer)) return false;
+    return connection instanceof LocalSocket || this.#nodes.isAdmin(connection);
   }
 
   mayBeNodeAt(connection: object): boolean {
@@ -310,8 +323,7 @@ class IngressThread implements RunningActor, Backend {
   }
 
   loadFromProgram(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null> {
-    this.#program ??= new ProgramLoads(this.#context.channel<MainToIngress, IngressToMain>("main"));
-    return this.#program.load(group, key, timeoutMs);
+    return this.#loads.load(group, key, timeoutMs);
   }
 
   submit(ticket: Ticket, request: IngressRequest, deadlineMs: number): void {

@@ -1,9 +1,51 @@
 /**
  * @module
- * Messages between main and ingress: loads for cache groups whose values come from a function of the embedding program.
+ * Messages between main and ingress, which exist for the program that embeds the node: the requests of its clients, and
+ * the loads of cache groups whose values come from its functions.
  *
- * Limit: one load at a time per requested key, so at most as many as the requests that may wait in ingress.
+ * Limits: a client bounds its calls in flight. There is one load at a time per requested key, so at most as many as the
+ * requests that may wait in ingress.
  */
+
+/** A request of the HTTP API. */
+export interface LocalRequest {
+  readonly kind: "request";
+  readonly id: number;
+  readonly method: string;
+  readonly path: string;
+  /** Names are in lower case. */
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: Uint8Array;
+}
+
+/** The client no longer waits for the response. */
+export interface CancelRequest {
+  readonly kind: "cancel";
+  readonly id: number;
+}
+
+/** A piece of a long body. The `response` follows the last piece. */
+export interface ResponsePiece {
+  readonly kind: "piece";
+  readonly id: number;
+  readonly body: Uint8Array;
+}
+
+export interface LocalResponse {
+  readonly kind: "response";
+  readonly id: number;
+  readonly status: number;
+  /** Names and values in turn, one on each line. One string is cheaper to encode than twenty. */
+  readonly headers: string;
+  /** The rest of the body. */
+  readonly body: Uint8Array;
+}
+
+/** The request gets no response. It may have been applied. */
+export interface RequestReset {
+  readonly kind: "reset";
+  readonly id: number;
+}
 
 export interface LoadValue {
   readonly kind: "loadValue";
@@ -11,8 +53,6 @@ export interface LoadValue {
   readonly group: string;
   readonly key: string;
 }
-
-export type IngressToMain = LoadValue;
 
 export interface ValueLoaded {
   readonly kind: "valueLoaded";
@@ -27,4 +67,12 @@ export interface ValueFailed {
   readonly loadId: number;
 }
 
-export type MainToIngress = ValueLoaded | ValueFailed;
+export type RequestMessage = LocalRequest | CancelRequest;
+export type ResponseMessage = ResponsePiece | LocalResponse | RequestReset;
+export type LoadResult = ValueLoaded | ValueFailed;
+
+export type MainToIngress = RequestMessage | LoadResult;
+export type IngressToMain = ResponseMessage | LoadValue;
+
+/** The largest body in one message, and about the largest frame: an encoder keeps a buffer for the largest that it saw. */
+export const localBodyBytesMax: number = 256 * 1024;

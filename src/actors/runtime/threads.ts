@@ -119,7 +119,8 @@ export class Threads {
 
   /** Opens the main thread's data channel to ingress. Call it once. The channel does not keep the process alive. */
   async channelToIngress<Received, Sent>(
-    onMessages: (messages: readonly Received[]) => void,
+    onMessage: (message: Received) => void,
+    onClose: () => void,
   ): Promise<Channel<Received, Sent>> {
     // Imported lazily: it loads cbor-x, and most nodes have no such channel. Messages wait in the port meanwhile.
     const { Channel } = await import("./channel.ts");
@@ -127,7 +128,10 @@ export class Threads {
       own: "main",
       peer: "ingress",
     });
-    channel.onMessages(onMessages);
+    channel.onMessages((messages) => {
+      for (const message of messages) onMessage(message);
+    });
+    this.#ingressPort.once("close", onClose);
     this.#ingressPort.unref();
     return channel;
   }

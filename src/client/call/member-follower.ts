@@ -81,10 +81,12 @@ class MemberFollower {
     }
   }
 
-  /** Tries the endpoint that responded last, then the other members, then the seeds. */
+  /** Tries the transport's home, then the endpoint that responded last, then the other members, then the seeds. */
   async #refresh(): Promise<void> {
-    const members = this.#endpoints.inOrder();
     const others: Listing[] = [];
+    const home = this.#transport.homeSource?.();
+    if (home !== undefined && (await this.#refreshFrom([this.#endpoints.parse(home)], others))) return;
+    const members = this.#endpoints.inOrder();
     if (await this.#refreshFrom(members.slice(0, 1), others)) return;
     if (await this.#refreshFrom(members.slice(1), others)) return;
     const seeds = await this.#seeds();

@@ -13,6 +13,7 @@ import {
   sizeOf,
 } from "../../base/batch/frames.ts";
 import { messageOf } from "../../base/errors/caught.ts";
+import { CompleteResponse, parseHeaderLines } from "./complete-response.ts";
 import { Cancellation, TransportError, type TransportRequest, type TransportResponse } from "./transport.ts";
 
 export type Send = (request: TransportRequest) => Promise<TransportResponse>;
@@ -128,10 +129,7 @@ export class Batch {
     if (!this.#pending.delete(entry)) return;
     // A proxy cannot rewrite the Location inside a frame.
     if (status === sendAloneStatus || status === 307) return entry.resolve(this.#send(entry.request));
-    const headers = new Map<string, string>();
-    // Backwards, so that the first value of a repeated header wins.
-    for (let at = lines.length - 2; at >= 2; at -= 2) headers.set(lines[at]?.toLowerCase() ?? "", lines[at + 1] ?? "");
-    entry.resolve(new CompleteResponse(status, headers, body));
+    entry.resolve(new CompleteResponse(status, parseHeaderLines(lines, 2), body));
   }
 
   #sendSingly(): void {
@@ -146,30 +144,5 @@ export class Batch {
 
   #endIfAbandoned(): void {
     if (this.#hasAbandoned && this.size === 0) this.#ending.end(new Error("no request of the batch is awaited"));
-  }
-}
-
-class CompleteResponse implements TransportResponse {
-  readonly status: number;
-  readonly headers: ReadonlyMap<string, string>;
-  readonly #body: Uint8Array;
-
-  constructor(status: number, headers: ReadonlyMap<string, string>, body: Uint8Array) {
-    this.status = status;
-    this.headers = headers;
-    this.#body = body;
-  }
-
-  get chunks(): AsyncIterable<Uint8Array> {
-    return this.#chunks();
-  }
-
-  async *#chunks(): AsyncGenerator<Uint8Array, void, void> {
-    yield await this.whole(Number.POSITIVE_INFINITY);
-  }
-
-  whole(bytesMax: number): Promise<Uint8Array> {
-    if (this.#body.length <= bytesMax) return Promise.resolve(this.#body);
-    return Promise.reject(new TransportError("the response is too large", true));
   }
 }

@@ -57,8 +57,8 @@ export class Endpoints {
   }
 
   /**
-   * Replaces the list by the members that `source` has named, as `host:port`. `source` stays in the list, because the
-   * members' own addresses may be unreachable from here. Throws an OptionError for an invalid address.
+   * Replaces the list by the members that `source` has named, as `host:port`. `source` stays in the list and is
+   * tried first, because the members' own addresses may be unreachable from here. Throws an OptionError for an invalid address.
    */
   replace(clusterId: string, source: URL, addresses: readonly string[]): void {
     // A token that was meant for loopback must not cross the network without TLS.
@@ -68,9 +68,9 @@ export class Endpoints {
       .map((address) => this.parse(`${source.protocol}//${address}`));
     const next = new Map([source, ...members].map((url) => [url.href, url]));
     this.#clusterId = clusterId;
-    if (next.size === this.#urls.length && this.#urls.every(({ href }) => next.has(href))) return;
-    this.#urls = [...next.values()];
-    this.#preferred = 0;
+    const isUnchanged = next.size === this.#urls.length && this.#urls.every(({ href }) => next.has(href));
+    if (!isUnchanged) this.#urls = [...next.values()];
+    this.#preferred = this.#urls.findIndex(({ href }) => href === source.href);
   }
 
   /** Whether the URL is one of these endpoints. No other server may see tokens or stored data. */

@@ -17,7 +17,7 @@ import {
 } from "./transport.ts";
 
 export interface Exchange
-  extends Pick<TransportRequest, "method" | "endpoint" | "path" | "headers" | "body" | "waits"> {
+  extends Pick<TransportRequest, "method" | "endpoint" | "path" | "headers" | "body" | "waits" | "isStream"> {
   /** The time limit until the last byte of the response; for a stream, until the end of its head. */
   readonly timeoutMs: number;
   /** A shorter time limit for the response's head. */
@@ -69,7 +69,8 @@ export async function openExchange(
   transport: Transport,
   request: Exchange,
 ): Promise<BufferedResponse | StreamingResponse> {
-  const attempt = new Attempt(transport, { ...request, headTimeoutMs: request.headTimeoutMs ?? request.timeoutMs });
+  const { timeoutMs, headTimeoutMs = timeoutMs } = request;
+  const attempt = new Attempt(transport, { ...request, headTimeoutMs, isStream: true });
   try {
     const response = await attempt.head();
     if (response.status === 200) return attempt.leaveOpen(response);
@@ -111,11 +112,12 @@ class Attempt {
   }
 
   async head(): Promise<TransportResponse> {
-    const { method, endpoint, path, headers, body, waits, headTimeoutMs, background = false } = this.#request;
+    const { method, endpoint, path, headers, body, waits, isStream, headTimeoutMs, background = false } = this.#request;
     const timer = headTimeoutMs === undefined ? undefined : this.cancelAfter(headTimeoutMs);
     try {
       const ending = this.#cancellation;
-      return await this.#transport.request({ method, endpoint, path, headers, body, background, waits, ending });
+      const request = { method, endpoint, path, headers, body, background, waits, isStream, ending };
+      return await this.#transport.request(request);
     } catch (cause) {
       throw this.#failure(cause);
     } finally {

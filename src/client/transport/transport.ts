@@ -44,6 +44,8 @@ export interface TransportRequest {
   readonly background: boolean;
   /** Whether the node may hold the request until something else has happened. It is then never batched. */
   readonly waits?: boolean | undefined;
+  /** Whether the caller reads the response's body in chunks, at its own pace. */
+  readonly isStream?: boolean | undefined;
   /** Cancels the request, including the response's body. */
   readonly ending: Cancellation;
 }
@@ -68,6 +70,8 @@ export interface Transport {
   tokenSource?: { read(): Promise<string> } | undefined;
   /** With `followMembers`: more endpoints to try when no known member responds. `auto` sets it to its peers. */
   seedSource?: (() => readonly string[] | Promise<readonly string[]>) | undefined;
+  /** With `followMembers`: the endpoint to return to whenever it serves. `auto` sets it to the node in its process. */
+  homeSource?: (() => string | undefined) | undefined;
   /** With `followMembers`: the id of the only cluster that may replace the client's. Default: any cluster at a seed. */
   successorSource?: (() => Promise<string | undefined>) | undefined;
   /**

@@ -193,6 +193,7 @@ export class AutoProcess implements Participant {
       signal?.throwIfAborted();
       client = await makeClusterClient(this.#options, {
         seedSource: () => this.#instance?.endpoints ?? this.#owner?.endpoints ?? [],
+        localNode: () => this.#instance?.localNode,
         successorSource: () => this.#recordedClusterId(),
       });
       signal?.throwIfAborted();

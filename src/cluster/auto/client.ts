@@ -7,20 +7,35 @@ import { NodeAgents } from "../../base/tls/node-agents.ts";
 import { BalsaClient } from "../../client/balsa-client.ts";
 import { NodeTransport, send } from "../../client/transport/node-transport.ts";
 import type { Transport } from "../../client/transport/transport.ts";
+import type { LocalPort } from "../host/local-port.ts";
+import { LocalTransport } from "../host/local-transport.ts";
 import { NodeCredentials } from "../host/node-credentials.ts";
 import type { NodeOptions } from "../options/options.ts";
 
 interface ClusterSources extends Pick<Transport, "successorSource"> {
   /** Where members were last seen. It is called again when no known member responds. */
   readonly seedSource: () => readonly string[];
+  /** The node in this process, while it can serve. */
+  readonly localNode: () => LocalNode | undefined;
+}
+
+export interface LocalNode {
+  /** Its advertised address, as `URL.origin`. */
+  readonly origin: string;
+  readonly port: LocalPort;
 }
 
 export async function makeClusterClient(options: NodeOptions, sources: ClusterSources): Promise<BalsaClient> {
   const { secret, tls } = options;
   const usesFiles = tls !== undefined && tls.mode !== "off";
-  const transport: Transport = usesFiles ? await certificateTransport(options) : new NodeTransport({}, { secret });
-  Object.assign(transport, sources);
-  return new BalsaClient({ endpoints: sources.seedSource(), followMembers: true, secret }, transport);
+  const { seedSource, successorSource, localNode } = sources;
+  const network = usesFiles ? await certificateTransport(options) : new NodeTransport({}, { secret });
+  const transport: Transport = new LocalTransport(network, ({ origin }) => {
+    const node = localNode();
+    return node?.origin === origin ? node.port : undefined;
+  });
+  Object.assign(transport, { seedSource, successorSource, homeSource: () => localNode()?.origin });
+  return new BalsaClient({ endpoints: seedSource(), followMembers: true, secret }, transport);
 }
 
 /** Trusts and presents what a node does in its own requests, and follows renewed files. */

@@ -20,6 +20,7 @@ import type { LogLine, NodeOptions } from "../options/options.ts";
 import type { NodeEnvironment } from "../start-node-in.ts";
 import { Backups, requireNoRestore } from "./backups/backups.ts";
 import { type FinalBackup, saveFinalBackup } from "./backups/final-backup.ts";
+import type { LocalNode } from "./client.ts";
 import { twinOf } from "./decide/copies.ts";
 import { alarmOf, decide, statusOf } from "./decide/decide.ts";
 import type { DepartingNode } from "./decide/departure.ts";
@@ -62,6 +63,7 @@ export class Instance implements NodeHost {
   readonly standbysMax: number;
   readonly #config: InstanceConfig;
   readonly #polls: Polls;
+  readonly #origin: string;
   readonly #server: StatusServer;
   readonly #recovery: Recovery;
   readonly #backups: Backups | null;
@@ -107,6 +109,7 @@ export class Instance implements NodeHost {
     const mode = nodeObstacle === null ? "staying" : "clientOnly";
     this.#process = { processId: randomBytes(16).toString("hex"), mode, startedAtMs, readyAtMs, clusterVersionMax };
     this.#polls = new Polls(config.credentials, () => this.onChange());
+    this.#origin = new URL(this.#polls.urlOf(config.cluster.httpAddr)).origin;
     const access = { local, onRequest: (dead: readonly string[]) => this.onRecoveryRequest(dead) };
     this.#server = new StatusServer(config.options, config.credentials, () => this.#report(), access);
     this.#recovery = new Recovery({
@@ -141,6 +144,13 @@ export class Instance implements NodeHost {
     const seen = this.#nodePolls().map(({ status }) => status.httpAddr);
     const own = this.#node === null || this.#halt !== null ? [] : [this.#config.cluster.httpAddr];
     return [...new Set([...own, ...seen, ...this.#memberAddresses])].map((address) => this.#polls.urlOf(address));
+  }
+
+  /** The node that the client should call: this instance's own, while it has a leader and has caught up. */
+  get localNode(): LocalNode | undefined {
+    const { running = null, observation } = this.#node ?? {};
+    if (running === null || observation?.isCaughtUp !== true || !observation.hasLeader) return undefined;
+    return { origin: this.#origin, port: running.messagePort };
   }
 
   /**

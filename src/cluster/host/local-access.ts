@@ -15,6 +15,7 @@ import { messageOf } from "../../base/errors/caught.ts";
 import { BalsaClient, type ClientOptions } from "../../client/balsa-client.ts";
 import { NodeTransport } from "../../client/transport/node-transport.ts";
 import { errorCode, privateFileMode } from "../../storage/disk/files.ts";
+import { type FindPort, LocalTransport } from "./local-transport.ts";
 
 const fileName = "local-access.json";
 
@@ -83,6 +84,7 @@ function parseEndpoint(text: string): Partial<LocalEndpoint> {
  * Skips certificate verification. The traffic stays on this machine, and the certificates may be for external names and
  * from any CA.
  */
-export function makeLocalClient(options: Omit<ClientOptions, "tls">): BalsaClient {
-  return new BalsaClient(options, new NodeTransport({ rejectUnauthorized: false }));
+export function makeLocalClient(options: Omit<ClientOptions, "tls">, findPort?: FindPort): BalsaClient {
+  const network = new NodeTransport({ rejectUnauthorized: false });
+  return new BalsaClient(options, findPort === undefined ? network : new LocalTransport(network, findPort));
 }

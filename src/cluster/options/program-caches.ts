@@ -4,7 +4,7 @@
  */
 
 import type { ProgramCache } from "../../actors/protocol/config.ts";
-import type { IngressToMain, MainToIngress } from "../../actors/protocol/main-ingress.ts";
+import type { LoadResult, LoadValue } from "../../actors/protocol/main-ingress.ts";
 import { isGroupName } from "../../base/cache/group-rules.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { CacheOptions, LoadCached, NodeOptions, ProgramCaches } from "./options.ts";
@@ -55,7 +55,7 @@ export class ProgramLoader {
   }
 
   /** Never rejects. A failed load is logged and returned as `valueFailed`. */
-  async handleLoad({ loadId, group, key }: IngressToMain): Promise<MainToIngress> {
+  async handleLoad({ loadId, group, key }: LoadValue): Promise<LoadResult> {
     try {
       const value = await load(this.#caches[group], key);
       const [bytes, bytesMax] = [value?.length ?? 0, this.#options.valueBytesMax];

@@ -4,32 +4,13 @@
  */
 
 import { EventEmitter } from "node:events";
-import { Socket } from "node:net";
+import type { Socket } from "node:net";
 import type { ServerClock } from "../../base/async/server-clock.ts";
 import { TransportError, type TransportRequest, type TransportResponse } from "../../client/transport/transport.ts";
 import type { StreamableResponse } from "../../server/http/exchange/message.ts";
 import type { FastPathRequest } from "../../server/http/fast-path/request.ts";
+import { UnconnectedSocket } from "../../server/listener/unconnected-socket.ts";
 import { memoryAddress } from "./config.ts";
-
-/** The socket that handlers expect with a request. It never has a handle of the operating system. */
-class UnconnectedSocket extends Socket {
-  onDestroy: () => void = () => undefined;
-
-  override destroy(): this {
-    // The inherited method would use `process.nextTick`, which fake timers replace.
-    Reflect.set(this, "destroyed", true);
-    this.onDestroy();
-    return this;
-  }
-
-  override resetAndDestroy(): this {
-    return this.destroy();
-  }
-
-  override setTimeout(): this {
-    return this;
-  }
-}
 
 /** Emits `close` once, when the response is complete or the connection breaks. */
 export class MemoryConnection extends EventEmitter implements StreamableResponse {
@@ -51,8 +32,7 @@ export class MemoryConnection extends EventEmitter implements StreamableResponse
   constructor({ method, path, headers, body }: TransportRequest, clock: ServerClock) {
     super();
     this.#clock = clock;
-    const socket = new UnconnectedSocket();
-    socket.onDestroy = () => this.destroy();
+    const socket = new UnconnectedSocket(() => this.destroy());
     this.socket = socket;
     const fields = Object.entries({ host: memoryAddress, ...headers, "content-length": String(body?.length ?? 0) });
     this.request = {

@@ -4,8 +4,7 @@
  */
 
 import { isUtf8 } from "node:buffer";
-import type { IngressToMain, MainToIngress } from "../../actors/protocol/main-ingress.ts";
-import type { Channel } from "../../actors/runtime/channel.ts";
+import type { LoadResult, LoadValue } from "../../actors/protocol/main-ingress.ts";
 import { withTimeout } from "../../base/cache/loads.ts";
 import type { Loaded } from "../../base/cache/read-through.ts";
 import { unreachable } from "../../base/errors/assert.ts";
@@ -13,23 +12,18 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { keyBytes } from "./key.ts";
 import { type Content, loadedOf, type Source, sourceFailed, sourceTooSlow } from "./source.ts";
 
-type ChannelToMain = Pick<Channel<MainToIngress, IngressToMain>, "send" | "onMessages" | "close">;
-
 interface PendingLoad {
   resolve(value: Uint8Array | null): void;
   reject(cause: Error): void;
 }
 
 export class ProgramLoads {
-  readonly #channel: ChannelToMain;
+  readonly #send: (message: LoadValue) => void;
   readonly #waiting = new Map<number, PendingLoad>();
   #lastLoadId = 0;
 
-  constructor(channel: ChannelToMain) {
-    this.#channel = channel;
-    channel.onMessages((messages) => {
-      for (const message of messages) this.#onMessage(message);
-    });
+  constructor(send: (message: LoadValue) => void) {
+    this.#send = send;
   }
 
   /** The number of loads that have neither finished nor timed out. */
@@ -42,18 +36,17 @@ export class ProgramLoads {
     const loadId = ++this.#lastLoadId;
     const loading = new Promise<Uint8Array | null>((resolve, reject) => {
       this.#waiting.set(loadId, { resolve, reject });
-      this.#channel.send([{ kind: "loadValue", loadId, group, key }]);
+      this.#send({ kind: "loadValue", loadId, group, key });
     });
     // The function may never return.
     return withTimeout(loading, timeoutMs).finally(() => this.#waiting.delete(loadId));
   }
 
   close(): void {
-    this.#channel.close();
     for (const waiting of this.#waiting.values()) waiting.reject(new Error("this node is shutting down"));
   }
 
-  #onMessage(message: MainToIngress): void {
+  onMessage(message: LoadResult): void {
     const waiting = this.#waiting.get(message.loadId);
     switch (message.kind) {
       case "valueLoaded":

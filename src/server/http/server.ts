@@ -6,6 +6,7 @@
 
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
 import { type Socket, Server as TcpServer } from "node:net";
+import type { ResponseMessage } from "../../actors/protocol/main-ingress.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import { bind } from "../listener/bind.ts";
@@ -23,6 +24,7 @@ import type { HttpOptions } from "./exchange/options.ts";
 import { rawProblem } from "./exchange/problem.ts";
 import { SlowRequests } from "./exchange/slow-requests.ts";
 import { type FastPathOptions, openFastPath } from "./fast-path/fast-path.ts";
+import { LocalConnection } from "./local/local-connection.ts";
 import { Router } from "./router.ts";
 import { isObservation } from "./routes.ts";
 
@@ -39,6 +41,7 @@ export class HttpServer {
   /** Null if the port has no TLS. */
   readonly #acceptor: Acceptor | null;
   readonly #sweeper: NodeJS.Timeout;
+  #local: LocalConnection | undefined;
 
   constructor(service: Service, options: HttpOptions) {
     this.#options = options;
@@ -92,6 +95,12 @@ export class HttpServer {
     return this.#connections.size;
   }
 
+  /** Opens the connection of the program that embeds the node. Call it once. */
+  connectLocal(sendFrame: (messages: readonly ResponseMessage[]) => void): LocalConnection {
+    this.#local = new LocalConnection(this.#router, this.#recorders, sendFrame);
+    return this.#local;
+  }
+
   /** Resolves with the port that is bound; rejects with a StartError. */
   listen(host: string, port: number): Promise<number> {
     return bind(this.#server, "http", host, port).catch((error: unknown) => {
@@ -119,13 +128,14 @@ export class HttpServer {
     const until = performance.now() + graceMs;
     while (this.#isBusy() && performance.now() < until) await sleep(drainPollMs);
     this.#server.close();
+    this.#local?.reset();
     for (const [socket] of this.#connections) socket.destroy();
     await closed;
   }
 
   #isBusy(): boolean {
     for (const [socket, connection] of this.#connections) if (isBusy(socket, connection)) return true;
-    return false;
+    return this.#local?.isBusy === true;
   }
 
   /** Closes connections without traffic for too long: idle ones, and those whose client does not read its response. */

@@ -5,12 +5,14 @@
 
 import { expect } from "chai";
 import { after, afterEach, before, describe, it } from "mocha";
-import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { BalsaClient, type ClientOptions } from "../../../src/client/balsa-client.ts";
 import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts";
 import type { StoreClient } from "../../../src/client/store-client.ts";
 import { textOf } from "../../../src/client/support/bytes.ts";
+import { makeLocalClient } from "../../../src/cluster/host/local-access.ts";
 import { startCluster } from "../../../src/cluster/index.ts";
 import type { Cluster } from "../../../src/cluster/options/cluster-options.ts";
+import type { RunningNode } from "../../../src/cluster/running-node.ts";
 import { until, untilTrue } from "../../support/until.ts";
 import { describeClient } from "./portable/suite.ts";
 
@@ -30,9 +32,18 @@ describe("the client of three nodes", () => {
     await cluster.close();
   });
 
-  for (const { name, title, Client, isNarrow } of [
-    { name: "node", title: "over node:http, as an admin", Client: BalsaClient, isNarrow: false },
-    { name: "fetch", title: "over fetch, with narrow tokens", Client: FetchClient, isNarrow: true },
+  const overHttp = (options: ClientOptions): StoreClient => new BalsaClient(options);
+  const overFetch = (options: ClientOptions): StoreClient => new FetchClient(options);
+  const overPorts = (options: ClientOptions): StoreClient =>
+    makeLocalClient(
+      options,
+      ({ origin }) => (cluster.nodes.find((node) => node.httpUrl === origin) as RunningNode).messagePort,
+    );
+
+  for (const { name, title, create, isNarrow } of [
+    { name: "node", title: "over node:http, as an admin", create: overHttp, isNarrow: false },
+    { name: "fetch", title: "over fetch, with narrow tokens", create: overFetch, isNarrow: true },
+    { name: "port", title: "over the nodes' message ports, with narrow tokens", create: overPorts, isNarrow: true },
   ]) {
     describe(title, () => {
       const clients: StoreClient[] = [];
@@ -47,9 +58,9 @@ describe("the client of three nodes", () => {
         admin: () => client,
         async connect(...prefixes) {
           const rights = { read: prefixes, write: prefixes };
-          const own = isNarrow ? (await client.tokens.create(`narrow-${++connected}`, rights)).token : token;
+          const own = isNarrow ? (await client.tokens.create(`${name}-${++connected}`, rights)).token : token;
           const endpoints = cluster.nodes.map(({ httpUrl }) => httpUrl);
-          const created = new Client({ endpoints, token: own, timeoutMs: 10_000 });
+          const created = create({ endpoints, token: own, timeoutMs: 10_000 });
           clients.push(created);
           return created;
         },

@@ -66,7 +66,7 @@ describe("the security of an instance", () => {
   it("uses TLS with a secret, even if another process on its directory names plain endpoints", async () => {
     const endpoints = [`http://127.0.0.1:${await freePortRange(1)}`];
     const options = await optionsWith({ secret: newSecret() });
-    const client = await makeClusterClient(options, { seedSource: () => endpoints });
+    const client = await makeClusterClient(options, { localNode: () => undefined, seedSource: () => endpoints });
     open.push(client);
     expect(client.endpoints.map(({ protocol }) => protocol)).to.deep.equal(["https:"]);
   });

@@ -1,17 +1,9 @@
 import { expect } from "chai";
-import type { MainToIngress } from "../../../../src/actors/protocol/main-ingress.ts";
 import { ProgramLoads } from "../../../../src/server/cache/program-loads.ts";
 
 describe("loads by a function of the embedding program", () => {
   it("retain nothing of a load that timed out, and give its value to no other load", async () => {
-    let send: (messages: readonly MainToIngress[], frameBytes: number) => void = () => undefined;
-    const loads = new ProgramLoads({
-      send: () => undefined,
-      close: () => undefined,
-      onMessages: (listener) => {
-        send = listener;
-      },
-    });
+    const loads = new ProgramLoads(() => undefined);
 
     const late = loads.load("g", "a", 0).catch((error: unknown) => error);
     expect(loads.size).to.equal(1);
@@ -19,7 +11,7 @@ describe("loads by a function of the embedding program", () => {
     expect(loads.size).to.equal(0);
 
     const again = loads.load("g", "a", 60_000);
-    for (const loadId of [1, 2]) send([{ kind: "valueLoaded", loadId, value: Uint8Array.of(loadId) }], 0);
+    for (const loadId of [1, 2]) loads.onMessage({ kind: "valueLoaded", loadId, value: Uint8Array.of(loadId) });
     expect(await again).to.deep.equal(Uint8Array.of(2));
     expect(loads.size).to.equal(0);
   });

@@ -1,0 +1,110 @@
+/**
+ * @module
+ * The main thread's end of the channel that carries requests to a node in this process. It saves a request the costs of
+ * TCP, TLS and HTTP, on both threads.
+ */
+
+import { scheduler } from "node:timers/promises";
+import { localBodyBytesMax, type RequestMessage, type ResponseMessage } from "../../actors/protocol/main-ingress.ts";
+import { messageOf } from "../../base/errors/caught.ts";
+import { CompleteResponse, parseHeaderLines } from "../../client/transport/complete-response.ts";
+import { TransportError, type TransportRequest, type TransportResponse } from "../../client/transport/transport.ts";
+
+export interface RequestChannel {
+  send(messages: readonly RequestMessage[]): void;
+}
+
+interface Pending {
+  readonly request: TransportRequest;
+  readonly resolve: (response: TransportResponse) => void;
+  readonly reject: (error: TransportError) => void;
+  readonly pieces: Uint8Array[];
+}
+
+const noBody = new Uint8Array(0);
+
+/** It does not keep the process alive: the timeout of a request in the foreground does. */
+export class LocalPort {
+  /** False once the node is stopping. Requests then take the network, which tells whether they were sent. */
+  isOpen = true;
+  readonly #connect: () => Promise<RequestChannel>;
+  #channel: RequestChannel | undefined;
+  /** By id, in the order of the calls. */
+  readonly #pending = new Map<number, Pending>();
+  #lastId = 0;
+  /** The requests up to this id were sent. */
+  #sentId = 0;
+  #unsentCancellations: number[] = [];
+  #isFlushDue = false;
+
+  /** `connect` is called for the first request. */
+  constructor(connect: () => Promise<RequestChannel>) {
+    this.#connect = connect;
+  }
+
+  request(request: TransportRequest): Promise<TransportResponse> {
+    return new Promise((resolve, reject) => {
+      const id = ++this.#lastId;
+      this.#pending.set(id, { request, resolve, reject, pieces: [] });
+      this.#flushSoon();
+      request.ending.onEnd(() => {
+        if (!this.#fail(id, messageOf(request.ending.reason)) || id > this.#sentId) return;
+        this.#unsentCancellations.push(id);
+        this.#flushSoon();
+      });
+    });
+  }
+
+  onMessage(message: ResponseMessage): void {
+    if (message.kind === "reset") return void this.#fail(message.id, "the node reset the request");
+    const pending = this.#pending.get(message.id);
+    pending?.pieces.push(message.body);
+    if (pending === undefined || message.kind === "piece") return;
+    this.#pending.delete(message.id);
+    const headers = parseHeaderLines(message.headers.split("\n"));
+    // A copy, so that the body does not retain its frame.
+    pending.resolve(new CompleteResponse(message.status, headers, Buffer.concat(pending.pieces)));
+  }
+
+  /** Fails the pending requests. Call it once ingress has stopped. */
+  close(): void {
+    this.isOpen = false;
+    for (const id of this.#pending.keys()) this.#fail(id, "the node has stopped");
+  }
+
+  /** Returns whether the request was pending. */
+  #fail(id: number, why: string): boolean {
+    this.#pending.get(id)?.reject(new TransportError(why, id <= this.#sentId));
+    return this.#pending.delete(id);
+  }
+
+  /** The requests of one event-loop iteration share a frame. */
+  #flushSoon(): void {
+    if (this.#isFlushDue) return;
+    this.#isFlushDue = true;
+    // Not `setImmediate`, which the fake timers of test runners replace.
+    scheduler
+      .yield()
+      .then(async () => this.#flush((this.#channel ??= await this.#connect())))
+      .catch(() => this.close());
+  }
+
+  #flush(channel: RequestChannel): void {
+    this.#isFlushDue = false;
+    let frame: RequestMessage[] = this.#unsentCancellations.splice(0).map((id) => ({ kind: "cancel", id }));
+    let frameBytes = 0;
+    while (this.#sentId < this.#lastId) {
+      const id = ++this.#sentId;
+      const request = this.#pending.get(id)?.request;
+      if (request === undefined) continue;
+      const { method, path, headers, body: { buffer, byteOffset, length } = noBody } = request;
+      // The encoder recognizes only the byte arrays of its own realm, and test runners have several.
+      frame.push({ kind: "request", id, method, path, headers, body: new Uint8Array(buffer, byteOffset, length) });
+      frameBytes += length;
+      if (frameBytes < localBodyBytesMax) continue;
+      channel.send(frame);
+      [frame, frameBytes] = [[], 0];
+    }
+    channel.send(frame);
+  }
+}

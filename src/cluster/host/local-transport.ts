@@ -1,0 +1,72 @@
+/**
+ * @module
+ * The transport of clients that have a node in their process. Requests for that node take its port, and all others the
+ * network. It works below retries and request ids, so a write that moves from one to the other still applies once.
+ */
+
+import { localBodyBytesMax } from "../../actors/protocol/main-ingress.ts";
+import {
+  type Cancellation,
+  type Transport,
+  type TransportRequest,
+  type TransportResponse,
+} from "../../client/transport/transport.ts";
+import type { LocalPort } from "./local-port.ts";
+
+/** The port of the node at this endpoint, if that node runs in this process. */
+export type FindPort = (endpoint: URL) => LocalPort | undefined;
+
+/** Well below a node's limit for a request's line and headers. */
+const headLengthMax = 8 * 1024;
+const plainPath = /^[!-~]+$/;
+const plainHeaderName = /^[a-z-]+$/;
+const plainHeaderValue = /^[!-~](?:[ -~]*[!-~])?$/;
+
+export class LocalTransport implements Transport {
+  readonly protocols: readonly string[];
+  readonly #network: Transport;
+  readonly #findPort: FindPort;
+  /** Of the requests that are pending at a port. */
+  readonly #endings = new Set<Cancellation>();
+
+  constructor(network: Transport, findPort: FindPort) {
+    this.protocols = network.protocols;
+    this.#network = network;
+    this.#findPort = findPort;
+  }
+
+  request(request: TransportRequest): Promise<TransportResponse> {
+    const port = this.#findPort(request.endpoint);
+    return port?.isOpen === true && fitsPort(request) ? this.#send(port, request) : this.#network.request(request);
+  }
+
+  close(): void {
+    for (const ending of this.#endings) ending.end(new Error("this client is closed"));
+    this.#network.close();
+  }
+
+  async #send(port: LocalPort, request: TransportRequest): Promise<TransportResponse> {
+    this.#endings.add(request.ending);
+    try {
+      const response = await port.request(request);
+      // The scheme in a redirect depends on the connection. Nothing was applied.
+      return response.status === 307 ? await this.#network.request(request) : response;
+    } finally {
+      this.#endings.delete(request.ending);
+    }
+  }
+}
+
+/**
+ * Streams and large bodies need the flow control of TCP. An unusual head is left to HTTP, which decides whether it is
+ * valid.
+ */
+function fitsPort({ path, headers, body, isStream }: TransportRequest): boolean {
+  if (isStream === true || (body?.length ?? 0) > localBodyBytesMax || !plainPath.test(path)) return false;
+  let length = path.length;
+  for (const [name, value] of Object.entries(headers)) {
+    if (!plainHeaderName.test(name) || !plainHeaderValue.test(value)) return false;
+    length += name.length + value.length;
+  }
+  return length <= headLengthMax;
+}
