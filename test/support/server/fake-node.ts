@@ -133,7 +133,11 @@ export class FakeNode {
   }
 
   #context(config: IngressConfig): ActorContext<IngressConfig> {
-    const ports: Record<string, MessagePort> = { raft: this.#channels.raft.port2, store: this.#channels.store.port2 };
+    const ports: Record<string, MessagePort> = {
+      raft: this.#channels.raft.port2,
+      store: this.#channels.store.port2,
+      main: new MessageChannel().port2,
+    };
     return {
       name: "ingress",
       config,
