@@ -99,7 +99,7 @@ describe("the message port to a node in this process", () => {
     const run = async (kind: string, round: number): Promise<unknown> => {
       await using client = node.makeClient();
       const interrupted = (async (iterations: number): Promise<void> => {
-        while (iterations-- > 0) await new Promise(setImmediate);
+        for (let done = 0; done < iterations; done++) await new Promise(setImmediate);
       })(random.below(2 ** random.below(10)));
       const controller = new AbortController();
       const ended = interrupted.then(() => (round % 2 === 0 ? controller.abort(reason) : client.close()));
