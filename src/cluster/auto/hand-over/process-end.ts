@@ -7,7 +7,9 @@
  * and hides while the others run. If they remove themselves to raise the signal again, it is back in time to get that.
  */
 
+import { writeSync } from "node:fs";
 import { isatty } from "node:tty";
+import { inspect } from "node:util";
 
 /** An instance of `auto`. Copies of this package share the listeners, so this interface only ever grows. */
 export interface Participant {
@@ -27,6 +29,8 @@ type Signal = (typeof signals)[number];
 /** A signal within this time repeats the first: npm passes on what the whole process group has received already. */
 const repeatMs = 200;
 const checkMs = 10;
+/** Node.js prints an uncaught exception only after the `exit` listeners, and a kill during a longer wait would hide it. */
+const crashHiddenMs = 1_000;
 
 /** Returns the function that ends the participation. */
 export function onProcessEnd(participant: Participant): () => void {
@@ -51,6 +55,8 @@ class ProcessEnd {
   #isEnding = false;
   /** Set by a signal that interrupts a wait. */
   #isForced = false;
+  /** The uncaught exception that ends the process, until it is printed. */
+  #crash: { readonly error: unknown; readonly atMs: number } | null = null;
 
   add(participant: Participant): () => void {
     if (this.#participants.size === 0) this.#start();
@@ -67,6 +73,7 @@ class ProcessEnd {
     // First, because Balsa's other listeners stop the threads and remove temporary directories.
     process.prependListener("exit", this.#onExit);
     process.on("removeListener", this.#onListenerRemoved);
+    process.on("uncaughtExceptionMonitor", this.#onException);
     for (const signal of signals) this.#listen(signal);
   }
 
@@ -74,6 +81,7 @@ class ProcessEnd {
     this.#isListening = false;
     process.off("exit", this.#onExit);
     process.off("removeListener", this.#onListenerRemoved);
+    process.off("uncaughtExceptionMonitor", this.#onException);
     for (const signal of signals) process.off(signal, this.#listener);
   }
 
@@ -119,6 +127,25 @@ class ProcessEnd {
     if (!this.#isForced) this.#handOver();
   };
 
+  readonly #onException = (error: unknown): void => {
+    const isHandled = process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback();
+    this.#crash = isHandled ? null : { error, atMs: performance.now() };
+  };
+
+  #printCrashIfDue(): void {
+    if (this.#crash === null || performance.now() - this.#crash.atMs < crashHiddenMs) return;
+    const { error } = this.#crash;
+    this.#crash = null;
+    try {
+      writeSync(
+        2,
+        `balsa: the process ends after the hand-over, because of an uncaught exception: ${inspect(error)}\n`,
+      );
+    } catch {
+      // A closed stderr must not end the hand-over.
+    }
+  }
+
   /** Blocks this thread. No listener can run meanwhile, so only a signal's default action can end the wait. */
   #handOver(): void {
     let pending = [...this.#participants].map((participant) => participant.startExit());
@@ -126,6 +153,7 @@ class ProcessEnd {
     for (let isReleased = false; ; Atomics.wait(cell, 0, 0, checkMs)) {
       pending = pending.filter((hasEnded) => !hasEnded());
       if (pending.length === 0) return;
+      this.#printCrashIfDue();
       if (isReleased || performance.now() - (this.#firstSignalAtMs ?? Number.NEGATIVE_INFINITY) < repeatMs) continue;
       isReleased = true;
       // A first SIGTERM only asks for what is happening already.

@@ -76,6 +76,16 @@ describe("the end of a process with an instance", () => {
     });
   }
 
+  it("prints an uncaught exception during a long hand-over, which a kill may end", async () => {
+    const child = start(`${join} setImmediate(() => { throw new Error("the cause"); });`, { endless: true });
+    try {
+      await untilTrue("the exception is printed", () => child.output("stderr").includes("Error: the cause"));
+    } finally {
+      child.process.kill("SIGKILL");
+      await child.exited;
+    }
+  });
+
   for (const [title, code] of [
     ["without a listener", ""],
     ["in process.exit of a listener", `process.on("SIGTERM", () => process.exit(0));`],
