@@ -76,7 +76,8 @@ export class StatusLog {
   #logIfNotMember({ term, configuration }: LeadershipChanged, commitIndex: LogIndex): void {
     const { voters, members } = configuration;
     const { nodeId } = this.#config.identity;
-    if (voters.length === 0 || Object.hasOwn(members, nodeId)) return;
+    // `auto` finds out by itself, and joins again.
+    if (voters.length === 0 || Object.hasOwn(members, nodeId) || configuration.policy !== undefined) return;
     const message =
       `this node is not among the members that its log names (voters ${voters.join(", ")}): it was removed, and is to be ` +
       "stopped, unless a leader sends to it what it missed";

@@ -95,6 +95,13 @@ describe("the status log", () => {
     expect(lines.at(-1)).to.include({ level: "info", message: "this node was removed from the cluster" });
   });
 
+  it("demands nothing of the operator when a node starts that has left its managed cluster", () => {
+    const { news: reporter, lines } = listen("n1");
+    const managed = { ...configurationOf(["n2", "n3"]), policy: { expect: 3, dropAfterMs: 30_000 } };
+    reporter.onStatus(status(3, null, managed), 7);
+    expect(lines.filter(({ level }) => level === "warn")).to.deep.equal([]);
+  });
+
   it("reports at startup that the log's members exclude this node, but not while it joins", () => {
     const back = listen("n1");
     for (const term of [3, 4]) back.news.onStatus(status(term, null, configurationOf(["n2", "n3"])), 7);
