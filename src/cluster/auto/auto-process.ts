@@ -61,7 +61,7 @@ export class AutoProcess implements Participant {
   readonly #nodeObstacle = obstacleToNode();
   readonly #startedAtMs = Date.now();
   readonly #stop = new AbortController();
-  readonly #waitLog = new WaitLog((text) => this.#log("info", `waiting: ${text}`));
+  readonly #waitLog = new WaitLog((text) => this.#log(this.#isReady ? "warn" : "info", `waiting: ${text}`));
   #instance: Instance | null = null;
   #owner: Owner | null = null;
   #readyAtMs: number | null = null;
@@ -109,6 +109,11 @@ export class AutoProcess implements Participant {
     return this.#readyAtMs !== null;
   }
 
+  /** Whether this process starts the directory's node, or has to because the last owner relies on it. */
+  get #isTakingOver(): boolean {
+    return this.#isReady && (this.#instance?.isStarting ?? this.#siblings.isPassedOn);
+  }
+
   onStopRequest(): void {
     if (this.#isAskedToStop) return;
     this.#isAskedToStop = true;
@@ -140,6 +145,12 @@ export class AutoProcess implements Participant {
       this.#siblings.withdraw();
       if (this.#checked.backups?.restore === true && this.#siblings.isPassedOn && !this.#instance?.finalBackup())
         log("error", `no final backup was saved: the process exits while it takes over ${this.#directory.root}`);
+      else if (this.#isTakingOver)
+        log(
+          "warn",
+          `the process exits while it takes over ${this.#directory.root}. Unless another process runs that node next, ` +
+            "its vote is not handed over. Await close() before process.exit()",
+        );
       if (this.#instance !== null) return startExit(this.#instance, log);
     } catch (cause) {
       log("error", `this instance could not hand over: ${messageOf(cause)}`);
@@ -157,12 +168,10 @@ export class AutoProcess implements Participant {
     }
   }
 
-  /** Waits while this process starts the directory's node, or has to because the last owner relies on it. */
   async #awaitNode(): Promise<void> {
     this.#siblings.withdraw();
     const deadlineMs = performance.now() + takeOverMsMax;
-    const isPending = (): boolean => this.#instance?.isStarting ?? this.#siblings.isPassedOn;
-    while (this.#isReady && isPending() && performance.now() < deadlineMs) await sleep(retryMs / 10);
+    while (this.#isTakingOver && performance.now() < deadlineMs) await sleep(retryMs / 10);
   }
 
   async #start(isTemporary: boolean): Promise<StartedInstance> {
@@ -190,6 +199,7 @@ export class AutoProcess implements Participant {
     try {
       await Promise.race([ready, stopped]);
       this.#readyAtMs = Date.now();
+      this.#waitLog.update(null);
       signal?.throwIfAborted();
       client = await makeClusterClient(this.#options, {
         seedSource: () => this.#instance?.endpoints ?? this.#owner?.endpoints ?? [],

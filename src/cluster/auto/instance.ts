@@ -494,7 +494,9 @@ export class Instance implements NodeHost {
 
   get #waitLevel(): LogLine["level"] {
     const isCopying = this.#node?.isNew === true;
-    return this.#isReady && !isCopying && this.#pollsAtStop === null ? "warn" : "info";
+    // A process that takes over a directory has resolved long ago, so nothing else shows that it is stuck.
+    const isOverdue = this.#config.readyAtMs !== null && performance.now() - this.#startedAtMs >= eagerMs;
+    return (this.#isReady || isOverdue) && !isCopying && this.#pollsAtStop === null ? "warn" : "info";
   }
 
   /** Tells the log, the peers, the other processes on the directory and the program where the instance stands. */

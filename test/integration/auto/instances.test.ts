@@ -1,5 +1,5 @@
 import { once } from "node:events";
-import { cp, readdir, rm } from "node:fs/promises";
+import { cp, readdir, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import type { AutoInstance, Turn } from "../../../src/cluster/index.ts";
@@ -254,6 +254,18 @@ describe("instances of auto", () => {
 
     const peers = instances.addresses(0, 1, 2);
     expect(String(await failureOf(instances.start(1, { peers })))).to.match(/StartError.*expect 1, not 3/);
+  });
+
+  it("warn if they cannot take over a shared directory", async () => {
+    const options = { peers: instances.addresses(0), expect: 1 } as const;
+    const owner = await instances.start(0, options);
+    await instances.start(0, options);
+    await writeFile(join(instances.data(0), "auto", "instance.json"), "damaged");
+    await owner.close();
+    const line = await until("the sibling logs the cause", () =>
+      instances.lines.find((each) => each.includes("cannot run the instance")),
+    );
+    expect(line).to.match(/^0 warn .*instance\.json is damaged/);
   });
 
   it("raise an alarm when two clusters of one name meet, and keep their data apart", async () => {

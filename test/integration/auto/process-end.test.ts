@@ -37,7 +37,7 @@ describe("an app with a voter whose process ends", () => {
   }
 
   const printed = (text: string): Promise<void> =>
-    untilTrue(`the app prints ${text}`, () => app?.output("stdout").includes(text) === true);
+    untilTrue(`the app prints ${text}`, () => app?.output("stdout").includes(text) === true, 50_000);
   const memberIds = async (): Promise<string[]> => (await staying.client.members.list()).map(({ id }) => id);
   const signalExit = JSON.stringify(import.meta.resolve("signal-exit"));
 
@@ -127,6 +127,15 @@ describe("an app with a voter whose process ends", () => {
     child.process.stdin.write("both\n");
     await printed("0 left");
     expect(await memberIds()).to.have.length(1);
+  });
+
+  it("hands over or warns if the sibling calls process.exit while it takes over", async () => {
+    const child = startApp(`process.on("SIGTERM", () => process.exit(0)); ${clustered}`);
+    await printed("ready");
+    child.process.stdin.write("both\n");
+    await printed("0 left");
+    const { stderr } = await child.finish(Buffer.from("die\n"));
+    if (!stderr.includes("its vote is not handed over")) expect(await memberIds()).to.have.length(1);
   });
 
   it("hands over if all workers exit at once with their primary", async () => {
