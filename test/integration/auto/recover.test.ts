@@ -2,10 +2,11 @@ import { mkdir, readdir, readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import type { AutoInstance } from "../../../src/cluster/index.ts";
+import { recover } from "../../../src/cluster/offline/recover.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 import { Instances } from "../../support/cluster/instances.ts";
 import { fetchJson } from "../../support/cluster/node-process.ts";
-import { until, untilTrue } from "../../support/until.ts";
+import { failureOf, until, untilTrue } from "../../support/until.ts";
 
 describe("balsa recover --endpoints", () => {
   let instances: Instances;
@@ -49,6 +50,23 @@ describe("balsa recover --endpoints", () => {
     ]))
       expect(await client.getText("greeting")).to.equal("hello");
     expect(await keepsOldFiles(1)).to.equal(true);
+  });
+
+  it("finishes a conversion that a crash interrupted, at the next start", async () => {
+    const all = await instances.startAll([0, 1, 2]);
+    await all[0]?.client.put("greeting", "hello");
+    await all[0]?.client.getText("greeting");
+    await Promise.all(all.map((instance) => instance.close()));
+    const file = join(instances.data(0), "auto", "instance.json");
+    const { id, round, stage, name } = JSON.parse(await readFile(file, "utf8"));
+    const stop = { attempts: [{ id, round }], logEnd: { nodeId: "n1", term: 1, index: 1, voters: [] } };
+    await writeFile(file, JSON.stringify({ name, id, round, stage: { ...stage, stop } }));
+    const onRead = (): never => expect.fail("the crash");
+    await failureOf(recover({ data: instances.data(0), nodeId: undefined, shouldProceed: async () => true, onRead }));
+
+    const { client } = await instances.start(0);
+    expect(instances.lines).to.include("0 warn finishing the recovery that was interrupted");
+    expect(await client.getText("greeting")).to.equal("hello");
   });
 
   it("is undone if the files cannot be converted, and otherwise stops a responder, which follows", async () => {
