@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run bench`: measures three nodes beside etcd, or beside another build.
+ * `npm run bench`: measures three nodes beside etcd and Redis, or beside another build.
  */
 
 import { messageOf } from "../../src/base/errors/caught.ts";

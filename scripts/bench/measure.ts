@@ -6,7 +6,6 @@
 import { sleep } from "../../src/base/async/timer.ts";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { processorMsOf, settle } from "./settle.ts";
-import type { Store } from "./store.ts";
 import type { Load, Workload } from "./workloads.ts";
 
 /** A slice fails if an operation is still in flight this long after its end. */
@@ -29,27 +28,36 @@ export interface Timing {
   readonly seconds: number;
 }
 
+/** What a workload runs on: a store, or an app with its store. */
+export interface Subject<Target> {
+  readonly name: string;
+  /** The processes whose CPU time counts. */
+  readonly nodes: readonly { readonly pid: number }[];
+  readonly client: Target;
+}
+
 /** A workload that has started on one store. */
 export interface Run {
-  readonly store: Store;
-  readonly workload: Workload;
+  readonly store: Subject<unknown>;
+  readonly workload: Pick<Workload, "name" | "callers">;
   readonly load: Load;
 }
 
-export async function startRun(store: Store, workload: Workload): Promise<Run> {
+export async function startRun<Target>(store: Subject<Target>, workload: Workload<Target>): Promise<Run> {
   return { store, workload, load: await workload.start(store.client) };
 }
 
-/** Returns the slices of each store, in the order of `stores`. Half a slice of warm-up comes first. */
-export async function measureWorkload(
-  stores: readonly Store[],
-  workload: Workload,
+/** Returns the slices of each store, in the order of `stores`. A warm-up comes first. */
+export async function measureWorkload<Target>(
+  stores: readonly Subject<Target>[],
+  workload: Workload<Target>,
   { rounds, seconds }: Timing,
+  warmUpSlices = 0.5,
 ): Promise<readonly (readonly Slice[])[]> {
   const runs: { readonly run: Run; readonly slices: Slice[] }[] = [];
   for (const store of stores) {
     const run = await startRun(store, workload);
-    await measureSlice(run, seconds / 2);
+    await measureSlice(run, seconds * warmUpSlices);
     runs.push({ run, slices: [] });
   }
   for (let round = 0; round < rounds; round++) {
@@ -91,6 +99,7 @@ export async function measureSlice({ store, workload, load }: Run, seconds: numb
     done.abort();
   }
   const [elapsedMs, { user, system }] = [performance.now() - startedAt, process.cpuUsage(clientBefore)];
+  await load.endSlice?.();
   await settle(pids);
   const nodesMs = processorMsOf(pids) - nodesBefore;
   return { seconds: elapsedMs / 1_000, latenciesMs, nodesMs, clientMs: (user + system) / 1_000 };

@@ -4,16 +4,19 @@
  */
 
 import { parseArgs } from "node:util";
+import { type App, appWorkloads } from "./redis/workloads.ts";
 import { type Workload, workloads } from "./workloads.ts";
 
-export type Part = "open" | "tls" | "etcd3" | "listing" | "sustained";
+export type Part = "open" | "tls" | "etcd3" | "listing" | "sustained" | "redis";
 
-const parts: readonly Part[] = ["open", "tls", "etcd3", "listing", "sustained"];
+const parts: readonly Part[] = ["open", "tls", "etcd3", "listing", "sustained", "redis"];
 const workloadNames = workloads.map(({ name }) => name);
+const appWorkloadNames = appWorkloads.map(({ name }) => name);
 
-export const usage: string = `npm run bench                        Balsa beside etcd, through their Node.js clients
+export const usage: string = `npm run bench                        Balsa beside etcd and Redis, through their Node.js clients
     --parts A,B              ${parts.join(", ")} (default all)
     --workloads A,B          ${workloadNames.join(", ")} (default all)
+                             of the part redis: ${appWorkloadNames.join(", ")}
     --rounds N               slices of each store, for each workload (default 3)
     --seconds X              length of such a slice (default 1)
     --keys N                 keys of the longest listing (default 100000)
@@ -31,6 +34,8 @@ const secondsMax = 86_400;
 export interface StoresOptions {
   readonly parts: readonly Part[];
   readonly workloads: readonly Workload[];
+  /** The workloads of the part `redis`. */
+  readonly appWorkloads: readonly Workload<App>[];
   readonly rounds: number;
   readonly seconds: number;
   readonly keys: number;
@@ -67,10 +72,11 @@ export function parseOptions(args: readonly string[]): StoresOptions | AgainstOp
       atLeast: atLeast === undefined ? undefined : ratioIn(atLeast),
     };
   }
-  const chosen = namesIn("workloads", values.workloads, workloadNames);
+  const chosen = namesIn("workloads", values.workloads, [...workloadNames, ...appWorkloadNames]);
   return {
     parts: namesIn("parts", values.parts, parts),
     workloads: workloads.filter(({ name }) => chosen.includes(name)),
+    appWorkloads: appWorkloads.filter(({ name }) => chosen.includes(name)),
     rounds: countIn("rounds", values.rounds ?? "3"),
     seconds: secondsIn("seconds", values.seconds ?? "1"),
     keys: countIn("keys", values.keys ?? "100000", keysMax),

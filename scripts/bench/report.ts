@@ -10,7 +10,7 @@ import type { NodeUsage, Sustained } from "./sustained.ts";
 import type { Workload } from "./workloads.ts";
 
 export interface Measured {
-  readonly workload: Workload;
+  readonly workload: Pick<Workload, "title" | "callers">;
   /** For each store, one slice per round. */
   readonly slices: readonly (readonly Slice[])[];
 }
@@ -127,7 +127,7 @@ function count(value: number): string {
   return Number.isFinite(value) ? formatCount(value) : "?";
 }
 
-function markdown([head = [], ...rows]: readonly (readonly string[])[]): string {
+export function markdown([head = [], ...rows]: readonly (readonly string[])[]): string {
   const line = (cells: readonly string[]): string => `| ${cells.join(" | ")} |\n`;
   return `${line(head)}|${"---|".repeat(head.length)}\n${rows.map(line).join("")}`;
 }

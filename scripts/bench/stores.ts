@@ -1,6 +1,6 @@
 /**
  * @module
- * `npm run bench`: measures Balsa beside etcd, through their Node.js clients. Each part starts new clusters.
+ * `npm run bench`: measures Balsa beside etcd and Redis, through their Node.js clients. Each part starts new clusters.
  */
 
 import { availableParallelism } from "node:os";
@@ -13,6 +13,7 @@ import { startEtcd } from "./etcd.ts";
 import { measureListings } from "./listing.ts";
 import { measureSlice, measureWorkload, startRun } from "./measure.ts";
 import type { Part, StoresOptions } from "./options.ts";
+import { benchRedis } from "./redis/part.ts";
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
 import type { Store } from "./store.ts";
 import { measureSustained } from "./sustained.ts";
@@ -35,6 +36,7 @@ const titles: Readonly<Record<Part, string>> = {
   etcd3: "Both through npm's etcd3, without TLS",
   listing: "Listing in pages of 500 keys through npm's etcd3, without TLS",
   sustained: "Sustained puts, without TLS",
+  redis: "One Express app as three instances, on `auto` with a secret and on Redis",
 };
 
 /** Writes each part as soon as it is measured. Returns false if a leader changed, or a node took no snapshot. */
@@ -44,13 +46,18 @@ export async function benchStores(
   write: (text: string) => void,
 ): Promise<boolean> {
   const etcd = await findEtcd();
+  const compared = "version" in etcd ? `Balsa and etcd ${etcd.version}. ` : `Balsa alone, because ${etcd.problem}. `;
   write(
-    `${"version" in etcd ? `Balsa and etcd ${etcd.version}` : `Balsa alone, because ${etcd.problem}`}. ` +
+    (options.parts.some((part) => part !== "redis") ? compared : "") +
       `${availableParallelism()} cores, Node.js ${process.version}. ` +
       `Rounds per workload: ${options.rounds}, in slices of ${options.seconds} s.\n`,
   );
   let allHold = true;
   for (const part of options.parts) {
+    if (lacksWorkloads(part, options)) {
+      write(`\n${titles[part]}:\n\nSkipped, because --workloads names none of this part.\n`);
+      continue;
+    }
     const stage = new Stage(undefined, (what) => log(`${part}: ${what}`));
     try {
       const { stores, text, holds } = await runPart(part, stage, "version" in etcd, options);
@@ -68,6 +75,11 @@ export async function benchStores(
   return allHold;
 }
 
+function lacksWorkloads(part: Part, { workloads, appWorkloads }: StoresOptions): boolean {
+  if (part === "listing" || part === "sustained") return false;
+  return (part === "redis" ? appWorkloads : workloads).length === 0;
+}
+
 /** etcd comes last among the stores, as the baseline. */
 async function runPart(
   part: Part,
@@ -75,6 +87,7 @@ async function runPart(
   hasEtcd: boolean,
   options: StoresOptions,
 ): Promise<Comparison & { readonly stores: readonly Store[] }> {
+  if (part === "redis") return { stores: [], text: await benchRedis(stage, options), holds: true };
   const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);
   if (part === "listing") {
     const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];

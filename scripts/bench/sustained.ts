@@ -85,7 +85,7 @@ function startMeter({ id, pid, snapshotDirectory }: StoreNode): () => NodeUsage 
 }
 
 /** NaN without /proc. */
-function procField(pid: number, file: "io" | "status", field: string): number {
+export function procField(pid: number, file: "io" | "status", field: string): number {
   try {
     return Number(new RegExp(`^${field}:\\s+(\\d+)`, "m").exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1]);
   } catch {

@@ -9,16 +9,18 @@ import type { Client } from "./store.ts";
 export interface Load {
   /** One operation of one caller. */
   step(): Promise<unknown>;
+  /** Runs after each slice, outside its time. */
+  endSlice?(): Promise<unknown>;
   stop?(): Promise<unknown>;
 }
 
-export interface Workload {
+export interface Workload<Target = Client> {
   /** For `--workloads`. */
   readonly name: string;
   /** For the report. */
   readonly title: string;
   readonly callers: number;
-  start(client: Client): Promise<Load>;
+  start(client: Target): Promise<Load>;
 }
 
 const smallBytes = 256;

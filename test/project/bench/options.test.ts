@@ -1,14 +1,16 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { parseOptions } from "../../../scripts/bench/options.ts";
+import { appWorkloads } from "../../../scripts/bench/redis/workloads.ts";
 import { workloads } from "../../../scripts/bench/workloads.ts";
 
 describe("the bench's command line", () => {
   it("runs every part and workload by default", () => {
-    const parts = ["open", "tls", "etcd3", "listing", "sustained"];
+    const parts = ["open", "tls", "etcd3", "listing", "sustained", "redis"];
     expect(parseOptions([])).to.deep.equal({
       parts,
       workloads,
+      appWorkloads,
       rounds: 3,
       seconds: 1,
       keys: 100_000,
@@ -18,10 +20,11 @@ describe("the bench's command line", () => {
 
   it("selects parts and workloads, each once and in the standard order", () => {
     const args =
-      "--parts tls,open --workloads put-1m,get,get --rounds 5 --seconds 0.5 --keys 2000 --sustained-seconds 20";
+      "--parts tls,open --workloads put-1m,rate-limit,get,get --rounds 5 --seconds 0.5 --keys 2000 --sustained-seconds 20";
     expect(parseOptions(args.split(" "))).to.deep.equal({
       parts: ["open", "tls"],
       workloads: ["get", "put-1m"].map((name) => workloads.find((workload) => workload.name === name)),
+      appWorkloads: [appWorkloads.find(({ name }) => name === "rate-limit")],
       rounds: 5,
       seconds: 0.5,
       keys: 2_000,
@@ -51,7 +54,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--at-least", "0"], /a ratio such as/],
     [["--against", "a", "--at-least", "85%"], /a ratio such as/],
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
-    [["--parts", "open,closed"], /some of open, tls, etcd3, listing, sustained, not "closed"/],
+    [["--parts", "open,closed"], /some of open, tls, etcd3, listing, sustained, redis, not "closed"/],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],
     [["--seconds", "0"], /--seconds wants seconds above 0/],

@@ -1,0 +1,55 @@
+/**
+ * @module
+ * The part `redis`: one Express app on Balsa and on Redis, under alternating slices of the same load.
+ */
+
+import type { Stage } from "../../stage/stage.ts";
+import { formatCount, median } from "../../stage/table.ts";
+import { measureWorkload } from "../measure.ts";
+import type { StoresOptions } from "../options.ts";
+import { type Measured, markdown, renderWorkloads } from "../report.ts";
+import { procField } from "../sustained.ts";
+import { findRedis, type Setup, startOnBalsa, startOnRedis } from "./setups.ts";
+
+/**
+ * V8 needs some seconds of load to optimize the code of every thread, and longest for the first workload. In slices.
+ */
+const warmUps = { first: 15, later: 4 };
+
+/** Returns the tables, or the reason why there are none. Throws if a request fails. */
+export async function benchRedis(stage: Stage, options: StoresOptions): Promise<string> {
+  const redis = await findRedis();
+  if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
+  // Each of the nine child processes adds a listener for `exit`.
+  process.setMaxListeners(2 * process.getMaxListeners());
+  const setups = [await startOnBalsa(stage), await startOnRedis(stage)];
+  const measured: Measured[] = [];
+  for (const workload of options.appWorkloads) {
+    stage.log(workload.name);
+    const warmUpSlices = measured.length === 0 ? warmUps.first : warmUps.later;
+    measured.push({ workload, slices: await measureWorkload(setups, workload, options, warmUpSlices) });
+  }
+  const names = setups.map(({ name }) => name);
+  return [
+    renderWorkloads(names, measured),
+    renderFootprint(setups),
+    `Redis ${redis.version} syncs every write, and has two replicas for which it does not wait. Its limiter is always ` +
+      "exact.\nNode CPU is that of the instances and the Redis servers. Client CPU is that of the load generator.\n",
+  ].join("\n");
+}
+
+function renderFootprint(setups: readonly Setup[]): string {
+  const row = (title: string, read: (setup: Setup) => number): readonly string[] => {
+    const [ours = Number.NaN, theirs = Number.NaN] = setups.map(read);
+    if (Number.isNaN(ours / theirs)) return [title, "?", "?", "?"];
+    return [title, formatCount(ours), formatCount(theirs), (ours / theirs).toFixed(2)];
+  };
+  const memoryMiB = (field: string) => (setup: Setup) =>
+    setup.nodes.reduce((sum, { pid }) => sum + procField(pid, "status", field), 0) / 1_024;
+  return markdown([
+    ["footprint", ...setups.map(({ name }) => name), "× Redis"],
+    row("CPU time until an instance is ready, ms", ({ readyMs }) => median(readyMs)),
+    row("resident memory of all processes at the end, MiB", memoryMiB("VmRSS")),
+    row("of which anonymous, MiB", memoryMiB("RssAnon")),
+  ]);
+}
