@@ -7,10 +7,10 @@
 import dns from "node:dns";
 import { sleep } from "../../../src/base/async/timer.ts";
 import type * as library from "../../../src/cluster/index.ts";
-import type { AppReport, AppSettings } from "./deployment.ts";
+import type { AppReport, AppSettings, Destination } from "./deployment.ts";
 import { runWriter } from "./writer.ts";
 
-const { name, dnsServer, options, entry, bootMs, onSigterm } = JSON.parse(
+const { name, dnsServer, options, entry, bootMs, onSigterm, destination } = JSON.parse(
   process.env["APP_SETTINGS"] ?? "",
 ) as AppSettings;
 
@@ -18,14 +18,25 @@ function report(line: AppReport): void {
   process.stderr.write(`report ${JSON.stringify(line)}\n`);
 }
 
+/** Periodic backups are frequent, so that they and the pruning coincide with the final ones. */
+async function backupsIn(place: Destination): Promise<library.AutoBackups> {
+  const schedule = { everyMs: 2_000, keep: 3, restore: true };
+  if ("directory" in place) return { ...schedule, directory: place.directory };
+  const { S3Client } = await import("@aws-sdk/client-s3");
+  const { s3Backups } = await import("../../../src/cluster/s3/index.ts");
+  return { ...schedule, store: s3Backups(new S3Client(place.config), { bucket: place.bucket, prefix: "prove" }) };
+}
+
 dns.setServers([dnsServer]);
 process.once("disconnect", () => process.exit(1));
 await sleep(bootMs);
 const { auto } = (await import(entry)) as typeof library;
-const balsa = await auto({ ...options, log: ({ level, message }) => console.error(level, message) });
+const backups = destination === undefined ? {} : { backups: await backupsIn(destination) };
+const balsa = await auto({ ...options, ...backups, log: ({ level, message }) => console.error(level, message) });
 
 const stopping = new AbortController();
 if (onSigterm === "close") process.once("SIGTERM", () => stopping.abort());
+if (onSigterm === "interrupt") process.once("SIGTERM", () => void balsa.close());
 if (onSigterm === "exit") process.once("SIGTERM", () => process.exit(0));
 if (onSigterm === "throw") {
   process.once("SIGTERM", () => {

@@ -11,11 +11,13 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import { buildOf } from "../../stage/build.ts";
+import { s3ServerProblem, startS3Server } from "../../stage/s3-server.ts";
 import { eventually, type Stage } from "../../stage/stage.ts";
 import { formatMs, median } from "../../stage/table.ts";
 import { type Check, check, type Experiment, none, note, same, withinMs } from "../experiment.ts";
-import { type Behaviour, Deployment, type Instance } from "./deployment.ts";
+import { type Behaviour, Deployment, type Destination, type Instance } from "./deployment.ts";
 import { OutsideClient } from "./outside-client.ts";
+import { restoreRepeatedly, restores } from "./restores.ts";
 
 const release = "33f8503";
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
@@ -38,32 +40,72 @@ export const auto: Experiment = {
     `Instances of an app find each other by DNS, and write. Three of release ${release} are replaced by this build. In a ` +
     `second cluster, each of three is replaced ten times, with an empty disk and a new address, by ${strategies.join(", ")}. ` +
     "Then come a rolling update without a readiness check, a deploy that crashes, and blue/green deploys of three and " +
-    `five, all without close(). Then they scale to ${instancesMax} and back, and all are killed at once, twice.`,
+    `five, all without close(). Then they scale to ${instancesMax} and back, and all are killed at once, twice. ` +
+    `In two more clusters, all three stop under load and lose their disks, ${restores} times. New ones restore the ` +
+    "backups, from a directory and from S3.",
   async run(stage, { rounds = roundsDefault }) {
-    const { binary } = await buildOf(release, { root, directory: join(stage.directory, release) });
-    const entry = new URL("../cluster/index.js", pathToFileURL(binary)).href;
-    const upgrade = await runScenario(stage, async (scenario) => {
-      const outside = await scenario.found({ entry });
-      await scenario.upgrade(outside);
-      await scenario.finish(outside);
-    });
-    const deploys = await runScenario(stage, async (scenario) => {
-      const outside = await scenario.found();
-      await scenario.replaceAll(outside, rounds);
-      await scenario.deployWithoutClose(outside);
-      await scenario.scale(outside);
-      await scenario.restartAll(outside);
-      await scenario.finish(outside);
-    });
-    return [...upgrade.map((each) => ({ ...each, what: `from ${release}: ${each.what}` })), ...deploys];
+    const destination = { directory: join(stage.directory, "backups") };
+    return [
+      ...labelled(`from ${release}`, await runUpgrade(stage)),
+      ...(await runDeploys(stage, rounds)),
+      ...labelled("directory", await runRestores(stage, destination)),
+      ...labelled("S3", await runRestoresFromS3(stage)),
+    ];
   },
 };
 
-async function runScenario(stage: Stage, steps: (scenario: Scenario) => Promise<void>): Promise<readonly Check[]> {
+function labelled(label: string, checks: readonly Check[]): readonly Check[] {
+  return checks.map((each) => ({ ...each, what: `${label}: ${each.what}` }));
+}
+
+async function runUpgrade(stage: Stage): Promise<readonly Check[]> {
+  stage.log(`building ${release}`);
+  const { binary } = await buildOf(release, { root, directory: join(stage.directory, release) });
+  const entry = new URL("../cluster/index.js", pathToFileURL(binary)).href;
+  return await withDeployment(stage, async (deployment, checks) => {
+    const scenario = new Scenario(stage, deployment, checks);
+    const outside = await scenario.found({ entry });
+    await scenario.upgrade(outside);
+    await scenario.finish(outside);
+  });
+}
+
+async function runDeploys(stage: Stage, rounds: number): Promise<readonly Check[]> {
+  return await withDeployment(stage, async (deployment, checks) => {
+    const scenario = new Scenario(stage, deployment, checks);
+    const outside = await scenario.found();
+    await scenario.replaceAll(outside, rounds);
+    await scenario.deployWithoutClose(outside);
+    await scenario.scale(outside);
+    await scenario.restartAll(outside);
+    await scenario.finish(outside);
+  });
+}
+
+async function runRestores(stage: Stage, destination: Destination): Promise<readonly Check[]> {
+  return await withDeployment(stage, async (deployment, checks) => {
+    checks.push(...(await restoreRepeatedly(deployment, destination)));
+  });
+}
+
+async function runRestoresFromS3(stage: Stage): Promise<readonly Check[]> {
+  const problem = await s3ServerProblem();
+  if (problem !== undefined) return [note("skipped", problem)];
+  stage.log("starting an S3 server");
+  const server = await startS3Server();
+  stage.defer(() => server.close());
+  return await runRestores(stage, { bucket: server.bucket, config: server.config });
+}
+
+/** Runs `steps` on a new deployment, and returns the checks that they added. Keeps the log if one fails. */
+async function withDeployment(
+  stage: Stage,
+  steps: (deployment: Deployment, checks: Check[]) => Promise<void>,
+): Promise<readonly Check[]> {
   const deployment = await Deployment.create(stage);
   const checks: Check[] = [];
   try {
-    await steps(new Scenario(stage, deployment, checks));
+    await steps(deployment, checks);
   } catch (cause) {
     checks.push(same("the experiment runs to its end", "yes", messageOf(cause)));
   }
@@ -89,7 +131,7 @@ class Scenario {
   }
 
   async found(behaviour: Partial<Behaviour> = {}): Promise<OutsideClient> {
-    this.#log("starting three instances");
+    this.#deployment.logStep("starting three instances");
     const readyMs = await Promise.all([1, 2, 3].map(() => this.#deployment.start(behaviour).ready));
     this.#checks.push(note("three instances are ready", formatMs(Math.max(...readyMs))));
     const outside = new OutsideClient(this.#deployment);
@@ -100,7 +142,7 @@ class Scenario {
 
   /** The cluster version rises once the last old instance has left the list. */
   async upgrade(outside: OutsideClient): Promise<void> {
-    this.#log("replacing the release by this build");
+    this.#deployment.logStep("replacing the release by this build");
     const stops: Promise<number>[] = [];
     for (const old of [...this.#deployment.instances]) await this.#replace(old, "surge", stops);
     await Promise.all(stops);
@@ -121,7 +163,7 @@ class Scenario {
     const deployment = this.#deployment;
     await this.#blueGreen(outside, 3, { onSigterm: "die" });
 
-    this.#log("a rolling update without a readiness check");
+    this.#deployment.logStep("a rolling update without a readiness check");
     const steps: Promise<number>[] = [];
     for (const old of [...deployment.instances]) {
       steps.push(deployment.start({ bootMs: 5_000, onSigterm: "exit" }).ready);
@@ -131,7 +173,7 @@ class Scenario {
     await Promise.all(steps);
     this.#checks.push(await this.#settle(outside, "after a rolling update without a readiness check"));
 
-    this.#log("a deploy whose instances crash");
+    this.#deployment.logStep("a deploy whose instances crash");
     await Promise.all((await this.#startSome(2, { onSigterm: "throw" })).map((instance) => deployment.stop(instance)));
     this.#checks.push(await this.#settle(outside, "after a deploy that crashed"));
 
@@ -142,7 +184,7 @@ class Scenario {
   async #blueGreen(outside: OutsideClient, count: number, behaviour: Partial<Behaviour>): Promise<void> {
     const old = [...this.#deployment.instances];
     const name = `blue/green from ${old.length} (${old[0]?.onSigterm}) to ${count}`;
-    this.#log(name);
+    this.#deployment.logStep(name);
     await this.#startSome(count, behaviour);
     const stopMs = await Promise.all(old.map((instance) => this.#deployment.stop(instance)));
     this.#checks.push(
@@ -167,7 +209,7 @@ class Scenario {
     const stops: Promise<number>[] = [];
     for (let round = 0; round < rounds; round++) {
       const strategy = strategies[round % strategies.length] ?? "surge";
-      this.#log(`round ${round + 1} of ${rounds}: ${strategy}`);
+      this.#deployment.logStep(`round ${round + 1} of ${rounds}: ${strategy}`);
       for (const old of [...this.#deployment.instances])
         readyMs.set(strategy, [...(readyMs.get(strategy) ?? []), await this.#replace(old, strategy, stops)]);
     }
@@ -196,10 +238,10 @@ class Scenario {
   /** Scaling down stops all instances but three clients, at once. */
   async scale(outside: OutsideClient): Promise<void> {
     const deployment = this.#deployment;
-    this.#log(`scaling to ${instancesMax} instances`);
+    this.#deployment.logStep(`scaling to ${instancesMax} instances`);
     await this.#startSome(instancesMax - deployment.instances.length);
     this.#checks.push(await this.#settle(outside, `with ${instancesMax} instances`));
-    this.#log("scaling to 3 instances");
+    this.#deployment.logStep("scaling to 3 instances");
     const staying = deployment.instances.filter(({ role }) => role === "client").slice(-3);
     const leaving = deployment.instances.filter((instance) => !staying.includes(instance));
     await Promise.all(leaving.map((instance) => deployment.stop(instance)));
@@ -209,7 +251,7 @@ class Scenario {
   async restartAll(outside: OutsideClient): Promise<void> {
     const deployment = this.#deployment;
     for (const addresses of ["the same", "new"] as const) {
-      this.#log(`kill -9 of all instances; they restart on their disks, at ${addresses} addresses`);
+      this.#deployment.logStep(`kill -9 of all instances; they restart on their disks, at ${addresses} addresses`);
       if (addresses === "new") outside.useService();
       const [killed, fromMs] = [[...deployment.instances], Date.now()];
       await Promise.all(killed.map((instance) => deployment.kill(instance)));
@@ -224,7 +266,7 @@ class Scenario {
   }
 
   async finish(outside: OutsideClient): Promise<void> {
-    this.#log("reading every acknowledged write");
+    this.#deployment.logStep("reading every acknowledged write");
     const checks = await outside.finish();
     outside.client.close();
     const waits = this.#deployment.acknowledged.map(({ atMs, waitedMs, ...rest }) => {
@@ -256,10 +298,5 @@ class Scenario {
       return measured === wanted;
     });
     return check(`roles ${when}`, wanted, measured, holds);
-  }
-
-  #log(step: string): void {
-    this.#stage.log(step);
-    this.#deployment.log(`--- ${step}`);
   }
 }

@@ -11,6 +11,7 @@ import { sleep } from "../../../src/base/async/timer.ts";
 import { newSecret } from "../../../src/base/tls/secret-credentials.ts";
 import { describeExit, type NodeProcess } from "../../../src/cluster/launch/node-process.ts";
 import { freePortRange } from "../../stage/ports.ts";
+import type { S3Config } from "../../stage/s3-server.ts";
 import type { Stage } from "../../stage/stage.ts";
 import { type DnsServer, startDnsServer } from "./dns-server.ts";
 import type { Acknowledgement } from "./writer.ts";
@@ -23,14 +24,19 @@ const stopMsMax = 40_000;
 /** How long the record of a killed instance stays in DNS. */
 const staleRecordMs = 1_000;
 
+/** Where instances keep their backups. */
+export type Destination = { readonly directory: string } | { readonly bucket: string; readonly config: S3Config };
+
 /** How an instance behaves. */
 export interface Behaviour {
   /** The URL of the module that exports `auto`. */
   readonly entry: string;
   /** The time before it calls `auto`. */
   readonly bootMs: number;
-  /** `close` awaits `close()`, and `die` has no listener. */
-  readonly onSigterm: "close" | "die" | "exit" | "throw";
+  /** `close` calls `close()` after its last write, and `interrupt` at once. `die` has no listener. */
+  readonly onSigterm: "close" | "interrupt" | "die" | "exit" | "throw";
+  /** Turns on backups, with `restore`. */
+  readonly destination?: Destination;
 }
 
 const usualBehaviour: Behaviour = {
@@ -40,7 +46,7 @@ const usualBehaviour: Behaviour = {
 };
 
 /** How each kind of app ends without Balsa. A signal gives no code. */
-const exitCodes = { close: 0, exit: 0, throw: 1, die: null } as const;
+const exitCodes = { close: 0, interrupt: 0, exit: 0, throw: 1, die: null } as const;
 
 export interface AppSettings extends Behaviour {
   readonly name: string;
@@ -158,6 +164,12 @@ export class Deployment {
   /** Adds a line to the instances' log. */
   log(line: string): void {
     appendFileSync(this.logPath, `${new Date().toISOString()} ${line}\n`);
+  }
+
+  /** Logs a step of the experiment, as progress and in the instances' log. */
+  logStep(step: string): void {
+    this.#stage.log(step);
+    this.log(`--- ${step}`);
   }
 
   #forget(instance: Instance, signal: string): void {

@@ -11,7 +11,7 @@ import type { Transport } from "../../../src/client/transport/transport.ts";
 import { eventually } from "../../stage/stage.ts";
 import { type Check, noneOf, same } from "../experiment.ts";
 import type { Deployment } from "./deployment.ts";
-import { runWriter, writtenPrefix } from "./writer.ts";
+import { lostAmong, runWriter, writtenPrefix } from "./writer.ts";
 
 const writers = 4;
 /** All instances share this machine, so the load must leave them processor time to start. */
@@ -63,11 +63,8 @@ export class OutsideClient {
     const stopped = Promise.all(this.#writers).then(() => "yes");
     const writersEnd = (await Promise.race([stopped, sleep(giveUpMs, undefined, { background: true })])) ?? "no";
     const keys = this.#deployment.acknowledged.map(({ key }) => key);
-    const stored = new Set<string>();
-    for await (const { key, value, version } of this.client.list({ prefix: writtenPrefix }))
-      if (textOf(value) === textOf(key) && version === 1) stored.add(textOf(key));
+    const lost = await lostAmong(this.client, keys);
     await eventually(giveUpMs, () => this.#watchState !== "running" || keys.every((key) => this.#watched.has(key)));
-    const lost = keys.filter((key) => !stored.has(key));
     const missed = keys.filter((key) => this.#watched.get(key) !== 1);
     const lockLost = this.#lock?.lost;
     return [

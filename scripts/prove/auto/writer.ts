@@ -5,7 +5,7 @@
 
 import { sleep } from "../../../src/base/async/timer.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
-import type { BalsaClient } from "../../../src/client/index.ts";
+import { type BalsaClient, textOf } from "../../../src/client/index.ts";
 
 export const writtenPrefix = "written/";
 
@@ -25,6 +25,14 @@ export interface WriterOptions {
   readonly pauseMs: number;
   readonly signal: AbortSignal;
   readonly onAcknowledged: (acknowledgement: Acknowledgement) => void;
+}
+
+/** Those of `keys` that are missing, have a wrong value, or were written twice. */
+export async function lostAmong(client: BalsaClient, keys: readonly string[]): Promise<readonly string[]> {
+  const stored = new Set<string>();
+  for await (const { key, value, version } of client.list({ prefix: writtenPrefix }))
+    if (textOf(value) === textOf(key) && version === 1) stored.add(textOf(key));
+  return keys.filter((key) => !stored.has(key));
 }
 
 /** Writes until `signal` fires. Ends only after an acknowledgement, so that no wait goes unreported. */
