@@ -37,19 +37,19 @@ export const auto: Experiment = {
   claim:
     "Identical instances form a secured cluster, and keep it through deploys: nothing acknowledged is lost, and writers wait at most 3 s.",
   does:
-    `Instances of an app find each other by DNS, and write. Three of release ${release} are replaced by this build. In a ` +
-    `second cluster, each of three is replaced ten times, with an empty disk and a new address, by ${strategies.join(", ")}. ` +
+    `Instances of an app find each other by DNS, and write. All three stop and lose their disks, ${restores} times, and ` +
+    "new ones restore the backups: from a directory, and in a second cluster from S3. In a third cluster, each of three " +
+    `is replaced ten times, with an empty disk and a new address, by ${strategies.join(", ")}. ` +
     "Then come a rolling update without a readiness check, a deploy that crashes, and blue/green deploys of three and " +
     `five, all without close(). Then they scale to ${instancesMax} and back, and all are killed at once, twice. ` +
-    `In two more clusters, all three stop under load and lose their disks, ${restores} times. New ones restore the ` +
-    "backups, from a directory and from S3.",
+    `Last, three instances of release ${release} are replaced by this build.`,
   async run(stage, { rounds = roundsDefault }) {
     const destination = { directory: join(stage.directory, "backups") };
     return [
-      ...labelled(`from ${release}`, await runUpgrade(stage)),
-      ...(await runDeploys(stage, rounds)),
       ...labelled("directory", await runRestores(stage, destination)),
       ...labelled("S3", await runRestoresFromS3(stage)),
+      ...(await runDeploys(stage, rounds)),
+      ...labelled(`from ${release}`, await runUpgrade(stage)),
     ];
   },
 };

@@ -7,6 +7,7 @@
  * domains. So addresses come from `lookup` unless the program has set servers, and search domains are added here.
  */
 
+import callbackDns from "node:dns";
 import dns from "node:dns/promises";
 import { readFile } from "node:fs/promises";
 import { isIP } from "node:net";
@@ -44,16 +45,25 @@ export function searchNames(host: string, resolvConf: string): readonly string[]
   return host.split(".").length > Number(ndots) ? [host, ...searched] : [...searched, host];
 }
 
+/**
+ * The servers that the program has set; null if it uses the system's. `setServers` of `node:dns` does not always reach
+ * `node:dns/promises`, and never the other way round, so both are read.
+ */
+export function programServers(): readonly string[] | null {
+  const system = new dns.Resolver().getServers().join();
+  // Through the default exports: `setServers` replaces the module's functions, which a named import would miss.
+  return [dns.getServers(), callbackDns.getServers()].find((servers) => servers.join() !== system) ?? null;
+}
+
 class NameResolver {
   /** A new resolver starts with the system's servers and an empty cache. */
   readonly #resolver = new dns.Resolver({ timeout: 1_000, tries: 2 });
   readonly #usesSystem: boolean;
 
   constructor() {
-    // Through the default export: `setServers` replaces the module's functions, which a named import would miss.
-    const servers = dns.getServers();
-    this.#usesSystem = servers.join() === this.#resolver.getServers().join();
-    if (!this.#usesSystem) this.#resolver.setServers(servers);
+    const servers = programServers();
+    this.#usesSystem = servers === null;
+    if (servers !== null) this.#resolver.setServers(servers);
   }
 
   async addressesOf(host: string): Promise<readonly string[]> {

@@ -4,7 +4,6 @@
  * actors do. So another thread leaves the cluster, and the main thread blocks until that one is done.
  */
 
-import dns from "node:dns";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { threadFlags } from "../../../actors/runtime/exec-argv.ts";
 import type { PortTls, TlsPort } from "../../../base/tls/mode.ts";
@@ -15,6 +14,7 @@ import { threadEntry } from "../../package-files.ts";
 import type { DepartingNode } from "../decide/departure.ts";
 import type { Poll } from "../decide/instance.ts";
 import type { DnsSource } from "../discovery.ts";
+import { programServers } from "../dns.ts";
 import type { LeaveOutcome, OwnProcess } from "./leave.ts";
 
 /** Everything that the thread knows about the instance. Plain data. */
@@ -35,7 +35,7 @@ export interface ExitPlan {
 /** The thread's `workerData`. */
 export interface ExitThreadData extends ExitPlan {
   /** Threads do not inherit `dns.setServers`. */
-  readonly dnsServers: readonly string[];
+  readonly dnsServers: readonly string[] | null;
   readonly port: MessagePort;
 }
 
@@ -55,7 +55,7 @@ export function startExitThread(
   log: (level: LogLine["level"], message: string) => void,
 ): () => LeaveOutcome | null {
   const { port1, port2 } = new MessageChannel();
-  const workerData: ExitThreadData = { ...plan, dnsServers: dns.getServers(), port: port2 };
+  const workerData: ExitThreadData = { ...plan, dnsServers: programServers(), port: port2 };
   const options = {
     name: "balsa-hand-over",
     execArgv: threadFlags(process.execArgv),

@@ -24,7 +24,7 @@ function post(message: ExitThreadMessage): void {
 
 async function handOver(): Promise<LeaveOutcome> {
   const { contact, tls, own, dnsServers } = data;
-  if (dnsServers.join() !== dns.getServers().join()) dns.setServers(dnsServers);
+  if (dnsServers !== null) dns.setServers(dnsServers);
   const credentials = { of: (port: TlsPort): PortTls => tls[port] };
   const addresses = data.polls.map(({ address }) => address);
   const list = new PeerList(data.dns ?? { kind: "list", addresses }, addresses);
