@@ -29,9 +29,9 @@ async function backupsIn(place: Destination): Promise<library.AutoBackups> {
 
 dns.setServers([dnsServer]);
 process.once("disconnect", () => process.exit(1));
-await sleep(bootMs);
 const { auto } = (await import(entry)) as typeof library;
 const backups = destination === undefined ? {} : { backups: await backupsIn(destination) };
+await sleep(Math.max(0, bootMs - performance.now()));
 const balsa = await auto({ ...options, ...backups, log: ({ level, message }) => console.error(level, message) });
 
 const stopping = new AbortController();

@@ -31,7 +31,7 @@ export type Destination = { readonly directory: string } | { readonly bucket: st
 export interface Behaviour {
   /** The URL of the module that exports `auto`. */
   readonly entry: string;
-  /** The time before it calls `auto`. */
+  /** The least time from the start of its process until it calls `auto`. */
   readonly bootMs: number;
   /** `close` calls `close()` after its last write, and `interrupt` at once. `die` has no listener. */
   readonly onSigterm: "close" | "interrupt" | "die" | "exit" | "throw";
