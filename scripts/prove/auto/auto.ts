@@ -93,7 +93,11 @@ async function runRestoresFromS3(stage: Stage): Promise<readonly Check[]> {
   if (problem !== undefined) return [note("skipped", problem)];
   stage.log("starting an S3 server");
   const server = await startS3Server();
-  return await runRestores(stage, { bucket: server.bucket, config: server.config }).finally(() => server.close());
+  try {
+    return await runRestores(stage, { bucket: server.bucket, config: server.config });
+  } finally {
+    await server.close();
+  }
 }
 
 /** Runs `steps` on a new deployment, and returns the checks that they added. Keeps the log if one fails. */
