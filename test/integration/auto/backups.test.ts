@@ -145,7 +145,8 @@ describe("the backups of auto", function () {
     await logged(/error the backup .* arrived in memory after/);
     const later = await client.put("later", "write");
     await logged(new RegExp(`a backup of revision ${later.revision} `));
-    await untilTrue("the pruning", () => store.files.size === 3);
+    await untilTrue("the pruning", () => store.files.size === 4);
+    expect([...store.files.keys()].filter((file) => file.endsWith(".started"))).to.have.length(1);
     expect([...store.files.keys()]).to.include.members([name, `${name}.late`]);
   });
 
@@ -157,7 +158,8 @@ describe("the backups of auto", function () {
     const restored = await startAlone({ store, restore: true });
     await logged(/warn cannot mark the final backups in memory as outdated: down/);
     store.write = (name, chunks) => (name.endsWith(".balsa") ? Promise.reject(new Error("full")) : write(name, chunks));
-    await untilTrue("the marker", () => [...store.files.keys()].some((name) => name.endsWith(".resumed")));
+    const markers = (): string[] => [...store.files.keys()].filter((name) => name.endsWith(".started"));
+    await untilTrue("the markers of both clusters", () => markers().length === 2);
     await restored.client.put("not", "saved");
     await destroy([restored]);
     void startAlone({ store, restore: true });

@@ -9,8 +9,9 @@ import { StartError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import { openModeWarning, removeDurably } from "../../../storage/disk/files.ts";
 import type { LogLine } from "../../options/options.ts";
-import { rankBackups, resumedSuffix, tagOf } from "../decide/backup-name.ts";
+import { rankBackups } from "../decide/backup-name.ts";
 import type { BackupSight, Founding, Situation } from "../decide/instance.ts";
+import { markersAtStart } from "../decide/restore.ts";
 import { peersOf } from "../decide/survey.ts";
 import type { InstanceDirectory } from "../directory.ts";
 import type { HostedNode } from "../hosted-node.ts";
@@ -114,10 +115,12 @@ export class Backups {
     return true;
   }
 
-  /** Call it before a node starts on existing files. The final backups up to now then no longer show that none is missing. */
+  /** Call it before a node starts. The final backups up to now then no longer show that none is missing. */
   async markResumed(node: HostedNode): Promise<void> {
-    const { plan, log } = this.#dependencies;
-    if (!plan.restore || node.isNew) return;
+    const { plan, situation, log } = this.#dependencies;
+    const { stage } = situation().record;
+    const isJoining = node.isNew && (stage.kind !== "settled" || stage.founding === null);
+    if (!plan.restore || isJoining) return;
     const { signal } = this.#stop;
     const marking: Marking = { node, failure: `no response within ${markMsMax / 1_000} s` };
     this.#marking = marking;
@@ -155,17 +158,10 @@ export class Backups {
 
   async #markOutdated(node: HostedNode): Promise<void> {
     const { name, situation } = this.#dependencies;
-    const { stage } = situation().record;
-    const generation = (stage.kind === "settled" ? stage.lineage?.generation : undefined) ?? 0;
     const { signal } = this.#stop;
-    const ranked = rankBackups((await listBackups(this.#store, name, signal)).names);
-    for (const backup of ranked.filter(({ clusterId }) => clusterId === ranked[0]?.clusterId)) {
-      const isOutdated =
-        backup.clusterId === node.clusterId
-          ? backup.final?.node === tagOf(node.id)
-          : backup.final !== null && backup.generation < generation;
-      if (isOutdated) await writeMarker(this.#store, backup.name + resumedSuffix, signal);
-    }
+    const { names } = await listBackups(this.#store, name, signal);
+    for (const marker of markersAtStart(names, situation().record, node))
+      await writeMarker(this.#store, marker, signal);
   }
 
   #voter(): BackupVoter | null {

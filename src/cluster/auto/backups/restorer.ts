@@ -12,7 +12,7 @@ import { isAccessible, makeDirectoryDurably, removeDurably } from "../../../stor
 import { requireClockAbove } from "../../../storage/snapshot/start-position.ts";
 import { saveBackup } from "../../backup/save-backup.ts";
 import type { LogLine } from "../../options/options.ts";
-import { parseBackupName, rankBackups, resumedSuffix } from "../decide/backup-name.ts";
+import { parseBackupName } from "../decide/backup-name.ts";
 import type { BackupSight, Founding, Restore, Situation } from "../decide/instance.ts";
 import { restorePlan, shownBackups, uploadWaitMs } from "../decide/restore.ts";
 import { obstacleInList, peersOf } from "../decide/survey.ts";
@@ -118,13 +118,11 @@ export class Restorer {
     this.#nextListAtMs = Number.POSITIVE_INFINITY;
     try {
       const { names, older } = await listBackups(store, name, signal);
-      const ranked = rankBackups(names);
-      const obstacle = ranked.length === 0 && older[0] !== undefined ? olderBackupAdvice(older[0], store) : null;
-      const shown = shownBackups(ranked);
-      const resumed = shown.filter((file) => names.includes(file + resumedSuffix));
+      const shown = shownBackups(names);
+      const obstacle = shown.names.length === 0 && older[0] !== undefined ? olderBackupAdvice(older[0], store) : null;
       // It stays in use while the next one runs.
       const staleAtMs = atMs + listingAgeMsMax + 3 * (performance.now() - atMs);
-      this.#listing = { names: shown, resumed, obstacle, atMs, staleAtMs };
+      this.#listing = { ...shown, obstacle, atMs, staleAtMs };
       this.#firstListedAtMs ??= atMs;
     } catch (cause) {
       const obstacle = `cannot list the backups in ${locationOf(store)}: ${messageOf(cause)}`;

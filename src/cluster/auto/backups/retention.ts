@@ -3,7 +3,14 @@
  * Which backups a cluster may delete, as a pure function of a listing.
  */
 
-import { compareProgress, lateSuffix, type NamedBackup, rankBackups, resumedSuffix } from "../decide/backup-name.ts";
+import {
+  compareProgress,
+  lateSuffix,
+  type NamedBackup,
+  parseStartMarker,
+  rankBackups,
+  resumedSuffix,
+} from "../decide/backup-name.ts";
 import type { Lineage } from "../decide/instance.ts";
 
 export interface Pruner {
@@ -45,7 +52,11 @@ export function expiredBackups(names: readonly string[], older: readonly string[
   const markers = names.filter(
     (name) => name.endsWith(resumedSuffix) && !remaining.includes(name.slice(0, -resumedSuffix.length)),
   );
-  return [...files, ...older.slice(Math.max(0, keep - groups.length)), ...markers];
+  const starts = names.filter((name) => {
+    const start = parseStartMarker(name);
+    return start !== null && start.clusterId !== clusterId && start.generation < latest.generation;
+  });
+  return [...files, ...older.slice(Math.max(0, keep - groups.length)), ...markers, ...starts];
 }
 
 /** The backups of earlier clusters that may have acknowledged writes which this cluster's founding lacked. */

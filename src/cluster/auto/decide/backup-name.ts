@@ -3,6 +3,7 @@
  * The file names of `auto`'s backups. They hold all that restoring and pruning decide by, so neither opens a file.
  *
  *     <series>.<line>.<generation>.<cluster id>.<term>.<index>.<time>[.final-<node>-<voters>].balsa
+ *     <series>.<generation>.<cluster id>.started
  */
 
 import { createHash } from "node:crypto";
@@ -25,7 +26,7 @@ export interface NamedBackup extends BackupFacts {
 
 /** Follows a backup's name, as the name of an empty file: the backup came too late for a restore. */
 export const lateSuffix = ".late";
-/** Likewise: its node, or a later cluster, has run after this final backup. */
+/** Likewise: its node has run after this final backup. */
 export const resumedSuffix = ".resumed";
 
 const pattern =
@@ -56,6 +57,19 @@ export function parseBackupName(name: string): NamedBackup | null {
   const final = node === undefined ? null : { node, voters: voters.match(/.{8}/g) ?? [] };
   const numbers = { line: Number(line), generation: Number(generation), term: Number(term), index: Number(index) };
   return { name, clusterId, timeMs, final, ...numbers };
+}
+
+/** What the name of an empty file records: this cluster has run, and may have acknowledged writes. */
+export type StartMarker = Pick<BackupFacts, "generation" | "clusterId">;
+
+export function formatStartMarker(name: string, { generation, clusterId }: StartMarker): string {
+  return [seriesOf(name), generation, clusterId, "started"].join(".");
+}
+
+/** Null for any other file. */
+export function parseStartMarker(name: string): StartMarker | null {
+  const [, generation, clusterId] = /^[\w-]+\.(\d{1,15})\.([0-9a-f]{32})\.started$/.exec(name) ?? [];
+  return clusterId === undefined ? null : { generation: Number(generation), clusterId };
 }
 
 /** Whether a node of release 0.3, or one without `auto`, could have given this name to a scheduled backup. */

@@ -4,8 +4,17 @@
  * destination holds, and all derive the same plan from that.
  */
 
-import { compareProgress, type NamedBackup, parseBackupName, rankBackups } from "./backup-name.ts";
-import type { BackupSight, Founding, InstanceStatus, Lineage, Situation } from "./instance.ts";
+import {
+  compareProgress,
+  formatStartMarker,
+  type NamedBackup,
+  parseBackupName,
+  parseStartMarker,
+  rankBackups,
+  resumedSuffix,
+  tagOf,
+} from "./backup-name.ts";
+import type { BackupSight, Founding, InstanceRecord, InstanceStatus, Lineage, Situation } from "./instance.ts";
 import { votersMax } from "./instance.ts";
 
 /** How long a founding waits for the final backups that are missing. */
@@ -89,7 +98,8 @@ function generationAfter(known: number, wallMs: number): number {
 }
 
 /** What an instance shows of a listing: the most advanced backup, and its cluster's final ones. */
-export function shownBackups(ranked: readonly NamedBackup[]): BackupSight["names"] {
+export function shownBackups(files: readonly string[]): Pick<BackupSight, "names" | "resumed"> {
+  const ranked = rankBackups(files);
   const isShown = ({ clusterId, final }: NamedBackup, at: number): boolean =>
     at === 0 || (final !== null && clusterId === ranked[0]?.clusterId);
   // A node may have saved many. Its latest is enough.
@@ -99,7 +109,29 @@ export function shownBackups(ranked: readonly NamedBackup[]): BackupSight["names
       .reverse()
       .map(({ name, final }) => [final?.node, name]),
   );
-  return [...latest.values()];
+  const names = [...latest.values()];
+  const [best] = ranked;
+  const isSucceeded = files
+    .flatMap((file) => parseStartMarker(file) ?? [])
+    .some(({ clusterId, generation }) => clusterId !== best?.clusterId && generation > (best?.generation ?? 0));
+  return { names, resumed: names.filter((name) => isSucceeded || files.includes(name + resumedSuffix)) };
+}
+
+/**
+ * The empty files to write before a node starts. They outdate its own final backups, and those of all earlier clusters,
+ * which may arrive at any later time.
+ */
+export function markersAtStart(
+  files: readonly string[],
+  { name, stage }: InstanceRecord,
+  node: { readonly id: string; readonly clusterId: string },
+): string[] {
+  const { clusterId } = node;
+  const own = rankBackups(files).filter((each) => each.clusterId === clusterId && each.final?.node === tagOf(node.id));
+  const resumed = own.map((backup) => backup.name + resumedSuffix);
+  const lineage = stage.kind === "settled" && stage.clusterId === clusterId ? stage.lineage : undefined;
+  if (lineage === undefined || files.some((file) => parseStartMarker(file)?.clusterId === clusterId)) return resumed;
+  return [...resumed, formatStartMarker(name, { clusterId, generation: lineage.generation })];
 }
 
 function viewersOf({ record, options, backups }: Situation, peers: readonly Viewer[]): Viewer[] {

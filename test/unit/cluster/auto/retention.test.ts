@@ -3,6 +3,7 @@ import { expiredBackups, lateBackups, type Pruner } from "../../../../src/cluste
 import {
   type BackupFacts,
   formatBackupName,
+  formatStartMarker,
   parseBackupName,
   rankBackups,
   seriesOf,
@@ -105,6 +106,12 @@ describe("pruning the backups of auto", () => {
     const [own, other] = [backup(3, by("n1")), backup(3, by("n2"))];
     const names = [`${own}.resumed`, `${other}.resumed`, backup(9), own, other];
     expect(expiredBackups(names, [], pruner)).to.eql([own, `${own}.resumed`]);
+  });
+
+  it("deletes the start markers of earlier clusters only", () => {
+    const later = { generation: 6, clusterId: "c".repeat(32) };
+    const starts = [before, { generation: 5, clusterId: ours }, later].map((each) => formatStartMarker("shop", each));
+    expect(expiredBackups([...starts, backup(9)], [], pruner)).to.eql([starts[0]]);
   });
 
   it("counts the cluster's files of release 0.3 as its oldest", () => {
