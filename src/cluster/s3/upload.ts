@@ -21,7 +21,7 @@ import { type Part, partsMax, partsOf } from "./parts.ts";
 import { request } from "./request.ts";
 
 const partsInFlightMax = 3;
-/** How long a failed upload waits for its parts in flight. */
+/** How long a failed upload waits for its requests in flight. */
 const drainMsMax = 3_000;
 
 /** A multipart upload that has started. */
@@ -61,16 +61,9 @@ async function uploadInParts(
   rest: AsyncIterator<Part>,
   signal: AbortSignal,
 ): Promise<void> {
-  const { UploadId } = await request("write", object, signal, async (abortSignal) => {
-    // The SDK adds a CRC32 to each part by default, and the upload has to announce it. Older versions add none, and
-    // leave this option as the user gave it.
-    const { requestChecksumCalculation: mode } = client.config;
-    const hasChecksums = typeof mode === "function" && (await mode()) === "WHEN_SUPPORTED";
-    const command = new CreateMultipartUploadCommand(hasChecksums ? { ...object, ChecksumAlgorithm: "CRC32" } : object);
-    return await client.send(command, { abortSignal });
-  });
-  const started = { ...object, UploadId };
+  const started = await startUpload(client, object, signal);
   try {
+    signal.throwIfAborted();
     const Parts = await sendParts(client, started, first, rest, signal);
     const command = new CompleteMultipartUploadCommand({ ...started, MultipartUpload: { Parts } });
     // S3 can report a failure in the body of a 200. The SDK throws for that, too.
@@ -79,6 +72,25 @@ async function uploadInParts(
     await abortUpload(client, started);
     throw cause;
   }
+}
+
+/** After an abort it still waits briefly for the response: without the id, nothing could remove the upload. */
+async function startUpload(client: S3Client, object: S3Object, signal: AbortSignal): Promise<Upload> {
+  const cancellation = new AbortController();
+  const creating = request("write", object, cancellation.signal, async (abortSignal) => {
+    // The SDK adds a CRC32 to each part by default, and the upload has to announce it. Older versions add none, and
+    // leave this option as the user gave it.
+    const { requestChecksumCalculation: mode } = client.config;
+    const hasChecksums = typeof mode === "function" && (await mode()) === "WHEN_SUPPORTED";
+    const command = new CreateMultipartUploadCommand(hasChecksums ? { ...object, ChecksumAlgorithm: "CRC32" } : object);
+    return await client.send(command, { abortSignal });
+  });
+  const settled = Promise.allSettled([creating]);
+  await unlessAborted(settled, signal).catch(async (reason: unknown) => {
+    await sleep(drainMsMax, undefined, { until: settled });
+    cancellation.abort(reason);
+  });
+  return { ...object, UploadId: (await creating).UploadId };
 }
 
 /** Sends several parts at once. No part is in flight when it settles. */

@@ -160,6 +160,23 @@ describe("s3Backups on an S3 server", function () {
     expect(await countUploads("aborts/")).to.equal(0);
   });
 
+  it("leaves no upload after an abort that comes before the upload's id", async () => {
+    useFakeClock();
+    const [aborting, controller] = [connect(), new AbortController()];
+    aborting.middlewareStack.add(
+      (next) => async (args) => {
+        const result = await next(args);
+        controller.abort(new Error("stopping"));
+        return result;
+      },
+      { step: "initialize" },
+    );
+    const store = s3Backups(aborting, { bucket, prefix: "early-abort" });
+    const failure = await failureOf(store.write("a", bytes(17 * mebibyte), controller.signal));
+    expect(failure).to.equal(controller.signal.reason);
+    expect(await countUploads("early-abort/")).to.equal(0);
+  });
+
   it("frees the connection of a read that stops early", async () => {
     await storeAt("early").write("a", bytes(8 * mebibyte), signal);
     const oneSocket = connect({ requestHandler: { httpAgent: { maxSockets: 1 } } });
