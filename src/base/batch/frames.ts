@@ -79,7 +79,8 @@ export class FrameReader {
 
 const keyTarget = /^\/key\/[!"$-~]+$/;
 const incrementTarget = /^\/increment\/[!"$-~]+$/;
-const headerValue = /^[!-~](?:[ -~]*[!-~])?$/;
+/** A header value that HTTP would carry unchanged. */
+export const plainHeaderValue: RegExp = /^[!-~](?:[ -~]*[!-~])?$/;
 /** `Host` and `Authorization` are absent: those of the batch apply to all its requests. */
 const headerNames: ReadonlySet<string> = new Set([
   "accept",
@@ -98,5 +99,5 @@ export function isBatchRoute(method: string, target: string): boolean {
 }
 
 export function isBatchHeader(name: string, value: string): boolean {
-  return headerNames.has(name) && headerValue.test(value);
+  return headerNames.has(name) && plainHeaderValue.test(value);
 }

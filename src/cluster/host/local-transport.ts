@@ -5,6 +5,7 @@
  */
 
 import { localBodyBytesMax } from "../../actors/protocol/main-ingress.ts";
+import { plainHeaderValue } from "../../base/batch/frames.ts";
 import {
   type Cancellation,
   type Transport,
@@ -20,13 +21,12 @@ export type FindPort = (endpoint: URL) => LocalPort | undefined;
 const headLengthMax = 8 * 1024;
 const plainPath = /^[!-~]+$/;
 const plainHeaderName = /^[a-z-]+$/;
-const plainHeaderValue = /^[!-~](?:[ -~]*[!-~])?$/;
 
 export class LocalTransport implements Transport {
   readonly protocols: readonly string[];
   readonly #network: Transport;
   readonly #findPort: FindPort;
-  /** Of the requests that are pending at a port. */
+  /** Cancels the requests that are pending at a port when the client closes. */
   readonly #endings = new Set<Cancellation>();
 
   constructor(network: Transport, findPort: FindPort) {

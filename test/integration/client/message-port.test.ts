@@ -58,7 +58,7 @@ describe("the message port to a node in this process", () => {
 
   it("carries the calls of one event-loop iteration in one frame, and the metrics count each", async () => {
     const series = 'balsa_http_requests_total{method="PUT",status="2xx"}';
-    const [frames, puts] = [node.counters.get("main>ingress:sent"), await metricOf(node, series)];
+    const [puts, frames] = [await metricOf(node, series), node.counters.get("main>ingress:sent")];
     const putAll = () => Promise.all(Array.from({ length: 50 }, () => node.client.put("small", "value")));
     expect(await httpRequestsDuring(putAll)).to.equal(0);
     expect(node.counters.get("main>ingress:sent") - frames).to.equal(1);
@@ -130,12 +130,13 @@ describe("the message port to a node in this process", () => {
     await crashing.ready();
     await using client = crashing.makeClient();
     await client.get("a");
-    await crashing.stall("log", 4_000);
-    const put = failureOf(client.put("a", "2", { timeoutMs: 3_000, idempotencyKey: "two" }));
+    await crashing.stall("log", 60_000);
+    const put = failureOf(client.put("a", "2", { timeoutMs: 60_000, idempotencyKey: "two" }));
     await eventually("it waits", async () => (await metricOf(crashing, "balsa_pending_requests")) === 1);
     await crashing.crash("ingress");
-    expect(await put).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
     expect(await failureOf(client.put("a", "3", { timeoutMs: 200 }))).to.include({ outcome: "not-applied" });
+    client.close();
+    expect(await put).to.include({ code: "CONNECTION_LOST", outcome: "unknown" });
   });
 });
 
