@@ -38,6 +38,8 @@ class SystemTimer implements ClockTimer {
   }
 
   cancel(): void {
+    // Node.js keeps a list for each duration. It frees that of an unreferenced timer only when the timer would have fired.
+    if (this.#isBackground) this.ref();
     clearTimeout(this.#timeout);
   }
 

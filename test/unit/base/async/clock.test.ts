@@ -18,6 +18,22 @@ describe("a timer of the system's clock", () => {
     expect(time.countTimers()).to.equal(0);
   });
 
+  it("leaves nothing behind when it is cancelled in the background", () => {
+    const ms = 123_456;
+    const currentList = (): unknown => {
+      const probe = setTimeout(() => undefined, ms);
+      // Node.js links the newest timer to the list of its duration.
+      const list: unknown = Reflect.get(probe, "_idleNext");
+      clearTimeout(probe);
+      return list;
+    };
+    const timer = systemClock.setTimer(ms, () => expect.fail("it fired")).unref();
+    const list = currentList();
+    expect(currentList()).to.equal(list);
+    timer.cancel();
+    expect(currentList()).not.to.equal(list);
+  });
+
   it("can be cancelled late in a long wait", () => {
     const time = useFakeClock();
     const timer = systemClock.setTimer(Number.POSITIVE_INFINITY, () => expect.fail("it fired"));
