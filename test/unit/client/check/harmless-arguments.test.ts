@@ -5,9 +5,9 @@
 
 import { expect } from "chai";
 import { afterEach, describe, it } from "mocha";
-import { BalsaClient, type Change, type KeyRange, textOf, type Watch } from "../../../src/client/index.ts";
-import { type FakeNode, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
-import { warningsDuring } from "../../support/warnings.ts";
+import { BalsaClient, type Change, type KeyRange, textOf, type Watch } from "../../../../src/client/index.ts";
+import { type FakeNode, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
 
 describe("harmless arguments", () => {
   let node: FakeNode;

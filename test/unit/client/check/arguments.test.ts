@@ -6,10 +6,10 @@
 
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
-import { BalsaError } from "../../../src/base/errors/balsa-error.ts";
-import { BalsaClient } from "../../../src/client/balsa-client.ts";
-import { type FakeNode, respondJson, startFakeNode } from "../../support/client/fake-node.ts";
-import { warningsDuring } from "../../support/warnings.ts";
+import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
+import { BalsaClient } from "../../../../src/client/balsa-client.ts";
+import { type FakeNode, respondJson, startFakeNode } from "../../../support/client/fake-node.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
 
 /** The client as plain JavaScript sees it: every method accepts anything. */
 type Untyped = Readonly<Record<string, (...args: readonly unknown[]) => unknown>>;

@@ -1,0 +1,66 @@
+/**
+ * @module
+ * Rejects arguments beyond a function's parameters, which JavaScript would drop without a word.
+ */
+
+import { badRequest, isPlain } from "../support/call-error.ts";
+import { warnOnce } from "../support/warn.ts";
+
+/**
+ * Throws `BAD_REQUEST` if an argument after the first `count` carries data, options or a callback. `given` is the
+ * caller's `arguments`, and `usage` shows the right call.
+ */
+export function checkArguments(given: ArrayLike<unknown>, count: number, usage: string): void {
+  if (given.length <= count) return;
+  const all = Array.from(given);
+  const at = all.findIndex((value, index) => index >= count && !isEmpty(value));
+  if (at < 0 || isIteration(all, count) || (count === 0 && isEvent(all))) return;
+  const problem = typeof all[at] === "function" ? "a callback, which would never be called" : "one too many";
+  const message = `argument ${at + 1} is ${problem}; use ${usage}`;
+  if (!mayBeIncidental(all, count)) throw badRequest(message);
+  warnOnce(message);
+}
+
+/**
+ * For `close`, `release` and `stop`, which have to work whatever an event or a hook passes to them. A callback is never
+ * called, and gets a warning.
+ */
+export function warnOfCallback(given: ArrayLike<unknown>, usage: string): void {
+  if (given.length > 0 && typeof given[given.length - 1] === "function")
+    warnOnce(`the callback will never be called; use ${usage}`);
+}
+
+function isEmpty(value: unknown): boolean {
+  if (value === undefined || value === null) return true;
+  const isLiteral = isPlain(value) && Object.getPrototypeOf(Object.getPrototypeOf(value) ?? value) === null;
+  return isLiteral && Object.values(value).every((field) => field === undefined);
+}
+
+/** Whether the arguments end as those of `map` and `forEach` do: in an element, its index or key, and its collection. */
+function isIteration(all: readonly unknown[], count: number): boolean {
+  // Arguments before the element were bound, and have to be parameters.
+  if (all.length < 3 || all.length - 3 > count) return false;
+  const [element, key, collection] = all.slice(-3);
+  if (typeof collection !== "object" || collection === null) return false;
+  const isMapOrSet = "forEach" in collection && "has" in collection;
+  if (isMapOrSet) return true;
+  if (typeof key !== "number" && typeof key !== "string") return false;
+  return key in collection && Object.is(Reflect.get(collection, key), element);
+}
+
+/** Whether the arguments are those of a listener for a process's signal, or for an EventTarget. */
+function isEvent([first]: readonly unknown[]): boolean {
+  if (typeof first === "string") return /^SIG[A-Z\d]+$/.test(first);
+  return typeof first === "object" && first !== null && "stopPropagation" in first;
+}
+
+/**
+ * Whether a correct program may pass these arguments without meaning to: `Array.from` adds an index to the element,
+ * and `then` passes a result to a function without parameters.
+ */
+function mayBeIncidental(all: readonly unknown[], count: number): boolean {
+  if (all.length !== count + 1) return false;
+  const extra = all[count];
+  if (count === 0) return typeof extra !== "function" && !isPlain(extra);
+  return count === 1 && Number.isSafeInteger(extra) && Number(extra) >= 0;
+}
