@@ -31,6 +31,7 @@ import { addCacheCommands } from "./data/cache-program.ts";
 import { addDataCommands } from "./data/data-program.ts";
 import { addRunCommands, type Run } from "./data/run-program.ts";
 import { reportOutputErrors, writeOut } from "./io/stdout.ts";
+import { addQueueCommands } from "./queue/queue-program.ts";
 
 const shells = ["bash", "zsh", "fish"] as const;
 
@@ -158,6 +159,7 @@ export function makeProgram(run: Run): Command {
   program.commandsGroup("Data and members of a running cluster:");
   addDataCommands(program, run);
   addCacheCommands(program, run);
+  addQueueCommands(program, run);
   addRunCommands(program, run);
   addBackupCommands(program, run);
   addMemberCommands(program, run);

@@ -4,6 +4,7 @@
  */
 
 import { BalsaError } from "../../base/errors/balsa-error.ts";
+import { startsWith } from "../../client/inspect/key-bytes.ts";
 import { bytesIn, bytesOf, type KeyLike } from "../../client/support/bytes.ts";
 import type { Api } from "./api.ts";
 
@@ -52,8 +53,4 @@ export function mayRead({ read }: Identity, key: KeyLike): boolean {
 
 export function mayWrite({ write }: Identity, key: KeyLike): boolean {
   return write.some((prefix) => startsWith(bytesOf(key), prefix));
-}
-
-export function startsWith(key: Uint8Array, prefix: Uint8Array): boolean {
-  return prefix.every((byte, at) => key[at] === byte);
 }

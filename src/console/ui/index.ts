@@ -10,4 +10,4 @@ export { KeyText } from "./key-text.tsx";
 export { Card, type Column, Facts, Page, Table, Tabs } from "./layout.tsx";
 export { hrefOf, navigate, type Route, useRoute } from "./route.ts";
 export { Empty, Forbidden, Loaded, Loading, Notice, Problem } from "./states.tsx";
-export { utf8Of, visibleText } from "./visible-text.ts";
+export { visibleText } from "./visible-text.ts";

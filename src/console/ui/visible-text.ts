@@ -3,25 +3,17 @@
  * Splits bytes into plain text and escapes, so that no character is invisible or reorders its neighbours.
  */
 
+import { utf8Of } from "../../client/inspect/key-bytes.ts";
+
 export interface Segment {
   readonly text: string;
   /** Whether `text` stands for other content: `\n`, `\u{202e}`, or `\xff` for a byte that is not UTF-8. */
   readonly isEscape: boolean;
 }
 
-const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** Controls, format characters such as bidirectional overrides, lone surrogates, and all blanks but the space. */
 const invisible = /((?! )[\p{Cc}\p{Cf}\p{Cs}\p{Z}\p{Default_Ignorable_Code_Point}])/u;
 const shortEscapes: Readonly<Record<string, string>> = { "\n": "\\n", "\r": "\\r", "\t": "\\t" };
-
-/** Undefined if the bytes are not UTF-8. */
-export function utf8Of(bytes: Uint8Array): string | undefined {
-  try {
-    return decoder.decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
 
 /** With `multiline`, line feeds and tabs stay as they are. */
 export function segmentsOf(value: string | Uint8Array, multiline = false): Segment[] {

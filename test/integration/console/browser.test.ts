@@ -156,7 +156,7 @@ describe("the console in Chromium", function () {
     };
     const dead = ["..", ...Array.from({ length: 29 }, (_, at) => `bad/${at}`)];
     await queue.addMany([...dead, "good", "slow"].map((id) => ({ value: id, id })));
-    await queue.add("later", { id: "later", delay: "1h", priority: 42 });
+    await queue.add(`<b>\u202e${"long ".repeat(1_000)}`, { id: "later", delay: "1h", priority: 42 });
     const worker = queue.work(
       async (value, { signal }) => {
         if (value === "slow") await once(signal, "abort");
@@ -170,6 +170,9 @@ describe("the console in Chromium", function () {
       await open("/coordination/queues?name=mails");
       await shows(region("Running items"), `${hostname()} pid ${process.pid}`);
       await shows(region("Waiting items"), /^42$/);
+      await shows(region("Waiting items"), `"<b>\\u{202e}${"long ".repeat(14)}lon…`);
+      const values = { Running: '"slow"', Dead: '"bad/0"', Done: '"good"' };
+      for (const [state, value] of Object.entries(values)) await shows(region(`${state} items`), value);
       await button("View good").click();
       await shows(page.getByRole("dialog"), '"delivered"');
       await button("Close").click();

@@ -10,24 +10,29 @@ import { Writable } from "node:stream";
 import { run } from "../../../src/cli/command/program.ts";
 import type { CliOptions, CliResult } from "./run-cli.ts";
 
+interface CallOptions extends Pick<CliOptions, "env"> {
+  /** Whether stdout and stderr pass for a terminal. */
+  readonly isTerminal?: boolean;
+}
+
 let previous: Promise<unknown> = Promise.resolve();
 
 /** Like `runCli`. Calls run one at a time, because each replaces the streams and the environment of the process. */
-export function callCli(args: readonly string[], { env = {} }: Pick<CliOptions, "env"> = {}): Promise<CliResult> {
-  const result = previous.then(() => call(args, env));
+export function callCli(args: readonly string[], options: CallOptions = {}): Promise<CliResult> {
+  const result = previous.then(() => call(args, options));
   previous = result.catch(() => undefined);
   return result;
 }
 
-async function call(args: readonly string[], env: Readonly<Record<string, string>>): Promise<CliResult> {
+async function call(args: readonly string[], { env = {}, isTerminal }: CallOptions): Promise<CliResult> {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith("BALSA_"));
   const [stdout, stderr]: [Buffer[], Buffer[]] = [[], []];
   const fd = openSync(devNull, "w");
   const { exitCode } = process;
   const undo = [
     replace("env", { ...Object.fromEntries(inherited), ...env }),
-    replace("stdout", streamInto(stdout, fd)),
-    replace("stderr", streamInto(stderr, fd)),
+    replace("stdout", Object.assign(streamInto(stdout, fd), { isTTY: isTerminal })),
+    replace("stderr", Object.assign(streamInto(stderr, fd), { isTTY: isTerminal })),
     saveUmask(),
     ...["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR2"].map(saveListeners),
   ];

@@ -49,6 +49,7 @@ export function arrange(program: Command, argv: readonly string[]): Arranged {
 const runsCommand: ReadonlySet<string> = new Set(["lock", "watch"]);
 
 function requireNoExtraArguments(leaf: Command, values: readonly string[]): void {
+  if (leaf.registeredArguments.some(({ variadic }) => variadic)) return;
   const max = leaf.registeredArguments.length;
   const [extra] = values.slice(max);
   if (extra === undefined) return;

@@ -13,6 +13,10 @@ export function outputOption(): Option {
   return new Option("-o, --output <format>", help).choices(["simple", "table", "json"]);
 }
 
+export function jsonOption(): Option {
+  return new Option("--json", "like -o json").implies({ output: "json" });
+}
+
 export function levelOption(): Option {
   const levels = new Option("--level <level>", "read level").choices(["linearizable", "lease", "stale"]);
   return levels.default("linearizable");

@@ -3,8 +3,8 @@
  * Defines `balsa backups`: its subcommands, options and examples.
  */
 
-import { type Command, Option } from "commander";
-import { addSettings, outputOption } from "../args/option.ts";
+import type { Command } from "commander";
+import { addSettings, jsonOption, outputOption } from "../args/option.ts";
 import { destinationSetting } from "../args/settings.ts";
 import type { DestinationCommandName } from "./destination-command.ts";
 
@@ -40,7 +40,7 @@ export function addDestinationCommands(program: Command, exit: { code: number })
       .option("--name <name>", "the name that the instances pass to auto (BALSA_AUTO)")
       .option("--alone", "use the backups of an instance that runs alone")
       .addOption(outputOption())
-      .addOption(new Option("--json", "like -o json").implies({ output: "json" }));
+      .addOption(jsonOption());
     addSettings(command, [destinationSetting])
       .addHelpText("after", help)
       .action(async () => {

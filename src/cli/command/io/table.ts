@@ -21,6 +21,8 @@ const tones: ReadonlyMap<string, Tone> = new Map([
   ["healthy true", "good"],
   ["healthy false", "bad"],
   ["admin true", "warning"],
+  ["state dead", "bad"],
+  ["paused true", "warning"],
   ["is sound", "good"],
   ["is damaged", "bad"],
   ["status valid", "good"],

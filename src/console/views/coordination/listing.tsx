@@ -5,6 +5,7 @@
 
 import type { ComponentChildren, VNode } from "preact";
 import { useState } from "preact/hooks";
+import type { PageRequest, Reader, RowPage } from "../../../client/inspect/scan.ts";
 import type { Holder } from "../../../client/support/holder.ts";
 import { type Polled, useNow, usePoll, useSession } from "../../api/index.ts";
 import {
@@ -19,7 +20,6 @@ import {
   KeyText,
   Loaded,
 } from "../../ui/index.ts";
-import type { PageRequest, Reader, RowPage } from "./model/scan.ts";
 
 export type Section = "locks" | "elections" | "singletons" | "schedules" | "queues" | "leases";
 

@@ -6,6 +6,7 @@
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
 import type { KeyHead } from "../../../client/api/item.ts";
+import { loadNamed, namedOf, nameRoots } from "../../../client/inspect/scan.ts";
 import { kindPrefixOf } from "../../../client/tasks/options.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
 import {
@@ -23,7 +24,6 @@ import {
 } from "../../ui/index.ts";
 import { HolderLink, ListCard, type ListProps, NameLink, Subject, useLoad, usePaged } from "./listing.tsx";
 import { type Contenders, contendersMax, loadContenders, loadElection, namedMax, release } from "./model/contenders.ts";
-import { loadNamed, namedOf, nameRoots } from "./model/scan.ts";
 
 const kinds = {
   lock: { title: "Lock", holder: "Holder", call: "client.lock(name)", load: loadContenders },

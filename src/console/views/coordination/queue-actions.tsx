@@ -5,10 +5,10 @@
 
 import type { VNode } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
+import { loadContent, type Queue, retryAll } from "../../../client/inspect/queues.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
 import { Button, Confirm, Dialog, Empty, formatBytes, KeyText, Loaded, plural } from "../../ui/index.ts";
 import { useLoad } from "./listing.tsx";
-import { loadContent, type Queue, retryAll } from "./model/queues.ts";
 
 export interface ViewedItem {
   readonly id: string;

@@ -4,13 +4,25 @@
  */
 
 import type { ComponentChildren, VNode } from "preact";
-import { useState } from "preact/hooks";
+import { useMemo, useState } from "preact/hooks";
+import type { ItemRow, Queue } from "../../../client/inspect/queues.ts";
+import {
+  type DeadRow,
+  type DoneRow,
+  loadDead,
+  loadDone,
+  loadWaiting,
+  type WaitingRow,
+} from "../../../client/inspect/queues.ts";
+import type { Named, PageRequest, Reader, RowPage } from "../../../client/inspect/scan.ts";
+import { textOfStart, ValueStarts } from "../../../client/inspect/value-starts.ts";
 import { mayWrite, useAction, useSession } from "../../api/index.ts";
 import {
   Button,
   Card,
   type Column,
   Empty,
+  formatBytes,
   KeyText,
   Notice,
   Problem,
@@ -18,8 +30,7 @@ import {
   Table,
   visibleText,
 } from "../../ui/index.ts";
-import { HolderLink, ListCard, Moment, type Paged, pageSize, usePaged } from "./listing.tsx";
-import { type DeadRow, type DoneRow, loadDead, loadDone, loadWaiting, type WaitingRow } from "./model/queues.ts";
+import { HolderLink, ListCard, Moment, type Paged, usePaged } from "./listing.tsx";
 import { type ChangeProps, RemoveDialog, RetryAllDialog, type ViewedItem } from "./queue-actions.tsx";
 
 interface ItemsProps extends ChangeProps {
@@ -35,8 +46,35 @@ interface ItemActions {
   readonly mayChange: boolean;
 }
 
-const idColumn: Column<{ readonly id: string }> = { header: "Id", cell: ({ id }) => <KeyText value={id} max={120} /> };
+const shownBytesMax = 80;
+
+const idColumn: Column<ItemRow> = { header: "Id", cell: ({ id }) => <KeyText value={id} max={120} /> };
+const valueColumn: Column<ItemRow> = {
+  header: "Value",
+  optional: true,
+  cell: ({ value }) => {
+    if (value === undefined) return undefined;
+    const text = textOfStart(value);
+    return text === undefined ? <span class="muted">binary, {formatBytes(value.size)}</span> : <KeyText value={text} />;
+  },
+};
 const errorColumn: Column<DeadRow> = { header: "Error", cell: ({ error }) => <KeyText value={error} max={160} /> };
+
+export function useValueStarts(queue: Named, state?: "done"): ValueStarts {
+  return useMemo(() => new ValueStarts(queue, shownBytesMax, state), [queue.prefix, state]);
+}
+
+function useItems<Row extends ItemRow>(
+  queue: Queue,
+  load: (reader: Reader, queue: Named, request: PageRequest) => Promise<RowPage<Row>>,
+  state?: "done",
+): Paged<Row> {
+  const values = useValueStarts(queue, state);
+  return usePaged<Row, Uint8Array>(async (reader, request) => {
+    const { rows, next } = await load(reader, queue, request);
+    return { rows: await values.addTo(reader, rows), next };
+  });
+}
 
 function useItemActions({ queue, onView, onChange }: ItemsProps, paged: Paged<unknown>): ItemActions {
   const mayChange = mayWrite(useSession().identity, queue.prefix);
@@ -68,7 +106,7 @@ function useItemActions({ queue, onView, onChange }: ItemsProps, paged: Paged<un
 export function DeadItems(props: ItemsProps): VNode {
   const { queue } = props;
   const { client } = useSession();
-  const paged = usePaged<DeadRow, Uint8Array>((reader, request) => loadDead(reader, queue, request));
+  const paged = useItems(queue, loadDead);
   const { buttons, dialog, refresh, mayChange } = useItemActions(props, paged);
   const { run, isBusy, error } = useAction();
   const [retried, setRetried] = useState<number>();
@@ -92,7 +130,7 @@ export function DeadItems(props: ItemsProps): VNode {
     kind: "actions",
     cell: (row) => buttons(row, retryButton(row)),
   };
-  const columns = [idColumn, errorColumn, actions];
+  const columns = [idColumn, valueColumn, errorColumn, actions];
   const { filter } = paged;
   const abandoned = paged.number === 1 ? queue.abandoned.filter(({ id }) => id.startsWith(filter)) : [];
   const shared = { queue, filter, retried, onRetried: setRetried, onChange: refresh };
@@ -124,16 +162,17 @@ export function DeadItems(props: ItemsProps): VNode {
 }
 
 export function RunningItems({ queue, onView }: Omit<ItemsProps, "onChange">): VNode {
-  const { held } = queue;
+  const { held, running } = queue;
   return (
-    <Card title="Running items" description={held.length > pageSize && `The first ${pageSize} are shown.`}>
+    <Card title="Running items" description={running.count > held.length && `The first ${held.length} are shown.`}>
       <Table
         label="Running items"
-        rows={held.slice(0, pageSize)}
+        rows={held}
         keyOf={({ id }) => id}
         empty={<Empty title="No running items" />}
         columns={[
           idColumn,
+          valueColumn,
           { header: "Process", cell: ({ holder, lease }) => <HolderLink holder={holder} lease={lease} /> },
           { header: "Attempt", optional: true, cell: ({ attempt, attemptsMax }) => `${attempt} of ${attemptsMax}` },
           { header: "Actions", kind: "actions", cell: ({ id }) => <ViewButton item={{ id }} onView={onView} /> },
@@ -144,10 +183,12 @@ export function RunningItems({ queue, onView }: Omit<ItemsProps, "onChange">): V
 }
 
 export function WaitingItems(props: ItemsProps): VNode {
-  const paged = usePaged<WaitingRow, Uint8Array>((reader, request) => loadWaiting(reader, props.queue, request));
+  const paged = useItems(props.queue, loadWaiting);
+  const interrupted = paged.number === 1 ? props.queue.interrupted : [];
   const { buttons, dialog } = useItemActions(props, paged);
   const columns: Column<WaitingRow>[] = [
     idColumn,
+    valueColumn,
     { header: "Due", cell: ({ dueMs }) => (dueMs > Date.now() ? <Moment atMs={dueMs} /> : "now") },
     { header: "Priority", kind: "number", optional: true, cell: ({ priority }) => priority },
     { header: "Failed attempts", kind: "number", optional: true, cell: ({ attempts }) => attempts },
@@ -157,7 +198,13 @@ export function WaitingItems(props: ItemsProps): VNode {
     <>
       <ListCard title="Waiting items" paged={paged}>
         {(rows, empty) => (
-          <Table label="Waiting items" columns={columns} rows={rows} keyOf={({ key }) => key} empty={empty} />
+          <Table
+            label="Waiting items"
+            columns={columns}
+            rows={[...interrupted.filter(({ id }) => !rows.some((row) => row.id === id)), ...rows]}
+            keyOf={({ key }) => key}
+            empty={empty}
+          />
         )}
       </ListCard>
       {dialog}
@@ -166,10 +213,11 @@ export function WaitingItems(props: ItemsProps): VNode {
 }
 
 export function DoneItems(props: ItemsProps): VNode {
-  const paged = usePaged<DoneRow, Uint8Array>((reader, request) => loadDone(reader, props.queue, request));
+  const paged = useItems(props.queue, loadDone, "done");
   const { buttons, dialog } = useItemActions(props, paged);
   const columns: Column<DoneRow>[] = [
     idColumn,
+    valueColumn,
     { header: "Expires", cell: ({ expires }) => expires && <Moment atMs={expires.getTime()} /> },
     { header: "Actions", kind: "actions", cell: ({ id }) => buttons({ id }) },
   ];

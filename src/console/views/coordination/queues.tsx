@@ -5,9 +5,11 @@
 
 import type { VNode } from "preact";
 import { useState } from "preact/hooks";
+import { type Count, loadQueue, type Queue } from "../../../client/inspect/queues.ts";
+import { loadNamed, type Named, namedOf, nameRoots } from "../../../client/inspect/scan.ts";
 import type { QueueCounts } from "../../../client/recipes/queue/orphans.ts";
 import { kindPrefixOf } from "../../../client/tasks/options.ts";
-import { useAction, useSession } from "../../api/index.ts";
+import { type Polled, useAction, useSession } from "../../api/index.ts";
 import {
   Badge,
   Button,
@@ -20,11 +22,9 @@ import {
   Problem,
   Table,
 } from "../../ui/index.ts";
-import { ListCard, type ListProps, NameLink, Subject, sectionHref, useLoad, usePaged } from "./listing.tsx";
-import { type Count, loadQueue, type Queue } from "./model/queues.ts";
-import { loadNamed, namedOf, nameRoots } from "./model/scan.ts";
+import { ListCard, type ListProps, NameLink, pageSize, Subject, sectionHref, useLoad, usePaged } from "./listing.tsx";
 import { ItemDialog, PauseButton, type ViewedItem } from "./queue-actions.tsx";
-import { DeadItems, DoneItems, RunningItems, WaitingItems } from "./queue-items.tsx";
+import { DeadItems, DoneItems, RunningItems, useValueStarts, WaitingItems } from "./queue-items.tsx";
 
 const columns: readonly Column<Queue>[] = [
   {
@@ -82,8 +82,24 @@ export function QueueList({ isPreview }: ListProps): VNode {
   );
 }
 
+/** The queue with its first page of running items, and the values of the items that it lists. */
+function useQueue(named: Named): Polled<Queue> {
+  const held = useValueStarts(named);
+  const abandoned = useValueStarts(named);
+  const interrupted = useValueStarts(named);
+  return useLoad(async (reader) => {
+    const queue = await loadQueue(reader, named);
+    return {
+      ...queue,
+      held: await held.addTo(reader, queue.held.slice(0, pageSize)),
+      abandoned: await abandoned.addTo(reader, queue.abandoned),
+      interrupted: await interrupted.addTo(reader, queue.interrupted),
+    };
+  }, []);
+}
+
 export function QueuePage({ name }: { readonly name: string }): VNode {
-  const polled = useLoad((reader) => loadQueue(reader, namedOf("queue", name)), []);
+  const polled = useQueue(namedOf("queue", name));
   // Rows come and go while the dialog is open.
   const [viewed, setViewed] = useState<ViewedItem>();
   return (

@@ -4,11 +4,11 @@
  */
 
 import type { VNode } from "preact";
+import { loadNamed, nameRoots } from "../../../client/inspect/scan.ts";
 import { kindPrefixOf } from "../../../client/tasks/options.ts";
 import { useSession } from "../../api/index.ts";
 import { Badge, type Column, formatTime, KeyText, Table, visibleText } from "../../ui/index.ts";
 import { HolderLink, ListCard, type ListProps, Moment, usePaged } from "./listing.tsx";
-import { loadNamed, nameRoots } from "./model/scan.ts";
 import { loadSchedule, type Schedule } from "./model/schedules.ts";
 
 const badges = {

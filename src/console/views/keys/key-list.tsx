@@ -4,7 +4,8 @@
  */
 
 import type { VNode } from "preact";
-import { mayRead, startsWith, useAction, useSession } from "../../api/index.ts";
+import { folderOf, isSame, outermost, startsWith } from "../../../client/inspect/key-bytes.ts";
+import { mayRead, useAction, useSession } from "../../api/index.ts";
 import {
   Badge,
   Button,
@@ -20,7 +21,6 @@ import {
 } from "../../ui/index.ts";
 import { type Live, useLiveLoad } from "./live.ts";
 import { previousFrom, type Row, type RowPage, readPage } from "./model/browse.ts";
-import { folderOf, isSame, outermost } from "./model/key-bytes.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
 import { PrefixForm } from "./prefix.tsx";

@@ -6,6 +6,7 @@
 import type { VNode } from "preact";
 import { useRef, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
+import { isSame } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, mayWrite, type Polled, useSession } from "../../api/index.ts";
 import { Button, Confirm, Empty, Facts, Forbidden, formatTime, KeyText, Loaded, navigate } from "../../ui/index.ts";
 import { Editor } from "./editor.tsx";
@@ -14,7 +15,6 @@ import { HistoryCard } from "./history.tsx";
 import { type Live, useLiveLoad } from "./live.ts";
 import { draftOf } from "./model/draft.ts";
 import { type History, readHistory, readItem } from "./model/history.ts";
-import { isSame } from "./model/key-bytes.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
 import { deleteKey } from "./model/writes.ts";

@@ -4,10 +4,10 @@
  */
 
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { isSame } from "../../../client/inspect/key-bytes.ts";
 import { mayRead, type Polled, useConnection, usePoll, useSession, useWatch } from "../../api/index.ts";
 import type { ScanOptions } from "./model/browse.ts";
 import { ChangeLog, type LoggedChange } from "./model/change-log.ts";
-import { isSame } from "./model/key-bytes.ts";
 import type { KeysRoute } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
 

@@ -5,9 +5,9 @@
 
 import type { VNode } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { isSame, noBytes, pathTo } from "../../../client/inspect/key-bytes.ts";
 import { Checkbox, Field, KeyText, navigate } from "../../ui/index.ts";
 import { type Draft, lineDraftOf, parseDraft } from "./model/draft.ts";
-import { isSame, noBytes, pathTo } from "./model/key-bytes.ts";
 import { type KeysRoute, keysHref } from "./model/keys-route.ts";
 import { hexOf } from "./model/value-text.ts";
 

@@ -6,7 +6,8 @@
 import type { VNode } from "preact";
 import { useMemo, useState } from "preact/hooks";
 import type { Item } from "../../../client/api/item.ts";
-import { Button, formatBytes, KeyText, utf8Of } from "../../ui/index.ts";
+import { utf8Of } from "../../../client/inspect/key-bytes.ts";
+import { Button, formatBytes, KeyText } from "../../ui/index.ts";
 import { hexDumpOf, indentJson, kindOf } from "./model/value-text.ts";
 
 type Mode = "JSON" | "Text" | "Hex";

@@ -8,10 +8,6 @@ import { once } from "node:events";
 import { hostname } from "node:os";
 import { describe, it } from "mocha";
 import type { Task } from "../../../../src/client/index.ts";
-import { bytesOf, textOf } from "../../../../src/client/support/bytes.ts";
-import { holderOf, tagOf } from "../../../../src/client/support/holder.ts";
-import { loadContenders, loadElection, release } from "../../../../src/console/views/coordination/model/contenders.ts";
-import { loadLease, loadLeasesOfKeys } from "../../../../src/console/views/coordination/model/leases.ts";
 import {
   countMax,
   loadContent,
@@ -20,14 +16,19 @@ import {
   loadQueue,
   loadWaiting,
   retryAll,
-} from "../../../../src/console/views/coordination/model/queues.ts";
+} from "../../../../src/client/inspect/queues.ts";
 import {
   loadNamed,
   namedOf,
   type PageRequest,
   type Reader,
   type RowPage,
-} from "../../../../src/console/views/coordination/model/scan.ts";
+} from "../../../../src/client/inspect/scan.ts";
+import { ValueStarts } from "../../../../src/client/inspect/value-starts.ts";
+import { bytesOf, textOf } from "../../../../src/client/support/bytes.ts";
+import { holderOf, tagOf } from "../../../../src/client/support/holder.ts";
+import { loadContenders, loadElection, release } from "../../../../src/console/views/coordination/model/contenders.ts";
+import { loadLease, loadLeasesOfKeys } from "../../../../src/console/views/coordination/model/leases.ts";
 import { loadSchedule } from "../../../../src/console/views/coordination/model/schedules.ts";
 import { queueStage } from "../../../support/client/queue-stage.ts";
 
@@ -323,6 +324,37 @@ describe("the console's Coordination view", () => {
       assert.deepEqual([held, abandoned.map(({ id }) => id)], [[], ["a"]]);
       assert.equal(await retry(), 1);
       runs[0]?.finish();
+    });
+
+    it("lists an item as waiting if its worker dies before the last attempt", async () => {
+      await stage.queue.add(1, { id: "a", priority: 3 });
+      const other = stage.cluster.connect();
+      const { runs } = stage.hold({ attempts: 2, ttl: "1s" }, other);
+      await stage.settle();
+      stage.cluster.disconnect(other);
+      await stage.cluster.advance("3s");
+      const { interrupted, abandoned } = await loadQueue(reader(), named);
+      assert.deepEqual(
+        interrupted.map(({ id, attempts, priority }) => ({ id, attempts, priority })),
+        [{ id: "a", attempts: 1, priority: 3 }],
+      );
+      assert.deepEqual(abandoned, []);
+      runs[0]?.finish();
+    });
+
+    it("reads the start of values, and reads a value again only after it has changed", async () => {
+      await stage.queue.addMany(["a", "b"].map((id) => ({ id, value: id.repeat(9) })));
+      const values = new ValueStarts(named, 4);
+      const load = async (): Promise<unknown[]> => {
+        const rows = await values.addTo(reader(), [{ id: "a" }, { id: "b" }, { id: "gone" }]);
+        return rows.map(({ value }) => value && [textOf(value.bytes), value.size]);
+      };
+      assert.deepEqual(await load(), [['"aaa', 11], ['"bbb', 11], undefined]);
+      await stage.queue.add(7, { id: "b", replace: true });
+      stage.requests.length = 0;
+      assert.deepEqual(await load(), [['"aaa', 11], ["7", 1], undefined]);
+      const gets = [...stage.requests.join().matchAll(/"get":\{"key":"[^"]*\/(\w+)"/g)].map(([, id]) => id);
+      assert.deepEqual(gets, ["b", "gone"]);
     });
 
     it("counts a long queue in one request, up to a limit", async () => {

@@ -5,8 +5,8 @@
 
 import type { KeyHead } from "../../../../client/api/item.ts";
 import type { BalsaClient } from "../../../../client/fetch-client.ts";
+import { type Named, type Reader, readKeys } from "../../../../client/inspect/scan.ts";
 import { type Holder, holderOf } from "../../../../client/support/holder.ts";
-import { type Named, type Reader, readKeys } from "./scan.ts";
 
 export interface Contender extends KeyHead {
   /** Undefined if the client did not name itself. Only the first `namedMax` of a line are certain to be read. */

@@ -6,9 +6,16 @@
 import { arrayIn } from "../../../../client/api/item.ts";
 import { type Lease, leaseOf } from "../../../../client/api/leases.ts";
 import type { JsonObject } from "../../../../client/call/response.ts";
+import {
+  loadEach,
+  type PageRequest,
+  type Reader,
+  type RowPage,
+  readableParts,
+  scan,
+} from "../../../../client/inspect/scan.ts";
 import { bytesOf } from "../../../../client/support/bytes.ts";
 import { type Api, codeOf } from "../../../api/api.ts";
-import { loadEach, type PageRequest, type Reader, type RowPage, readableParts, scan } from "./scan.ts";
 
 /** Only the id is known of a lease that also has keys that the token may not read. */
 export type LeaseRow = Lease | { readonly id: string; readonly keys?: undefined };

@@ -4,10 +4,10 @@
  */
 
 import { messageOf } from "../../../../base/errors/caught.ts";
+import { type Named, type Reader, readKeys } from "../../../../client/inspect/scan.ts";
 import { decodeRecord, floorOf, scheduleKeysOf } from "../../../../client/recipes/schedule/record.ts";
 import { Ticks } from "../../../../client/recipes/schedule/ticks.ts";
 import { type Holder, holderOf } from "../../../../client/support/holder.ts";
-import { type Named, type Reader, readKeys } from "./scan.ts";
 
 /** Times are in Unix milliseconds. */
 export interface Schedule extends Named {

@@ -6,8 +6,8 @@
 
 import type { KeyHead } from "../../../../client/api/item.ts";
 import type { KeyRange, Order } from "../../../../client/call/range.ts";
+import { afterPrefix, folderBelow, isSame } from "../../../../client/inspect/key-bytes.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
-import { afterPrefix, folderBelow, isSame } from "./key-bytes.ts";
 
 export type Row =
   | { readonly kind: "folder"; readonly name: Uint8Array }

@@ -4,8 +4,8 @@
  * for bytes that it returns unchanged.
  */
 
+import { utf8Of } from "../../../../client/inspect/key-bytes.ts";
 import { bytesOf } from "../../../../client/support/bytes.ts";
-import { utf8Of } from "../../../ui/visible-text.ts";
 import { hexOf } from "./value-text.ts";
 
 /** `crlf` is text whose line ends are stored as CR LF. `escaped` is text with `\\`, `\r` and `\xNN`. */

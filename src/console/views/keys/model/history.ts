@@ -6,8 +6,8 @@
 import { BalsaError } from "../../../../base/errors/balsa-error.ts";
 import type { Item } from "../../../../client/api/item.ts";
 import type { ReadOptions } from "../../../../client/call/range.ts";
+import { isSame } from "../../../../client/inspect/key-bytes.ts";
 import type { KeyClient } from "../../../../client/key-client.ts";
-import { isSame } from "./key-bytes.ts";
 
 export interface History {
   /** Newest first. */

@@ -4,11 +4,11 @@
  * API: `keyBase64=…`.
  */
 
+import { folderOf, noBytes, outermost, startsWith } from "../../../../client/inspect/key-bytes.ts";
 import { bytesIn, jsonField } from "../../../../client/support/bytes.ts";
-import { type Identity, mayRead, startsWith } from "../../../api/identity.ts";
+import { type Identity, mayRead } from "../../../api/identity.ts";
 import { hrefOf } from "../../../ui/route.ts";
 import type { PagePosition } from "./browse.ts";
-import { folderOf, noBytes, outermost } from "./key-bytes.ts";
 
 export interface KeysRoute extends PagePosition {
   /** The key that is open. It has the prefix. */

@@ -3,19 +3,23 @@
  * Finds the names of a recipe, or other things that keys belong to, in pages of bounded cost.
  */
 
-import type { Item, KeyHead } from "../../../../client/api/item.ts";
-import type { BalsaClient } from "../../../../client/fetch-client.ts";
-import { bytesOf, type KeyLike, textOf } from "../../../../client/support/bytes.ts";
-import { kindPrefixOf } from "../../../../client/tasks/options.ts";
-import { type Identity, mayRead, startsWith } from "../../../api/identity.ts";
-import { afterPrefix, folderBelow, outermost } from "../../keys/model/key-bytes.ts";
+import type { Item, KeyHead } from "../api/item.ts";
+import type { RecipeClient } from "../recipe-client.ts";
+import { bytesOf, type KeyLike, textOf } from "../support/bytes.ts";
+import { kindPrefixOf } from "../tasks/options.ts";
+import { afterPrefix, folderBelow, outermost, startsWith } from "./key-bytes.ts";
 
 export type Recipe = "lock" | "election" | "singleton" | "schedule" | "queue";
 
+/** The key prefixes that a token may read. */
+export interface ReadAccess {
+  readonly read: readonly Uint8Array[];
+}
+
 /** What one load works with. */
 export interface Reader {
-  readonly client: BalsaClient;
-  readonly identity: Identity;
+  readonly client: RecipeClient;
+  readonly identity: ReadAccess;
   readonly signal: AbortSignal;
 }
 
@@ -85,12 +89,13 @@ export async function scan(
 }
 
 /** The parts of a prefix that the token may read. A listing beyond them would be rejected as a whole. */
-export function readableParts(identity: Identity, prefix: Uint8Array): Uint8Array[] {
-  return mayRead(identity, prefix) ? [prefix] : outermost(identity.read).filter((part) => startsWith(part, prefix));
+export function readableParts(identity: ReadAccess, prefix: Uint8Array): Uint8Array[] {
+  if (identity.read.some((part) => startsWith(prefix, part))) return [prefix];
+  return outermost(identity.read).filter((part) => startsWith(part, prefix));
 }
 
 /** The readable prefixes that cover whole names. A part of a name's keys would give a wrong picture. */
-export function nameRoots(identity: Identity, recipe: Recipe, filter = ""): Uint8Array[] {
+export function nameRoots(identity: ReadAccess, recipe: Recipe, filter = ""): Uint8Array[] {
   const base = bytesOf(kindPrefixOf(recipe));
   return readableParts(identity, bytesOf(namedOf(recipe, filter).prefix.slice(0, -1))).filter(
     (root) => (folderBelow(base, root) ?? root).length === root.length,

@@ -3,24 +3,17 @@
  * The counts of a work queue, and pages of its items. No read grows with the queue's length.
  */
 
-import type { Item, KeyHead } from "../../../../client/api/item.ts";
-import type { RangeOperation } from "../../../../client/api/transaction.ts";
-import { isObject, parseJson } from "../../../../client/call/response.ts";
-import {
-  errorOf,
-  isLastAttempt,
-  QueueLayout,
-  type Running,
-  runningOf,
-  waitingOf,
-} from "../../../../client/recipes/queue/layout.ts";
-import { countsOf, findOrphans, type QueueCounts, silenceError } from "../../../../client/recipes/queue/orphans.ts";
-import { bytesOf, textOf } from "../../../../client/support/bytes.ts";
-import { type Holder, holderOf } from "../../../../client/support/holder.ts";
-import { codeOf } from "../../../api/api.ts";
-import { utf8Of } from "../../../ui/visible-text.ts";
-import { afterPrefix } from "../../keys/model/key-bytes.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Item, KeyHead } from "../api/item.ts";
+import type { RangeOperation } from "../api/transaction.ts";
+import { isObject, parseJson } from "../call/response.ts";
+import { errorOf, isLastAttempt, QueueLayout, type Running, runningOf, waitingOf } from "../recipes/queue/layout.ts";
+import { countsOf, findOrphans, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
+import { bytesOf, textOf } from "../support/bytes.ts";
+import { type Holder, holderOf } from "../support/holder.ts";
+import { afterPrefix, utf8Of } from "./key-bytes.ts";
 import { loadEach, type Named, type PageRequest, type Reader, type RowPage, readKeys } from "./scan.ts";
+import type { ValueStart } from "./value-starts.ts";
 
 export interface Count {
   readonly count: number;
@@ -34,16 +27,23 @@ export interface Queue extends Named, Record<keyof QueueCounts | "done" | "worke
   readonly held: readonly RunningRow[];
   /** The items whose worker died in their last attempt. They have no dead key until another worker notices. */
   readonly abandoned: readonly DeadRow[];
+  /** The items whose worker died in an earlier attempt. They have no waiting key until another worker notices. */
+  readonly interrupted: readonly WaitingRow[];
 }
 
-export interface RunningRow extends Running {
+export interface ItemRow {
+  readonly id: string;
+  /** `ValueStarts` adds it, unless the item has left the queue by then. */
+  readonly value?: ValueStart | undefined;
+}
+
+export interface RunningRow extends Running, ItemRow {
   /** The worker's process; undefined if it did not name itself. */
   readonly holder: Holder | undefined;
   readonly lease: string | null;
 }
 
-export interface DoneRow {
-  readonly id: string;
+export interface DoneRow extends ItemRow {
   readonly expires: Date | undefined;
 }
 
@@ -53,14 +53,12 @@ export interface ItemContent {
   readonly result?: string | undefined;
 }
 
-export interface DeadRow {
-  readonly id: string;
+export interface DeadRow extends ItemRow {
   readonly error: string;
 }
 
-export interface WaitingRow {
+export interface WaitingRow extends ItemRow {
   readonly key: string;
-  readonly id: string;
   readonly attempts: number;
   readonly priority: number;
   /** Why the last attempt failed. */
@@ -108,6 +106,16 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
     abandoned: found.orphans
       .filter((orphan) => isLastAttempt(orphan.running))
       .map((orphan) => ({ id: orphan.running.id, error: silenceError })),
+    interrupted: found.orphans
+      .filter((orphan) => !isLastAttempt(orphan.running))
+      .map(({ key, running: { id, attempt, priority } }) => ({
+        key,
+        id,
+        attempts: attempt,
+        priority: Number(priority ?? 0),
+        error: silenceError,
+        dueMs: Number.NEGATIVE_INFINITY,
+      })),
   };
 }
 
@@ -182,7 +190,7 @@ export async function retryAll(
       await client.queue(queue.name).retry(id);
       onRetried(++count);
     } catch (cause) {
-      if (codeOf(cause) !== "KEY_NOT_FOUND") throw cause;
+      if (!(cause instanceof BalsaError) || cause.code !== "KEY_NOT_FOUND") throw cause;
     }
   });
 }

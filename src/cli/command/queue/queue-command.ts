@@ -1,0 +1,193 @@
+/**
+ * @module
+ * `balsa queue ls|show|add|retry|remove|pause|resume`.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { nearest } from "../../../base/errors/nearest.ts";
+import type { BalsaClient } from "../../../client/balsa-client.ts";
+import { loadQueue, retryAll } from "../../../client/inspect/queues.ts";
+import { loadNamed, type Named, namedOf, nameRoots, type Reader } from "../../../client/inspect/scan.ts";
+import type { ManagedQueue } from "../../../client/recipes/queue/work-queue.ts";
+import { bytesOf } from "../../../client/support/bytes.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
+import { numberFlag, outputOf, type Progress, printNotice, textFlag, withClient } from "../io/open-client.ts";
+import { printDone, printResult } from "../io/print.ts";
+import { listItems, listQueues } from "./queue-listing.ts";
+import { printItem, printQueue } from "./queue-print.ts";
+import { readValue } from "./queue-value.ts";
+
+export type QueueCommandName = "ls" | "show" | "add" | "retry" | "remove" | "pause" | "resume";
+
+/** What a command on one queue works with. */
+interface Target {
+  readonly reader: Reader;
+  readonly named: Named;
+  readonly queue: ManagedQueue<unknown>;
+  readonly flags: Flags;
+  readonly progress: Progress;
+}
+
+/** Returns the exit code: 0, or 1 if any part of the work was not done. Throws a UsageError for invalid usage. */
+export async function runQueueCommand(
+  command: QueueCommandName,
+  args: readonly string[],
+  flags: Flags,
+): Promise<number> {
+  checkUsage(command, args, flags);
+  const [name, ...rest] = args;
+  return await withClient(flags, command !== "ls" && command !== "show", async (client, progress) => {
+    if (name === undefined) return await listQueues(await readerOfNames(client), flags);
+    const reader = readerOf(client);
+    const target = { reader, named: namedOf("queue", name), queue: client.queue(name), flags, progress };
+    if (command !== "add" && (await client.keysPage({ prefix: target.named.prefix }, { limit: 1 })).items.length === 0)
+      return await reportUnknownQueue(client, name);
+    switch (command) {
+      case "ls":
+        return await listItems(reader, target.named, flags);
+      case "show":
+        return rest[0] === undefined ? await showQueue(target) : await showItem(target, rest[0]);
+      case "add":
+        return await add(target, rest[0]);
+      case "retry":
+        return flags["all"] === true ? await retryDead(target) : await changeEach(target, "retried", rest, retry);
+      case "remove":
+        return await changeEach(target, "removed", rest, remove);
+      case "pause":
+      case "resume":
+        await target.queue[command]();
+        printDone(outputOf(flags), { queue: name });
+        return 0;
+    }
+  });
+}
+
+function checkUsage(command: QueueCommandName, [name, ...rest]: readonly string[], flags: Flags): void {
+  // An unset variable in a script must not pass for a missing argument.
+  if (name === "") throw new UsageError("the name of the queue is empty");
+  if (command === "add" ? flags["id"] === "" : rest.includes("")) throw new UsageError("the id is empty");
+  if (name === undefined && flags["state"] !== undefined)
+    throw new UsageError("--state needs a queue: balsa queue ls <queue> --state <state>");
+  if (command !== "retry") return;
+  const isAll = flags["all"] === true;
+  if (isAll && rest.length > 0) throw new UsageError("--all cannot be used with ids");
+  if (!isAll && flags["prefix"] !== undefined) throw new UsageError("--prefix can only be used with --all");
+  if (!isAll && rest.length === 0) throw new UsageError("say what to retry: the ids of dead items, or --all");
+}
+
+/** Assumes that the token may read everything. The node rejects what it may not. */
+function readerOf(client: BalsaClient): Reader {
+  return { client, identity: { read: [bytesOf("")] }, signal: new AbortController().signal };
+}
+
+/** Lists the queues that the token may read. If it may read none, the node's rejection is better than an empty list. */
+async function readerOfNames(client: BalsaClient): Promise<Reader> {
+  const { read } = await client.tokens.whoami();
+  // The keys of a queue are ASCII, so no binary prefix covers them.
+  const identity = { read: read.filter((prefix) => typeof prefix === "string").map(bytesOf) };
+  return nameRoots(identity, "queue").length === 0 ? readerOf(client) : { ...readerOf(client), identity };
+}
+
+async function reportUnknownQueue(client: BalsaClient, name: string): Promise<number> {
+  printNotice(`the queue ${JSON.stringify(name)} does not exist: it has no items and no workers`);
+  const request = { filter: "", from: undefined, size: 100 };
+  const { rows } = await loadNamed(await readerOfNames(client), "queue", request, async (_, named) => named.name);
+  const suggestion = nearest(name, rows);
+  printNotice(
+    suggestion === undefined ? "balsa queue ls lists the queues" : `did you mean ${JSON.stringify(suggestion)}?`,
+  );
+  return 1;
+}
+
+async function showQueue({ reader, named, queue, flags }: Target): Promise<number> {
+  const loaded = await loadQueue(reader, named);
+  const { waiting, running, dead } = await queue.counts();
+  const exact = (count: number) => ({ count, isCut: false });
+  printQueue(flags, { ...loaded, waiting: exact(waiting), running: exact(running), dead: exact(dead) });
+  return 0;
+}
+
+async function showItem({ queue, flags }: Target, id: string): Promise<number> {
+  const item = await queue.get(id);
+  if (item === undefined) printNotice(`the item ${JSON.stringify(id)} does not exist`);
+  else printItem(flags, id, item);
+  return item === undefined ? 1 : 0;
+}
+
+async function add({ named, queue, flags, progress }: Target, argument: string | undefined): Promise<number> {
+  const value = await readValue(argument, progress);
+  const delayMs = numberFlag(flags, "delay");
+  const delay = delayMs === undefined ? undefined : `${delayMs}ms`;
+  const id = textFlag(flags, "id");
+  // Unlike `add`, it says whether the id was free.
+  const [item] = await queue.addMany([{ value, id, delay, priority: numberFlag(flags, "priority") }]);
+  if (item?.added !== true) {
+    printNotice(`nothing was added: the item ${JSON.stringify(id)} exists already; balsa queue remove deletes it`);
+    return 1;
+  }
+  printResult(outputOf(flags), item.id, { queue: named.name, id: item.id }, ["queue", "id"]);
+  return 0;
+}
+
+/** Returns undefined if it has changed the item, and else the reason why not. */
+type Change = (queue: ManagedQueue<unknown>, id: string) => Promise<string | undefined>;
+
+/** Goes on after an item that cannot be changed. Prints the count also after an error. */
+async function changeEach(
+  target: Target,
+  verb: "retried" | "removed",
+  ids: readonly string[],
+  change: Change,
+): Promise<number> {
+  const distinct = new Set(ids);
+  let count = 0;
+  try {
+    for (const id of distinct) {
+      const reason = await change(target.queue, id);
+      if (reason === undefined) count += 1;
+      else printNotice(`the item ${JSON.stringify(id)} was not ${verb}: ${reason}`);
+    }
+  } finally {
+    printCount(target, verb, count);
+  }
+  return count === distinct.size ? 0 : 1;
+}
+
+async function retry(queue: ManagedQueue<unknown>, id: string): Promise<string | undefined> {
+  try {
+    await queue.retry(id);
+    return undefined;
+  } catch (cause) {
+    if (!(cause instanceof BalsaError) || cause.code !== "KEY_NOT_FOUND") throw cause;
+  }
+  const item = await queue.get(id);
+  if (item?.state === "dead") return await retry(queue, id);
+  return item === undefined ? "it does not exist" : `it is ${item.state}, not dead`;
+}
+
+async function remove(queue: ManagedQueue<unknown>, id: string): Promise<string | undefined> {
+  if (await queue.remove(id)) return undefined;
+  return (await queue.get(id)) === undefined ? "it does not exist" : "it is running";
+}
+
+async function retryDead(target: Target): Promise<number> {
+  const { reader, named, flags, progress } = target;
+  const queue = await loadQueue(reader, named);
+  let count = 0;
+  try {
+    await retryAll(reader, queue, textFlag(flags, "prefix") ?? "", (retried) => {
+      count = retried;
+      progress.text = `${retried} items retried so far`;
+    });
+  } finally {
+    printCount(target, "retried", count);
+  }
+  return 0;
+}
+
+function printCount({ named, flags }: Target, verb: "retried" | "removed", count: number): void {
+  printResult<Record<string, unknown>>(outputOf(flags), String(count), { queue: named.name, [verb]: count }, [
+    "queue",
+    verb,
+  ]);
+}

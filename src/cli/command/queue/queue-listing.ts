@@ -1,0 +1,111 @@
+/**
+ * @module
+ * `balsa queue ls`: reads queues or items page by page, up to `--limit`.
+ */
+
+import {
+  countMax,
+  type ItemRow,
+  loadDead,
+  loadDone,
+  loadQueue,
+  loadWaiting,
+  type Queue,
+} from "../../../client/inspect/queues.ts";
+import { loadNamed, type Named, type PageRequest, type Reader, type RowPage } from "../../../client/inspect/scan.ts";
+import { ValueStarts } from "../../../client/inspect/value-starts.ts";
+import type { Flags } from "../args/resolve.ts";
+import { listingOutputOf, numberFlag, printNotice, textFlag } from "../io/open-client.ts";
+import { itemFormat, type ListedItem, queueFormat, RowPrinter, shownBytesMax } from "./queue-print.ts";
+
+const pageSize = 100;
+const states = ["dead", "running", "waiting", "done"] as const;
+
+type Pages<Row> = AsyncIterable<readonly Row[]>;
+
+export async function listQueues(reader: Reader, flags: Flags): Promise<number> {
+  const printer = new RowPrinter(listingOutputOf(flags), queueFormat);
+  const notices: string[] = [];
+  const pages = pagesOf(textFlag(flags, "prefix") ?? "", (request) => loadNamed(reader, "queue", request, loadQueue));
+  for await (const rows of upToLimit(pages, flags, "queues", notices)) if (!(await printer.print(rows))) return 0;
+  printer.end();
+  for (const notice of notices) printNotice(notice);
+  return 0;
+}
+
+export async function listItems(reader: Reader, named: Named, flags: Flags): Promise<number> {
+  const output = listingOutputOf(flags);
+  const printer = new RowPrinter(output, itemFormat);
+  const notices: string[] = [];
+  const queue = await loadQueue(reader, named);
+  const bytesMax = output === "json" ? Number.POSITIVE_INFINITY : shownBytesMax;
+  for (const state of states.filter((each) => each === (flags["state"] ?? each))) {
+    if (state === "running" && queue.running.isCut) notices.push(`only the first ${countMax} running items were read`);
+    const pages = itemPages(reader, queue, state, textFlag(flags, "prefix") ?? "");
+    for await (const rows of upToLimit(pages, flags, `${state} items`, notices)) {
+      const values = new ValueStarts(named, bytesMax, state === "done" ? state : undefined);
+      if (!(await printer.print(await values.addTo(reader, rows)))) return 0;
+    }
+  }
+  printer.end();
+  for (const notice of notices) printNotice(notice);
+  return 0;
+}
+
+async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state"], prefix: string): Pages<ListedItem> {
+  /** `first` are the items that `loadQueue` has found by their running key. */
+  async function* itemsOf<Row extends ItemRow>(
+    first: readonly Row[],
+    further: Pages<Row> | readonly [],
+    detailsOf: (row: Row) => ListedItem["details"],
+  ): Pages<ListedItem> {
+    const listed = (rows: readonly Row[]): ListedItem[] =>
+      rows.filter(({ id }) => id.startsWith(prefix)).map((row) => ({ id: row.id, state, details: detailsOf(row) }));
+    for (let at = 0; at < first.length; at += pageSize) yield listed(first.slice(at, at + pageSize));
+    const seen = new Set(first.map(({ id }) => id));
+    for await (const rows of further) yield listed(rows.filter(({ id }) => !seen.has(id)));
+  }
+
+  switch (state) {
+    case "dead": {
+      const pages = pagesOf(prefix, (request) => loadDead(reader, queue, request));
+      return yield* itemsOf(queue.abandoned, pages, ({ error }) => ({ error }));
+    }
+    case "running":
+      return yield* itemsOf(queue.held, [], ({ attempt, holder }) => ({ attempts: attempt, ...holder }));
+    case "waiting": {
+      // Waiting keys are not ordered by id, so the node cannot filter them.
+      const pages = pagesOf("", (request) => loadWaiting(reader, queue, request));
+      return yield* itemsOf(queue.interrupted, pages, ({ attempts, priority, dueMs, error }) => {
+        const due = dueMs > Date.now() ? new Date(dueMs).toJSON() : undefined;
+        return { attempts, priority, due, error };
+      });
+    }
+    case "done": {
+      const pages = pagesOf(prefix, (request) => loadDone(reader, queue, request));
+      return yield* itemsOf([], pages, ({ expires }) => ({ expires: expires?.toJSON() }));
+    }
+  }
+}
+
+async function* pagesOf<Row>(filter: string, load: (request: PageRequest) => Promise<RowPage<Row>>): Pages<Row> {
+  let from: Uint8Array | undefined;
+  do {
+    const { rows, next } = await load({ filter, from, size: pageSize });
+    yield rows;
+    from = next;
+  } while (from !== undefined);
+}
+
+/** Adds a notice if it leaves rows out. */
+async function* upToLimit<Row>(pages: Pages<Row>, flags: Flags, noun: string, notices: string[]): Pages<Row> {
+  const limit = numberFlag(flags, "limit") ?? pageSize;
+  let left = limit;
+  for await (const rows of pages) {
+    yield rows.slice(0, left);
+    left -= rows.length;
+    if (left >= 0) continue;
+    notices.push(`there are more ${noun} than these ${limit}; a higher --limit lists them`);
+    return;
+  }
+}

@@ -1,0 +1,135 @@
+/**
+ * @module
+ * Prints queues and their items as `simple`, `table` or `json`.
+ */
+
+import { isUtf8 } from "node:buffer";
+import { parseJsonText } from "../../../base/json/parse.ts";
+import type { Count, ItemRow, Queue } from "../../../client/inspect/queues.ts";
+import { textOfStart, type ValueStart } from "../../../client/inspect/value-starts.ts";
+import type { QueueItem } from "../../../client/recipes/queue/work-queue.ts";
+import { base64Of } from "../../../client/support/base64.ts";
+import { textOf } from "../../../client/support/bytes.ts";
+import type { Flags } from "../args/resolve.ts";
+import { listingOutputOf } from "../io/open-client.ts";
+import { type OutputFormat, print, printJson } from "../io/print.ts";
+import { writeStdout } from "../io/stdout.ts";
+import { escapeControls, printRecord, printTable } from "../io/table.ts";
+import { safeText } from "../io/terminal.ts";
+
+export interface ListedItem extends ItemRow {
+  readonly state: QueueItem<unknown>["state"];
+  /** What is known about an item in this state. */
+  readonly details: Readonly<Record<string, string | number | undefined>>;
+}
+
+interface RowFormat<Row> {
+  readonly head: readonly string[];
+  readonly cellsOf: (row: Row) => readonly string[];
+  readonly lineOf: (row: Row) => string;
+  readonly jsonOf: (row: Row) => object;
+}
+
+/** Of a value in a listing. An error is cut after as many characters. */
+export const shownBytesMax = 60;
+
+const counted = ["waiting", "running", "dead", "done", "workers"] as const;
+
+export const queueFormat: RowFormat<Queue> = {
+  head: ["queue", ...counted, "paused"],
+  cellsOf: (queue) => [queue.name, ...Object.values(fieldsOfQueue(queue))],
+  lineOf: (queue) => [queue.name, ...pairsOf(fieldsOfQueue(queue))].join(" "),
+  jsonOf: (queue) => ({
+    queue: queue.name,
+    ...Object.fromEntries(counted.map((name) => [name, queue[name].count])),
+    paused: queue.isPaused,
+    capped: counted.filter((name) => queue[name].isCut),
+  }),
+};
+
+export const itemFormat: RowFormat<ListedItem> = {
+  head: ["id", "state", "value", "details"],
+  cellsOf: (item) => [item.id, item.state, cellOfValue(item.value), detailsOf(item).join(" ") || "-"],
+  lineOf: (item) => [item.id, `state=${item.state}`, ...detailsOf(item), `value=${cellOfValue(item.value)}`].join(" "),
+  jsonOf: ({ id, state, details, value }) => ({ id, state, ...details, ...(value && jsonOfValue(value.bytes)) }),
+};
+
+/** `simple` and `json` print one line per row at once. A table waits for all rows. */
+export class RowPrinter<Row> {
+  readonly #output: OutputFormat;
+  readonly #format: RowFormat<Row>;
+  readonly #cells: (readonly string[])[] = [];
+
+  constructor(output: OutputFormat, format: RowFormat<Row>) {
+    this.#output = output;
+    this.#format = format;
+  }
+
+  /** Returns false once stdout is closed or has failed. */
+  async print(rows: readonly Row[]): Promise<boolean> {
+    const { cellsOf, lineOf, jsonOf } = this.#format;
+    if (this.#output === "table") {
+      this.#cells.push(...rows.map(cellsOf));
+      return true;
+    }
+    for (const row of rows) {
+      const line = this.#output === "json" ? JSON.stringify(jsonOf(row)) : escapeControls(lineOf(row));
+      if (!(await writeStdout(safeText(process.stdout, `${line}\n`)))) return false;
+    }
+    return true;
+  }
+
+  end(): void {
+    if (this.#output === "table") printTable(this.#format.head, this.#cells);
+  }
+}
+
+export function printQueue(flags: Flags, queue: Queue): void {
+  printFields(flags, queueFormat.jsonOf(queue), { queue: queue.name, ...fieldsOfQueue(queue) });
+}
+
+export function printItem(flags: Flags, id: string, item: QueueItem<unknown>): void {
+  const cells = Object.entries(item).map(([name, field]: [string, unknown]) => {
+    const isText = typeof field === "string" && (name === "state" || name === "error");
+    return [name, isText ? field : JSON.stringify(field)];
+  });
+  printFields(flags, { id, ...item }, { id, ...Object.fromEntries(cells) });
+}
+
+function printFields(flags: Flags, json: object, fields: Readonly<Record<string, string>>): void {
+  const output = listingOutputOf(flags);
+  if (output === "json") printJson(json);
+  else if (output === "simple") for (const pair of pairsOf(fields)) print(escapeControls(pair));
+  else if (process.stdout.isTTY) printRecord(fields);
+  else printTable(Object.keys(fields), [Object.values(fields)]);
+}
+
+function fieldsOfQueue(queue: Queue): Readonly<Record<string, string>> {
+  const cellOf = ({ count, isCut }: Count): string => `${count}${isCut ? "+" : ""}`;
+  return { ...Object.fromEntries(counted.map((name) => [name, cellOf(queue[name])])), paused: String(queue.isPaused) };
+}
+
+function pairsOf(fields: Readonly<Record<string, string>>): string[] {
+  return Object.entries(fields).map(([name, cell]) => `${name}=${cell}`);
+}
+
+/** Omits the details that are 0 or missing. */
+function detailsOf({ details }: ListedItem): string[] {
+  return Object.entries(details).flatMap(([name, detail]) => {
+    if (!detail) return [];
+    const characters = Array.from(String(detail));
+    const text = characters.slice(0, shownBytesMax).join("") + (characters.length > shownBytesMax ? "…" : "");
+    return `${name}=${name === "error" ? JSON.stringify(text) : text}`;
+  });
+}
+
+function cellOfValue(value: ValueStart | undefined): string {
+  if (value === undefined) return "-";
+  return textOfStart(value) ?? `base64:${base64Of(value.bytes)}${value.size > value.bytes.length ? "…" : ""}`;
+}
+
+/** Only a program that writes the queue's keys itself can store a value that is not JSON. */
+function jsonOfValue(bytes: Uint8Array): object {
+  const parsed = isUtf8(bytes) ? parseJsonText(textOf(bytes)) : undefined;
+  return parsed?.kind === "value" ? { value: parsed.value } : { valueBase64: base64Of(bytes) };
+}

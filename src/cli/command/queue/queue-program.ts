@@ -1,0 +1,78 @@
+/**
+ * @module
+ * Defines `balsa queue`: its subcommands, options and examples.
+ */
+
+import { type Command, InvalidArgumentError, Option } from "commander";
+import { priorityMax } from "../../../client/recipes/queue/layout.ts";
+import { durationOrZeroOf, jsonOption, limitOf } from "../args/option.ts";
+import { addCommand, type CommandSpec } from "../data/data-program.ts";
+import type { Run } from "../data/run-program.ts";
+import type { QueueCommandName } from "./queue-command.ts";
+
+const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
+  ls: {
+    usage: "ls [queue]",
+    description: "list the queues with their counts, or the items of a queue",
+    options: [
+      new Option("--state <state>", "only the items in this state").choices(["dead", "running", "waiting", "done"]),
+      new Option("--prefix <text>", "only the names or ids that start with this"),
+      new Option("--limit <n>", "print at most this many queues, or items of each state")
+        .argParser(limitOf)
+        .default(100),
+    ],
+    example: "balsa queue ls\nbalsa queue ls mails --state dead\nbalsa queue ls mails --json   (one line per item)",
+  },
+  show: {
+    usage: "show <queue> [id]",
+    description: "print the exact counts of a queue, or an item with its value",
+    example: "balsa queue show mails\nbalsa queue show mails welcome/ada --json",
+  },
+  add: {
+    usage: "add <queue> [value]",
+    description: "add a JSON value, and print its id; without one, or with -, read it from stdin",
+    options: [
+      new Option("--id <id>", "the item's id (exit 1 if it is waiting, running or dead already)"),
+      new Option("--delay <time>", "wait this long before the first attempt, such as 10m").argParser(durationOrZeroOf),
+      new Option("--priority <n>", "from -100 to 100; the highest runs first (default 0)").argParser(priorityOf),
+    ],
+    example: `balsa queue add mails '{"to":"ada@example.com"}' --id welcome/ada\nbalsa queue add mails - < mail.json`,
+  },
+  retry: {
+    usage: "retry <queue> [id...]",
+    description: "let dead items start again, and print how many",
+    options: [
+      new Option("--all", "retry each dead item once"),
+      new Option("--prefix <text>", "with --all: only the ids that start with this"),
+    ],
+    example: "balsa queue retry mails welcome/ada\nbalsa queue retry mails --all",
+  },
+  remove: {
+    usage: "remove <queue> <id...>",
+    description: "delete waiting, dead or done items, and print how many",
+    example: "balsa queue remove mails welcome/ada",
+  },
+  pause: {
+    usage: "pause <queue>",
+    description: "stop all workers from taking items; running items finish",
+    example: "balsa queue pause mails",
+  },
+  resume: { usage: "resume <queue>", description: "end a pause", example: "balsa queue resume mails" },
+};
+
+/** `run.code` receives the command's exit code. */
+export function addQueueCommands(program: Command, run: Run): void {
+  const queue = program.command("queue").description("work queues and their items");
+  for (const [name, spec] of Object.entries(commandSpecs)) {
+    const command = addCommand(queue, { ...spec, options: [...(spec.options ?? []), jsonOption()] });
+    command.action(async () => {
+      const { runQueueCommand } = await import("./queue-command.ts");
+      run.code = await runQueueCommand(name as QueueCommandName, command.args, command.opts());
+    });
+  }
+}
+
+function priorityOf(text: string): number {
+  if (/^-?\d+$/.test(text) && Math.abs(Number(text)) <= priorityMax) return Number(text);
+  throw new InvalidArgumentError(`A priority is an integer from -${priorityMax} to ${priorityMax}.`);
+}

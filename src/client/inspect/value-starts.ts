@@ -1,0 +1,91 @@
+/**
+ * @module
+ * Reads the start of the values of a queue's items. A node sends only whole values, of up to several MiB.
+ */
+
+import { BalsaError } from "../../base/errors/balsa-error.ts";
+import type { Item } from "../api/item.ts";
+import { QueueLayout, writtenAt } from "../recipes/queue/layout.ts";
+import { utf8Of } from "./key-bytes.ts";
+import { type Named, type Reader, readKeys } from "./scan.ts";
+
+export interface ValueStart {
+  /** May end within a character. */
+  readonly bytes: Uint8Array;
+  /** Of the whole value, in bytes. */
+  readonly size: number;
+  readonly modRevision: number;
+}
+
+/** Ends with "…" if the value is longer. Undefined if it is not UTF-8. */
+export function textOfStart({ bytes, size }: ValueStart): string | undefined {
+  if (size === bytes.length) return utf8Of(bytes);
+  // A cut may leave up to three bytes of a character.
+  for (let dropped = 0; dropped <= 3; dropped++) {
+    const text = utf8Of(bytes.subarray(0, bytes.length - dropped));
+    if (text !== undefined) return `${text}…`;
+  }
+  return undefined;
+}
+
+/** A transaction has 128 operations at most. */
+const batchKeysMax = 100;
+
+/** Remembers the values of its last call, so a list that is polled transfers only those that have changed. */
+export class ValueStarts {
+  readonly #prefix: string;
+  readonly #bytesMax: number;
+  #known: ReadonlyMap<string, ValueStart> = new Map();
+
+  constructor(queue: Named, bytesMax: number, state?: "done") {
+    const layout = new QueueLayout(queue.prefix);
+    this.#prefix = state === "done" ? layout.kept : layout.items;
+    this.#bytesMax = bytesMax;
+  }
+
+  async addTo<Row extends { readonly id: string }>(
+    reader: Reader,
+    rows: readonly Row[],
+  ): Promise<(Row & { readonly value: ValueStart | undefined })[]> {
+    const starts = new Map<string, ValueStart>();
+    for (let at = 0; at < rows.length; at += batchKeysMax) {
+      const keys = rows.slice(at, at + batchKeysMax).map(({ id }) => this.#prefix + id);
+      for (const [key, start] of await this.#unchanged(reader, keys)) starts.set(key, start);
+      const missing = keys.filter((key) => !starts.has(key));
+      for await (const [key, { value, modRevision }] of readItems(reader, missing))
+        starts.set(key, { bytes: Uint8Array.from(value.subarray(0, this.#bytesMax)), size: value.length, modRevision });
+    }
+    this.#known = starts;
+    return rows.map((row) => ({ ...row, value: starts.get(this.#prefix + row.id) }));
+  }
+
+  async #unchanged({ client, signal }: Reader, keys: readonly string[]): Promise<[string, ValueStart][]> {
+    const known = [...this.#known].filter(([key]) => keys.includes(key));
+    if (known.length === 0) return [];
+    const then = known.map(([key, { modRevision }]) => ({ txn: { if: [writtenAt(key, modRevision)] } }));
+    const { results } = await client.txn({ then }, { signal });
+    return known.filter((_, at) => {
+      const result = results?.[at];
+      return result !== undefined && "txn" in result && result.txn.succeeded;
+    });
+  }
+}
+
+/** Omits missing keys. Halves a batch whose response would exceed the node's limit. */
+async function* readItems(reader: Reader, keys: readonly string[]): AsyncGenerator<[string, Item]> {
+  if (keys.length === 0) return;
+  const items = await readKeys(reader, keys).catch((cause: unknown) => {
+    if (keys.length > 1 && cause instanceof BalsaError && cause.code === "BAD_REQUEST") return undefined;
+    throw cause;
+  });
+  if (items === undefined) {
+    const half = Math.ceil(keys.length / 2);
+    yield* readItems(reader, keys.slice(0, half));
+    yield* readItems(reader, keys.slice(half));
+    return;
+  }
+  for (const [at, key] of keys.entries()) {
+    const item = items[at];
+    if (item !== undefined) yield [key, item];
+  }
+}

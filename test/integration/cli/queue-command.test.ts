@@ -1,0 +1,219 @@
+/**
+ * @module
+ * `balsa queue` on a real node: what it prints and changes, and its exit codes. Each test has its own queue.
+ */
+
+import { once } from "node:events";
+import { hostname } from "node:os";
+import { expect } from "chai";
+import { after, afterEach, before, describe, it } from "mocha";
+import type { ManagedQueue, Task } from "../../../src/client/index.ts";
+import { type BalsaNode, startNode } from "../../../src/index.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
+import { runCli } from "../../support/cluster/run-cli.ts";
+import { until } from "../../support/until.ts";
+
+interface Result {
+  readonly code: number | null;
+  readonly out: string;
+  readonly err: string;
+}
+
+let node: BalsaNode;
+const workers: Task[] = [];
+
+async function runWith(options: Parameters<typeof callCli>[1], ...args: string[]): Promise<Result> {
+  const env = { BALSA_ENDPOINTS: node.httpUrl, NO_COLOR: "1", ...options?.env };
+  const { code, stdout, stderr } = await callCli(["queue", ...args], { ...options, env });
+  return { code, out: String(stdout), err: stderr };
+}
+
+const run = (...args: string[]): Promise<Result> => runWith({}, ...args);
+const success = (out: string): Result => ({ code: 0, out, err: "" });
+const linesOf = ({ out }: Result): string[] => out.split("\n").slice(0, -1);
+
+async function jsonOf(...args: string[]): Promise<Record<string, unknown>[]> {
+  return linesOf(await run(...args, "--json")).map((line) => JSON.parse(line) as Record<string, unknown>);
+}
+
+/** A paused queue with the items `bad/1`, `bad/2` and `worse` dead, `slow` running, `next` waiting and `good` done. */
+async function queueInEveryState(name: string): Promise<ManagedQueue<string>> {
+  const queue = node.client.queue<string>(name);
+  await queue.addMany(["bad/1", "bad/2", "worse", "good", "slow"].map((id) => ({ id, value: id })));
+  const worker = queue.work(
+    async (value, { signal }) => {
+      if (value === "slow") await once(signal, "abort");
+      else if (value !== "good") throw new Error("no route");
+    },
+    { attempts: 1, keep: "1h", onError: () => undefined },
+  );
+  workers.push(worker);
+  await until("the last item to run", async () => (await queue.get("slow"))?.state === "running" || undefined);
+  await queue.pause();
+  await queue.add("next", { id: "next", priority: 5 });
+  return queue;
+}
+
+describe("balsa queue", () => {
+  before(async () => {
+    node = await startNode({ tokens: "accepted" });
+    await node.ready();
+  });
+  afterEach(() => Promise.all(workers.splice(0).map((worker) => worker.stop())));
+  after(() => node.close());
+
+  it("lists and shows queues and items in every state", async () => {
+    await queueInEveryState("all");
+    const counts = "waiting=1 running=1 dead=3 done=1 workers=1 paused=true";
+    expect(await run("ls", "--prefix", "all")).to.deep.equal(success(`all ${counts}\n`));
+    expect(linesOf(await run("show", "all"))).to.deep.equal(["queue=all", ...counts.split(" ")]);
+    expect(linesOf(await run("ls", "all")).map((line) => line.replace(/expires=\S+Z/, "expires"))).to.deep.equal([
+      ...["bad/1", "bad/2", "worse"].map((id) => `${id} state=dead error="no route" value="${id}"`),
+      `slow state=running attempts=1 host=${hostname()} pid=${process.pid} value="slow"`,
+      'next state=waiting priority=5 value="next"',
+      'good state=done expires value="good"',
+    ]);
+    const worse = { id: "worse", state: "dead", error: "no route", value: "worse" };
+    expect(await jsonOf("ls", "all", "--state", "dead", "--prefix", "w")).to.deep.equal([worse]);
+    expect(await jsonOf("show", "all", "worse")).to.deep.equal([{ ...worse, attempts: 1 }]);
+    const missing = { code: 1, out: "", err: 'balsa: the item "x" does not exist\n' };
+    expect(await run("show", "all", "x")).to.deep.equal(missing);
+  });
+
+  it("retries and removes what it can, and names each item that it skips", async () => {
+    const queue = await queueInEveryState("change");
+    expect(await run("retry", "change", "--all", "--prefix", "bad/")).to.deep.equal(success("2\n"));
+    expect(await run("retry", "change", "slow", "worse", "worse")).to.deep.equal({
+      code: 1,
+      out: "1\n",
+      err: 'balsa: the item "slow" was not retried: it is running, not dead\n',
+    });
+    expect(await queue.counts()).to.deep.equal({ waiting: 4, running: 1, dead: 0 });
+    expect(await run("remove", "change", "slow", "x", "good", "next", "--json")).to.deep.equal({
+      code: 1,
+      out: '{"queue":"change","removed":2}\n',
+      err: 'balsa: the item "slow" was not removed: it is running\nbalsa: the item "x" was not removed: it does not exist\n',
+    });
+    expect(await queue.get("good")).to.equal(undefined);
+    expect(await queue.counts()).to.deep.equal({ waiting: 3, running: 1, dead: 0 });
+  });
+
+  it("adds items with their options, fails for an id that is taken, and pauses", async () => {
+    const start = Date.now();
+    expect(await run("add", "new", '{"a":1}', "--id", "x", "--delay", "1h", "--priority", "-5")).to.deep.equal(
+      success("x\n"),
+    );
+    const taken = await run("add", "new", "2", "--id", "x");
+    expect(taken).to.include({ code: 1, out: "" });
+    expect(taken.err).to.include('nothing was added: the item "x" exists already');
+    const [item] = await jsonOf("ls", "new");
+    expect(item).to.deep.include({ id: "x", priority: -5, value: { a: 1 } });
+    expect(Date.parse(String(item?.["due"]))).to.be.at.least(start + 3_600_000);
+
+    const stdin = Buffer.from('\ufeff["12345678901234567890"]\r\n');
+    const { stdout } = await runCli(["queue", "add", "new", "-"], { env: { BALSA_ENDPOINTS: node.httpUrl }, stdin });
+    expect((await node.client.queue("new").get(String(stdout).trim()))?.value).to.deep.equal(["12345678901234567890"]);
+
+    for (const command of ["pause", "resume"]) {
+      expect(await run(command, "new")).to.deep.equal(success("OK\n"));
+      expect((await jsonOf("show", "new"))[0]).to.include({ paused: command === "pause" });
+    }
+  });
+
+  it("fails for an unknown queue, suggests a similar name, and creates nothing", async () => {
+    await node.client.queue("invoices").add(1);
+    const err =
+      'balsa: the queue "invoice" does not exist: it has no items and no workers\nbalsa: did you mean "invoices"?\n';
+    for (const [command = "", ...rest] of [
+      ["ls"],
+      ["show"],
+      ["retry", "--all"],
+      ["remove", "x"],
+      ["pause"],
+      ["resume"],
+    ])
+      expect(await run(command, "invoice", ...rest), command).to.deep.equal({ code: 1, out: "", err });
+  });
+
+  it("rejects wrong usage with exit code 2", async () => {
+    const rejections: Readonly<Record<string, readonly string[]>> = {
+      "a string needs double quotes": ["add", "q", "hello"],
+      "the value is empty": ["add", "q", ""],
+      "12345678901234567890 is too large": ["add", "q", '{"id":12345678901234567890}'],
+      "1e999 is too large": ["add", "q", "[1e999]"],
+      "A priority is an integer": ["add", "q", "1", "--priority", "101"],
+      "A time needs a unit": ["add", "q", "1", "--delay", "5"],
+      "the id is empty": ["show", "q", ""],
+      "the name of the queue is empty": ["ls", ""],
+      "--state needs a queue": ["ls", "--state", "dead"],
+      "say what to retry": ["retry", "q"],
+      "--all cannot be used with ids": ["retry", "q", "x", "--all"],
+      "--prefix can only be used with --all": ["retry", "q", "x", "--prefix", "y"],
+      "here that is balsa queue ls": ["list"],
+    };
+    for (const [message, args] of Object.entries(rejections)) {
+      const { code, err } = await run(...args);
+      expect(err).to.include(message);
+      expect(code, message).to.equal(2);
+    }
+  });
+
+  it("pages through a long queue, and says what it leaves out", async () => {
+    const ids = Array.from({ length: 1_005 }, (_, at) => `item-${at}`);
+    await node.client.queue("long").addMany(ids.map((id) => ({ id, value: 1 })));
+    const first = await run("ls", "long");
+    expect(linesOf(first)).to.have.length(100);
+    expect(first.err).to.include("there are more waiting items than these 100");
+    const all = await run("ls", "long", "--limit", "1005");
+    expect(linesOf(all).map((line) => line.split(" ")[0])).to.deep.equal(ids);
+    expect(all.err).to.equal("");
+    expect((await run("ls", "long", "--prefix", "item-1004")).out).to.equal("item-1004 state=waiting value=1\n");
+    expect((await run("ls", "--prefix", "long")).out).to.include("waiting=1000+ ");
+    expect((await jsonOf("ls", "--prefix", "long"))[0]).to.deep.include({ waiting: 1_000, capped: ["waiting"] });
+    expect((await jsonOf("show", "long"))[0]).to.deep.include({ waiting: 1_005, capped: [] });
+  });
+
+  it("lists values that exceed one response together, and values that are not text", async () => {
+    const value = "ü".repeat(500_000);
+    await node.client.queue("large").addMany(Array.from({ length: 19 }, (_, at) => ({ id: String(at), value })));
+    await node.client.put("balsa/queue/large/item/0", Uint8Array.of(255, 0));
+    const cells = linesOf(await run("ls", "large")).map((line) => line.split("value=")[1]);
+    expect(cells).to.deep.equal(["base64:/wA=", ...Array.from({ length: 18 }, () => `"${"ü".repeat(29)}…`)]);
+    const [binary, whole] = await jsonOf("ls", "large", "--limit", "2");
+    expect(binary).to.include({ valueBase64: "/wA=" });
+    expect(whole?.["value"] === value).to.equal(true);
+  });
+
+  it("prints tables on a terminal, where users' text stays text", async () => {
+    const text = "\u001b[2J\n\u009b\u202e";
+    const name = `odd${text}`;
+    await node.client.queue(name).add(text, { id: text });
+    const onTerminal = (...args: string[]): Promise<Result> => runWith({ isTerminal: true }, ...args);
+    const escaped = String.raw`\u001b[2J\n\u009b\u202e`;
+    expect(linesOf(await onTerminal("ls", name)).map((line) => line.split(/ +/))).to.deep.equal([
+      ["id", "state", "value", "details"],
+      [23, 7, 25, 7].map((width) => "-".repeat(width)),
+      [escaped, "waiting", `"${escaped}"`, "-"],
+    ]);
+    for (const args of [["ls"], ["ls", name], ["show", name], ["show", name, text], ["retry", name, text]]) {
+      for (const format of [[], ["--json"], ["-o", "simple"]]) {
+        const { out, err } = await onTerminal(...args, ...format);
+        expect(out + err).to.include(escaped);
+        expect((out + err).replaceAll("\n", "")).not.to.match(/[\p{Cc}\u202e]/u);
+      }
+    }
+    expect(linesOf(await run("ls", name))).to.have.length(1);
+  });
+
+  it("lists the queues that a token may read, and fails if it may read none", async () => {
+    for (const name of ["mine", "theirs"]) await node.client.queue(name).add(1);
+    const listWith = async (name: string, prefix: string): Promise<Result> => {
+      const { token } = await node.client.tokens.create(name, { read: [prefix] });
+      return await runWith({ env: { BALSA_TOKEN: token } }, "ls");
+    };
+    expect((await listWith("narrow", "balsa/queue/mine/")).out).to.match(/^mine waiting=1 .*\n$/);
+    const denied = await listWith("foreign", "app/");
+    expect(denied.code).to.equal(1);
+    expect(denied.err).to.include("FORBIDDEN");
+  });
+});
