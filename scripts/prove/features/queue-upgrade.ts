@@ -40,9 +40,11 @@ export async function queueUpgradeChecks(stage: Stage, old: Build, directory: st
   try {
     await storeItems(oldClient, OldClient, endpoints);
     const checks = [await shared.round("on the old nodes")];
+    checks.push(await changeCheck(oldClient, newClient, "on the old nodes"));
     const during = shared.round("while the nodes are replaced");
     await Promise.all([during, replaceNodes(nodes)]);
     checks.push(await during, await shared.round(`at cluster version ${clusterVersionMax}`));
+    checks.push(await changeCheck(oldClient, newClient, `at cluster version ${clusterVersionMax}`));
     return [...checks, ...(await shared.end()), ...(await storedChecks(newClient.queue("stored")))];
   } finally {
     await Promise.all(nodes.map((node) => node.stop()));
@@ -59,6 +61,37 @@ async function replaceNodes(nodes: readonly StagedNode[]): Promise<void> {
     ((await (await fetch(`${url}/status`)).json()) as { readonly level?: number }).level === clusterVersionMax;
   if (!(await eventually(giveUpMs, async () => (await Promise.all(nodes.map(isRaised))).every(Boolean))))
     throw new Error("the cluster version was not raised");
+}
+
+/** An old worker ends attempts in each way while their items have a change. Only a new worker applies the changes. */
+async function changeCheck(oldClient: BalsaClient, newClient: BalsaClient, when: string): Promise<Check> {
+  const ids = ["dies", "done", "returns"];
+  const queue = newClient.queue<string>("changed");
+  const runs: string[] = [];
+  let isChanged = false;
+  const run = async (value: string, job: Job): Promise<void> => {
+    runs.push(`${job.id} ${value}`);
+    await eventually(giveUpMs, () => isChanged);
+    if (job.id === "done") await job.done();
+    if (job.id === "dies" && value === "draft") throw new Error("the only attempt fails");
+  };
+  const options = { concurrency: ids.length, attempts: 1, onError: ignore };
+  const oldTask = oldClient.queue<string>("changed").work(run, options);
+  for (const id of ids) await queue.add("draft", { id });
+  await eventually(giveUpMs, () => runs.length === ids.length);
+  for (const value of ["second", "final"]) for (const id of ids) await queue.add(value, { id, replace: true });
+  isChanged = true;
+  await eventually(giveUpMs, async () => (await queue.counts()).running === 0);
+  const newTask = queue.work(run, options);
+  const left = async (): Promise<number> => Object.values(await queue.counts()).reduce((sum, n) => sum + n, 0);
+  await eventually(giveUpMs, async () => (await left()) === 0);
+  await Promise.all([oldTask.stop(), newTask.stop()]);
+  const { items: keys } = await newClient.listPage({ prefix: "balsa/queue/changed/" });
+  return same(
+    `queue: changes of an old worker's items ${when}`,
+    `${ids.map((id) => `${id} draft, ${id} final`).join(", ")}; 0 keys left`,
+    `${runs.sort().join(", ")}; ${keys.length} keys left`,
+  );
 }
 
 /** Leaves an item in each state, with the old client. */

@@ -11,14 +11,15 @@ import { isObject } from "../../call/response.ts";
 import { bytesOf } from "../../support/bytes.ts";
 import { badRequest, formatValue } from "../../support/call-error.ts";
 import { encodeJson } from "../../support/json-value.ts";
-import { findSettled } from "./find.ts";
-import { exists, isAbsent, uniqueName, writtenAt } from "./layout.ts";
+import { warnOnce } from "../../support/warn.ts";
+import { clear, findSettled, type Settled, unchanged } from "./find.ts";
+import { deadOf, isAbsent, type Plan, uniqueName } from "./layout.ts";
 import { type AddOptions, type AddSettings, addSettingsOf } from "./options.ts";
 import type { QueueContext } from "./orphans.ts";
 
 export interface AddedItem {
   readonly id: string;
-  /** False if the queue already had an item of this id, also if `replace` has changed that. */
+  /** False if the queue already had an item of this id, also if `replace` has changed that item. */
   readonly added: boolean;
 }
 
@@ -89,6 +90,8 @@ export class Adder {
   #itemOf(call: string, value: unknown, options: AddOptions): NewItem {
     const settings = addSettingsOf(call, options, Math.floor(this.#context.clock.now()));
     if (settings.id !== undefined) this.#checkLength(settings.id);
+    if (settings.wouldMerge && Array.isArray(value))
+      warnOnce("jobKey replaces an array, and does not merge it with the earlier one; add each element as an item");
     const name = uniqueName(settings.time);
     return { id: settings.id ?? name, json: encodeJson(value), name, settings };
   }
@@ -104,7 +107,8 @@ export class Adder {
   /** Resolves to whether the item is new. */
   #submit(item: NewItem): Promise<boolean> {
     return new Promise((resolve, reject) => {
-      const pending = { item, resolve, reject };
+      const onInsert = (added: boolean): void => resolve(added || this.#replace(item));
+      const pending = { item, resolve: item.settings.replacesDead ? onInsert : resolve, reject };
       if (item.settings.replace) void this.#replaceInTurn(pending);
       else if (this.#pending.push(pending) === 1) queueMicrotask(() => this.#flush());
     });
@@ -157,7 +161,10 @@ export class Adder {
     const named = items.filter(({ settings }) => settings.id !== undefined);
     const then = [
       ...named.map((item) => ({
-        txn: { if: [isAbsent(layout.items + item.id)], then: [...this.#put(item), ...layout.forget(item.id)] },
+        txn: {
+          if: [isAbsent(layout.items + item.id), isAbsent(layout.plans + item.id)],
+          then: [...this.#put(item), ...layout.forget(item.id)],
+        },
       })),
       ...items.flatMap((item) => (item.settings.id === undefined ? this.#put(item) : [])),
     ];
@@ -182,25 +189,42 @@ export class Adder {
     }
   }
 
+  /** Without `replace`, only a dead item gives way, and the item that takes its place is new. */
   async #replace(item: NewItem): Promise<boolean> {
     const { client, layout } = this.#context;
+    const { id, settings } = item;
     for (;;) {
-      const found = await findSettled(this.#context, item.id);
+      const found = await findSettled(this.#context, id);
       if (found === undefined || found.state === "done") {
         if ((await this.#insert([item]))[0] === true) return true;
-      } else if (found.state === "waiting") {
-        const unchanged = [exists(found.key), writtenAt(layout.items + item.id, found.item.modRevision)];
-        const then = [...layout.dequeue(found.key), ...this.#put(item, found.waiting.priority)];
-        if ((await client.txn({ if: unchanged, then })).succeeded) return false;
-      } else return false;
+        continue;
+      }
+      if (!settings.replace && (found.state === "waiting" || found.state === "running")) return false;
+      const then = found.state === "running" ? this.#putChange(item, found) : this.#putOver(item, found);
+      if ((await client.txn({ if: unchanged(layout, id, found), then })).succeeded) return !settings.replace;
     }
   }
 
-  #put({ id, json, name, settings }: NewItem, priorityDefault = 0): Operation[] {
+  #putOver(item: NewItem, found: Settled): Operation[] {
+    const replaced = found.state === "dead" ? deadOf(found.record.value) : undefined;
+    const priority = found.state === "waiting" ? found.waiting.priority : replaced?.priority;
+    return [...clear(this.#context.layout, item.id, found), ...this.#put(item, item.settings.replace ? priority : 0)];
+  }
+
+  /** The running item's keys stay as they are, so that a worker of any release can end its attempt. */
+  #putChange({ id, json, name, settings }: NewItem, { slot, change }: Settled & { state: "running" }): Operation[] {
     const { layout } = this.#context;
+    const { priority = (change?.plan ?? slot.running).priority, isDelayed } = settings;
+    return [
+      { put: { key: layout.next + id, value: json } },
+      { put: { key: layout.plans + id, value: JSON.stringify({ name, isDelayed, priority } satisfies Plan) } },
+      ...(change === undefined ? [{ put: { key: layout.changed, value: "" } }] : []),
+    ];
+  }
+
+  #put({ id, json, name, settings }: NewItem, priorityDefault = 0): Operation[] {
     const { priority = priorityDefault, isDelayed } = settings;
-    const enqueue = layout.enqueue({ id, attempts: 0, priority }, { name, isDelayed });
-    return [{ put: { key: layout.items + id, value: json } }, ...enqueue];
+    return this.#context.layout.put(id, json, { name, isDelayed, priority });
   }
 }
 

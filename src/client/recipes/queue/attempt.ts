@@ -8,6 +8,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import type { Compare, Operation } from "../../api/transaction.ts";
 import { isTransient } from "../../call/call.ts";
+import { checkArguments } from "../../check/arguments.ts";
 import { checkTransaction } from "../../check/transaction.ts";
 import { badRequest, formatValue, runCall } from "../../support/call-error.ts";
 import { decodeJson, encodeJson } from "../../support/json-value.ts";
@@ -114,7 +115,7 @@ export class Attempt {
     const { task, context } = this.#session;
     const { running, fence, value } = this.#taken;
     const { id, attempt } = running;
-    const job: Job = { id, attempt, fence, held: this.#held, signal, done: (operations) => this.#done(operations) };
+    const job: Job = { id, attempt, fence, held: this.#held, signal, done: (...given) => this.#done(given) };
     return new Promise((resolve) => {
       const timer = context.clock.setTimer(this.#settings.timeoutMs, () => resolve(this.#timedOut()));
       timer.unref();
@@ -147,8 +148,10 @@ export class Attempt {
     return { cause: new BalsaError("TIMEOUT", message) };
   }
 
-  #done(operations: readonly Operation[] = []): Promise<void> {
+  #done(given: Parameters<Job["done"]>): Promise<void> {
+    const [operations = []] = given;
     return runCall("done", this.#taken.running.id, async () => {
+      checkArguments(given, 1, "await job.done(operations)");
       if (!Array.isArray(operations))
         throw badRequest(`the operations are ${formatValue(operations)}, and have to be an array`);
       checkTransaction({ then: operations });
@@ -223,13 +226,18 @@ export class Attempt {
   /** Returns the item to the queue without counting the attempt. */
   async #giveBack(): Promise<void> {
     const { layout, clock } = this.#session.context;
-    await this.#end(layout.giveBack(this.#taken.running, clock.now()));
+    await this.#endUnfinished(layout.giveBack(this.#taken.running, clock.now()));
   }
 
   async #fail(cause: unknown): Promise<void> {
     const { layout, clock } = this.#session.context;
     const kind = isPermanent(cause) ? "permanent" : undefined;
-    await this.#end(layout.fail(this.#taken.running, describeFailure(cause), clock.now(), kind));
+    await this.#endUnfinished(layout.fail(this.#taken.running, describeFailure(cause), clock.now(), kind));
+  }
+
+  async #endUnfinished(operations: readonly Operation[]): Promise<void> {
+    const { running, fence } = this.#taken;
+    await this.#end([this.#session.context.layout.unlessChanged(running.id, fence, operations)]);
   }
 
   async #end(operations: readonly Operation[]): Promise<void> {

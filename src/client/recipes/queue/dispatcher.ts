@@ -5,9 +5,11 @@
  */
 
 import { onAbort } from "../../../base/async/abort.ts";
+import type { ClockTimer } from "../../../base/async/clock.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import type { SlotState } from "./attempt.ts";
+import { applyChanges } from "./changes.ts";
 import { isUnsupported } from "./count-keys.ts";
 import { IdleWatch } from "./idle-watch.ts";
 import { isSuspect } from "./layout.ts";
@@ -19,8 +21,10 @@ import { takeByTransaction } from "./take-by-transaction.ts";
 
 /** A request offers this many empty slots, or twice as many as the last one filled. Each costs the nodes a read. */
 const emptySlotsMin = 16;
-/** A busy worker has no watch to report departed workers, so it looks for their items this often. */
+/** A busy worker has no watch to report departed workers and replaced items, so it looks for them this often. */
 const recoveryPeriodMs = 10_000;
+/** No watch reports that another worker has finished an item. While an item has a change, workers look this often. */
+const changePeriodMs = 1_000;
 /** A cluster that lacks the command may be upgraded, so it is tried again after this long. */
 const fallbackMs = 10_000;
 /** After starting items for this long, a worker pauses, so that its lease is renewed and finished items are sent. */
@@ -45,6 +49,11 @@ export class Dispatcher {
   #fallbackUntil = Number.NEGATIVE_INFINITY;
   #recoveryDue = Number.NEGATIVE_INFINITY;
   #isRecovering = false;
+  /** The ids of the running items that had a change at the last recovery. */
+  #changed: ReadonlySet<string> = new Set();
+  /** The slots in which such an item has finished, until it is acknowledged. */
+  readonly #changedSlots = new Set<number>();
+  #changeTimer: ClockTimer | undefined;
   #resume: (() => void) | undefined;
 
   constructor(session: Session, settings: WorkSettings, perform: (taken: Taken) => Promise<SlotState>) {
@@ -54,10 +63,7 @@ export class Dispatcher {
     this.#empty = Array.from({ length: settings.concurrency }, (_, slot) => slot).reverse();
     this.#watch = new IdleWatch(session, {
       onChange: () => this.#resume?.(),
-      onDeparture: () => {
-        this.#recoveryDue = Number.NEGATIVE_INFINITY;
-        void this.#recoverIfDue();
-      },
+      onRecoveryDue: () => this.#recoverNow(),
     });
   }
 
@@ -81,6 +87,7 @@ export class Dispatcher {
     } finally {
       for (const unsubscribe of unsubscribers) unsubscribe();
       this.#watch.close();
+      this.#changeTimer?.cancel();
     }
   }
 
@@ -99,8 +106,13 @@ export class Dispatcher {
 
   async #start(taken: Taken): Promise<void> {
     const { slot, fence, running } = taken;
-    if ((await this.#perform(taken)) === "finished") this.#unsettled.push({ slot, finished: fence });
-    else this.#empty.push(slot);
+    if ((await this.#perform(taken)) === "finished") {
+      this.#unsettled.push({ slot, finished: fence });
+      if (this.#changed.has(running.id)) this.#changedSlots.add(slot);
+    } else {
+      this.#empty.push(slot);
+      if (this.#changed.has(running.id)) this.#recoverNow();
+    }
     this.#busy -= 1;
     if (isSuspect(running.from)) {
       this.#suspects -= 1;
@@ -130,6 +142,7 @@ export class Dispatcher {
     this.#suspects += response.items.filter(({ running }) => isSuspect(running.from)).length;
     this.#lastTaken = response.items.length;
     if (session.task.signal.aborted) return;
+    for (const { slot } of slots) if (this.#changedSlots.delete(slot)) this.#recoveryDue = Number.NEGATIVE_INFINITY;
     this.#watch.onResponse(response);
     void this.#recoverIfDue();
   }
@@ -146,7 +159,12 @@ export class Dispatcher {
     return await takeByTransaction(this.#session, request);
   }
 
-  /** Records the failed attempts of departed workers, beside the takes. Never rejects. */
+  #recoverNow(): void {
+    this.#recoveryDue = Number.NEGATIVE_INFINITY;
+    void this.#recoverIfDue();
+  }
+
+  /** Records the failed attempts of departed workers and applies changes, beside the takes. Never rejects. */
   async #recoverIfDue(): Promise<void> {
     const { context, task, lost } = this.#session;
     const { clock } = context;
@@ -157,6 +175,10 @@ export class Dispatcher {
       try {
         const { orphans } = await context.runtime.limit(() => listRunning(context, task.signal), task.signal);
         await recover(context, orphans, task.signal);
+        this.#changed = await applyChanges(context, task.signal);
+        this.#changeTimer?.cancel();
+        if (this.#changed.size > 0 && !task.signal.aborted && !lost.aborted)
+          this.#changeTimer = clock.setTimer(changePeriodMs, () => this.#recoverNow());
       } catch (cause) {
         if (!task.signal.aborted && !lost.aborted) task.report(cause);
         this.#recoveryDue = Number.NEGATIVE_INFINITY;

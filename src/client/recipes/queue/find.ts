@@ -1,13 +1,26 @@
 /**
  * @module
- * Finds an item by its id, in whichever state it is.
+ * Finds an item by its id, in whichever state it is, and completes what an ended attempt has left to do.
  */
 
 import type { Item } from "../../api/item.ts";
+import type { Compare, Operation } from "../../api/transaction.ts";
 import { isObject, parseJson } from "../../call/response.ts";
 import { textOf } from "../../support/bytes.ts";
 import { decodeJson } from "../../support/json-value.ts";
-import { deadOf, exists, isLastAttempt, runningOf, type Waiting, waitingOf, writtenAt } from "./layout.ts";
+import {
+  deadOf,
+  exists,
+  isAbsent,
+  isLastAttempt,
+  type Plan,
+  planOf,
+  type QueueLayout,
+  runningOf,
+  type Waiting,
+  waitingOf,
+  writtenAt,
+} from "./layout.ts";
 import { type Orphan, type QueueContext, recover, silenceError } from "./orphans.ts";
 
 export interface QueueItem<T> {
@@ -25,18 +38,55 @@ export interface QueueItem<T> {
 export type Found = { readonly item: Item } & (
   | { readonly state: "waiting"; readonly key: string; readonly waiting: Waiting }
   | { readonly state: "dead" | "done"; readonly record: Item }
-  | { readonly state: "running"; readonly attempt: number }
-  | { readonly state: "orphan"; readonly orphan: Orphan }
+  | { readonly state: "running"; readonly slot: Orphan; readonly change: Change | undefined }
+  | { readonly state: "orphan"; readonly slot: Orphan }
   /** Its other keys were deleted from outside. */
   | { readonly state: "stray" }
 );
 
+export type Settled = Exclude<Found, { state: "orphan" }>;
+
+/** A value that `replace` gave an item while the item was running. */
+interface Change {
+  readonly plan: Plan;
+  readonly value: Uint8Array;
+}
+
+/** The keys of one id. */
+type Keys = Readonly<Record<"item" | "dead" | "done" | "kept" | "pointer" | "plan" | "next", Item | undefined>>;
+
+interface Reading {
+  readonly found: Found | undefined;
+  readonly change: Change | undefined;
+  /** The `modRevision` of the change's plan; 0 without a plan. */
+  readonly plannedAt: number;
+}
+
 /** Reads at one revision. */
-async function find(context: QueueContext, id: string): Promise<Found | undefined> {
-  const { client, clock, layout } = context;
-  const prefixes = [layout.items, layout.dead, layout.done, layout.kept, layout.pointers];
+async function find(context: QueueContext, id: string): Promise<Reading> {
+  const { client, layout } = context;
+  const prefixes = [layout.items, layout.dead, layout.done, layout.kept, layout.pointers, layout.plans, layout.next];
   const { results, revision } = await client.txn({ then: prefixes.map((prefix) => ({ get: { key: prefix + id } })) });
-  const [item, dead, done, kept, pointer] = (results ?? []).map((each) => ("get" in each && each.get) || undefined);
+  const items = (results ?? []).map((each) => ("get" in each && each.get) || undefined);
+  const [item, dead, done, kept, pointer, plan, next] = items;
+  const keys = { item, dead, done, kept, pointer, plan, next };
+  return {
+    found: await locate(context, id, keys, revision),
+    change: changeOf(keys),
+    plannedAt: plan?.modRevision ?? 0,
+  };
+}
+
+/** Releases 0.3 and 0.4 know no changes. An item that they add later is newer, and makes the change obsolete. */
+function changeOf({ item, plan: record, next }: Keys): Change | undefined {
+  if (record === undefined || next === undefined || (item?.modRevision ?? 0) > record.modRevision) return undefined;
+  const plan = planOf(record.value);
+  return plan && { plan, value: next.value };
+}
+
+async function locate(context: QueueContext, id: string, keys: Keys, revision: number): Promise<Found | undefined> {
+  const { client, clock, layout } = context;
+  const { item, dead, done, kept, pointer } = keys;
   if (item === undefined) {
     const isKept = done !== undefined && (done.expires?.getTime() ?? 0) > clock.now();
     return isKept && kept !== undefined ? { state: "done", item: kept, record: done } : undefined;
@@ -58,8 +108,8 @@ async function find(context: QueueContext, id: string): Promise<Found | undefine
     const running = runningOf(value);
     if (running?.id !== id) continue;
     const isHeld = (await client.getItem(layout.workerOf(key), { revision })) !== undefined;
-    if (isHeld) return { state: "running", item, attempt: running.attempt };
-    return { state: "orphan", item, orphan: { key, modRevision, running } };
+    const slot = { key, modRevision, running };
+    return isHeld ? { state: "running", item, slot, change: changeOf(keys) } : { state: "orphan", item, slot };
   }
   // Release 0.3 writes no pointers.
   for await (const candidate of client.list({ prefix: layout.waiting }, { revision })) {
@@ -69,20 +119,50 @@ async function find(context: QueueContext, id: string): Promise<Found | undefine
   return { state: "stray", item };
 }
 
-/** Like `find`, but first records the failed attempt of an item whose worker is gone. */
-export async function findSettled(
-  context: QueueContext,
-  id: string,
-): Promise<Exclude<Found, { state: "orphan" }> | undefined> {
+/** Like `find`, but first records the attempt of a worker that is gone, and applies a change whose attempt has ended. */
+export async function findSettled(context: QueueContext, id: string): Promise<Settled | undefined> {
+  const { client, layout } = context;
   for (;;) {
-    const found = await find(context, id);
-    if (found?.state !== "orphan") return found;
-    await recover(context, [found.orphan]);
+    const { found, change, plannedAt } = await find(context, id);
+    if (found?.state === "orphan") await recover(context, [found.slot]);
+    else if (plannedAt === 0 || (change !== undefined && found?.state === "running")) return found;
+    else {
+      const deletions = [layout.plans + id, layout.next + id, layout.changed].map((key) => ({ delete: { key } }));
+      const put =
+        change === undefined ? [] : [...clear(layout, id, found), ...layout.put(id, change.value, change.plan)];
+      const compares = [writtenAt(layout.plans + id, plannedAt), ...unchanged(layout, id, found)];
+      await client.txn({ if: compares, then: [...deletions, ...put] });
+    }
   }
 }
 
+/** The compares that hold while an item stays as it was found. */
+export function unchanged(layout: QueueLayout, id: string, found: Settled | undefined): Compare[] {
+  if (found === undefined) return [writtenAt(layout.items + id, 0)];
+  const item = writtenAt(layout.items + id, found.state === "done" ? 0 : found.item.modRevision);
+  switch (found.state) {
+    case "waiting":
+      return [item, exists(found.key)];
+    case "running":
+      return [item, writtenAt(found.slot.key, found.slot.modRevision)];
+    case "dead":
+    case "done":
+      return [item, writtenAt(textOf(found.record.key), found.record.modRevision)];
+    case "stray":
+      return [item];
+  }
+}
+
+/** Deletes the keys that make an item waiting, dead or done. Its value and its pointer stay. */
+export function clear(layout: QueueLayout, id: string, found: Settled | undefined): Operation[] {
+  const dequeue = found?.state === "waiting" ? layout.dequeue(found.key) : [];
+  return [{ delete: { key: layout.dead + id } }, ...layout.forget(id), ...dequeue];
+}
+
 export async function getItem<T>(context: QueueContext, id: string): Promise<QueueItem<T> | undefined> {
-  const found = await find(context, id);
+  const { found, change } = await find(context, id);
+  if (change !== undefined && found?.state !== "running")
+    return { state: "waiting", value: decodeJson<T>(change.value), attempts: 0 };
   if (found === undefined || found.state === "stray") return undefined;
   const value = decodeJson<T>(found.item.value);
   switch (found.state) {
@@ -91,9 +171,9 @@ export async function getItem<T>(context: QueueContext, id: string): Promise<Que
       return { state: "waiting", value, attempts, ...(typeof error === "string" ? { error } : null) };
     }
     case "running":
-      return { state: "running", value, attempts: found.attempt };
+      return { state: "running", value, attempts: found.slot.running.attempt };
     case "orphan": {
-      const { running } = found.orphan;
+      const { running } = found.slot;
       const state = isLastAttempt(running) ? "dead" : "waiting";
       return { state, value, attempts: running.attempt, error: silenceError };
     }
@@ -111,14 +191,12 @@ export async function getItem<T>(context: QueueContext, id: string): Promise<Que
 
 export async function removeItem(context: QueueContext, id: string): Promise<boolean> {
   const { client, layout } = context;
-  const deletions = [layout.items, layout.dead, layout.pointers].map((prefix) => ({ delete: { key: prefix + id } }));
+  const deletions = [layout.items, layout.pointers].map((prefix) => ({ delete: { key: prefix + id } }));
   for (;;) {
     const found = await findSettled(context, id);
     if (found === undefined || found.state === "running") return false;
-    const unchanged = [writtenAt(layout.items + id, found.state === "done" ? 0 : found.item.modRevision)];
-    if (found.state === "waiting") unchanged.push(exists(found.key));
-    else if (found.state !== "stray") unchanged.push(writtenAt(textOf(found.record.key), found.record.modRevision));
-    const then = [...deletions, ...layout.forget(id), ...(found.state === "waiting" ? layout.dequeue(found.key) : [])];
-    if ((await client.txn({ if: unchanged, then })).succeeded) return found.state !== "stray";
+    const compares = [...unchanged(layout, id, found), isAbsent(layout.plans + id)];
+    const then = [...deletions, ...clear(layout, id, found)];
+    if ((await client.txn({ if: compares, then })).succeeded) return found.state !== "stray";
   }
 }

@@ -19,8 +19,8 @@ const waitMsMax = 60_000;
 export interface IdleListener {
   /** `mayTake` has changed. */
   onChange(): void;
-  /** A worker has gone, or may have gone while no watch was open. */
-  onDeparture(): void;
+  /** A worker has gone or a running item was replaced, or either may have happened while no watch was open. */
+  onRecoveryDue(): void;
 }
 
 export class IdleWatch {
@@ -67,7 +67,7 @@ export class IdleWatch {
     this.#lingerTimer?.cancel();
     this.#lingerTimer = undefined;
     this.#idle = response;
-    if (this.#subscribe(layout.index, response.revision)) this.#listener.onDeparture();
+    if (this.#subscribe(layout.index, response.revision)) this.#listener.onRecoveryDue();
     if (response.end === "limit") this.#subscribe(layout.held, response.revision);
     if (Number.isFinite(response.nextTime)) this.#wakeAt(response.nextTime);
   }
@@ -124,11 +124,12 @@ export class IdleWatch {
     const key = textOf(bytes);
     const idle = this.#idle;
     if (kind === "put") {
+      if (key === layout.changed) this.#listener.onRecoveryDue();
       if (!key.startsWith(layout.waiting)) return false;
       return idle === undefined || (idle.end === "empty" && layout.dueTimeOf(key) < idle.nextTime);
     }
     if (key === session.key) session.abandon(unregistered());
-    else if (key.startsWith(layout.workers)) this.#listener.onDeparture();
+    else if (key.startsWith(layout.workers)) this.#listener.onRecoveryDue();
     return key === layout.paused || (key.startsWith(layout.held) && (idle === undefined || idle.end === "limit"));
   }
 }

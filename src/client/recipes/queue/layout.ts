@@ -46,6 +46,11 @@ export interface Position {
   readonly isSuspect?: boolean;
 }
 
+/** The value of a pending change's key: where the item goes when its running attempt has ended. */
+export interface Plan extends Position {
+  readonly priority?: number | undefined;
+}
+
 export const priorityMax = 100;
 
 const timeDigits = 15;
@@ -59,7 +64,7 @@ export class QueueLayout {
   readonly prefix: string;
   /** The prefix of the values, by id. */
   readonly items: string;
-  /** The prefix that idle workers watch. It contains `waiting`, `workers` and `paused`. */
+  /** The prefix that idle workers watch. It contains `waiting`, `workers`, `paused` and `changed`. */
   readonly index: string;
   /** The prefix of the waiting items, in the order in which they are taken. */
   readonly waiting: string;
@@ -80,6 +85,11 @@ export class QueueLayout {
   /** The prefix of the done items' results, by id. They expire, as do their values below `kept`. */
   readonly done: string;
   readonly kept: string;
+  /** The prefix of the changes that wait for a running item, by id. Their values are below `next`. */
+  readonly plans: string;
+  readonly next: string;
+  /** The key that is written with a new plan, so that idle workers notice the plan. */
+  readonly changed: string;
 
   constructor(prefix: string) {
     this.prefix = prefix;
@@ -95,6 +105,15 @@ export class QueueLayout {
     this.dead = `${prefix}dead/`;
     this.done = `${prefix}done/`;
     this.kept = `${prefix}kept/`;
+    this.plans = `${prefix}plan/`;
+    this.next = `${prefix}next/`;
+    this.changed = `${this.index}changed`;
+  }
+
+  /** Stores a value, and puts it in line for its first attempt. */
+  put(id: string, value: string | Uint8Array, plan: Plan): Operation[] {
+    const enqueue = this.enqueue({ id, attempts: 0, priority: plan.priority }, plan);
+    return [{ put: { key: this.items + id, value } }, ...enqueue];
   }
 
   /** Puts an item in line, with at most three operations. Its key is unique, so no attempt is taken twice. */
@@ -142,6 +161,12 @@ export class QueueLayout {
     const timeAndSequence = timeOf(from) <= now ? /\d{15}-\w{8}-/.exec(from)?.[0] : undefined;
     const name = timeAndSequence ? timeAndSequence + randomName() : uniqueName(Math.min(now, timeOf(from)));
     return this.enqueue({ id, attempts: attempt - 1, priority }, { name, isSuspect: isSuspect(from) });
+  }
+
+  /** Ends an unsuccessful attempt with `operations`. If a change has come since the take at `fence`, drops the item. */
+  unlessChanged(id: string, fence: number, operations: readonly Operation[]): Operation {
+    const isChanged: Compare = { key: this.plans + id, target: "modRevision", op: ">", operand: fence };
+    return { txn: { if: [isChanged], then: [{ delete: { key: this.items + id } }], else: operations } };
   }
 
   /** The key of the worker that owns a running key. */
@@ -214,6 +239,12 @@ export function waitingOf(value: Uint8Array): Waiting | undefined {
 /** Undefined for a value that no queue wrote. */
 export function runningOf(value: Uint8Array): Running | undefined {
   return recordOf<Running>(value, ["attempt", "attemptsMax", "backoffMs"]);
+}
+
+/** Undefined for a value that no queue wrote. */
+export function planOf(value: Uint8Array): Plan | undefined {
+  const fields = parseJson(value);
+  return isObject(fields) && typeof fields["name"] === "string" ? { ...fields, name: fields["name"] } : undefined;
 }
 
 export function deadOf(value: Uint8Array): Dead {

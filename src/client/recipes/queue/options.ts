@@ -21,7 +21,7 @@ export interface AddOptions {
   readonly at?: Date | undefined;
   /** Of the due items, the highest priority is taken first: an integer from -100 to 100. Default 0. */
   readonly priority?: number | undefined;
-  /** Gives a waiting item of this id the new value and time. Default false. */
+  /** Gives the item of this id the new value and time. If it is running, it runs again afterwards. Default false. */
   readonly replace?: boolean | undefined;
 }
 
@@ -64,6 +64,10 @@ export interface AddSettings {
   readonly isDelayed: boolean;
   readonly priority: number | undefined;
   readonly replace: boolean;
+  /** Without `replace`: whether a dead item leaves its id free. */
+  readonly replacesDead: boolean;
+  /** Whether graphile-worker, whose option was given, would merge an array with the item's earlier one. */
+  readonly wouldMerge: boolean;
 }
 
 export interface WorkSettings {
@@ -97,13 +101,48 @@ export function addSettingsOf(call: string, options: AddOptions, now: number): A
   const given = options as Readonly<Record<string, unknown>>;
   const id = idIn(given);
   const time = Math.max(now, timeIn(given, now));
-  // graphile-worker replaces a job of the same key by default.
-  const { priority, replace = isGiven(given["jobKey"]) && given["jobKeyMode"] !== "unsafe_dedupe" } = options;
+  checkDeduplication(given["deduplication"]);
+  const replacesByKey = replacesByJobKey(given, id);
+  const { priority, replace = replacesByKey } = options;
   if (priority !== undefined && !(Number.isInteger(priority) && Math.abs(priority) <= priorityMax))
     throw badRequest(`priority is ${formatValue(priority)}, and takes an integer from -100 to 100`);
   if (typeof replace !== "boolean") throw badRequest(`replace is ${formatValue(replace)}, and takes true or false`);
   if (replace && id === undefined) throw badRequest("replace needs the id of the item to replace");
-  return { id, time, isDelayed: time > now, priority, replace };
+  const replacesDead = !replace && (isGiven(given["deduplication"]) || isGiven(given["singletonKey"]));
+  return { id, time, isDelayed: time > now, priority, replace, replacesDead, wouldMerge: replace && replacesByKey };
+}
+
+/** graphile-worker replaces a job of the same key by default. Its `unsafe_dedupe` is what a plain id does. */
+function replacesByJobKey(options: Readonly<Record<string, unknown>>, id: string | undefined): boolean {
+  const { jobKey, jobKeyMode: mode, replace } = options;
+  if (!isGiven(mode)) return isGiven(jobKey);
+  if (mode !== "replace" && mode !== "unsafe_dedupe" && mode !== "preserve_run_at")
+    throw badRequest(`jobKeyMode is ${formatValue(mode)}, and takes "replace" or "unsafe_dedupe"`);
+  if (id === undefined) return false;
+  if (mode === "preserve_run_at")
+    throw badRequest(
+      'jobKeyMode "preserve_run_at" is not supported; use { id, delay } to keep the first time and value, ' +
+        "or { id, replace: true, at } with a fixed time to run the newest value",
+    );
+  const replaces = replace ?? (isGiven(jobKey) && mode === "replace");
+  if (replaces === (mode === "replace")) return mode === "replace";
+  throw badRequest(`jobKeyMode "${mode}" does not fit the other options; use { id, replace: ${mode === "replace"} }`);
+}
+
+/** What to use in place of each field of BullMQ's `deduplication`, other than its id. */
+const deduplicationAdvice = {
+  ttl: "to run one item for each period, use { id, delay }; to debounce, use { id, replace: true, delay }",
+  extend: "to debounce, use { id, replace: true, delay }",
+  replace: "use { id, replace: true }",
+  keepLastIfActive: "use { id, replace: true }",
+};
+
+function checkDeduplication(fields: unknown): void {
+  if (!isObject(fields)) return;
+  for (const [name, advice] of Object.entries(deduplicationAdvice))
+    if (fields[name]) throw badRequest(`deduplication.${name} is not supported; ${advice}`);
+  const others = Object.entries(fields).filter(([name]) => !Object.hasOwn(deduplicationAdvice, name));
+  checkOptions("deduplication", Object.fromEntries(others), { known: ["id"] });
 }
 
 function isGiven(value: unknown): boolean {

@@ -42,8 +42,8 @@ export interface QueueCounts {
 
 export const silenceError = "the worker's process ended, or was silent for its ttl";
 
-/** A recovery is up to five operations, and a transaction has 128 at most. */
-const recoveriesMax = 25;
+/** A recovery is up to seven operations, and a transaction has 128 at most. */
+const recoveriesMax = 18;
 
 /** Lists the running items only if some are orphans: each of the others has a leased key below `held/`. */
 export async function listRunning(context: QueueContext, signal?: AbortSignal): Promise<RunningItems> {
@@ -96,7 +96,10 @@ export async function recover(
     const recoveries = orphans.slice(at, at + recoveriesMax).map(({ key, modRevision, running }) => ({
       txn: {
         if: [writtenAt(key, modRevision), isAbsent(layout.workerOf(key))],
-        then: [{ delete: { key } }, ...layout.fail(running, silenceError, clock.now(), "crash")],
+        then: [
+          { delete: { key } },
+          layout.unlessChanged(running.id, modRevision, layout.fail(running, silenceError, clock.now(), "crash")),
+        ],
       },
     }));
     await runtime.txn({ then: recoveries }, { signal });

@@ -4,15 +4,18 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { isObject } from "../../call/response.ts";
+import { checkArguments } from "../../check/arguments.ts";
 import type { KeyClient } from "../../key-client.ts";
 import { textOf } from "../../support/bytes.ts";
-import { formatValue, runCall, runCallSync, withCallName } from "../../support/call-error.ts";
+import { badRequest, formatValue, runCall, runCallSync, withCallName } from "../../support/call-error.ts";
 import { decodeJson } from "../../support/json-value.ts";
 import { prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { Task } from "../../tasks/task.ts";
 import { type AddedItem, Adder } from "./adder.ts";
 import type { Job } from "./attempt.ts";
+import { listChanges } from "./changes.ts";
 import { countKeys } from "./count-keys.ts";
 import { getItem, type QueueItem, removeItem } from "./find.ts";
 import { deadOf, errorOf, isLastAttempt, QueueLayout, uniqueName, writtenAt } from "./layout.ts";
@@ -115,47 +118,96 @@ export interface ManagedQueue<T> extends WorkQueue<T> {
   resume(): Promise<void>;
 }
 
+/** For each asynchronous method, the number of its parameters, and the call that an error suggests. */
+const usages = {
+  add: { count: 2, hasId: false, usage: "client.queue(name).add(value, options)" },
+  addMany: { count: 1, hasId: false, usage: "addMany([{ value, ...options }]), with the options in each item" },
+  get: { count: 1, hasId: true, usage: "get(id)" },
+  remove: { count: 1, hasId: true, usage: "remove(id)" },
+  retry: { count: 1, hasId: true, usage: "retry(id)" },
+  pause: { count: 0, hasId: false, usage: "pause(), which pauses all workers" },
+  resume: { count: 0, hasId: false, usage: "resume()" },
+  counts: { count: 0, hasId: false, usage: "counts()" },
+};
+
 export function workQueue<T>(client: KeyClient, runtime: TaskRuntime, name: string): ManagedQueue<T> {
   const layout = runCallSync("queue", name, () => new QueueLayout(prefixOf("queue", name)));
   const context = { client, runtime, clock: runtime.link.clock, layout };
   const label = `queue(${formatValue(name)})`;
   const adder = new Adder(context);
+  const call = <R>(method: keyof typeof usages, given: readonly unknown[], run: () => Promise<R>): Promise<R> =>
+    runCall(`${label}.${method}`, usages[method].hasId ? given[0] : undefined, () => {
+      checkArguments(given, usages[method].count, usages[method].usage);
+      return run();
+    });
   return {
-    add: (value, options = {}) => runCall(`${label}.add`, undefined, () => adder.add(value, options)),
-    addMany: (items) => runCall(`${label}.addMany`, undefined, () => adder.addMany(items)),
-    get: (id) => runCall(`${label}.get`, id, () => getItem<T>(context, checkId(id))),
-    remove: (id) => runCall(`${label}.remove`, id, () => removeItem(context, checkId(id))),
-    pause: () => runCall(`${label}.pause`, undefined, async () => void (await client.put(layout.paused, ""))),
-    resume: () => runCall(`${label}.resume`, undefined, async () => void (await client.delete(layout.paused))),
-    work: (run, options = {}) => {
-      const settings = runCallSync(`${label}.work`, undefined, () => workSettingsOf(run, options));
+    add: (...given) => call("add", given, () => add(adder, given)),
+    addMany: (...given) => call("addMany", given, () => adder.addMany(given[0])),
+    get: (...given) => call("get", given, () => getItem<T>(context, checkId(given[0]))),
+    remove: (...given) => call("remove", given, () => removeItem(context, checkId(given[0]))),
+    retry: (...given) => call("retry", given, () => retry(context, given[0])),
+    pause: (...given) => call("pause", given, async () => void (await client.put(layout.paused, ""))),
+    resume: (...given) => call("resume", given, async () => void (await client.delete(layout.paused))),
+    counts: (...given) => call("counts", given, () => counts(context)),
+    dead: (...given) => deadItems<T>(context, `${label}.dead`, given),
+    work: (...given) => {
+      const [run, options = {}] = given;
+      const settings = runCallSync(`${label}.work`, undefined, () => {
+        checkWorkArguments(given);
+        return workSettingsOf(run, options);
+      });
       return runtime.start(`${label}.work`, options, (task) => new Worker(context, settings, run).work(task));
     },
-    counts: () => runCall(`${label}.counts`, undefined, () => counts(context)),
-    dead: () => deadItems<T>(context, `${label}.dead`),
-    retry: (id) => runCall(`${label}.retry`, id, () => retry(context, id)),
   };
 }
 
-async function counts(context: QueueContext): Promise<QueueCounts> {
-  const { layout } = context;
-  const { revision, ...running } = await listRunning(context);
-  const count = async (prefix: string): Promise<number> => (await countKeys(context, prefix, { revision })).count;
-  const [waiting, dead] = await Promise.all([count(layout.waiting), count(layout.dead)]);
-  return countsOf({ waiting, dead }, running);
+function add(adder: Adder, given: Parameters<WorkQueue<unknown>["add"]>): Promise<string> {
+  const [value, options = {}, third] = given as readonly [unknown, AddOptions?, unknown?];
+  // Even empty options in the third position show that the second argument is data.
+  if (typeof value === "string" && isObject(options) && isObject(third))
+    throw badRequest(`an item has no name; use ${usages.add.usage}`);
+  return adder.add(value, options);
 }
 
-async function* deadItems<T>(context: QueueContext, call: string): AsyncGenerator<DeadItem<T>, void, void> {
+function checkWorkArguments(given: readonly unknown[]): void {
+  const usage = "client.queue(name).work(run, options)";
+  if (typeof given[0] !== "function" && given.some((each) => typeof each === "function"))
+    throw badRequest(`run has to be the first argument; use ${usage}`);
+  checkArguments(given, 2, usage);
+}
+
+/** A pending change counts as a waiting item. */
+async function counts(context: QueueContext): Promise<QueueCounts> {
+  const { layout } = context;
+  const { revision, held, orphans } = await listRunning(context);
+  const count = async (prefix: string): Promise<number> => (await countKeys(context, prefix, { revision })).count;
+  const [waiting, dead, changes] = await Promise.all([
+    count(layout.waiting),
+    count(layout.dead),
+    listChanges(context, { revision }),
+  ]);
+  const unchanged = orphans.filter(({ running }) => !changes.has(running.id));
+  return countsOf({ waiting: waiting + changes.size, dead }, { held, orphans: unchanged });
+}
+
+async function* deadItems<T>(
+  context: QueueContext,
+  call: string,
+  given: readonly unknown[],
+): AsyncGenerator<DeadItem<T>, void, void> {
   const { client, layout } = context;
   try {
+    checkArguments(given, 0, "dead()");
     const { revision, orphans } = await listRunning(context);
+    const changes = await listChanges(context, { revision });
     const withValue = async (id: string, error: string): Promise<DeadItem<T>[]> => {
       const item = await client.get(layout.items + id, { revision });
       return item === undefined ? [] : [{ id, value: decodeJson<T>(item.value), error }];
     };
     for await (const { key, value } of client.list({ prefix: layout.dead }, { revision }))
       yield* await withValue(textOf(key).slice(layout.dead.length), errorOf(value));
-    for (const { running } of orphans) if (isLastAttempt(running)) yield* await withValue(running.id, silenceError);
+    for (const { running } of orphans)
+      if (isLastAttempt(running) && !changes.has(running.id)) yield* await withValue(running.id, silenceError);
   } catch (cause) {
     throw withCallName(cause, call);
   }

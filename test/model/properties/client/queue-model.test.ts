@@ -13,6 +13,8 @@ import { type Addition, ReferenceQueue, type Rules } from "./queue-reference.ts"
 
 type Step =
   | ({ readonly kind: "add" } & Addition)
+  /** Replaces a running item. */
+  | { readonly kind: "change"; readonly run: number; readonly addition: Addition }
   | { readonly kind: "remove" | "retry"; readonly id: string }
   | { readonly kind: "finish" | "done" | "error" | "permanent" | "stop" | "crash"; readonly choice: number }
   | { readonly kind: "advance"; readonly ms: number }
@@ -29,10 +31,11 @@ const addition = fc.record({
   id,
   delayMs: fc.constantFrom(0, 0, 500, 2_000),
   priority: fc.constantFrom(0, 0, 1, 100, -1, -100),
-  replace: fc.boolean(),
+  mode: fc.constantFrom("id", "replace", "deduplication"),
 });
 const step = fc.oneof(
   { weight: 8, arbitrary: addition },
+  { weight: 4, arbitrary: fc.record({ kind: fc.constant("change" as const), run: fc.nat(11), addition }) },
   { weight: 5, arbitrary: choosing("finish", "finish", "done", "error", "error", "permanent") },
   {
     weight: 4,
@@ -94,12 +97,11 @@ class Comparison {
   async #apply(step: Step): Promise<void> {
     const [queue, reference] = [this.#queue, this.#reference];
     switch (step.kind) {
-      case "add": {
-        const { id, delayMs, priority, replace } = step;
-        const value = ++this.#serial;
-        const added = reference.add(step, value);
-        const results = await queue.addMany([{ value, id, delay: `${delayMs}ms`, priority, replace }]);
-        return void expect(results).to.deep.equal([{ id, added }]);
+      case "add":
+        return await this.#add(step);
+      case "change": {
+        const { id } = this.#runs[step.run % this.#runs.length]?.job ?? step.addition;
+        return await this.#add({ ...step.addition, id, mode: "replace" });
       }
       case "remove":
         return void expect(await queue.remove(step.id)).to.equal(reference.remove(step.id));
@@ -122,6 +124,15 @@ class Comparison {
       case "permanent":
         return await this.#endRun(step.kind, step.choice);
     }
+  }
+
+  async #add(addition: Addition): Promise<void> {
+    const { id, delayMs, priority, mode } = addition;
+    const value = ++this.#serial;
+    const added = this.#reference.add(addition, value);
+    const naming = mode === "deduplication" ? { deduplication: { id } } : { id, replace: mode === "replace" };
+    const results = await this.#queue.addMany([{ value, delay: `${delayMs}ms`, priority, ...naming }]);
+    expect(results).to.deep.equal([{ id, added }]);
   }
 
   async #compare(): Promise<void> {

@@ -20,7 +20,8 @@ export interface Addition {
   readonly id: string;
   readonly delayMs: number;
   readonly priority: number;
-  readonly replace: boolean;
+  /** How the id is given. */
+  readonly mode: "id" | "replace" | "deduplication";
 }
 
 interface Item {
@@ -36,6 +37,10 @@ interface Item {
   isSuspect: boolean;
   /** Whether a stopping worker returns it in this step, so that others may not have seen it yet. */
   isReturning?: boolean;
+  /** Whether it was a change. A busy worker notices a change late, so other items may overtake it. */
+  isChange?: boolean;
+  /** What takes the place of a running item when its attempt ends, in whichever way. */
+  change?: Item;
   worker?: number;
 }
 
@@ -52,11 +57,12 @@ export class ReferenceQueue {
   }
 
   /** Returns whether the item is new. */
-  add({ id, delayMs, priority, replace }: Addition, value: number): boolean {
+  add({ id, delayMs, priority, mode }: Addition, value: number): boolean {
     const state = this.get(id)?.state;
-    const isNew = state === undefined || state === "done";
-    if (isNew || (replace && state === "waiting"))
-      this.#items.set(id, { ...this.#waiting(delayMs), value, attempts: 0, priority });
+    const isNew = state === undefined || state === "done" || (state === "dead" && mode === "deduplication");
+    const item = { ...this.#waiting(delayMs), value, attempts: 0, priority };
+    if (mode === "replace" && state === "running") this.#itemOf(id).change = { ...item, isChange: true };
+    else if (isNew || mode === "replace") this.#items.set(id, item);
     return isNew;
   }
 
@@ -73,10 +79,12 @@ export class ReferenceQueue {
   }
 
   finish(id: string): void {
+    if (this.#applyChange(id)) return;
     Object.assign(this.#itemOf(id), { state: "done", time: this.now + this.#rules.keepMs });
   }
 
   fail(id: string, cause: "error" | "permanent" | "crash"): void {
+    if (this.#applyChange(id)) return;
     const item = this.#itemOf(id);
     const delayMs = this.#rules.backoffMs * 2 ** (item.attempts - 1);
     if (cause === "permanent" || item.attempts === this.#rules.attempts) item.state = "dead";
@@ -84,6 +92,7 @@ export class ReferenceQueue {
   }
 
   giveBack(id: string): void {
+    if (this.#applyChange(id)) return;
     const item = this.#itemOf(id);
     const { time, step, isSuspect, attempts } = item;
     Object.assign(item, this.#waiting(0), { time, step, isSuspect, attempts: attempts - 1, isReturning: true });
@@ -93,9 +102,11 @@ export class ReferenceQueue {
   start(worker: number, id: string, run: { readonly value: unknown; readonly attempt: number }): void {
     const [item, candidates] = [this.#itemOf(id), this.#candidatesOf(worker)];
     expect(candidates, `the items that worker ${worker} may take when it starts ${id}`).to.include(item);
-    const overtaken = candidates.filter((other) => other.isReturning !== true && this.#compare(other, item) < 0);
+    const overtaken = candidates.filter(
+      (other) => other.isReturning !== true && other.isChange !== true && this.#compare(other, item) < 0,
+    );
     expect(overtaken, `the items before ${id}`).to.deep.equal([]);
-    Object.assign(item, { state: "running", worker, attempts: item.attempts + 1 });
+    Object.assign(item, { state: "running", worker, attempts: item.attempts + 1, isChange: false });
     expect(run).to.deep.equal({ value: item.value, attempt: item.attempts });
   }
 
@@ -114,7 +125,15 @@ export class ReferenceQueue {
 
   counts(): Record<"waiting" | "running" | "dead", number> {
     const count = (state: Item["state"]): number => this.#inState(state).length;
-    return { waiting: count("waiting"), running: count("running"), dead: count("dead") };
+    const changes = this.#inState("running").filter(({ change }) => change !== undefined).length;
+    return { waiting: count("waiting") + changes, running: count("running"), dead: count("dead") };
+  }
+
+  /** Returns whether the item had a change. */
+  #applyChange(id: string): boolean {
+    const { change } = this.#itemOf(id);
+    if (change !== undefined) this.#items.set(id, change);
+    return change !== undefined;
   }
 
   #candidatesOf(worker: number): readonly Item[] {

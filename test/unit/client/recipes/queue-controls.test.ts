@@ -100,7 +100,7 @@ describe("the items of a work queue", () => {
     expect(await drained()).to.deep.equal([99, "plain"]);
   });
 
-  it("are debounced by `replace`, which leaves a running or dead one", async () => {
+  it("are debounced by `replace`", async () => {
     const { runs } = stage.hold({ attempts: 1 });
     for (const value of [1, 2, 3]) {
       await stage.queue.add(value, { id: "a", delay: "2s", replace: true });
@@ -108,11 +108,7 @@ describe("the items of a work queue", () => {
     }
     expect(runs).to.have.length(0);
     await stage.cluster.advance("1s");
-    await stage.queue.add(4, { id: "a", replace: true });
-    runs[0]?.fail(new Error("no"));
-    await stage.settle();
-    await stage.queue.add(5, { id: "a", replace: true });
-    expect(await stage.queue.get("a")).to.deep.equal({ state: "dead", value: 3, attempts: 1, error: "no" });
+    expect(runs.map(({ value }) => value)).to.deep.equal([3]);
   });
 
   it("are added in bounded batches, after all are checked", async () => {
