@@ -20,7 +20,15 @@ import { countKeys } from "./count-keys.ts";
 import { getItem, type QueueItem, removeItem } from "./find.ts";
 import { deadOf, errorOf, isLastAttempt, QueueLayout, uniqueName, writtenAt } from "./layout.ts";
 import { type AddOptions, checkId, type WorkOptions, workSettingsOf } from "./options.ts";
-import { countsOf, listRunning, type QueueContext, type QueueCounts, recover, silenceError } from "./orphans.ts";
+import {
+  countsOf,
+  listRunning,
+  type Orphan,
+  type QueueContext,
+  type QueueCounts,
+  recover,
+  silenceError,
+} from "./orphans.ts";
 import { Worker } from "./worker.ts";
 
 export type { AddedItem, QueueCounts, QueueItem };
@@ -181,13 +189,18 @@ async function counts(context: QueueContext): Promise<QueueCounts> {
   const { layout } = context;
   const { revision, held, orphans } = await listRunning(context);
   const count = async (prefix: string): Promise<number> => (await countKeys(context, prefix, { revision })).count;
-  const [waiting, dead, changes] = await Promise.all([
-    count(layout.waiting),
-    count(layout.dead),
-    listChanges(context, { revision }),
-  ]);
-  const unchanged = orphans.filter(({ running }) => !changes.has(running.id));
-  return countsOf({ waiting: waiting + changes.size, dead }, { held, orphans: unchanged });
+  const [waiting, dead, changes] = await Promise.all([count(layout.waiting), count(layout.dead), count(layout.plans)]);
+  return countsOf(
+    { waiting: waiting + changes, dead },
+    { held, orphans: await withoutChange(context, orphans, revision) },
+  );
+}
+
+/** The recovery of an orphan that has a change leaves only the change. */
+async function withoutChange(context: QueueContext, orphans: readonly Orphan[], revision: number): Promise<Orphan[]> {
+  if (orphans.length === 0) return [];
+  const changes = await listChanges(context, { revision });
+  return orphans.filter(({ running }) => !changes.has(running.id));
 }
 
 async function* deadItems<T>(
@@ -199,15 +212,14 @@ async function* deadItems<T>(
   try {
     checkArguments(given, 0, "dead()");
     const { revision, orphans } = await listRunning(context);
-    const changes = await listChanges(context, { revision });
     const withValue = async (id: string, error: string): Promise<DeadItem<T>[]> => {
       const item = await client.get(layout.items + id, { revision });
       return item === undefined ? [] : [{ id, value: decodeJson<T>(item.value), error }];
     };
     for await (const { key, value } of client.list({ prefix: layout.dead }, { revision }))
       yield* await withValue(textOf(key).slice(layout.dead.length), errorOf(value));
-    for (const { running } of orphans)
-      if (isLastAttempt(running) && !changes.has(running.id)) yield* await withValue(running.id, silenceError);
+    for (const { running } of await withoutChange(context, orphans, revision))
+      if (isLastAttempt(running)) yield* await withValue(running.id, silenceError);
   } catch (cause) {
     throw withCallName(cause, call);
   }
