@@ -7,8 +7,16 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import type { RangeOperation } from "../api/transaction.ts";
 import { isObject, parseJson } from "../call/response.ts";
-import { errorOf, isLastAttempt, QueueLayout, type Running, runningOf, waitingOf } from "../recipes/queue/layout.ts";
-import { countsOf, findOrphans, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
+import {
+  errorOf,
+  isLastAttempt,
+  planOf,
+  QueueLayout,
+  type Running,
+  runningOf,
+  waitingOf,
+} from "../recipes/queue/layout.ts";
+import { countsOf, findOrphans, type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
 import { bytesOf, textOf } from "../support/bytes.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
 import { afterPrefix, utf8Of } from "./key-bytes.ts";
@@ -27,12 +35,14 @@ export interface Queue extends Named, Record<keyof QueueCounts | "done" | "worke
   readonly held: readonly RunningRow[];
   /** The items whose worker died in their last attempt. They have no dead key until another worker notices. */
   readonly abandoned: readonly DeadRow[];
-  /** The items whose worker died in an earlier attempt. They have no waiting key until another worker notices. */
-  readonly interrupted: readonly WaitingRow[];
+  /** What waits without a waiting key: the changes of running items, and items whose worker died with attempts left. */
+  readonly unqueued: readonly WaitingRow[];
 }
 
 export interface ItemRow {
   readonly id: string;
+  /** Whether it stands for the value that `replace` gave a running item. */
+  readonly isChange?: boolean | undefined;
   /** `ValueStarts` adds it, unless the item has left the queue by then. */
   readonly value?: ValueStart | undefined;
 }
@@ -72,10 +82,18 @@ export const countMax = 1_000;
 /** Counts as the client's `counts()` does, up to `countMax` keys of each state. */
 export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
   const layout = new QueueLayout(named.prefix);
-  const prefixes = [layout.waiting, layout.dead, layout.done, layout.workers, layout.running, layout.paused];
-  const withValues = [layout.workers, layout.running];
+  const prefixes = [
+    layout.waiting,
+    layout.dead,
+    layout.done,
+    layout.workers,
+    layout.running,
+    layout.plans,
+    layout.paused,
+  ];
+  const withValues = [layout.workers, layout.running, layout.plans];
   const ranges = prefixes.map((prefix) => ({ prefix, limit: countMax + 1, values: withValues.includes(prefix) }));
-  const [waiting = [], dead = [], done = [], workers = [], running = [], paused = []] = await readRanges(
+  const [waiting = [], dead = [], done = [], workers = [], running = [], plans = [], paused = []] = await readRanges(
     reader,
     ranges,
   );
@@ -84,14 +102,17 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
   const isAlive = (key: string): boolean => alive.has(key) || isCut(workers);
   const items = recipeItems(running.slice(0, countMax));
   const found = findOrphans(layout, items, isAlive);
+  const changes = recipeItems(plans.slice(0, countMax)).map((record) => rowOfChange(layout, record));
+  // The recovery of an orphan that has a change leaves only the change.
+  const orphans = found.orphans.filter((orphan) => !changes.some(({ id }) => id === orphan.running.id));
   const counts = countsOf(
-    { waiting: Math.min(waiting.length, countMax), dead: Math.min(dead.length, countMax) },
-    found,
+    { waiting: Math.min(waiting.length, countMax) + changes.length, dead: Math.min(dead.length, countMax) },
+    { held: found.held, orphans },
   );
   return {
     ...named,
     isPaused: paused.some(({ key }) => utf8Of(key) === layout.paused),
-    waiting: { count: counts.waiting, isCut: isCut(waiting) },
+    waiting: { count: counts.waiting, isCut: isCut(waiting) || isCut(plans) },
     running: { count: counts.running, isCut: isCut(running) },
     dead: { count: counts.dead, isCut: isCut(dead) },
     done: { count: Math.min(done.length, countMax), isCut: isCut(done) },
@@ -103,20 +124,25 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
       if (item === undefined || !isAlive(workerKey)) return [];
       return { ...item, holder: holderOf(worker?.value), lease: worker?.lease ?? null };
     }),
-    abandoned: found.orphans
+    abandoned: orphans
       .filter((orphan) => isLastAttempt(orphan.running))
       .map((orphan) => ({ id: orphan.running.id, error: silenceError })),
-    interrupted: found.orphans
-      .filter((orphan) => !isLastAttempt(orphan.running))
-      .map(({ key, running: { id, attempt, priority } }) => ({
-        key,
-        id,
-        attempts: attempt,
-        priority: Number(priority ?? 0),
-        error: silenceError,
-        dueMs: Number.NEGATIVE_INFINITY,
-      })),
+    unqueued: [...changes, ...orphans.filter((orphan) => !isLastAttempt(orphan.running)).map(rowOfOrphan)],
   };
+}
+
+function rowOfOrphan({ key, running: { id, attempt, priority } }: Orphan): WaitingRow {
+  const dueMs = Number.NEGATIVE_INFINITY;
+  return { key, id, attempts: attempt, priority: Number(priority ?? 0), error: silenceError, dueMs };
+}
+
+function rowOfChange(layout: QueueLayout, record: Item): WaitingRow {
+  const key = textOf(record.key);
+  const id = key.slice(layout.plans.length);
+  const plan = planOf(record.value);
+  // A position's name starts with its time.
+  const dueMs = plan?.isDelayed === true ? Number.parseInt(plan.name, 10) : Number.NEGATIVE_INFINITY;
+  return { key, id, attempts: 0, priority: Number(plan?.priority ?? 0), error: undefined, dueMs, isChange: true };
 }
 
 /** The dead items by id. The filter is the start of the id. */
@@ -157,9 +183,14 @@ export async function loadWaiting(
 }
 
 /** An item's value has up to 1 MiB, so it is read only on request. Null if the queue no longer has the item. */
-export async function loadContent(reader: Reader, { prefix }: Named, id: string): Promise<ItemContent | null> {
-  const { items, kept, done } = new QueueLayout(prefix);
-  const [item, keptItem, record] = await readKeys(reader, [items + id, kept + id, done + id]);
+export async function loadContent(
+  reader: Reader,
+  { prefix }: Named,
+  id: string,
+  isChange = false,
+): Promise<ItemContent | null> {
+  const { items, next, kept, done } = new QueueLayout(prefix);
+  const [item, keptItem, record] = await readKeys(reader, [(isChange ? next : items) + id, kept + id, done + id]);
   if (item !== undefined) return { value: item.value };
   if (keptItem === undefined || record === undefined) return null;
   const fields = parseJson(record.value);

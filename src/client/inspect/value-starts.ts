@@ -34,29 +34,32 @@ const batchKeysMax = 100;
 /** Remembers the values of its last call, so a list that is polled transfers only those that have changed. */
 export class ValueStarts {
   readonly #prefix: string;
+  readonly #changePrefix: string;
   readonly #bytesMax: number;
   #known: ReadonlyMap<string, ValueStart> = new Map();
 
   constructor(queue: Named, bytesMax: number, state?: "done") {
     const layout = new QueueLayout(queue.prefix);
     this.#prefix = state === "done" ? layout.kept : layout.items;
+    this.#changePrefix = layout.next;
     this.#bytesMax = bytesMax;
   }
 
-  async addTo<Row extends { readonly id: string }>(
+  async addTo<Row extends { readonly id: string; readonly isChange?: boolean | undefined }>(
     reader: Reader,
     rows: readonly Row[],
   ): Promise<(Row & { readonly value: ValueStart | undefined })[]> {
+    const keyOf = ({ id, isChange }: Row): string => (isChange === true ? this.#changePrefix : this.#prefix) + id;
     const starts = new Map<string, ValueStart>();
     for (let at = 0; at < rows.length; at += batchKeysMax) {
-      const keys = rows.slice(at, at + batchKeysMax).map(({ id }) => this.#prefix + id);
+      const keys = rows.slice(at, at + batchKeysMax).map(keyOf);
       for (const [key, start] of await this.#unchanged(reader, keys)) starts.set(key, start);
       const missing = keys.filter((key) => !starts.has(key));
       for await (const [key, { value, modRevision }] of readItems(reader, missing))
         starts.set(key, { bytes: Uint8Array.from(value.subarray(0, this.#bytesMax)), size: value.length, modRevision });
     }
     this.#known = starts;
-    return rows.map((row) => ({ ...row, value: starts.get(this.#prefix + row.id) }));
+    return rows.map((row) => ({ ...row, value: starts.get(keyOf(row)) }));
   }
 
   async #unchanged({ client, signal }: Reader, keys: readonly string[]): Promise<[string, ValueStart][]> {

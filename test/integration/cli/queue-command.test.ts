@@ -80,6 +80,16 @@ describe("balsa queue", () => {
     expect(await run("show", "all", "x")).to.deep.equal(missing);
   });
 
+  it("lists the change of a running item as waiting, with its own value", async () => {
+    const queue = await queueInEveryState("replaced");
+    await queue.add("newer", { id: "slow", replace: true, at: new Date("2100-01-01"), priority: 2 });
+    expect(linesOf(await run("ls", "replaced", "--prefix", "slow"))).to.deep.equal([
+      `slow state=running attempts=1 host=${hostname()} pid=${process.pid} value="slow"`,
+      'slow state=waiting priority=2 due=2100-01-01T00:00:00.000Z change=true value="newer"',
+    ]);
+    expect((await jsonOf("ls", "--prefix", "replaced"))[0]).to.include(await queue.counts());
+  });
+
   it("retries and removes what it can, and names each item that it skips", async () => {
     const queue = await queueInEveryState("change");
     expect(await run("retry", "change", "--all", "--prefix", "bad/")).to.deep.equal(success("2\n"));

@@ -53,14 +53,16 @@ export async function listItems(reader: Reader, named: Named, flags: Flags): Pro
 }
 
 async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state"], prefix: string): Pages<ListedItem> {
-  /** `first` are the items that `loadQueue` has found by their running key. */
+  /** `first` are the items that `loadQueue` has found without a key of their state. */
   async function* itemsOf<Row extends ItemRow>(
     first: readonly Row[],
     further: Pages<Row> | readonly [],
     detailsOf: (row: Row) => ListedItem["details"],
   ): Pages<ListedItem> {
     const listed = (rows: readonly Row[]): ListedItem[] =>
-      rows.filter(({ id }) => id.startsWith(prefix)).map((row) => ({ id: row.id, state, details: detailsOf(row) }));
+      rows
+        .filter(({ id }) => id.startsWith(prefix))
+        .map((row) => ({ id: row.id, isChange: row.isChange, state, details: detailsOf(row) }));
     for (let at = 0; at < first.length; at += pageSize) yield listed(first.slice(at, at + pageSize));
     const seen = new Set(first.map(({ id }) => id));
     for await (const rows of further) yield listed(rows.filter(({ id }) => !seen.has(id)));
@@ -76,9 +78,9 @@ async function* itemPages(reader: Reader, queue: Queue, state: ListedItem["state
     case "waiting": {
       // Waiting keys are not ordered by id, so the node cannot filter them.
       const pages = pagesOf("", (request) => loadWaiting(reader, queue, request));
-      return yield* itemsOf(queue.interrupted, pages, ({ attempts, priority, dueMs, error }) => {
+      return yield* itemsOf(queue.unqueued, pages, ({ attempts, priority, dueMs, error, isChange }) => {
         const due = dueMs > Date.now() ? new Date(dueMs).toJSON() : undefined;
-        return { attempts, priority, due, error };
+        return { attempts, priority, due, error, change: isChange };
       });
     }
     case "done": {

@@ -20,7 +20,7 @@ import { safeText } from "../io/terminal.ts";
 export interface ListedItem extends ItemRow {
   readonly state: QueueItem<unknown>["state"];
   /** What is known about an item in this state. */
-  readonly details: Readonly<Record<string, string | number | undefined>>;
+  readonly details: Readonly<Record<string, string | number | boolean | undefined>>;
 }
 
 interface RowFormat<Row> {

@@ -13,6 +13,7 @@ import { useLoad } from "./listing.tsx";
 export interface ViewedItem {
   readonly id: string;
   readonly error?: string | undefined;
+  readonly isChange?: boolean | undefined;
 }
 
 export interface ChangeProps {
@@ -95,8 +96,8 @@ export function RetryAllDialog({ queue, filter, retried, onRetried, onChange, on
   );
 }
 
-export function ItemDialog({ queue, id, error, onClose }: ViewedItem & Omit<DialogProps, "onChange">): VNode {
-  const polled = useLoad((reader) => loadContent(reader, queue, id), [], Number.POSITIVE_INFINITY);
+export function ItemDialog({ queue, id, error, isChange, onClose }: ViewedItem & Omit<DialogProps, "onChange">): VNode {
+  const polled = useLoad((reader) => loadContent(reader, queue, id, isChange), [], Number.POSITIVE_INFINITY);
   return (
     <Dialog title="Queue item" onClose={onClose}>
       <div class="stack">

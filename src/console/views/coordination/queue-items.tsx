@@ -184,15 +184,19 @@ export function RunningItems({ queue, onView }: Omit<ItemsProps, "onChange">): V
 
 export function WaitingItems(props: ItemsProps): VNode {
   const paged = useItems(props.queue, loadWaiting);
-  const interrupted = paged.number === 1 ? props.queue.interrupted : [];
+  const unqueued = paged.number === 1 ? props.queue.unqueued : [];
   const { buttons, dialog } = useItemActions(props, paged);
   const columns: Column<WaitingRow>[] = [
     idColumn,
     valueColumn,
-    { header: "Due", cell: ({ dueMs }) => (dueMs > Date.now() ? <Moment atMs={dueMs} /> : "now") },
+    {
+      header: "Due",
+      cell: ({ dueMs, isChange }) =>
+        dueMs > Date.now() ? <Moment atMs={dueMs} /> : isChange ? "after its current run" : "now",
+    },
     { header: "Priority", kind: "number", optional: true, cell: ({ priority }) => priority },
     { header: "Failed attempts", kind: "number", optional: true, cell: ({ attempts }) => attempts },
-    { header: "Actions", kind: "actions", cell: ({ id, error }) => buttons({ id, error }) },
+    { header: "Actions", kind: "actions", cell: ({ id, error, isChange }) => buttons({ id, error, isChange }) },
   ];
   return (
     <>
@@ -201,7 +205,7 @@ export function WaitingItems(props: ItemsProps): VNode {
           <Table
             label="Waiting items"
             columns={columns}
-            rows={[...interrupted.filter(({ id }) => !rows.some((row) => row.id === id)), ...rows]}
+            rows={[...unqueued.filter(({ id }) => !rows.some((row) => row.id === id)), ...rows]}
             keyOf={({ key }) => key}
             empty={empty}
           />

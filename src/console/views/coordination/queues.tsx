@@ -86,14 +86,14 @@ export function QueueList({ isPreview }: ListProps): VNode {
 function useQueue(named: Named): Polled<Queue> {
   const held = useValueStarts(named);
   const abandoned = useValueStarts(named);
-  const interrupted = useValueStarts(named);
+  const unqueued = useValueStarts(named);
   return useLoad(async (reader) => {
     const queue = await loadQueue(reader, named);
     return {
       ...queue,
       held: await held.addTo(reader, queue.held.slice(0, pageSize)),
       abandoned: await abandoned.addTo(reader, queue.abandoned),
-      interrupted: await interrupted.addTo(reader, queue.interrupted),
+      unqueued: await unqueued.addTo(reader, queue.unqueued),
     };
   }, []);
 }

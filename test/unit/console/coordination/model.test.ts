@@ -333,12 +333,30 @@ describe("the console's Coordination view", () => {
       await stage.settle();
       stage.cluster.disconnect(other);
       await stage.cluster.advance("3s");
-      const { interrupted, abandoned } = await loadQueue(reader(), named);
+      const { unqueued, abandoned } = await loadQueue(reader(), named);
       assert.deepEqual(
-        interrupted.map(({ id, attempts, priority }) => ({ id, attempts, priority })),
+        unqueued.map(({ id, attempts, priority }) => ({ id, attempts, priority })),
         [{ id: "a", attempts: 1, priority: 3 }],
       );
       assert.deepEqual(abandoned, []);
+      runs[0]?.finish();
+    });
+
+    it("shows only the change of an item whose worker dies, as the client counts it", async () => {
+      await stage.queue.add(1, { id: "a" });
+      const other = stage.cluster.connect();
+      const { runs } = stage.hold({ attempts: 1, ttl: "1s" }, other);
+      await stage.settle();
+      await stage.queue.add(2, { id: "a", replace: true });
+      stage.cluster.disconnect(other);
+      await stage.cluster.advance("3s");
+      const { waiting, running, dead, abandoned, unqueued } = await loadQueue(reader(), named);
+      assert.deepEqual(
+        { waiting: waiting.count, running: running.count, dead: dead.count },
+        await stage.queue.counts(),
+      );
+      assert.deepEqual([abandoned, unqueued.map(({ id, isChange }) => [id, isChange])], [[], [["a", true]]]);
+      assert.deepEqual(await loadContent(reader(), named, "a", true), { value: bytesOf("2") });
       runs[0]?.finish();
     });
 
