@@ -4,6 +4,7 @@
  */
 
 import type { Compare } from "../client/api/transaction.ts";
+import { checkArguments } from "../client/check/arguments.ts";
 import { checkBytes } from "../client/check/value.ts";
 import { internalsOf } from "../client/internals.ts";
 import { isTooFarAhead, readWithTime, tooFarAhead } from "../client/recipes/schedule/cluster-time.ts";
@@ -34,6 +35,7 @@ export interface RunCoordinator {
  * cron.schedule("0 6 * * *", sendReport, { name: "report", distributed: true });
  */
 export function runCoordinator(client: StoreClient, options?: AdapterOptions): RunCoordinator {
+  checkArguments(arguments, 2, "runCoordinator(client, options)");
   const prefix = prefixOf(client, options, { adapter: "runCoordinator", prefix: "cron/" });
   const link = internalsOf(client).link;
 

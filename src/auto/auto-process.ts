@@ -10,6 +10,7 @@ import { holdProcess, sleep } from "../base/async/timer.ts";
 import { messageOf } from "../base/errors/caught.ts";
 import { type Logger, type LogLine, loggerOf } from "../base/logger.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
+import { warnOfCallback } from "../client/check/arguments.ts";
 import { internalsOf } from "../client/internals.ts";
 import { requireSupportedByRuntime } from "../cluster/host/runtime.ts";
 import { keepDirectoryIf, removeDirectory } from "../cluster/host/temporary-directory.ts";
@@ -177,7 +178,10 @@ export class AutoProcess implements ExitHook {
         return runner.instance?.role ?? "client";
       },
       owner: await runner.ready,
-      close,
+      close() {
+        warnOfCallback(arguments, "await balsa.close()");
+        return close();
+      },
       [Symbol.asyncDispose]: close,
     };
   }

@@ -4,6 +4,7 @@
  * types.
  */
 
+import { checkArguments } from "../client/check/arguments.ts";
 import type { AutoInstance, AutoSetup } from "./options.ts";
 import { completeSetup } from "./setup/complete.ts";
 
@@ -21,6 +22,7 @@ import { completeSetup } from "./setup/complete.ts";
  * process.on("SIGTERM", () => void balsa.close());
  */
 export async function auto(options: AutoSetup): Promise<AutoInstance> {
+  checkArguments(arguments, 1, "await auto(options)");
   const checked = await completeSetup(options, process.env);
   // Imported lazily: it loads an HTTP server that other users of the package do not need.
   const { AutoProcess } = await import("./auto-process.ts");

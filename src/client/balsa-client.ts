@@ -6,6 +6,7 @@
 import { hostname } from "node:os";
 import { scheduler } from "node:timers/promises";
 import type { CallHooks } from "./call/call.ts";
+import { checkArguments } from "./check/arguments.ts";
 import type { ClientOptions } from "./check/client-options.ts";
 import { StoreClient } from "./store-client.ts";
 import type { Holder } from "./support/holder.ts";
@@ -31,6 +32,12 @@ export class BalsaClient extends StoreClient {
     transport: Transport = new NodeTransport({}, { ...options?.tls, secret: options?.secret }),
     hooks: CallHooks = {},
   ) {
+    const hasTransport = typeof arguments[1]?.request === "function";
+    checkArguments(
+      arguments,
+      hasTransport || arguments[1] === undefined ? 3 : 1,
+      "new BalsaClient({ endpoints, token, … })",
+    );
     super(options, transport, hooks, { holder: thisProcess(), nextIteration: () => scheduler.yield() });
   }
 }

@@ -4,6 +4,7 @@
  * types are those of `index.ts`.
  */
 
+import { checkArguments } from "./check/arguments.ts";
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
 import { StoreClient } from "./store-client.ts";
 import { OptionError } from "./support/call-error.ts";
@@ -16,6 +17,7 @@ export { textOf } from "./support/bytes.ts";
 export class BalsaClient extends StoreClient {
   /** Throws a RangeError with the code `BAD_REQUEST` for an invalid endpoint list, URL or timeout. */
   constructor(options: ClientOptions) {
+    checkArguments(arguments, 1, "new BalsaClient({ endpoints, token, … })");
     checkClientOptions(options);
     if (options.tls !== undefined)
       throw new OptionError("tls works in Node.js only: here, the platform decides which CAs are trusted");

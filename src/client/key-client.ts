@@ -23,6 +23,7 @@ import type { Call, WriteOptions } from "./call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, jsonBody, storeRevisionOf } from "./call/cluster-link.ts";
 import { type KeyRange, levelPairs, queryOf, type ReadOptions, rangePairs } from "./call/range.ts";
 import { errorOf, type JsonObject, revisionIn } from "./call/response.ts";
+import { checkArguments } from "./check/arguments.ts";
 import {
   checkDeleteOptions,
   checkDeleteRangeOptions,
@@ -65,6 +66,7 @@ export class KeyClient {
    * const bytes = (await client.get("greeting"))?.value;
    */
   async get(key: KeyLike, options: ReadOptions = {}): Promise<KeyValue | undefined> {
+    checkArguments(arguments, 2, "get(key, options)");
     return await runCall("get", key, async () => {
       checkKey(key);
       checkReadOptions("get", options);
@@ -86,6 +88,7 @@ export class KeyClient {
    * const greeting = await client.getText("greeting");
    */
   async getText(key: KeyLike, options: ReadOptions = {}): Promise<string | undefined> {
+    checkArguments(arguments, 2, "getText(key, options)");
     const found = await this.get(key, options);
     try {
       return found === undefined ? undefined : textOf(found.value);
@@ -101,6 +104,7 @@ export class KeyClient {
    * const settings = await client.getJson<{ theme: string }>("settings");
    */
   async getJson<T = unknown>(key: KeyLike, options: ReadOptions = {}): Promise<T | undefined> {
+    checkArguments(arguments, 2, "getJson(key, options)");
     return await runCall("getJson", key, async () => {
       const found = await this.get(key, options);
       return found && decodeJson<T>(found.value);
@@ -113,8 +117,9 @@ export class KeyClient {
    * @example
    * const version = (await client.getItem("greeting"))?.version;
    */
-  getItem(key: KeyLike, options: ReadOptions = {}): Promise<Item | undefined> {
-    return getItem(this.#link, key, options);
+  async getItem(key: KeyLike, options: ReadOptions = {}): Promise<Item | undefined> {
+    checkArguments(arguments, 2, "getItem(key, options)");
+    return await getItem(this.#link, key, options);
   }
 
   /**
@@ -124,6 +129,7 @@ export class KeyClient {
    * await client.put("greeting", "hello", { ttl: "30s", condition: "absent" });
    */
   async put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
+    checkArguments(arguments, 3, "put(key, value, { ttl, condition, … })");
     return await runCall("put", key, async () => {
       checkKey(key);
       checkBytes("the value", value);
@@ -142,6 +148,7 @@ export class KeyClient {
    * await client.putJson("settings", { theme: "dark" });
    */
   async putJson(key: KeyLike, value: unknown, options: PutOptions = {}): Promise<PutResult> {
+    checkArguments(arguments, 3, "putJson(key, value, { ttl, condition, … })");
     return await runCall("putJson", key, () => this.put(key, encodeJson(value), options));
   }
 
@@ -152,8 +159,9 @@ export class KeyClient {
    * @example
    * await client.update<string[]>("admins", (admins = []) => [...admins, "ada"]);
    */
-  update<T>(key: KeyLike, change: Changer<T>, options: UpdateOptions = {}): Promise<T> {
-    return this.#updates.update(key, change, options);
+  async update<T>(key: KeyLike, change: Changer<T>, options: UpdateOptions = {}): Promise<T> {
+    checkArguments(arguments, 3, "update(key, change, options)");
+    return await this.#updates.update(key, change, options);
   }
 
   /**
@@ -164,6 +172,7 @@ export class KeyClient {
    * const attempts = await client.increment("logins/ada", 1, { ttl: "15m" });
    */
   async increment(key: KeyLike, by = 1, options: PutOptions = {}): Promise<number> {
+    checkArguments(arguments, 3, "increment(key, by, options)");
     return await runCall("increment", key, async () => {
       checkKey(key);
       if (!Number.isSafeInteger(by)) throw badRequest(`by is ${formatValue(by)}, and has to be a safe integer`);
@@ -181,6 +190,7 @@ export class KeyClient {
    * const { deleted } = await client.delete("greeting");
    */
   async delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
+    checkArguments(arguments, 2, "delete(key, options)");
     return await runCall("delete", key, async () => {
       checkKey(key);
       checkDeleteOptions(options);
@@ -197,6 +207,7 @@ export class KeyClient {
    * await client.putAll({ "users/1": "Ada", "users/2": "Grace" });
    */
   async putAll(pairs: Readonly<Record<string, string>>, options: WriteOptions = {}): Promise<{ revision: number }> {
+    checkArguments(arguments, 2, "putAll({ key: value, … }, options)");
     return await runCall("putAll", undefined, async () => {
       checkPairs(pairs);
       checkPutAllOptions(options);
@@ -214,6 +225,7 @@ export class KeyClient {
    * const { deleted } = await client.deleteRange({ prefix: "users/" });
    */
   async deleteRange(range: KeyRange, options: WriteOptions = {}): Promise<DeleteResult> {
+    checkArguments(arguments, 2, "deleteRange(range, options)");
     return await runCall("deleteRange", range, async () => {
       checkRange("deleteRange", range, { deletes: true });
       checkDeleteRangeOptions(options);
@@ -230,6 +242,7 @@ export class KeyClient {
    * for await (const item of client.list({ prefix: "users/" })) console.log(textOf(item.value));
    */
   list(range: KeyRange, options: ListOptions = {}): AsyncGenerator<Item, void, void> {
+    checkArguments(arguments, 2, "list(range, options)");
     return this.#listings.stream(range, options, { call: "list", values: true, parse: itemOf });
   }
 
@@ -240,6 +253,7 @@ export class KeyClient {
    * for await (const { key } of client.keys({ prefix: "users/" })) console.log(textOf(key));
    */
   keys(range: KeyRange, options: ListOptions = {}): AsyncGenerator<KeyHead, void, void> {
+    checkArguments(arguments, 2, "keys(range, options)");
     return this.#listings.stream(range, options, { call: "keys", values: false, parse: headOf });
   }
 
@@ -249,8 +263,9 @@ export class KeyClient {
    * @example
    * const { items, cursor } = await client.listPage({ prefix: "users/" }, { limit: 100 });
    */
-  listPage(range: KeyRange, options: PageOptions = {}): Promise<Page<Item>> {
-    return this.#listings.page(range, options, { call: "listPage", values: true, parse: itemOf });
+  async listPage(range: KeyRange, options: PageOptions = {}): Promise<Page<Item>> {
+    checkArguments(arguments, 2, "listPage(range, options)");
+    return await this.#listings.page(range, options, { call: "listPage", values: true, parse: itemOf });
   }
 
   /**
@@ -259,8 +274,9 @@ export class KeyClient {
    * @example
    * const { items, cursor } = await client.keysPage({ prefix: "users/" }, { limit: 100 });
    */
-  keysPage(range: KeyRange, options: PageOptions = {}): Promise<Page<KeyHead>> {
-    return this.#listings.page(range, options, { call: "keysPage", values: false, parse: headOf });
+  async keysPage(range: KeyRange, options: PageOptions = {}): Promise<Page<KeyHead>> {
+    checkArguments(arguments, 2, "keysPage(range, options)");
+    return await this.#listings.page(range, options, { call: "keysPage", values: false, parse: headOf });
   }
 
   /**
@@ -271,6 +287,7 @@ export class KeyClient {
    * const { succeeded } = await client.txn({ if: [isNew], then: [{ put: { key: "a", value: "1" } }] });
    */
   async txn(transaction: Transaction, options: TransactionOptions = {}): Promise<TransactionResult> {
+    checkArguments(arguments, 2, "txn({ if, then, else }, options)");
     return await runCall("txn", undefined, async () => {
       checkTransaction(transaction);
       checkTransactionOptions(options);
@@ -287,6 +304,7 @@ export class KeyClient {
    * const result = await client.txnJson('{"then":[{"put":{"key":"a","value":"1"}}]}');
    */
   async txnJson(transaction: string, options: WriteOptions = {}): Promise<JsonObject> {
+    checkArguments(arguments, 2, "txnJson(text, options)");
     return await runCall("txnJson", undefined, async () => {
       checkBytes("the transaction", transaction);
       checkTransactionOptions(options);
@@ -301,6 +319,7 @@ export class KeyClient {
    * await client.compact(client.revision);
    */
   async compact(revision: number, options: WriteOptions = {}): Promise<{ compactedRevision: number }> {
+    checkArguments(arguments, 2, "compact(revision, options)");
     return await runCall("compact", revision, async () => {
       checkRevision(revision);
       checkWriteOptions("compact", options);
@@ -328,6 +347,7 @@ export class KeyClient {
     options?: WatchOptions,
   ): AsyncGenerator<Change, void, void> & Partial<Pick<Watch, "started">>;
   watch(watched: Watched, options: WatchOptions = {}): Watch {
+    checkArguments(arguments, 2, "watch({ key } or range, options)");
     return watch(this.#link, watched, options);
   }
 

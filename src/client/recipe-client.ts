@@ -4,6 +4,7 @@
  */
 
 import type { ClusterLink } from "./call/cluster-link.ts";
+import { checkArguments } from "./check/arguments.ts";
 import type { ElectionOptions, QueueOptions } from "./check/call-options.ts";
 import { setInternalsOf } from "./internals.ts";
 import { KeyClient } from "./key-client.ts";
@@ -12,7 +13,7 @@ import { Publisher } from "./recipes/channel/publisher.ts";
 import { Deletions } from "./recipes/deletions.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Followed, follow } from "./recipes/follow.ts";
-import { type Lock, lock } from "./recipes/lock.ts";
+import { type Lock, type LockedRun, lock, runLocked } from "./recipes/lock.ts";
 import { type ManagedQueue, type WorkQueue, workQueue } from "./recipes/queue/work-queue.ts";
 import { discover, register } from "./recipes/registry.ts";
 import { type ScheduledTurn, type ScheduleOptions, schedule } from "./recipes/schedule/schedule.ts";
@@ -44,6 +45,7 @@ export class RecipeClient extends KeyClient {
    * if (flags.get("new-checkout") === true) console.log("enabled");
    */
   async follow<T = unknown>(prefix: string): Promise<Followed<T>> {
+    checkArguments(arguments, 1, "follow(prefix)");
     return await runCall("follow", prefix, () => follow<T>(this.#tasks, prefix));
   }
 
@@ -55,6 +57,7 @@ export class RecipeClient extends KeyClient {
    * const task = client.singleton("mailer", ({ signal }) => sendMailUntil(signal));
    */
   singleton(name: string, run: (turn: Turn) => unknown, options: TaskOptions = {}): Task {
+    checkArguments(arguments, 3, "singleton(name, run, options)");
     return singleton(this.#tasks, name, run, options);
   }
 
@@ -66,6 +69,7 @@ export class RecipeClient extends KeyClient {
    * const task = client.schedule("report", "0 6 * * *", ({ tick }) => sendReport(tick), { timezone: "Europe/Berlin" });
    */
   schedule(name: string, cron: string, run: (turn: ScheduledTurn) => unknown, options: ScheduleOptions = {}): Task {
+    checkArguments(arguments, 4, "schedule(name, cron, run, options)");
     return schedule(this.#tasks, name, cron, run, options);
   }
 
@@ -76,6 +80,7 @@ export class RecipeClient extends KeyClient {
    * const task = await client.register("api", { url: "http://10.0.0.1:3000" });
    */
   async register(service: string, value: unknown, options: TaskOptions = {}): Promise<Task> {
+    checkArguments(arguments, 3, "register(service, value, options)");
     return await runCall("register", service, () => register(this.#tasks, service, value, options));
   }
 
@@ -86,6 +91,7 @@ export class RecipeClient extends KeyClient {
    * const instances = await client.discover<{ url: string }>("api");
    */
   async discover<T = unknown>(service: string): Promise<Followed<T>> {
+    checkArguments(arguments, 1, "discover(service)");
     return await runCall("discover", service, () => discover<T>(this.#tasks, service));
   }
 
@@ -98,6 +104,7 @@ export class RecipeClient extends KeyClient {
   queue<T = unknown, Call extends true = true>(name: string): Widened<Call, WorkQueue<T>, ManagedQueue<T>>;
   queue<T = unknown, Call extends true = true>(name: string): Widened<Call, WorkQueue<T>, ManagedQueue<T>>;
   queue<T>(name: string): ManagedQueue<T> {
+    checkArguments(arguments, 1, "queue(name), and pass options to add or work");
     return workQueue<T>(this, this.#tasks, name);
   }
 
@@ -108,17 +115,43 @@ export class RecipeClient extends KeyClient {
    * await client.channel<string>("news").subscribe((text) => console.log(text));
    */
   channel<T = unknown>(name: string): Channel<T> {
+    checkArguments(arguments, 1, "channel(name)");
     return channel<T>(this.#channels, name);
   }
 
+  /**
+   * Holds a lock while `run` runs, and resolves with its result. If the lock is lost meanwhile, `lock.lost` fires, and
+   * the call fails with that code once `run` has returned.
+   *
+   * @example
+   * await client.lock("nightly-report", ({ lost }) => sendMailUntil(lost));
+   */
+  lock<Run extends LockedRun>(name: string, run: Run & QueueOptions): Promise<Awaited<ReturnType<Run>>>;
+  /**
+   * Like `lock(name, run)`, with options.
+   *
+   * @example
+   * await client.lock("nightly-report", { waitMs: 5_000 }, ({ lost }) => sendMailUntil(lost));
+   */
+  lock<Run extends LockedRun>(
+    name: string,
+    options: QueueOptions | undefined,
+    run: Run,
+  ): Promise<Awaited<ReturnType<Run>>>;
   /**
    * Acquires a lock. Waiters get it in order of arrival.
    *
    * @example
    * await using lock = await client.lock("nightly-report", { waitMs: 5_000 });
    */
-  async lock(name: string, options: QueueOptions = {}): Promise<Lock> {
-    return await lock(this.#queues, name, options);
+  lock<_Run extends LockedRun>(name: string, options?: QueueOptions): Promise<Lock>;
+  // An override or double of the last signature alone has to compile. So all have the same type parameter, which
+  // TypeScript ignores when it compares overloads, and the second parameter always fits `QueueOptions`.
+  async lock(name: string, options: QueueOptions | LockedRun = {}, run?: LockedRun): Promise<unknown> {
+    const hasBoth = typeof options !== "function" && typeof run === "function";
+    checkArguments(arguments, hasBoth ? 3 : 2, "lock(name, options), lock(name, run) or lock(name, options, run)");
+    if (typeof options === "function") return await runLocked(this.#queues, name, {}, options);
+    return await (hasBoth ? runLocked(this.#queues, name, options, run) : lock(this.#queues, name, options));
   }
 
   /**
@@ -128,6 +161,7 @@ export class RecipeClient extends KeyClient {
    * await using leadership = await client.elect("scheduler", { value: "10.0.0.1:9000" });
    */
   async elect(name: string, options: ElectionOptions = {}): Promise<Leadership> {
+    checkArguments(arguments, 2, "elect(name, options)");
     return await elect(this.#queues, name, options);
   }
 
@@ -138,6 +172,7 @@ export class RecipeClient extends KeyClient {
    * const leader = await client.leaderOf("scheduler");
    */
   async leaderOf(name: string): Promise<Leader | undefined> {
+    checkArguments(arguments, 1, "leaderOf(name)");
     return await runCall("leaderOf", name, () => leaderOf(this, name));
   }
 }

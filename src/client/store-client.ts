@@ -15,6 +15,7 @@ import type { Caller } from "./call/caller.ts";
 import { ClusterLink, expectJson, jsonBody, type Platform } from "./call/cluster-link.ts";
 import { createCaller } from "./call/member-follower.ts";
 import { type JsonObject, successOf } from "./call/response.ts";
+import { checkArguments, warnOfCallback } from "./check/arguments.ts";
 import { checkCallOptions, checkSnapshotOptions } from "./check/call-options.ts";
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
 import { checkName } from "./check/value.ts";
@@ -84,6 +85,7 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
    * const html = await client.cache("pages").getText("index.html");
    */
   cache(group: string): CachedValues {
+    checkArguments(arguments, 1, "cache(group)");
     checkName("the group", group);
     return new CachedValues(this.#link, group);
   }
@@ -95,6 +97,7 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
    * await pipeline(await client.snapshot(), createWriteStream("balsa.backup"));
    */
   async snapshot(options: SnapshotOptions = {}): Promise<Snapshot> {
+    checkArguments(arguments, 1, "snapshot(options)");
     return await runCall("snapshot", undefined, async () => {
       checkSnapshotOptions(options);
       return await openSnapshot(this.#link, options);
@@ -108,6 +111,7 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
    * for (const endpoint of client.endpoints) console.log(await client.status(endpoint));
    */
   async status(endpoint: URL, options: CallOptions = {}): Promise<JsonObject> {
+    checkArguments(arguments, 2, "status(endpoint, options)");
     checkCallOptions("status", options);
     const { signal, timeoutMs } = options;
     const call = { method: "GET", path: "/status", retryPolicy: read, signal, timeoutMs } as const;
@@ -121,6 +125,7 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
    * client.close();
    */
   close(): void {
+    warnOfCallback(arguments, "client.close()");
     this.#caller.close();
   }
 

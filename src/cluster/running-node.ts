@@ -17,6 +17,7 @@ import { LostDataError, StartError } from "../base/errors/balsa-error.ts";
 import { loggerOf } from "../base/logger.ts";
 import { etcdTlsOf } from "../base/tls/mode.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
+import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import { type DataDirectory, type NodeOrigin, newIncarnation } from "../storage/directory/data-directory.ts";
 import { actorSpecsOf, type NodeConfig } from "./actor-configs.ts";
 import { joinOrReclaim } from "./heal/lost-member.ts";
@@ -210,12 +211,13 @@ export class RunningNode implements BalsaNode {
     this.ready().then(end, end);
   }
 
-  ready(): Promise<void> {
+  async ready(): Promise<void> {
+    checkArguments(arguments, 0, "await node.ready()");
     // Concurrent callers share one poll: the CLI, scheduled backups and the resync.
     this.#readiness ??= this.#untilReady().finally(() => {
       this.#readiness = null;
     });
-    return this.#readiness;
+    return await this.#readiness;
   }
 
   async #untilReady(): Promise<void> {
@@ -230,11 +232,13 @@ export class RunningNode implements BalsaNode {
   }
 
   close(): Promise<void> {
+    warnOfCallback(arguments, "await node.close()");
     this.#closing ??= this.#close();
     return this.#closing;
   }
 
   async crash(actor?: ActorName): Promise<void> {
+    checkArguments(arguments, 1, "crash(actor)");
     if (actor !== undefined) checkActor(actor);
     if (this.#closing === null && actor !== undefined) this.#threads.crash(actor);
     else this.#fail(new Error(`${this.id} was crashed on purpose`));
@@ -242,12 +246,14 @@ export class RunningNode implements BalsaNode {
   }
 
   async stall(actor: ActorName, milliseconds: number): Promise<void> {
+    checkArguments(arguments, 2, "stall(actor, milliseconds)");
     checkActor(actor);
     checkDuration(milliseconds);
     await this.#threads.stall(actor, milliseconds).catch(() => undefined);
   }
 
   async setCuts(cuts: LinkCuts): Promise<void> {
+    checkArguments(arguments, 1, "setCuts(cuts)");
     checkCuts(cuts);
     // A stopped node has no links.
     if (this.#closing === null) await this.#threads.setCuts(cuts);

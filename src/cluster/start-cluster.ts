@@ -9,6 +9,7 @@ import { sleep } from "../base/async/timer.ts";
 import { BalsaError, StartError } from "../base/errors/balsa-error.ts";
 import { isErrorCode } from "../base/errors/codes.ts";
 import type { BalsaClient } from "../client/balsa-client.ts";
+import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import { makeLocalClient, newLocalToken } from "./host/local-access.ts";
 import type { FindPort } from "./host/local-transport.ts";
 import { removeDirectory, temporaryDirectory } from "./host/temporary-directory.ts";
@@ -36,6 +37,7 @@ const memberChangeMsMax = 60_000;
  * await cluster.close();
  */
 export async function startCluster(options: ClusterOptions = {}): Promise<Cluster> {
+  checkArguments(arguments, 1, "await startCluster(options)");
   checkClusterOptions(options);
   const { nodes: count = 3, log, signal, ...shared } = options;
   if (!(Number.isInteger(count) && count >= 1 && count <= 9)) {
@@ -111,6 +113,7 @@ class RunningCluster implements Cluster {
   }
 
   node(id: string): BalsaNode {
+    checkArguments(arguments, 1, "node(id)");
     checkId(id);
     const node = this.#nodes.get(id);
     if (node === undefined)
@@ -119,6 +122,7 @@ class RunningCluster implements Cluster {
   }
 
   async leader(): Promise<RunningNode> {
+    checkArguments(arguments, 0, "leader()");
     const deadlineMs = performance.now() + leaderWaitMsMax;
     while (performance.now() < deadlineMs) {
       this.#closed.signal.throwIfAborted();
@@ -132,6 +136,7 @@ class RunningCluster implements Cluster {
   }
 
   async add(): Promise<BalsaNode> {
+    checkArguments(arguments, 0, "add()");
     const id = `n${++this.#added}`;
     const member = this.#running.find((node) => node.standing.role === "leader") ?? this.#running[0] ?? this.nodes[0];
     const begin: StartOptions["begin"] =
@@ -144,6 +149,7 @@ class RunningCluster implements Cluster {
   }
 
   async remove(id: string): Promise<void> {
+    checkArguments(arguments, 1, "remove(id)");
     const node = this.node(id);
     await this.#requestChange("/remove", { id });
     this.#nodes.delete(id);
@@ -152,10 +158,12 @@ class RunningCluster implements Cluster {
   }
 
   async transfer(id: string): Promise<void> {
+    checkArguments(arguments, 1, "transfer(id)");
     await this.#requestChange("/cluster/transfer", { to: this.node(id).id });
   }
 
   async restart(id: string): Promise<BalsaNode> {
+    checkArguments(arguments, 1, "restart(id)");
     const before = this.node(id);
     await before.close();
     const { httpUrl, raftAddr, etcdUrl } = before;
@@ -171,17 +179,20 @@ class RunningCluster implements Cluster {
   }
 
   async cut(link: { readonly from: string; readonly to: string }): Promise<void> {
+    checkArguments(arguments, 1, "cut({ from, to })");
     checkLink(link);
     this.#links.cut(this.node(link.from).id, this.node(link.to).id);
     await this.#applyLinks();
   }
 
   async heal(): Promise<void> {
+    checkArguments(arguments, 0, "heal()");
     this.#links.heal();
     await this.#applyLinks();
   }
 
   close(): Promise<void> {
+    warnOfCallback(arguments, "await cluster.close()");
     this.#closing ??= this.#close();
     return this.#closing;
   }

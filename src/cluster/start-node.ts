@@ -3,6 +3,7 @@
  * Starts one node for a program or the CLI. This file's declarations are published, so they use no internal types.
  */
 
+import { checkArguments } from "../client/check/arguments.ts";
 import { checkNodeOptions } from "./options/check-options.ts";
 import { flagSyntax } from "./options/option-names.ts";
 import type { BalsaNode, NodeOptions, StartOptions } from "./options/options.ts";
@@ -20,6 +21,7 @@ import { singleNodeEnvironment, startNodeIn } from "./start-node-in.ts";
  * await node.close();
  */
 export async function startNode(options: StartOptions = {}): Promise<BalsaNode> {
+  checkArguments(arguments, 1, "await startNode(options)");
   checkNodeOptions(options);
   const node = await startNodeIn(singleNodeEnvironment, options);
   if (options.signal !== undefined) node.closeOn(options.signal);

@@ -8,6 +8,7 @@
 import { types } from "node:util";
 import { parseDurationMs } from "../base/json/duration.ts";
 import { BalsaClient, type ClientOptions } from "../client/balsa-client.ts";
+import { checkArguments, warnOfCallback } from "../client/check/arguments.ts";
 import { checkOptions, namesOf } from "../client/check/options.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { memoryAddress } from "./config.ts";
@@ -87,6 +88,7 @@ const connectOptions = namesOf<ConnectOptions>({
  * await cluster.close();
  */
 export async function memoryCluster(options: MemoryClusterOptions = {}): Promise<MemoryCluster> {
+  checkArguments(arguments, 1, "memoryCluster({ now })");
   if (types.isDate(options)) throw badRequest("memoryCluster takes its time as { now }");
   checkOptions("memoryCluster", options, { known: clusterOptions, critical: clusterOptions });
   const { now = new Date() } = options;
@@ -118,6 +120,7 @@ class RunningCluster implements MemoryCluster {
   }
 
   connect(options: ConnectOptions = {}): BalsaClient {
+    checkArguments(arguments, 1, "connect(options)");
     this.#assertOpen();
     checkOptions("connect", options, { known: connectOptions, critical: connectOptions });
     const known = Object.entries(options).filter(([name]) => connectOptions.includes(name));
@@ -128,14 +131,17 @@ class RunningCluster implements MemoryCluster {
   }
 
   disconnect(client: BalsaClient): void {
+    checkArguments(arguments, 1, "disconnect(client)");
     this.#transportOf(client).disconnect();
   }
 
   reconnect(client: BalsaClient): void {
+    checkArguments(arguments, 1, "reconnect(client)");
     this.#transportOf(client).reconnect();
   }
 
   async advance(duration: string | number): Promise<void> {
+    checkArguments(arguments, 1, 'advance("30s")');
     this.#assertOpen();
     const ms = typeof duration === "string" ? parseDurationMs(duration) : duration;
     if (ms === undefined || !Number.isSafeInteger(ms) || ms < 0)
@@ -150,6 +156,7 @@ class RunningCluster implements MemoryCluster {
   }
 
   close(): Promise<void> {
+    warnOfCallback(arguments, "await close()");
     this.#closing ??= this.#close();
     return this.#closing;
   }

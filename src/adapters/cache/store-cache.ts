@@ -13,7 +13,9 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { DeleteOptions, PutOptions } from "../../client/api/put.ts";
 import type { BalsaClient, DeleteResult, PutResult } from "../../client/balsa-client.ts";
 import type { CallOptions } from "../../client/call/call.ts";
+import { checkArguments, warnOfCallback } from "../../client/check/arguments.ts";
 import { checkCallOptions } from "../../client/check/call-options.ts";
+import { checkOptions, namesOf } from "../../client/check/options.ts";
 import { checkKey } from "../../client/check/value.ts";
 import { clockOf } from "../../client/internals.ts";
 import { bytesOf, type KeyLike } from "../../client/support/bytes.ts";
@@ -43,6 +45,13 @@ export interface StoreCacheCounts {
   readonly bytes: number;
 }
 
+const optionNames = namesOf<StoreCacheOptions<unknown>>({
+  client: true,
+  prefix: true,
+  bytesMax: true,
+  ttlMs: true,
+  parse: true,
+});
 const bytesMaxDefault = 64 * 1024 * 1024;
 const ttlMsDefault = 60_000;
 /** The watch leaves a partitioned or stalled node after this long, which bounds how stale a value can be. */
@@ -75,6 +84,8 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
   #isWatching = false;
 
   constructor(options: StoreCacheOptions<Value>) {
+    checkArguments(arguments, 1, "new StoreCache({ client, prefix, … })");
+    checkOptions("StoreCache", options, { known: optionNames });
     this.#options = options;
     this.#prefix = bytesOf(options.prefix);
     const { bytesMax = bytesMaxDefault, ttlMs = ttlMsDefault } = options;
@@ -101,6 +112,8 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
    * const user = await cache.get("ada");
    */
   async get(key: KeyLike, options: CallOptions = {}): Promise<Value | undefined> {
+    checkArguments(arguments, 2, "get(key, options)");
+    if (arguments.length > 1) checkCallOptions("get", options);
     const { signal, timeoutMs } = options;
     signal?.throwIfAborted();
     const cacheKey = cacheKeyOf(key);
@@ -110,7 +123,6 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
       return cached.value?.value;
     }
     checkKey(key);
-    checkCallOptions("get", options);
     // After a cancellation, the load continues for other callers.
     const loading = this.#cache.load(cacheKey, () => this.#load(key), timeoutMs);
     return (await unlessAborted(loading, signal)).value?.value;
@@ -123,6 +135,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
    * await cache.put("ada", JSON.stringify({ name: "Ada" }));
    */
   async put(key: KeyLike, value: KeyLike, options: PutOptions = {}): Promise<PutResult> {
+    checkArguments(arguments, 3, "put(key, value, { ttl, condition, … })");
     return await this.#write(key, (fullKey) => this.#options.client.put(fullKey, value, options));
   }
 
@@ -133,6 +146,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
    * await cache.delete("ada");
    */
   async delete(key: KeyLike, options: DeleteOptions = {}): Promise<DeleteResult> {
+    checkArguments(arguments, 2, "delete(key, options)");
     return await this.#write(key, (fullKey) => this.#options.client.delete(fullKey, options));
   }
 
@@ -143,6 +157,7 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
    * cache.close();
    */
   close(): void {
+    warnOfCallback(arguments, "cache.close()");
     this.#cancellation.abort();
     this.#setWatching(false);
   }

@@ -7,6 +7,7 @@ import { toPlainDuration } from "../../base/json/duration.ts";
 import { type CallOptions, idempotent, type WriteOptions } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cluster-link.ts";
 import { errorOf, isObject, type JsonObject } from "../call/response.ts";
+import { checkArguments } from "../check/arguments.ts";
 import { checkCallOptions, checkWriteOptions } from "../check/call-options.ts";
 import { checkKey, checkName } from "../check/value.ts";
 import { cachePath, jsonField, type KeyLike, textOf } from "../support/bytes.ts";
@@ -66,6 +67,7 @@ export class CachedValues {
    * const bytes = await client.cache("images").get("logo.png");
    */
   async get(key: KeyLike, options: CallOptions = {}): Promise<Uint8Array | undefined> {
+    checkArguments(arguments, 2, "get(key, options)");
     return (await this.#get("cache.get", key, options))?.value;
   }
 
@@ -77,6 +79,7 @@ export class CachedValues {
    * console.log(logo?.contentType); // image/png
    */
   async getWithType(key: KeyLike, options: CallOptions = {}): Promise<TypedValue | undefined> {
+    checkArguments(arguments, 2, "getWithType(key, options)");
     return await this.#get("cache.getWithType", key, options);
   }
 
@@ -97,6 +100,7 @@ export class CachedValues {
    * const html = await client.cache("pages").getText("index.html");
    */
   async getText(key: KeyLike, options: CallOptions = {}): Promise<string | undefined> {
+    checkArguments(arguments, 2, "getText(key, options)");
     const value = await this.get(key, options);
     try {
       return value && textOf(value);
@@ -112,6 +116,7 @@ export class CachedValues {
    * await client.cache("pages").forget("index.html");
    */
   async forget(key: KeyLike, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, 2, "forget(key, options)");
     await runCall("cache.forget", key, async () => {
       checkKey(key);
       checkCallOptions("cache.forget", options);
@@ -137,6 +142,7 @@ export class Caches {
    * for (const group of await client.caches.list()) console.log(group.name);
    */
   async list(options: CallOptions = {}): Promise<readonly CacheGroupStatus[]> {
+    checkArguments(arguments, 1, "caches.list(options)");
     return await runCall("caches.list", undefined, async () => {
       checkCallOptions("caches.list", options);
       return arrayIn(expectJson(await this.#link.get("/cache", options)), "groups").map(statusOf);
@@ -150,6 +156,7 @@ export class Caches {
    * const group = await client.caches.get("users");
    */
   async get(name: string, options: CallOptions = {}): Promise<CacheGroupStatus> {
+    checkArguments(arguments, 2, "caches.get(name, options)");
     return await runCall("caches.get", name, async () => {
       checkCallOptions("caches.get", options);
       return statusOf(expectJson(await this.#link.get(groupPath(name), options)));
@@ -163,6 +170,7 @@ export class Caches {
    * await client.caches.put("users", { source: { store: { prefix: "users/" } }, ttl: "5m" });
    */
   async put(name: string, group: CacheGroupOptions, options: WriteOptions = {}): Promise<void> {
+    checkArguments(arguments, 3, "caches.put(name, group, options)");
     await runCall("caches.put", name, async () => {
       const body = jsonBody(groupToWire(group));
       checkWriteOptions("caches.put", options);
@@ -178,6 +186,7 @@ export class Caches {
    * await client.caches.delete("users");
    */
   async delete(name: string, options: WriteOptions = {}): Promise<void> {
+    checkArguments(arguments, 2, "caches.delete(name, options)");
     await runCall("caches.delete", name, async () => {
       checkWriteOptions("caches.delete", options);
       expectStatus(await this.#link.write({ method: "DELETE", path: groupPath(name) }, options), 204);

@@ -9,6 +9,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { ErrorCode } from "../../base/errors/codes.ts";
 import type { CallOptions } from "../call/call.ts";
+import { warnOfCallback } from "../check/arguments.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { withoutCall } from "../support/call-error.ts";
 
@@ -96,6 +97,7 @@ export class HeldLease implements AsyncDisposable {
    * await lease.release();
    */
   async release(): Promise<void> {
+    warnOfCallback(arguments, "await lease.release()");
     if (this.#ended) return;
     this.#end();
     this.#lost.retire();

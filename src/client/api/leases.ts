@@ -8,6 +8,7 @@ import { type ClusterLink, expectJson, expectStatus, jsonBody } from "../call/cl
 import type { KnownCluster } from "../call/known-cluster.ts";
 import type { ReadOptions } from "../call/range.ts";
 import { isObject, type JsonObject } from "../call/response.ts";
+import { checkArguments } from "../check/arguments.ts";
 import { checkCallOptions, checkReadOptions, checkWriteOptions } from "../check/call-options.ts";
 import { checkName, ttlMsOf } from "../check/value.ts";
 import { bytesOf, requiredBytesIn } from "../support/bytes.ts";
@@ -39,6 +40,7 @@ export class Leases {
    * await client.put("workers/a", "up", { lease: lease.id });
    */
   async grant(ttl: number | string, options: WriteOptions = {}): Promise<GrantedLease> {
+    checkArguments(arguments, 2, "leases.grant(ttl, options)");
     return grantedOf(expectJson(await this.#grant(ttl, options), 201));
   }
 
@@ -57,6 +59,7 @@ export class Leases {
    * await client.leases.keepAlive(lease.id);
    */
   async keepAlive(id: string, options: CallOptions = {}): Promise<GrantedLease> {
+    checkArguments(arguments, 2, "leases.keepAlive(id, options)");
     return await this.#keepAlive(id, options);
   }
 
@@ -76,6 +79,7 @@ export class Leases {
    * const { remainingMs, keys } = await client.leases.get(lease.id);
    */
   async get(id: string, options: ReadOptions = {}): Promise<Lease> {
+    checkArguments(arguments, 2, "leases.get(id, options)");
     return await runCall("leases.get", id, async () => {
       checkReadOptions("leases.get", options);
       return leaseOf(expectJson(await this.#link.read(pathOf(id), [], options)));
@@ -89,6 +93,7 @@ export class Leases {
    * for await (const lease of client.leases.list()) console.log(lease.id, lease.remainingMs);
    */
   async *list(options: ReadOptions = {}): AsyncGenerator<Lease, void, void> {
+    checkArguments(arguments, 1, "leases.list(options)");
     let cursor: unknown;
     let cluster: KnownCluster | undefined;
     do {
@@ -111,6 +116,7 @@ export class Leases {
    * await client.leases.revoke(lease.id);
    */
   async revoke(id: string, options: WriteOptions = {}): Promise<void> {
+    checkArguments(arguments, 2, "leases.revoke(id, options)");
     await this.#revoke(id, options);
   }
 
@@ -130,6 +136,7 @@ export class Leases {
    * await lease.release();
    */
   async hold(ttl: number | string, options: HoldOptions = {}): Promise<HeldLease> {
+    checkArguments(arguments, 2, "leases.hold(ttl, options)");
     const sentAtMs = this.#link.clock.monotonic();
     const response = await this.#grant(ttl, options);
     const { id } = grantedOf(expectJson(response, 201));

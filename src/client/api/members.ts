@@ -4,6 +4,7 @@
  */
 
 import type { JsonObject } from "../call/response.ts";
+import { checkArguments } from "../check/arguments.ts";
 import { checkName } from "../check/value.ts";
 import { runCall } from "../support/call-error.ts";
 
@@ -63,6 +64,7 @@ export class Members {
    * for (const member of await client.members.list()) console.log(member.id, member.role);
    */
   async list(): Promise<readonly ListedMember[]> {
+    checkArguments(arguments, 0, "members.list()");
     return await runCall("members.list", undefined, async () => {
       const { members } = await this.#send("GET", "/cluster/members");
       return Array.isArray(members) ? members.map(listedMemberOf) : [];
@@ -76,6 +78,7 @@ export class Members {
    * console.log(await client.members.endpoints());
    */
   async endpoints(): Promise<readonly string[]> {
+    checkArguments(arguments, 0, "members.endpoints()");
     return await runCall("members.endpoints", undefined, async () => {
       const { endpoints } = await this.#send("GET", "/cluster/endpoints");
       return Array.isArray(endpoints) ? endpoints.map(textOf) : [];
@@ -90,6 +93,7 @@ export class Members {
    * await client.members.add({ id: "n4", httpAddr: "10.0.0.4:8091", raftAddr: "10.0.0.4:9091" });
    */
   async add(member: NewMember): Promise<Member> {
+    checkArguments(arguments, 1, "members.add({ id, httpAddr, raftAddr, role })");
     return await runCall("members.add", member?.id, async () =>
       memberOf(await this.#send("POST", "/cluster/members", { ...member })),
     );
@@ -102,6 +106,7 @@ export class Members {
    * await client.members.remove("n4");
    */
   async remove(id: string): Promise<void> {
+    checkArguments(arguments, 1, "members.remove(id)");
     await runCall("members.remove", id, async () => await this.#send("DELETE", pathOf(id)));
   }
 
@@ -112,6 +117,7 @@ export class Members {
    * await client.members.promote("n4");
    */
   async promote(id: string): Promise<Member> {
+    checkArguments(arguments, 1, "members.promote(id)");
     return await runCall("members.promote", id, async () =>
       memberOf(await this.#send("POST", `${pathOf(id)}/promote`)),
     );
@@ -124,6 +130,7 @@ export class Members {
    * await client.members.update("n4", { httpAddr: "10.0.0.5:8091", raftAddr: "10.0.0.5:9091" });
    */
   async update(id: string, addresses: MemberAddresses): Promise<Member> {
+    checkArguments(arguments, 2, "members.update(id, { httpAddr, raftAddr })");
     return await runCall("members.update", id, async () =>
       memberOf(await this.#send("PATCH", pathOf(id), { ...addresses })),
     );
@@ -136,6 +143,7 @@ export class Members {
    * await client.members.transfer("n2");
    */
   async transfer(id: string): Promise<void> {
+    checkArguments(arguments, 1, "members.transfer(id)");
     await runCall("members.transfer", id, async () => {
       checkName("the id", id);
       await this.#send("POST", "/cluster/transfer", { to: id });

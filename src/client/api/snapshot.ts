@@ -6,6 +6,7 @@
 import { type ClusterLink, storeRevisionOf } from "../call/cluster-link.ts";
 import { interruptedError } from "../call/failures.ts";
 import type { ReadOptions } from "../call/range.ts";
+import { warnOfCallback } from "../check/arguments.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";
 
 export interface SnapshotOptions extends Omit<ReadOptions, "revision"> {
@@ -34,7 +35,10 @@ export async function openSnapshot(link: ClusterLink, options: SnapshotOptions):
   const response = await link.open("/snapshot", options.tokens === true ? ["tokens=true"] : [], options);
   return {
     revision: storeRevisionOf(response),
-    close: () => response.close(),
+    close() {
+      warnOfCallback(arguments, "snapshot.close()");
+      response.close();
+    },
     [Symbol.asyncIterator]: () => chunksOf(response, options.signal),
   };
 }

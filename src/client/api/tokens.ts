@@ -5,6 +5,7 @@
 
 import { toPlainDuration } from "../../base/json/duration.ts";
 import type { JsonObject } from "../call/response.ts";
+import { checkArguments } from "../check/arguments.ts";
 import { checkName } from "../check/value.ts";
 import { runCall } from "../support/call-error.ts";
 import type { SendRequest } from "./members.ts";
@@ -60,6 +61,7 @@ export class Tokens {
    * const { token } = await client.tokens.create("app", { read: ["app/"], write: ["app/"], ttl: "90d" });
    */
   async create(name: string, permissions: TokenRights): Promise<TokenInfo & { readonly token: string }> {
+    checkArguments(arguments, 2, "tokens.create(name, { read, write, ttl, … })");
     return await runCall("tokens.create", name, async () => {
       const body = { name, ...permissions, ttl: toPlainDuration(permissions?.ttl) };
       const fields = await this.#send("POST", "/token", body);
@@ -74,6 +76,7 @@ export class Tokens {
    * for (const { name, expiresAt } of await client.tokens.list()) console.log(name, expiresAt);
    */
   async list(): Promise<readonly TokenInfo[]> {
+    checkArguments(arguments, 0, "tokens.list()");
     return await runCall("tokens.list", undefined, async () => {
       const { tokens } = await this.#send("GET", "/token");
       return Array.isArray(tokens) ? tokens.map(tokenOf) : [];
@@ -87,6 +90,7 @@ export class Tokens {
    * const { name, write, expiresAt } = await client.tokens.whoami();
    */
   async whoami(): Promise<Identity> {
+    checkArguments(arguments, 0, "tokens.whoami()");
     return await runCall("tokens.whoami", undefined, async () => {
       const fields = await this.#send("GET", "/whoami");
       return {
@@ -105,6 +109,7 @@ export class Tokens {
    * await client.tokens.revoke("app");
    */
   async revoke(name: string): Promise<void> {
+    checkArguments(arguments, 1, "tokens.revoke(name)");
     await runCall("tokens.revoke", name, async () => {
       checkName("the name", name);
       await this.#send("DELETE", `/token/${encodeURIComponent(name)}`);

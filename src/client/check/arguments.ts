@@ -55,12 +55,13 @@ function isEvent([first]: readonly unknown[]): boolean {
 }
 
 /**
- * Whether a correct program may pass these arguments without meaning to: `Array.from` adds an index to the element,
- * and `then` passes a result to a function without parameters.
+ * Whether a correct program may pass these arguments without meaning to. `then` passes a result to a function without
+ * parameters. `Array.from` and an iterator's `map` add an index to the element, and a stream's `map` adds `{ signal }`.
  */
 function mayBeIncidental(all: readonly unknown[], count: number): boolean {
-  if (all.length !== count + 1) return false;
-  const extra = all[count];
-  if (count === 0) return typeof extra !== "function" && !isPlain(extra);
-  return count === 1 && Number.isSafeInteger(extra) && Number(extra) >= 0;
+  const [first, second] = all;
+  if (all.length === 1) return typeof first !== "function" && !isPlain(first);
+  if (all.length > 2 || (count === 0 && first !== undefined)) return false;
+  if (isPlain(second)) return Object.keys(second).join() === "signal";
+  return Number.isSafeInteger(second) && Number(second) >= 0;
 }

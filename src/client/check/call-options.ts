@@ -76,6 +76,8 @@ export interface QueueOptions {
    * empty.
    */
   readonly waitMs?: number | undefined;
+  /** Limits the whole call, or with `waitMs` each request. The client's `timeoutMs` does not limit the wait. */
+  readonly timeoutMs?: number | undefined;
 }
 
 export interface ElectionOptions extends QueueOptions {
@@ -103,7 +105,7 @@ const transaction = namesOf<TransactionOptions>({
   ...{ signal: true, timeoutMs: true, idempotencyKey: true },
   ...{ level: true, maxAgeMs: true, minRevision: true },
 });
-const queue = namesOf<QueueOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true });
+const queue = namesOf<QueueOptions>({ signal: true, ttl: true, ttlMs: true, waitMs: true, timeoutMs: true });
 
 const revisionHint = "use condition: { modRevision }";
 const absentHint = 'use condition: "absent"';
@@ -282,6 +284,7 @@ export function checkReadOptions(what: string, options: ReadOptions): void {
 
 export function checkSnapshotOptions(options: SnapshotOptions): void {
   checkOptions("snapshot", options, { known: snapshot });
+  checkFlag("tokens", options.tokens);
   checkReadValues(options);
 }
 
@@ -325,6 +328,7 @@ export function checkWatchOptions(options: WatchOptions): void {
   const { since, patienceMs, maxAgeMs } = options;
   if (since !== undefined && !/^\d{1,16}(\.\d{1,10})?$/.test(String(since)))
     throw badRequest(`since is ${formatValue(since)}, and takes a revision, or the id of a change`);
+  checkFlag("previous", options.previous);
   checkDuration("patienceMs", patienceMs);
   checkWholeNumber("maxAgeMs", maxAgeMs);
 }
@@ -334,7 +338,13 @@ export function checkQueueOptions(what: "lock" | "elect", options: ElectionOptio
   checkOptions(what, options, { known });
   ttlMsOfOptions(options);
   checkDuration("waitMs", options.waitMs);
+  checkDuration("timeoutMs", options.timeoutMs);
   if (options.value !== undefined && options.value !== null) checkBytes("value", options.value);
+}
+
+/** Only `true` turns a flag on, so a value such as 1 or "true" would be ignored. */
+function checkFlag(name: string, value: unknown): void {
+  if (value && value !== true) throw badRequest(`${name} is ${formatValue(value)}, and takes true or false`);
 }
 
 /** A negative time is accepted as 0: it is what remains of a deadline that has passed. */

@@ -5,7 +5,7 @@
  */
 
 import { nearest } from "../../base/errors/nearest.ts";
-import { badRequest, formatValue } from "../support/call-error.ts";
+import { badRequest, classOf, formatValue } from "../support/call-error.ts";
 import { warnOnce } from "../support/warn.ts";
 
 export interface OptionNames {
@@ -18,6 +18,9 @@ export interface OptionNames {
   readonly spread?: { readonly fields: readonly string[]; readonly beside: string };
 }
 
+/** Objects that are a second key, the value of an option or a missing `await`, and never the options themselves. */
+const valueClasses = new Set(["Array", "Uint8Array", "Date", "AbortSignal", "Promise"]);
+
 /** Lists an interface's property names. The compiler rejects a table with a missing or extra name. */
 export function namesOf<Options>(names: Record<keyof Required<Options>, true>): readonly string[] {
   return Object.keys(names);
@@ -26,11 +29,13 @@ export function namesOf<Options>(names: Record<keyof Required<Options>, true>): 
 /** `what` names the owner of the options in messages: a call, or one of its arguments. */
 export function checkOptions(what: string, options: unknown, names: OptionNames): void {
   if (options === undefined) return;
-  if (typeof options !== "object" || options === null || Array.isArray(options)) {
+  if (typeof options !== "object" || options === null || isValue(options)) {
     // A read tolerates a number, such as the index that `Array.map` passes. For a write it may be meant as a condition.
     if (names.critical === undefined && typeof options === "number")
       return warnOnce(`the options of ${what} are a number, and have to be an object`);
-    throw badRequest(`the options of ${what} are ${formatValue(options)}, and have to be an object`);
+    const hint =
+      typeof options === "function" ? "; no call takes a Node-style callback" : ` with ${names.known.join(", ")}`;
+    throw badRequest(`the options of ${what} are ${formatValue(options)}, and have to be an object${hint}`);
   }
   const { spread } = names;
   const ignored = spread !== undefined && Reflect.get(options, spread.beside) !== undefined ? spread.fields : [];
@@ -38,6 +43,11 @@ export function checkOptions(what: string, options: unknown, names: OptionNames)
     if (value !== undefined && !names.known.includes(name) && !ignored.includes(name)) onUnknown(what, name, names);
   }
   checkSignal(options);
+}
+
+function isValue(options: object): boolean {
+  // The first test spares ordinary options the slower second.
+  return options.constructor !== Object && valueClasses.has(classOf(options));
 }
 
 function onUnknown(what: string, name: string, { known, critical = [], rejected = {} }: OptionNames): void {

@@ -6,6 +6,7 @@
 import type { Item } from "../api/item.ts";
 import type { Compare } from "../api/transaction.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
+import { checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkQueueOptions, type ElectionOptions } from "../check/call-options.ts";
 import type { KeyLike } from "../support/bytes.ts";
 import { runCall } from "../support/call-error.ts";
@@ -68,6 +69,7 @@ export class Leadership implements AsyncDisposable {
    * await leadership.proclaim("10.0.0.2:9000");
    */
   async proclaim(value: KeyLike): Promise<void> {
+    checkArguments(arguments, 1, "proclaim(value)");
     const options = { condition: { modRevision: this.#modRevision } };
     this.#modRevision = await runCall("proclaim", this.name, () =>
       putQueueKey(this.#link, this.#held.queueKey, value, options),
@@ -81,6 +83,7 @@ export class Leadership implements AsyncDisposable {
    * await leadership.resign();
    */
   async resign(): Promise<void> {
+    warnOfCallback(arguments, "await leadership.resign()");
     await this.#held.release();
   }
 

@@ -8,6 +8,7 @@ import type { Clock } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { isTransient } from "../call/call.ts";
+import { checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkBytes } from "../check/value.ts";
 import { bindContext } from "../support/async-context.ts";
 import { badRequest, formatValue } from "../support/call-error.ts";
@@ -133,6 +134,7 @@ export class FollowedMap<T> implements Followed<T> {
   }
 
   onChange(listener: (key: string, value: T | undefined) => void): () => void {
+    checkArguments(arguments, 1, "onChange(listener)");
     checkFunction("the listener", listener);
     const unsubscribe = this.onChangeInBackground(listener);
     const hold = this.#clock.setTimer(Number.POSITIVE_INFINITY, () => undefined);
@@ -160,6 +162,7 @@ export class FollowedMap<T> implements Followed<T> {
   }
 
   close(): void {
+    warnOfCallback(arguments, "close()");
     this.#changeListeners.clear();
     this.#connectionListeners.clear();
     this.#closing.abort();

@@ -35,7 +35,7 @@ export async function putQueueKey(
   link: ClusterLink,
   { key, lease, cluster }: Omit<QueueKey, "fence">,
   value: KeyLike,
-  options: Pick<PutOptions, "condition" | "signal">,
+  options: Pick<PutOptions, "condition" | "signal" | "timeoutMs">,
 ): Promise<number> {
   checkKey(key);
   checkBytes("the value", value);

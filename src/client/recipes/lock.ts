@@ -3,9 +3,11 @@
  * Distributed locks: one holder at a time as far as leases can guarantee it, and a fencing revision for the rest.
  */
 
+import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Compare } from "../api/transaction.ts";
+import { warnOfCallback } from "../check/arguments.ts";
 import { checkQueueOptions, type QueueOptions } from "../check/call-options.ts";
-import { runCall } from "../support/call-error.ts";
+import { badRequest, runCall, withCallName, withoutCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
 import { type QueueContext, queuePrefixOf, waitInQueue } from "./wait-queue.ts";
 
@@ -60,6 +62,7 @@ export class Lock implements AsyncDisposable {
    * await lock.release();
    */
   async release(): Promise<void> {
+    warnOfCallback(arguments, "await lock.release()");
     await this.#held.release();
   }
 
@@ -75,4 +78,29 @@ export async function lock(context: QueueContext, name: string, options: QueueOp
     checkQueueOptions("lock", options);
     return new Lock(name, await waitInQueue(context, { prefix, value: context.link.holderTag }, options));
   });
+}
+
+export type LockedRun = (lock: Lock) => unknown;
+
+/** Holds the lock while `run` runs. What `run` throws is passed on unchanged. */
+export async function runLocked(
+  context: QueueContext,
+  name: string,
+  options: QueueOptions,
+  run: LockedRun,
+): Promise<unknown> {
+  if (run.length > 1) {
+    const why = "run takes one parameter, and is no callback; use await lock(name, async (lock) => { … })";
+    throw withCallName(badRequest(why), "lock", name);
+  }
+  const held = await lock(context, name, options);
+  try {
+    const result = await run(held);
+    if (!held.lost.aborted) return result;
+    const reason: BalsaError = held.lost.reason;
+    const why = `run has returned, but the lock was lost before: ${withoutCall(reason)}`;
+    throw withCallName(new BalsaError(reason.code, why, "unknown"), "lock", name);
+  } finally {
+    await held.release();
+  }
 }

@@ -5,13 +5,17 @@
  */
 
 import { joinSignals } from "../../base/async/abort.ts";
-import { holdProcess } from "../../base/async/timer.ts";
+import type { Clock } from "../../base/async/clock.ts";
+import { holdProcess, sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
+import type { HeldLease } from "../api/held-lease.ts";
 import type { Item, KeyHead } from "../api/item.ts";
 import type { Leases } from "../api/leases.ts";
 import type { Page } from "../api/listing.ts";
 import { positionOf } from "../api/watch-position.ts";
+import type { CallOptions } from "../call/call.ts";
+import { timeoutMsMax } from "../call/caller.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import type { KeyRange } from "../call/range.ts";
 import type { PageOptions, QueueOptions } from "../check/call-options.ts";
@@ -44,6 +48,8 @@ interface Entry {
 }
 
 const ttlMsDefault = 10_000;
+/** How long a failed call with its own `timeoutMs` waits for the deletion of its key. */
+const leaveMsMax = 1_000;
 /** Only this many waiters watch the whole queue, so the cost of a release does not grow with the queue's length. */
 const watchersMax = 8;
 
@@ -63,27 +69,63 @@ export async function waitInQueue(
 ): Promise<HeldKey> {
   const { client, link, deletions } = context;
   const { clock } = link;
-  const deadlineMs = clock.monotonic() + (options.waitMs ?? Number.POSITIVE_INFINITY);
-  const lease = await client.leases.hold(ttlMsOfOptions(options) ?? ttlMsDefault, { signal: options.signal });
-  // Unless the lease is lost already, the current cluster granted it.
-  const own = { prefix, key: `${prefix}${lease.id}${suffix}`, lease, cluster: link.cluster };
-  const cancellation = joinSignals([lease.lost, options.signal]);
+  const { deadlineMs, callMs, timeoutMs } = timesOf(options, clock.monotonic());
+  const timeout = new AbortController();
+  const onTimeout = (): void =>
+    timeout.abort(new BalsaError("TIMEOUT", `still waiting after ${callMs} ms`, "not-applied"));
+  const timer = callMs === undefined ? undefined : clock.setTimer(callMs, onTimeout);
+  const call = joinSignals([options.signal, timeout.signal]);
+  let lease: HeldLease | undefined;
+  let cancellation = call;
   try {
+    lease = await client.leases.hold(ttlMsOfOptions(options) ?? ttlMsDefault, { signal: call.signal, timeoutMs });
+    // Unless the lease is lost already, the current cluster granted it.
+    const own = { prefix, key: `${prefix}${lease.id}${suffix}`, lease, cluster: link.cluster };
+    cancellation = joinSignals([lease.lost, call.signal]);
     const { signal } = cancellation;
-    const queueKey = { ...own, fence: await putQueueKey(link, own, value, { condition: "absent", signal }) };
+    const queueKey = { ...own, fence: await putQueueKey(link, own, value, { condition: "absent", signal, timeoutMs }) };
     for (;;) {
-      const place = await findPlace(client, queueKey, signal);
+      const place = await findPlace(client, queueKey, { signal, timeoutMs });
       lease.lost.throwIfAborted();
       const firstAt = await advance(context, queueKey, place, { deadlineMs, signal });
       lease.lost.throwIfAborted();
       if (firstAt !== undefined) return new HeldKey(link, deletions, queueKey, firstAt);
     }
   } catch (cause) {
-    await lease.release();
+    if (lease !== undefined) await leave(lease, clock, timeoutMs === undefined ? undefined : leaveMsMax);
     throw cause;
   } finally {
+    timer?.cancel();
     cancellation.release();
+    call.release();
   }
+}
+
+interface Times {
+  /** When the wait for the keys ahead ends. A request in flight still finishes. */
+  readonly deadlineMs: number;
+  /** The limit of the whole call, which also cancels its requests. */
+  readonly callMs?: number | undefined;
+  /** The limit of each request. Default: the client's. */
+  readonly timeoutMs?: number;
+}
+
+function timesOf({ waitMs, timeoutMs }: QueueOptions, nowMs: number): Times {
+  // A `timeoutMs` that leaves no time for a request acts like a `waitMs` of 0.
+  if (typeof timeoutMs !== "number" || timeoutMs < 1)
+    return { deadlineMs: nowMs + (waitMs ?? timeoutMs ?? Number.POSITIVE_INFINITY) };
+  return {
+    deadlineMs: nowMs + (waitMs ?? Number.POSITIVE_INFINITY),
+    callMs: typeof waitMs === "number" ? undefined : Math.ceil(timeoutMs),
+    timeoutMs: Math.min(timeoutMs, timeoutMsMax),
+  };
+}
+
+/** Revokes the lease, which deletes its key. After `waitMs`, that continues in the background. */
+async function leave(lease: HeldLease, clock: Clock, waitMs: number | undefined): Promise<void> {
+  if (waitMs === undefined) return await lease.release();
+  const released = new AbortController();
+  await Promise.race([lease.release().finally(() => released.abort()), sleep(waitMs, released.signal, { clock })]);
 }
 
 /** A key's place in its queue at one revision. Keys that are created later are behind it. */
@@ -97,11 +139,11 @@ interface Place {
 async function findPlace(
   client: RecipeClient,
   { prefix, key, fence, lease }: QueueKey,
-  signal: AbortSignal,
+  limits: CallOptions,
 ): Promise<Place> {
   const ahead: KeyHead[] = [];
   let hasOwnKey = false;
-  let page = await client.keysPage({ prefix }, { signal });
+  let page = await client.keysPage({ prefix }, limits);
   const { revision } = page;
   for (;;) {
     for (const head of page.items) {
@@ -109,7 +151,7 @@ async function findPlace(
       if (head.createRevision < fence) ahead.push(head);
     }
     if (page.cursor === undefined) break;
-    page = await client.keysPage({ prefix }, { cursor: page.cursor, signal });
+    page = await client.keysPage({ prefix }, { ...limits, cursor: page.cursor });
   }
   if (!hasOwnKey) throw new BalsaError("LEASE_NOT_FOUND", `the key ${key} and lease ${lease.id} no longer exist`);
   ahead.sort((one, other) => other.createRevision - one.createRevision);

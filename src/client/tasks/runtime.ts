@@ -9,6 +9,7 @@ import type { Item } from "../api/item.ts";
 import type { Transaction, TransactionResult } from "../api/transaction.ts";
 import type { Call } from "../call/call.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
+import { warnOfCallback } from "../check/arguments.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import { abortError } from "./abort-error.ts";
 import { Mirror, type MirrorListener } from "./mirror.ts";
@@ -46,7 +47,12 @@ export class TaskRuntime {
     const task = new TaskContext(label, options, this.link.clock, this.#pacer);
     this.#tasks.add(task);
     void task.start(attempt).then(() => this.#tasks.delete(task));
-    return { stop: () => task.stop() };
+    return {
+      stop() {
+        warnOfCallback(arguments, "await task.stop()");
+        return task.stop();
+      },
+    };
   }
 
   /** Stops all tasks, and rejects new ones. Before the client closes, this spares other processes the wait for its leases. */

@@ -7,10 +7,7 @@ import { BalsaClient } from "balsa/client";
 
 const client = new BalsaClient({ endpoints: ["127.0.0.1:8091", "127.0.0.1:8092", "127.0.0.1:8093"] });
 
-const lock = await client.lock("jobs/nightly");
-try {
+await client.lock("jobs/nightly", { waitMs: 5_000 }, async (lock) => {
   await client.txn({ if: [lock.held], then: [{ put: { key: "jobs/nightly/done", value: "1" } }] });
-} finally {
-  await lock.release();
-}
+});
 client.close();

@@ -19,7 +19,7 @@ import { MemoryTransport } from "../../../src/testing/memory-transport.ts";
 
 /** `delay` breaks the connection, and holds the request until `deliverDelayed`. `outage` disconnects the process. */
 type Fault = "lose response" | "delay" | "outage";
-type Options = Pick<ClientOptions, "repeatWrites">;
+type Options = Pick<ClientOptions, "timeoutMs" | "repeatWrites">;
 
 export class SimulatedProcess implements Transport {
   readonly protocols: readonly string[] = ["http:"];

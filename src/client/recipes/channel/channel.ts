@@ -3,6 +3,7 @@
  * Publish and subscribe. A channel is one key: its puts carry the messages, and its history is their order.
  */
 
+import { checkArguments } from "../../check/arguments.ts";
 import { checkOptions } from "../../check/options.ts";
 import { formatValue, runCall } from "../../support/call-error.ts";
 import { encodeJson } from "../../support/json-value.ts";
@@ -53,14 +54,19 @@ export function channel<T>({ runtime, publisher }: ChannelContext, name: string)
   const key = channelKeyOf(prefixOf("channel", name));
   const label = `channel(${formatValue(name)})`;
   return {
-    publish: (value) => runCall(`${label}.publish`, undefined, () => publisher.publish(key, encodeJson(value))),
-    subscribe: (listener, options = {}) =>
-      runCall(`${label}.subscribe`, undefined, async () => {
+    async publish(value) {
+      checkArguments(arguments, 1, "channel(name).publish(value)");
+      await runCall(`${label}.publish`, undefined, () => publisher.publish(key, encodeJson(value)));
+    },
+    async subscribe(listener, options = {}) {
+      checkArguments(arguments, 2, "channel(name).subscribe(listener, options)");
+      return await runCall(`${label}.subscribe`, undefined, async () => {
         checkSubscribe(listener, options);
         const { onGap = () => warnOfGap(label) } = options;
         const receiver = await Receiver.open(runtime, key, { onMessage: (value) => listener(value as T), onGap });
         return runtime.start(label, options, (task) => receiver.run(task));
-      }),
+      });
+    },
   };
 }
 

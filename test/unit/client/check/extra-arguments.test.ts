@@ -3,6 +3,7 @@
  * Which arguments beyond a function's parameters are rejected, get a warning, or do no harm.
  */
 
+import { Readable } from "node:stream";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { BalsaError } from "../../../../src/base/errors/balsa-error.ts";
@@ -47,12 +48,14 @@ describe("extra arguments", () => {
     expect(await warningsDuring(() => [call("SIGUSR2", 12), call(new Event("abort"))])).to.deep.equal([]);
   });
 
-  it("only warns of what Array.from and then may have passed", async () => {
+  it("only warns of what Array.from, then and a stream may have passed", async () => {
     const warnings = await warningsDuring(async () => {
       Array.from(["a", "b"], withParameters(1, "first(value)"));
       await Promise.resolve("id").then(withParameters(0, "second()"));
+      await Readable.from(["a"]).forEach(withParameters(1, "third(value)"));
+      Array.from({ length: 1 }, withParameters(0, "fourth()"));
     });
-    expect(warnings).to.have.length(2);
+    expect(warnings).to.have.length(4);
     expect(warnings[0]).to.contain("argument 2 is one too many; use first(value)");
     expect(warnings[1]).to.contain("argument 1 is one too many; use second()");
   });

@@ -260,3 +260,137 @@ describe("an election", () => {
     expect(rejected).to.be.instanceOf(BalsaError).and.include({ code: "PRECONDITION_FAILED", outcome: "not-applied" });
   });
 });
+
+describe("a lock with a function", () => {
+  useNode();
+
+  it("is held while the function runs, and resolves with its result", async () => {
+    const holders: string[][] = [];
+    const fence: number = await client.lock("a", async (lock) => {
+      holders.push(await keys(), [lock.key]);
+      return lock.fence;
+    });
+    expect(fence).to.be.above(0);
+    expect(holders[0]).to.deep.equal(holders[1]);
+    const ttlMs: number = await client.lock("a", { ttl: "3s" }, async () => {
+      return (await operator.leases.get((await leases())[0] ?? "")).ttlMs;
+    });
+    expect(ttlMs).to.equal(3_000);
+    expect(await client.lock("a", undefined, (lock) => lock.name)).to.equal("a");
+    expect([await keys(), await leases()]).to.deep.equal([[], []]);
+  });
+
+  it("is released when the function throws, and passes that error on unchanged", async () => {
+    const error = new BalsaError("KEY_NOT_FOUND", "of the program");
+    const run = (): never => {
+      throw error;
+    };
+    expect(await client.lock("a", run).catch((cause: unknown) => cause)).to.equal(error);
+    expect([await keys(), await leases()]).to.deep.equal([[], []]);
+  });
+
+  it("fails after the function has returned if it was lost meanwhile", async () => {
+    let hasReturned = false;
+    const run = async (lock: Lock): Promise<void> => {
+      await operator.delete(lock.key);
+      await fired(lock.lost);
+      await operator.get("a");
+      hasReturned = true;
+    };
+    const error = await client.lock("a", run).catch((cause: unknown) => cause);
+    expect(error).to.include({ code: "LEASE_NOT_FOUND", outcome: "unknown" });
+    expect(hasReturned).to.equal(true);
+  });
+
+  it("lets the function release it early", async () => {
+    expect(await client.lock("a", (lock) => lock.release().then(keys))).to.deep.equal([]);
+  });
+
+  it("does not call the function without the lock", async () => {
+    await using _held = await operator.lock("a");
+    const result = client.lock("a", { waitMs: 0 }, () => expect.fail("it ran"));
+    expect(await result.catch((cause: unknown) => cause)).to.include({ code: "TIMEOUT" });
+  });
+
+  it("rejects a Node-style callback and misplaced options, before it takes the lock", async () => {
+    const run = (): void => undefined;
+    const callback = (_error: unknown, _lock: unknown): void => undefined;
+    const lock = client.lock.bind(client) as (...given: unknown[]) => Promise<unknown>;
+    for (const given of [[callback], [{}, callback], [run, { ttl: "3s" }], [run, run], [{}, run, run], [{}, "run"]])
+      expect(await lock("a", ...given).catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
+    expect(own.requests).to.deep.equal([]);
+  });
+
+  it("leaves overrides and doubles of the form without a function valid", async () => {
+    const typed = (name: string, options?: QueueOptions): Promise<Lock> => client.lock(name, options);
+    const doubles: Pick<BalsaClient, "lock">[] = [
+      { lock: typed },
+      { lock: (name, options) => client.lock(name, { waitMs: options?.waitMs ?? 0 }) },
+      { lock: (name, options) => typed(name, options) },
+    ];
+    for (const double of doubles) {
+      const lock: Awaited<ReturnType<BalsaClient["lock"]>> = await double.lock("a");
+      expect(await keys()).to.deep.equal([lock.key]);
+      await lock.release();
+    }
+  });
+});
+
+for (const call of ["lock", "elect"] as const) {
+  describe(`the timeoutMs of ${call}`, () => {
+    useNode();
+
+    /** Starts a waiter behind a holder. */
+    async function wait(options: QueueOptions, waiter = client): Promise<{ result: unknown }> {
+      await operator[call]("a");
+      const state: { result: unknown } = { result: "waiting" };
+      void waiter[call]("a", options)
+        .catch((cause: unknown) => cause)
+        .then((result) => (state.result = result));
+      await world.clock.settle();
+      return state;
+    }
+
+    for (const [options, endMs] of [
+      [{ timeoutMs: 2_000 }, 2_000],
+      [{ timeoutMs: 90_000 }, 90_000],
+      [{ timeoutMs: 2_000, waitMs: 5_000 }, 5_000],
+      [{ timeoutMs: 5_000, waitMs: 2_000 }, 2_000],
+    ] as const) {
+      it(`ends ${JSON.stringify(options)} after ${endMs} ms, and leaves nothing behind`, async () => {
+        const state = await wait(options);
+        await world.clock.advance(endMs - 1);
+        expect(state.result).to.equal("waiting");
+        await world.clock.advance(1);
+        expect(state.result).to.include({ code: "TIMEOUT", outcome: "not-applied" });
+        expect([(await keys()).length, (await leases()).length]).to.deep.equal([1, 1]);
+      });
+    }
+
+    it("takes only what is free with 0", async () => {
+      expect((await wait({ timeoutMs: 0 })).result).to.include({ code: "TIMEOUT" });
+      expect(await client[call]("b", { timeoutMs: 0 })).to.include({ name: "b" });
+    });
+
+    it("ends the wait in an outage too", async () => {
+      const state = await wait({ timeoutMs: 2_000 });
+      own.disconnect();
+      await world.clock.advance(3_000);
+      expect(state.result).to.include({ code: "TIMEOUT" });
+      await world.clock.advance(10_000);
+      expect(await keys()).to.have.length(1);
+    });
+
+    it("has no effect on the holder", async () => {
+      const held = await client[call]("a", { timeoutMs: 2_000 });
+      await world.clock.advance(20_000);
+      expect([held.lost.aborted, await keys()]).to.deep.equal([false, [held.key]]);
+    });
+
+    it("is not the client's", async () => {
+      const state = await wait({}, world.add({ timeoutMs: 1_000 }).client);
+      await world.clock.advance(70_000);
+      expect(state.result).to.equal("waiting");
+    });
+  });
+}

@@ -1,0 +1,20 @@
+/**
+ * @module
+ * No method of an embedded node or cluster drops an argument.
+ */
+
+import { describe, it } from "mocha";
+import { startCluster } from "../../../src/index.ts";
+import { expectGuards } from "../../support/client/extra-arguments.ts";
+
+describe("the methods of an embedded node and cluster", () => {
+  it("reject extra arguments", async () => {
+    await using cluster = await startCluster({ nodes: 1 });
+    await expectGuards(cluster.node("n1"), { ready: 0, crash: 1, stall: 2, setCuts: 1, close: "ends" });
+    await expectGuards(cluster, {
+      ...{ node: 1, leader: 0, add: 0, remove: 1, transfer: 1, restart: 1, cut: 1, heal: 0 },
+      partition: "standard",
+      close: "ends",
+    });
+  });
+});

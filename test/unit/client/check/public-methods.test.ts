@@ -1,0 +1,137 @@
+/**
+ * @module
+ * No public method drops an argument. A new method does not compile until its table here lists it.
+ */
+
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { StoreCache } from "../../../../src/adapters/cache/index.ts";
+import { runCoordinator } from "../../../../src/adapters/node-cron.ts";
+import { BalsaClient as FetchClient } from "../../../../src/client/fetch-client.ts";
+import { auto, BalsaClient, startCluster, startNode } from "../../../../src/index.ts";
+import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
+import { expectGuard, expectGuards } from "../../../support/client/extra-arguments.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
+
+describe("public methods", () => {
+  let cluster: MemoryCluster;
+  let client: BalsaClient;
+
+  beforeEach(async () => {
+    cluster = await memoryCluster();
+    client = cluster.client;
+  });
+  afterEach(() => cluster.close());
+
+  it("of the client reject extra arguments", async () => {
+    await expectGuards(client.leases, { grant: 2, keepAlive: 2, get: 2, list: 1, revoke: 2, hold: 2 });
+    await expectGuards(client.members, {
+      list: 0,
+      endpoints: 0,
+      add: 1,
+      remove: 1,
+      promote: 1,
+      update: 2,
+      transfer: 1,
+    });
+    await expectGuards(client.tokens, { create: 2, list: 0, whoami: 0, revoke: 1 });
+    await expectGuards(client.caches, { list: 1, get: 2, put: 3, delete: 2 });
+    await expectGuards(client, {
+      ...{ get: 2, getText: 2, getJson: 2, getItem: 2, list: 2, keys: 2, listPage: 2, keysPage: 2, watch: 2 },
+      ...{ put: 3, putJson: 3, update: 3, increment: 3, putAll: 2, delete: 2, deleteRange: 2 },
+      ...{ txn: 2, txnJson: 2, compact: 2, cache: 1, snapshot: 1, status: 2 },
+      ...{ follow: 1, singleton: 3, schedule: 4, register: 3, discover: 1, queue: 1, channel: 1 },
+      ...{ lock: 2, elect: 2, leaderOf: 1 },
+      close: "ends",
+    });
+  });
+
+  it("of what the client returns reject extra arguments", async () => {
+    await expectGuards(client.cache("a"), { get: 2, getWithType: 2, getText: 2, forget: 2 });
+    await expectGuards(client.channel("a"), { publish: 1, subscribe: 2 });
+    await expectGuards(client.queue("a"), {
+      ...{ add: 2, addMany: 1, work: 2, get: 1, remove: 1, retry: 1 },
+      ...{ counts: 0, dead: 0, pause: 0, resume: 0 },
+    });
+    await expectGuards(await client.lock("a"), { release: "ends" });
+    await expectGuards(await client.elect("a"), { proclaim: 1, resign: "ends" });
+    await expectGuards(await client.leases.hold("10s"), { release: "ends" });
+    await expectGuards(await client.register("a", 1), { stop: "ends" });
+    await expectGuards(await client.follow("a/"), {
+      ...({ get: "standard", has: "standard", forEach: "standard" } as const),
+      ...({ keys: "standard", values: "standard", entries: "standard" } as const),
+      onChange: 1,
+      close: "ends",
+    });
+    expect((await client.keysPage({ prefix: "" })).items).to.deep.equal([]);
+  });
+
+  it("of balsa/cache, balsa/node-cron and balsa/testing reject extra arguments", async () => {
+    await expectGuards(new StoreCache({ client, prefix: "a/" }), { get: 2, put: 3, delete: 2, close: "ends" });
+    await expectGuards(runCoordinator(client), { shouldRun: "standard" });
+    await expectGuards(cluster, { connect: 1, disconnect: 1, reconnect: 1, advance: 1, close: "ends" });
+  });
+
+  it("that create something reject extra arguments", async () => {
+    for (const create of [auto, startNode, startCluster, memoryCluster])
+      await expectGuard(create.name, 1, (given) => Reflect.apply(create, undefined, given));
+    await expectGuard("runCoordinator", 2, (given) => Reflect.apply(runCoordinator, undefined, given));
+    for (const type of [FetchClient, StoreCache])
+      await expectGuard(type.name, 1, (given) => Reflect.construct(type, given));
+    const options = { endpoints: client.endpoints.map(String) };
+    expect(() => Reflect.construct(BalsaClient, [options, { token: "a" }])).to.throw("argument 2 is one too many");
+  });
+
+  const callback = (): void => undefined;
+  const mistakes: readonly (readonly [keyof BalsaClient, ...unknown[]])[] = [
+    ["put", "a", "2", "EX", 10],
+    ["put", "a", "2", 10],
+    ["put", "a", "2", new Date(0)],
+    ["put", "a", "2", callback],
+    ["put", "a", "2", Promise.resolve({ condition: "absent" })],
+    ["delete", "a", "b"],
+    ["delete", "a", Uint8Array.of(98)],
+    ["get", "a", "b"],
+    ["get", "a", callback],
+    ["get", "a", new AbortController().signal],
+    ["schedule", "a", "* * * * *", { to: "ada" }, { tz: "UTC" }],
+    ["snapshot", { tokens: "true" }],
+  ];
+  for (const [index, [name, ...given]] of mistakes.entries()) {
+    it(`reject mistake ${index + 1} in ${String(name)}, and write nothing`, async () => {
+      const { revision } = await client.put("a", "1");
+      const call = async (): Promise<unknown> => await Reflect.apply(client[name] as () => void, client, given);
+      expect(await call().catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
+      expect((await client.get("a"))?.revision).to.equal(revision);
+    });
+  }
+
+  it("reject a flag of a watch that would be ignored", async () => {
+    const watch = client.watch({ key: "a" }, { previous: 1 as never });
+    expect(await watch.next().catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
+  });
+
+  it("of a StoreCache check their options, also for a cached key", async () => {
+    const warnings = await warningsDuring(async () => {
+      await using cache = new StoreCache({ client, prefix: "", ...{ ttl: "1s" } });
+      await cluster.advance(1);
+      await cache.get("a");
+      await cache.get("a");
+      expect(cache.counts.hits).to.equal(1);
+      expect(await cache.get("a", "b" as never).catch((cause: unknown) => cause)).to.include({ code: "BAD_REQUEST" });
+    });
+    expect(warnings.join()).to.contain("StoreCache does not take ttl");
+  });
+
+  it("may be passed to map and forEach", async () => {
+    const channel = client.channel<string>("a");
+    const publish: (text: string) => unknown = channel.publish.bind(channel);
+    const seen: string[] = [];
+    await channel.subscribe((text) => seen.push(text));
+    ["a", "b"].map(publish);
+    new Set(["c"]).forEach(publish);
+    new Map([[1, "d"]]).forEach(publish);
+    await cluster.advance("1s");
+    expect(seen).to.deep.equal(["a", "b", "c", "d"]);
+  });
+});
