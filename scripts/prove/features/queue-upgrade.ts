@@ -8,6 +8,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { BalsaClient, type Job, type ManagedQueue, type Task, type WorkQueue } from "../../../src/client/index.ts";
+import { textOf } from "../../../src/client/support/bytes.ts";
 import { clusterVersionMax } from "../../../src/storage/format/cluster-version.ts";
 import type { Build } from "../../stage/build.ts";
 import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
@@ -86,7 +87,9 @@ async function changeCheck(oldClient: BalsaClient, newClient: BalsaClient, when:
   const left = async (): Promise<number> => Object.values(await queue.counts()).reduce((sum, n) => sum + n, 0);
   await eventually(giveUpMs, async () => (await left()) === 0);
   await Promise.all([oldTask.stop(), newTask.stop()]);
-  const { items: keys } = await newClient.listPage({ prefix: "balsa/queue/changed/" });
+  const { items } = await newClient.listPage({ prefix: "balsa/queue/changed/" });
+  // A worker of release 0.3 does not know the pointers to waiting items, and leaves them.
+  const keys = items.filter(({ key }) => !textOf(key).startsWith("balsa/queue/changed/at/"));
   return same(
     `queue: changes of an old worker's items ${when}`,
     `${ids.map((id) => `${id} draft, ${id} final`).join(", ")}; 0 keys left`,
