@@ -179,8 +179,8 @@ class RunningCluster implements Cluster {
   }
 
   async cut(link: { readonly from: string; readonly to: string }): Promise<void> {
-    checkArguments(arguments, 1, "cut({ from, to })");
     checkLink(link);
+    checkArguments(arguments, 1, "cut({ from, to })");
     this.#links.cut(this.node(link.from).id, this.node(link.to).id);
     await this.#applyLinks();
   }
