@@ -30,6 +30,13 @@ type Action = keyof typeof actions;
 
 const credentialAdvice = "Check the client's credentials";
 const regionAdvice = "Set the client's region to that of the bucket";
+export const endpointAdvice = "Check the endpoint: it has to be the service's address, without the bucket's name";
+const checksumAdvice =
+  "The service may reject the SDK's checksums: set AWS_REQUEST_CHECKSUM_CALCULATION=WHEN_REQUIRED, or the client's " +
+  "requestChecksumCalculation";
+
+/** How services that do not know the SDK's checksums reject a write, if their message does not name a checksum. */
+const checksumCodes = new Set(["NotImplemented", "XAmzContentSHA256Mismatch", "BadDigest", "InvalidDigest"]);
 
 /** Advice by error code. Wrong credentials and a wrong clock are a 403, too, which no permission fixes. */
 const adviceByCode: Readonly<Record<string, string>> = {
@@ -80,8 +87,25 @@ function explain(cause: unknown, action: Action, object: S3Object): string {
   const text = (message || (code ?? name)).replace(/\.$/, "");
   // The SDK's error for this has no code.
   if (text === "Region is missing") return `${text}. Set AWS_REGION, or the client's region`;
-  const advice = adviceByCode[name] ?? (status === 403 ? permissionAdvice(action, object) : undefined);
+  const advice =
+    compatibilityAdvice({ name, text }, action, object) ??
+    adviceByCode[name] ??
+    (status === 403 ? permissionAdvice(action, object) : undefined);
   return `${status === undefined ? text : `${status} ${name}: ${text}`}${advice === undefined ? "" : `. ${advice}`}`;
+}
+
+/** Advice for errors whose code points away from their cause. */
+function compatibilityAdvice(
+  { name, text }: { readonly name: string; readonly text: string },
+  action: Action,
+  { Bucket }: S3Object,
+): string | undefined {
+  // If the endpoint names the bucket too, a listing asks for a key, or the host name has the bucket twice.
+  if ((action === "list" && name === "NoSuchKey") || text.includes(`${Bucket}.${Bucket}.`)) return endpointAdvice;
+  if (action !== "write") return undefined;
+  if (name === "SignatureDoesNotMatch")
+    return `${checksumAdvice}. If listings fail too, check the client's credentials`;
+  return checksumCodes.has(name) || /checksum|crc32/i.test(text) ? checksumAdvice : undefined;
 }
 
 function permissionAdvice(action: Action, { Bucket, Key }: S3Object): string {

@@ -5,12 +5,16 @@
 
 import { Readable } from "node:stream";
 import type { ReadableStream } from "node:stream/web";
+import type { ListObjectsV2Output } from "@aws-sdk/client-s3";
 import { onAbort } from "../../base/async/abort.ts";
 import { isError } from "../../base/errors/caught.ts";
 import type { BackupStore } from "../backups/options.ts";
 import { type Folder, isFileName, objectOf, urlOf } from "./folder.ts";
-import { request, type S3 } from "./request.ts";
+import { endpointAdvice, request, type S3 } from "./request.ts";
 import { upload } from "./upload.ts";
+
+/** Every listing has one of these. */
+const listingFields = ["IsTruncated", "NextContinuationToken", "KeyCount", "Contents", "Name"] as const;
 
 /** Each use of the store calls `connect`. */
 export function bucketStore(folder: Folder, connect: () => S3): BackupStore {
@@ -40,8 +44,9 @@ async function* list({ sdk, client }: S3, { bucket, prefix }: Folder, signal: Ab
     const page = await request("list", { Bucket: bucket, Key: prefix }, signal, async (abortSignal) => {
       const response = await client.send(command, { abortSignal });
       // The SDK reads the 200 of a server that is not S3 as a listing without keys, which would mean "no backups".
-      if (response.IsTruncated === undefined) throw new Error("the response is not a listing; check the endpoint");
-      if (response.IsTruncated && [undefined, "", token].includes(response.NextContinuationToken))
+      if (listingFields.every((field) => response[field] === undefined))
+        throw new Error(`the response is not a listing. ${endpointAdvice}`);
+      if (hasNextPage(response) && [undefined, "", token].includes(response.NextContinuationToken))
         throw new Error("the listing is incomplete, and has no token for its next page");
       return response;
     });
@@ -49,8 +54,13 @@ async function* list({ sdk, client }: S3, { bucket, prefix }: Folder, signal: Ab
       const name = Key.slice(prefix.length);
       if (Key.startsWith(prefix) && isFileName(name)) yield name;
     }
-    token = page.IsTruncated ? page.NextContinuationToken : undefined;
+    token = hasNextPage(page) ? page.NextContinuationToken : undefined;
   } while (token !== undefined);
+}
+
+/** Some services leave out `IsTruncated`. */
+function hasNextPage({ IsTruncated, NextContinuationToken = "" }: ListObjectsV2Output): boolean {
+  return IsTruncated ?? NextContinuationToken !== "";
 }
 
 async function* read(

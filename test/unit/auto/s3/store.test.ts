@@ -109,6 +109,48 @@ describe("s3Backups", () => {
     expect(await collect(store.list(signal))).to.deep.equal(["007"]);
   });
 
+  it("takes a listing without IsTruncated for complete, unless it has a token", async () => {
+    const page = (xml: string): Handler => ok(`<ListBucketResult>${xml}</ListBucketResult>`);
+    const key = (name: string): string => `<Contents><Key>p/${name}</Key></Contents>`;
+    const first = page(`${key("a")}<NextContinuationToken>t</NextContinuationToken>`);
+    script = { list: [first, page(key("b")), page("<Name>b</Name><NextContinuationToken/>"), first, first] };
+    expect(await collect(store.list(signal))).to.deep.equal(["a", "b"]);
+    expect(await collect(store.list(signal))).to.deep.equal([]);
+    expect(await listingFailure()).to.include("the listing is incomplete");
+  });
+
+  it("names the endpoint if a listing is taken for a key, or if the host name has the bucket twice", async () => {
+    script = { list: [fail(404, "NoSuchKey")], get: [fail(404, "NoSuchKey")] };
+    expect(await listingFailure()).to.include("Check the endpoint");
+    expect(messageOf(await failureOf(collect(store.read("a", signal))))).to.include("The file does not exist");
+    client.send = () => Promise.reject(new Error("getaddrinfo ENOTFOUND b.b.s3.example"));
+    expect(await listingFailure()).to.include("Check the endpoint");
+  });
+
+  it("names the checksum if a service rejects it, whatever the code", async () => {
+    const unsupported =
+      "<Error><Code>InvalidArgument</Code><Message>Unsupported x-amz-checksum-crc32</Message></Error>";
+    const rejections: Handler[] = [
+      fail(403, "SignatureDoesNotMatch"),
+      fail(501, "NotImplemented"),
+      fail(400, "XAmzContentSHA256Mismatch"),
+      (response) => response.writeHead(400).end(unsupported),
+    ];
+    for (const rejection of rejections) {
+      script = { put: [rejection] };
+      const failure = await failureOf(store.write("a", streamOf(Buffer.of(1)), signal));
+      expect(messageOf(failure)).to.include("AWS_REQUEST_CHECKSUM_CALCULATION=WHEN_REQUIRED");
+    }
+    script = { list: [fail(403, "SignatureDoesNotMatch")] };
+    expect(await listingFailure()).to.match(/Text\. Check the client's credentials$/);
+  });
+
+  it("names the permission for a denied deletion", async () => {
+    script = { delete: [fail(403, "AccessDenied")] };
+    const failure = await failureOf(store.delete("a", signal));
+    expect(messageOf(failure)).to.match(/^cannot delete s3:\/\/b\/p\/a: 403 AccessDenied: .*s3:DeleteObject/);
+  });
+
   it("fails and aborts an upload whose completion is a 200 with an error", async () => {
     script = { complete: [ok(errorXml("InternalError")), ok(errorXml("InternalError"))] };
     expect(messageOf(await failureOf(writeTwoParts()))).to.match(/^cannot write s3:\/\/b\/p\/a: .*InternalError/);
