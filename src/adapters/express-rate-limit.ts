@@ -4,8 +4,10 @@
  */
 
 import type { ClientRateLimitInfo, Store } from "express-rate-limit";
+import { timeoutMsMax } from "../client/call/caller.ts";
 import { durationMsOf } from "../client/check/value.ts";
 import type { StoreClient } from "../client/store-client.ts";
+import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
 import { BalsaSyncedRateLimitStore } from "./rate-limit/synced-store.ts";
@@ -15,6 +17,7 @@ export interface RateLimitStore extends Store {
   init(options: { readonly windowMs: number }): void;
   get(key: string): Promise<ClientRateLimitInfo | undefined>;
   increment(key: string): Promise<ClientRateLimitInfo>;
+  /** A failure is a warning, and leaves the request counted. */
   decrement(key: string): Promise<void>;
   resetKey(key: string): Promise<void>;
   resetAll(): Promise<void>;
@@ -26,6 +29,11 @@ export interface RateLimitOptions extends AdapterOptions {
    * and a limit can be exceeded by what other instances admit until their counts arrive. Default: exact counts.
    */
   readonly syncEvery?: string | undefined;
+  /**
+   * The time limit of each call to the cluster: 1 to 60 000. Default: the client's `timeoutMs`, and 3 000 for the
+   * writes of `syncEvery`.
+   */
+  readonly timeoutMs?: number | undefined;
 }
 
 const syncMsMin = 10;
@@ -43,9 +51,17 @@ export function rateLimitStore(client: StoreClient, options?: RateLimitOptions):
   const prefix = prefixOf(client, options, {
     adapter: "rateLimitStore",
     prefix: "rate-limits/",
-    others: ["syncEvery"],
+    others: ["syncEvery", "timeoutMs"],
   });
-  if (options?.syncEvery === undefined) return new BalsaRateLimitStore(client, prefix);
+  const timeoutMs = checkTimeout(options?.timeoutMs);
+  if (options?.syncEvery === undefined) return new BalsaRateLimitStore(client, prefix, { timeoutMs });
   const intervalMs = durationMsOf("rateLimitStore: syncEvery", options.syncEvery, syncMsMin);
-  return new BalsaSyncedRateLimitStore(client, prefix, intervalMs);
+  return new BalsaSyncedRateLimitStore(client, prefix, { intervalMs, timeoutMs });
+}
+
+function checkTimeout(value: unknown): number | undefined {
+  if (value === undefined || (typeof value === "number" && value >= 1 && value <= timeoutMsMax)) return value;
+  throw badRequest(
+    `rateLimitStore: timeoutMs is ${formatValue(value)}, and takes milliseconds from 1 to ${timeoutMsMax}`,
+  );
 }

@@ -3,18 +3,18 @@
  * The entry point of `balsa/express-session`: a store for express-session.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import session, { type SessionData } from "express-session";
-import { BalsaError } from "../base/errors/balsa-error.ts";
-import { messageOf } from "../base/errors/caught.ts";
 import { isObject } from "../client/call/response.ts";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { warnOnce } from "../client/support/warn.ts";
+import { encodeJson } from "../client/support/json-value.ts";
 import type { Widened } from "../client/support/widened.ts";
 import { Entries, type Entry } from "./entries.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
-import { withPrivateKeys } from "./private-keys.ts";
+import { warnOfFailure, withPrivateKeys } from "./private-keys.ts";
 import { RecentExpiries } from "./recent-expiries.ts";
+import { Updater } from "./updater.ts";
 
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
@@ -37,7 +37,8 @@ type Result<Call> = Widened<Call, SessionStore, ConditionalSessionStore>;
 
 /** The life of a session whose cookie has no expiry. */
 const defaultLifeMs = 86_400_000;
-const touchAttemptsMax = 3;
+/** A save that only moves the expiry by less than this is not written. Parallel requests differ by so little. */
+const sameExpiryMs = 1_000;
 
 /**
  * Returns a store for express-session and `@fastify/session`. A session expires with its cookie, or after a day if that
@@ -57,6 +58,7 @@ class BalsaSessionStore extends session.Store implements ConditionalSessionStore
   readonly #prefix: string;
   readonly #entries: Entries<SessionData>;
   readonly #expiries: RecentExpiries;
+  readonly #updater: Updater<SessionData>;
 
   constructor(client: StoreClient, prefix: string) {
     super();
@@ -64,6 +66,11 @@ class BalsaSessionStore extends session.Store implements ConditionalSessionStore
     this.#prefix = prefix;
     this.#entries = new Entries(client, prefix);
     this.#expiries = new RecentExpiries(clockOf(client));
+    this.#updater = new Updater({
+      read: (id) => this.#read(id),
+      write: (entry, condition) => this.#write(entry, condition),
+      now: () => clockOf(client).now(),
+    });
   }
 
   get(id: string, callback: Callback<SessionData | null>): void {
@@ -115,8 +122,8 @@ class BalsaSessionStore extends session.Store implements ConditionalSessionStore
     try {
       result = await withPrivateKeys("sessionStore", this.#prefix, work);
     } catch (error) {
-      if (callback !== undefined) return callback(error);
-      return warnOnce(`sessionStore: a write failed: ${error instanceof BalsaError ? error.code : messageOf(error)}`);
+      if (typeof callback === "function") return callback(error);
+      return warnOfFailure("sessionStore: a write failed", error);
     }
     callback?.(null, result);
   }
@@ -134,38 +141,31 @@ class BalsaSessionStore extends session.Store implements ConditionalSessionStore
     this.#expiries.set(entry.name, entry.expiresAt);
   }
 
-  /** Concurrent saves of one generation all succeed. Each failed attempt means that another write has. */
+  /** Concurrent saves of one generation all succeed. */
   async #replace(id: string, generation: string, data: SessionData): Promise<void> {
-    const entry = { name: id, value: data, expiresAt: this.#lifeOf(data).expiresAt };
-    for (;;) {
-      const stored = await this.#read(id);
-      if (stored === undefined || generationOf(stored) !== generation)
-        throw Object.assign(new Error("the session was destroyed or regenerated"), { code: "ENOENT" });
-      try {
-        return await this.#write(entry, { modRevision: stored.modRevision });
-      } catch (error) {
-        if (!isConflict(error)) throw error;
-      }
-    }
+    const { expiresAt } = this.#lifeOf(data);
+    // Data that JSON cannot hold fails here, and not in a write that other saves share.
+    const entry = { name: id, value: JSON.parse(encodeJson(data)) as SessionData, expiresAt };
+    const toleranceMs = Math.min(sameExpiryMs, (expiresAt - clockOf(this.#client).now()) / 10);
+    const isSame = (current: Entry<SessionData>): boolean =>
+      isWithin(toleranceMs, expiresAt, current.expiresAt) &&
+      isDeepStrictEqual(withoutExpiry(current.value), withoutExpiry(entry.value));
+    const isReplaced = await this.#updater.update(id, {
+      isExpected: (current) => generationOf(current) === generation,
+      change: (current) => (isSame(current) ? current : entry),
+    });
+    if (!isReplaced) throw Object.assign(new Error("the session was destroyed or regenerated"), { code: "ENOENT" });
   }
 
   /** Writes the stored data back by compare-and-set, since the request's copy may be outdated or destroyed. */
   async #touch(id: string, data: SessionData): Promise<void> {
     const { expiresAt, lifeMs } = this.#lifeOf(data);
-    const isNear = (other: number | undefined): boolean =>
-      other !== undefined && Math.abs(expiresAt - other) < lifeMs / 10;
-    if (isNear(this.#expiries.get(id))) return;
-    for (let attempt = 0; attempt < touchAttemptsMax; attempt++) {
-      const stored = await this.#read(id);
-      if (stored === undefined || isNear(stored.expiresAt ?? expiresAt)) return;
+    if (isWithin(lifeMs / 10, expiresAt, this.#expiries.get(id))) return;
+    await this.#updater.update(id, {
+      isExpected: (current) => !isWithin(lifeMs / 10, expiresAt, current.expiresAt ?? expiresAt),
       // The cookie moves too: a later `request.session.save()` takes the expiry from it.
-      const value = { ...stored.value, cookie: data.cookie ?? stored.value.cookie };
-      try {
-        return await this.#write({ name: id, value, expiresAt }, { modRevision: stored.modRevision });
-      } catch (error) {
-        if (!isConflict(error)) throw error;
-      }
-    }
+      change: ({ value }) => ({ name: id, value: { ...value, cookie: data.cookie ?? value.cookie }, expiresAt }),
+    });
   }
 
   /** When the session expires by the client's clock, and the length of its whole life. */
@@ -189,6 +189,11 @@ function generationOf({ name, value }: Entry<SessionData>): unknown {
   return (isObject(metadata) ? metadata["generation"] : undefined) ?? name;
 }
 
-function isConflict(error: unknown): boolean {
-  return error instanceof BalsaError && error.code === "PRECONDITION_FAILED";
+function isWithin(toleranceMs: number, time: number, other: number | undefined): boolean {
+  return other !== undefined && Math.abs(time - other) < toleranceMs;
+}
+
+/** `@fastify/session` gives these fields of the cookie new values in every request. */
+function withoutExpiry(data: { readonly cookie?: object }): object {
+  return { ...data, cookie: { ...data.cookie, expires: null, originalExpires: null } };
 }

@@ -4,6 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
+import type { CallOptions } from "../client/call/call.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { bytesOf } from "../client/support/bytes.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
@@ -30,10 +31,10 @@ export function isDirectlyBelow(prefix: string, key: Uint8Array): boolean {
 }
 
 /** Deletes the keys directly below the prefix. It is not atomic, and so has no limit on their number or size. */
-export async function clearFolder(client: StoreClient, prefix: string): Promise<void> {
+export async function clearFolder(client: StoreClient, prefix: string, options: CallOptions = {}): Promise<void> {
   const batch: Uint8Array[] = [];
-  const flush = (): Promise<unknown> => Promise.all(batch.splice(0).map((key) => client.delete(key)));
-  for await (const { key } of client.keys({ prefix })) {
+  const flush = (): Promise<unknown> => Promise.all(batch.splice(0).map((key) => client.delete(key, options)));
+  for await (const { key } of client.keys({ prefix }, options)) {
     if (isDirectlyBelow(prefix, key)) batch.push(key);
     if (batch.length === deletesAtOnce) await flush();
   }

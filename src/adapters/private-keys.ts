@@ -5,7 +5,14 @@
  */
 
 import { BalsaError } from "../base/errors/balsa-error.ts";
+import { messageOf } from "../base/errors/caught.ts";
 import { withoutCall } from "../client/support/call-error.ts";
+import { warnOnce } from "../client/support/warn.ts";
+
+/** For an error that no caller receives. It omits a BalsaError's message, which names a key. */
+export function warnOfFailure(what: string, cause: unknown): void {
+  warnOnce(`${what}: ${cause instanceof BalsaError ? cause.code : messageOf(cause)}`);
+}
 
 /** Runs `work`. Its BalsaErrors name the adapter, and show the keys below the prefix as `"<prefix>…"`. */
 export async function withPrivateKeys<T>(adapter: string, prefix: string, work: () => Promise<T>): Promise<T> {

@@ -15,15 +15,17 @@ import type { Count, LocalCounts } from "./local-counts.ts";
 /** A quarter of the calls that a client sends at a time. */
 const writesAtOnce = 32;
 /** Outlasts an election. Writes in flight keep the process alive, since background calls are not batched. */
-const timeoutMs = 3_000;
+const defaultTimeoutMs = 3_000;
 
 export class CountWriter {
   readonly #client: StoreClient;
   readonly #link: ClusterLink;
+  readonly #options: { readonly timeoutMs: number };
   /** Whether the last request succeeded. */
   #isReachable = false;
 
-  constructor(client: StoreClient) {
+  constructor(client: StoreClient, timeoutMs: number = defaultTimeoutMs) {
+    this.#options = { timeoutMs };
     this.#client = client;
     this.#link = internalsOf(client).link;
   }
@@ -45,12 +47,17 @@ export class CountWriter {
 
   /** During an outage only this read is sent. It risks no hits, and lets the process exit. */
   async #probe(key: string): Promise<void> {
-    const response = await this.#link.sendRead({ method: "GET", path: keyPath(key), background: true, timeoutMs });
+    const response = await this.#link.sendRead({
+      method: "GET",
+      path: keyPath(key),
+      background: true,
+      ...this.#options,
+    });
     if (response.status !== 404) expectStatus(response, 200);
   }
 
   async #delete(counts: LocalCounts, count: Count): Promise<void> {
-    const { revision } = await this.#client.delete(counts.window.prefix + count.name, { timeoutMs });
+    const { revision } = await this.#client.delete(counts.window.prefix + count.name, this.#options);
     count.isReset = false;
     count.observe(0, revision);
     counts.addUnsent(count, 0);
@@ -64,7 +71,7 @@ export class CountWriter {
     if (by === 0) return;
     count.expected = count.shared + by;
     try {
-      const response = await this.#link.write(incrementCall(prefix + count.name, by, { expires }), { timeoutMs });
+      const response = await this.#link.write(incrementCall(prefix + count.name, by, { expires }), this.#options);
       const shared = numberIn(expectJson(response), "value");
       count.observe(shared, storeRevisionOf(response));
       if (shared < 0 && by < 0) counts.addUnsent(count, Math.min(-shared, -by));

@@ -4,21 +4,24 @@
  */
 
 import type { ClientRateLimitInfo, Store } from "express-rate-limit";
+import type { CallOptions } from "../../client/call/call.ts";
 import { clockOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
 import { Combiner } from "../combiner.ts";
 import { clearFolder } from "../folder.ts";
-import { withPrivateKeys } from "../private-keys.ts";
+import { warnOfFailure, withPrivateKeys } from "../private-keys.ts";
 import { nameOf, type Window, Windows } from "./windows.ts";
 
 export class BalsaRateLimitStore implements Store {
   readonly localKeys = false;
   readonly #client: StoreClient;
+  readonly #options: CallOptions;
   readonly #windows: Windows;
   readonly #increments: Combiner<number>;
 
-  constructor(client: StoreClient, prefix: string) {
+  constructor(client: StoreClient, prefix: string, options: CallOptions) {
     this.#client = client;
+    this.#options = options;
     this.#windows = new Windows(clockOf(client), prefix);
     this.#increments = new Combiner(clockOf(client));
   }
@@ -34,7 +37,7 @@ export class BalsaRateLimitStore implements Store {
 
   async get(key: string): Promise<ClientRateLimitInfo | undefined> {
     const { prefix, end } = this.#windows.current();
-    const count = await this.#run(() => this.#client.getText(prefix + nameOf(key)));
+    const count = await this.#run(() => this.#client.getText(prefix + nameOf(key), this.#options));
     return count === undefined ? undefined : { totalHits: Math.max(0, Number(count)), resetTime: new Date(end) };
   }
 
@@ -45,24 +48,32 @@ export class BalsaRateLimitStore implements Store {
     return this.#windows.mayHaveExpired(window) ? await this.#count(this.#windows.current(), key) : counted;
   }
 
+  /** Never rejects: express-rate-limit 7.5 and 8.2 call it after the response, and handle no failure. */
   async decrement(key: string): Promise<void> {
-    const { prefix, expires } = this.#windows.current();
-    const counter = prefix + nameOf(key);
-    await this.#run(async () => {
-      if (Number((await this.#client.getText(counter)) ?? 0) <= 0) return;
+    try {
+      const { prefix, expires } = this.#windows.current();
+      const counter = prefix + nameOf(key);
+      const options = { ...this.#options, expires };
+      if (Number((await this.#client.getText(counter, this.#options)) ?? 0) <= 0) return;
       // A reset or another decrement may come between the read and the write.
-      const count = await this.#client.increment(counter, -1, { expires });
-      if (count < 0) await this.#client.increment(counter, 1, { expires });
-    });
+      const count = await this.#client.increment(counter, -1, options);
+      if (count < 0) await this.#client.increment(counter, 1, options);
+    } catch (cause) {
+      warnOfFailure("rateLimitStore: decrement failed, so a skipped request may stay counted", cause);
+    }
   }
 
-  async resetKey(key: string): Promise<void> {
-    const counter = this.#windows.current().prefix + nameOf(key);
-    await this.#run(() => this.#client.delete(counter));
+  /** A failure is also a warning. The middleware declares that its `resetKey` returns nothing, so few apps await it. */
+  resetKey(key: string): Promise<void> {
+    const reset = this.#run(async () => {
+      await this.#client.delete(this.#windows.current().prefix + nameOf(key), this.#options);
+    });
+    reset.catch((cause: unknown) => warnOfFailure("rateLimitStore: resetKey failed", cause));
+    return reset;
   }
 
   resetAll(): Promise<void> {
-    return this.#run(() => clearFolder(this.#client, this.prefix));
+    return this.#run(() => clearFolder(this.#client, this.prefix, this.#options));
   }
 
   #run<T>(work: () => Promise<T>): Promise<T> {
@@ -73,7 +84,7 @@ export class BalsaRateLimitStore implements Store {
   async #count({ prefix, end, expires }: Window, key: string): Promise<ClientRateLimitInfo> {
     const counter = prefix + nameOf(key);
     const { result, later } = await this.#increments.join(counter, (callers) =>
-      this.#run(() => this.#client.increment(counter, callers, { expires })),
+      this.#run(() => this.#client.increment(counter, callers, { ...this.#options, expires })),
     );
     return { totalHits: Math.max(1, result - later), resetTime: new Date(end) };
   }

@@ -6,7 +6,6 @@
 
 import type { ClientRateLimitInfo, Store } from "express-rate-limit";
 import { sleep } from "../../base/async/timer.ts";
-import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../../client/api/change.ts";
 import { ChangeFeed } from "../../client/api/change-feed.ts";
 import type { ClusterLink } from "../../client/call/cluster-link.ts";
@@ -16,12 +15,18 @@ import type { StoreClient } from "../../client/store-client.ts";
 import { textOf } from "../../client/support/bytes.ts";
 import { warnOnce } from "../../client/support/warn.ts";
 import { clearFolder } from "../folder.ts";
+import { warnOfFailure } from "../private-keys.ts";
 import { CountWriter } from "./count-writer.ts";
 import { LocalCounts } from "./local-counts.ts";
 import { nameOf, Windows } from "./windows.ts";
 
 /** An interval has one write for each 4 ms of its length, within these limits. */
 const writes = { everyMs: 4, min: 32, max: 1_024 };
+
+interface SyncOptions {
+  readonly intervalMs: number;
+  readonly timeoutMs: number | undefined;
+}
 
 export class BalsaSyncedRateLimitStore implements Store {
   readonly localKeys = false;
@@ -30,17 +35,19 @@ export class BalsaSyncedRateLimitStore implements Store {
   readonly #windows: Windows;
   readonly #writer: CountWriter;
   readonly #intervalMs: number;
+  readonly #timeoutMs: number | undefined;
   #counts: LocalCounts | undefined;
   /** Undefined before the first use, and after the watch has failed. */
   #feed: ChangeFeed | undefined;
   #isSyncing = false;
 
-  constructor(client: StoreClient, prefix: string, intervalMs: number) {
+  constructor(client: StoreClient, prefix: string, { intervalMs, timeoutMs }: SyncOptions) {
     this.#client = client;
     this.#link = internalsOf(client).link;
     this.#windows = new Windows(this.#link.clock, prefix);
-    this.#writer = new CountWriter(client);
+    this.#writer = new CountWriter(client, timeoutMs);
     this.#intervalMs = intervalMs;
+    this.#timeoutMs = timeoutMs;
   }
 
   /** Where the counters are. The middleware reads it to detect a request that is counted twice. */
@@ -84,7 +91,7 @@ export class BalsaSyncedRateLimitStore implements Store {
   /** The only method that waits for the cluster. */
   resetAll(): Promise<void> {
     this.#counts = undefined;
-    return clearFolder(this.#client, this.prefix);
+    return clearFolder(this.#client, this.prefix, { timeoutMs: this.#timeoutMs });
   }
 
   #currentCounts(): LocalCounts {
@@ -139,9 +146,7 @@ export class BalsaSyncedRateLimitStore implements Store {
       counts.observe(key.slice(prefix.length), shared, change.revision);
   }
 
-  /** The error's message would name a key, such as a user's address. */
   #warn(what: string, cause: unknown): void {
-    if (this.#link.closed) return;
-    warnOnce(`rateLimitStore: ${what}: ${cause instanceof BalsaError ? cause.code : String(cause)}`);
+    if (!this.#link.closed) warnOfFailure(`rateLimitStore: ${what}`, cause);
   }
 }

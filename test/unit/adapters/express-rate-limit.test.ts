@@ -1,11 +1,13 @@
 import { expect } from "chai";
 import express from "express";
 import { type Options, rateLimit } from "express-rate-limit";
+import { rateLimit as rateLimit7 } from "express-rate-limit-7";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type RateLimitStore, rateLimitStore } from "../../../src/adapters/express-rate-limit.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { Apps, awkwardKeys, countRequests, keysOf } from "../../support/client/adapters.ts";
 import { failureOf, until } from "../../support/until.ts";
+import { warningsDuring } from "../../support/warnings.ts";
 
 describe("rateLimitStore", () => {
   const apps = new Apps();
@@ -68,6 +70,48 @@ describe("rateLimitStore", () => {
     await until("it is taken back", async () => (await store.get("ann"))?.totalHits === 0 || undefined);
   });
 
+  it("warns of a failed decrement or reset, which express-rate-limit 7.5 and its users do not catch", async () => {
+    const client = cluster.connect();
+    const store = rateLimitStore(client);
+    const decrement = store.decrement.bind(store);
+    const decrements: Promise<void>[] = [];
+    store.decrement = (key) => {
+      const result = decrement(key);
+      decrements.push(result);
+      return result;
+    };
+    const limiter = rateLimit7({ keyGenerator: () => "sk-1", skipSuccessfulRequests: true, store });
+    const app = express().get("/", limiter, (_, response) => {
+      client.close();
+      limiter.resetKey("sk-1");
+      response.end();
+    });
+    const warnings = await warningsDuring(async () => {
+      expect((await fetch(await apps.serve(app))).status).to.equal(200);
+      await until("the decrement starts", () => decrements.length || undefined);
+      await Promise.all(decrements);
+      const failure = await failureOf(store.resetKey("sk-1"));
+      expect((failure as Error).stack)
+        .to.match(/^BalsaError: rateLimitStore: /)
+        .and.not.include("sk-1");
+    });
+    expect(warnings.join()).to.include("decrement failed").and.include("resetKey failed").and.not.include("sk-1");
+  });
+
+  it("gives each call its timeoutMs, and not that of the client", async () => {
+    const client = cluster.connect({ timeoutMs: 60_000 });
+    const exact = rateLimitStore(client, { timeoutMs: 200 });
+    const synced = rateLimitStore(client, { timeoutMs: 200, syncEvery: "100ms" });
+    cluster.disconnect(client);
+    const failures: unknown[] = [];
+    for (const call of [exact.increment("a"), exact.get("a"), exact.resetAll(), synced.resetAll()])
+      call.catch((cause: unknown) => failures.push(cause));
+    await cluster.advance("300ms");
+    expect(failures).to.have.length(4);
+    for (const timeoutMs of [0, 60_001, "1s", Number.NaN] as number[])
+      expect(() => rateLimitStore(client, { timeoutMs })).to.throw("rateLimitStore: timeoutMs is");
+  });
+
   it("aligns windows to the clock, and leaves no key or lease", async () => {
     const store = storeOf();
     expect(await store.get("a")).to.equal(undefined);
@@ -111,9 +155,7 @@ describe("rateLimitStore", () => {
   it("keeps the key, which may be a credential, out of its errors", async () => {
     const store = rateLimitStore(cluster.client);
     cluster.disconnect(cluster.client);
-    const calls = (["get", "increment", "decrement", "resetKey"] as const).map((name) =>
-      failureOf(store[name]("sk-1")),
-    );
+    const calls = (["get", "increment"] as const).map((name) => failureOf(store[name]("sk-1")));
     await cluster.advance("1m");
     for (const failure of await Promise.all(calls))
       expect((failure as Error).stack)

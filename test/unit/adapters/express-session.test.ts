@@ -202,6 +202,14 @@ describe("sessionStore", () => {
     expect(await store.userOf("a")).to.equal("ann");
   });
 
+  it("makes one write for concurrent touches", async () => {
+    await store.set("a", dataOf("ann", 100_000));
+    await cluster.advance("50s");
+    const requests = countRequests(cluster.client);
+    await Promise.all(Array.from({ length: 30 }, () => store.touch("a", dataOf("ann", 100_000))));
+    expect(requests.writes).to.equal(1);
+  });
+
   it("gives a day to data without a cookie, and keeps the stored cookie in a touch with such data", async () => {
     await store.set("a", dataOf("ann", 1_000));
     await store.touch("a", { cookie: null } as unknown as Data);
