@@ -14,7 +14,7 @@ import { after, before, describe, it } from "mocha";
 import { install, Skipped } from "../../../scripts/install/project.ts";
 import { packBuild } from "../../../scripts/install/source.ts";
 import { run } from "../../../scripts/stage/child.ts";
-import { s3ConfigOf } from "../../../scripts/stage/s3-server.ts";
+import { s3ConfigOf, s3VariablesOf } from "../../../scripts/stage/s3-server.ts";
 import { runThreeServers, serverPath } from "../../support/socket-io/three-servers.ts";
 
 interface Manifest {
@@ -111,6 +111,98 @@ console.log(JSON.stringify([await a.getMany(["old", "k"]), await b.deleteMany(["
 await cluster.close();
 `;
 
+/** The oldest versions that the manual names. express-rate-limit 6.0 needs Express 4. */
+const oldestPackages = [
+  ...["express@4", "express-rate-limit@6.0.0", "express-session@1.10.0", "keyv@5.4.0", "node-cron@4.4.1"],
+  ...["@openfeature/server-sdk@1.13.0", "@aws-sdk/client-s3@3.521.0"],
+];
+
+/** Each adapter works, and then its calls fail. An unhandled rejection ends the program with an error. */
+const oldestProgram = `import { execFile } from "node:child_process";
+import { once } from "node:events";
+import { promisify } from "node:util";
+import { S3Client } from "@aws-sdk/client-s3";
+import { OpenFeature } from "@openfeature/server-sdk";
+import { rateLimitStore } from "balsa/express-rate-limit";
+import { sessionStore } from "balsa/express-session";
+import { keyvStore } from "balsa/keyv";
+import { runCoordinator } from "balsa/node-cron";
+import { flagProvider } from "balsa/openfeature";
+import { s3Backups } from "balsa/s3";
+import { memoryCluster } from "balsa/testing";
+import express from "express";
+import rateLimit from "express-rate-limit";
+import session from "express-session";
+import { Keyv } from "keyv";
+import cron from "node-cron";
+
+const cluster = await memoryCluster();
+const servers = [];
+async function serve(app) {
+  servers.push(app.set("env", "test").listen(0, "127.0.0.1"));
+  await once(servers.at(-1), "listening");
+  return "http://127.0.0.1:" + servers.at(-1).address().port;
+}
+
+let client = cluster.connect();
+const limiter = rateLimit({ store: rateLimitStore(client), skipSuccessfulRequests: true });
+const sessions = session({ store: sessionStore(client), secret: "s", resave: false, saveUninitialized: false });
+const app = express().use(sessions);
+app.get("/", (request, response) => response.json((request.session.visits = (request.session.visits ?? 0) + 1)));
+app.get("/close", limiter, (_, response) => {
+  client.close();
+  response.end();
+});
+const url = await serve(app);
+const first = await fetch(url);
+const headers = { cookie: first.headers.get("set-cookie").split(";")[0] };
+console.log("session", await first.text(), await (await fetch(url, { headers })).text());
+const warned = once(process, "warning");
+await (await fetch(url + "/close")).text();
+console.log((await warned)[0].message.split(",")[0], (await fetch(url, { headers })).status);
+
+client = cluster.connect();
+const store = keyvStore(client);
+const keyv = new Keyv({ store });
+await keyv.set("a", 1);
+// The iterator does not wait for its deletion of an expired entry.
+await store.set("keyv:expired", '{"value":2,"expires":1}');
+store.delete = () => Promise.reject(new Error("unreachable"));
+for await (const entry of keyv.iterator()) console.log("keyv", ...entry);
+
+await client.put("flags/on", "true");
+await OpenFeature.setProviderAndWait(flagProvider(client));
+const isOn = await OpenFeature.getClient().getBooleanValue("on", false);
+cron.setRunCoordinator(runCoordinator(client));
+const task = cron.schedule("* * * * * *", () => client.close(), { name: "close", distributed: true });
+const nextEvent = (name) => new Promise((resolve) => task.once(name, resolve));
+await nextEvent("execution:finished");
+console.log("cron", (await nextEvent("execution:skipped")).reason);
+await task.destroy();
+OpenFeature.setProvider(flagProvider(client));
+console.log("flag", isOn, await OpenFeature.getClient().getBooleanValue("on", false));
+
+const listing = "<ListBucketResult><Contents><Key>a</Key></Contents></ListBucketResult>";
+const bucket = express().use((request, response) => {
+  if (request.method === "DELETE") return response.status(403).end("<Error><Code>AccessDenied</Code></Error>");
+  response.end(request.method === "PUT" ? "" : "list-type" in request.query ? listing : "content");
+});
+const endpoint = await serve(bucket);
+const backups = s3Backups(new S3Client({ endpoint, forcePathStyle: true }), { bucket: "backups" });
+const { signal } = new AbortController();
+await backups.write("a", [Buffer.from("content")], signal);
+for await (const name of backups.list(signal))
+  for await (const chunk of backups.read(name, signal)) console.log("s3", name, String(chunk));
+console.log(await backups.delete("a", signal).catch(({ message }) => message.includes("s3:DeleteObject")));
+const list = ["node_modules/.bin/balsa", "backups", "list", "--name", "shop", "--backup-dir", "s3://backups"];
+const env = { ...process.env, AWS_ENDPOINT_URL_S3: endpoint };
+console.log(await promisify(execFile)(process.execPath, list, { env }).catch(({ stderr }) => stderr));
+
+for (const server of servers) server.close().closeAllConnections();
+await OpenFeature.close();
+await cluster.close();
+`;
+
 describe("the installed adapters", function () {
   this.timeout(300_000);
   let cwd: string;
@@ -180,6 +272,36 @@ describe("the installed adapters", function () {
     const { stdout } = await run(process.execPath, args, { cwd, timeoutMs: 120_000 });
     expect(stdout).to.match(/^ok \d+ .*iterator\(\) iterates over all values/m);
     expect(stdout.match(/^ok /gm)).to.have.length.above(40);
+  });
+
+  it("work with the oldest versions of their packages, and leave no rejection unhandled", async () => {
+    const project = join(cwd, "oldest");
+    await mkdir(project);
+    await writeFile(join(project, "package.json"), '{"type":"module"}');
+    await writeFile(join(project, "program.js"), oldestProgram);
+    await install([...npmInstall, "../balsa.tgz", ...oldestPackages], project);
+    const env = { ...process.env, ...s3VariablesOf(s3ConfigOf("http://127.0.0.1:1", "unused")) };
+    const { stdout } = await run(process.execPath, ["program.js"], { cwd: project, env, timeoutMs: 60_000 });
+    expect(stdout.trim().split("\n")).to.deep.equal([
+      "session 1 2",
+      "rateLimitStore: decrement failed 500",
+      "keyv a 1",
+      "cron coordinator-error",
+      "flag true false",
+      "s3 a content",
+      "true",
+      'balsa: s3://backups has no backups of "shop"',
+    ]);
+  });
+
+  // npm rejects an optional peer outside its range even if the app uses no adapter. Only "*" admits every prerelease.
+  it("do not keep an app with other versions of their packages from installing Balsa", async () => {
+    const project = join(cwd, "unsupported");
+    await mkdir(project);
+    const dependencies = { "node-cron": "3.0.3", "express-rate-limit": "5.5.1", keyv: "5.0.0-rc.1" };
+    await writeFile(join(project, "package.json"), JSON.stringify({ dependencies }));
+    await install([...npmInstall, "../balsa.tgz"], project);
+    expect(existsSync(join(project, "node_modules", "balsa"))).to.equal(true);
   });
 
   it("compile and run with keyv 6, and find the entries of keyv 5", async () => {
