@@ -92,6 +92,13 @@ const idNames = ["id", "jobId", "deduplication", "singletonKey", "jobKey"];
 const timeNames = ["delay", "at", "runAt", "startAfter"];
 const otherNames = new Set([...idNames, ...timeNames, "jobKeyMode"].filter((name) => !addNames.includes(name)));
 
+/** Whether the arguments look like BullMQ's `add(name, data)`: a string, and an object with fields that no option has. */
+export function isNameAndData(value: unknown, options: unknown): boolean {
+  if (typeof value !== "string" || !isObject(options)) return false;
+  const isUnknown = (name: string): boolean => !addNames.includes(name) && !otherNames.has(name);
+  return Object.keys(options).some((name) => isUnknown(name) && options[name] !== undefined);
+}
+
 export function addSettingsOf(call: string, options: AddOptions, now: number): AddSettings {
   const own = isObject(options) ? Object.entries(options).filter(([name]) => !otherNames.has(name)) : undefined;
   checkOptions(call, own === undefined ? options : Object.fromEntries(own), {

@@ -10,6 +10,7 @@ import type { KeyClient } from "../../key-client.ts";
 import { textOf } from "../../support/bytes.ts";
 import { badRequest, formatValue, runCall, runCallSync, withCallName } from "../../support/call-error.ts";
 import { decodeJson } from "../../support/json-value.ts";
+import { warnOnce } from "../../support/warn.ts";
 import { prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { Task } from "../../tasks/task.ts";
@@ -19,7 +20,7 @@ import { listChanges } from "./changes.ts";
 import { countKeys } from "./count-keys.ts";
 import { getItem, type QueueItem, removeItem } from "./find.ts";
 import { deadOf, errorOf, isLastAttempt, QueueLayout, uniqueName, writtenAt } from "./layout.ts";
-import { type AddOptions, checkId, type WorkOptions, workSettingsOf } from "./options.ts";
+import { type AddOptions, checkId, isNameAndData, type WorkOptions, workSettingsOf } from "./options.ts";
 import {
   countsOf,
   listRunning,
@@ -174,6 +175,11 @@ function add(adder: Adder, given: Parameters<WorkQueue<unknown>["add"]>): Promis
   // Even empty options in the third position show that the second argument is data.
   if (typeof value === "string" && isObject(options) && isObject(third))
     throw badRequest(`an item has no name; use ${usages.add.usage}`);
+  if (isNameAndData(value, options))
+    warnOnce(
+      "add stores only its first argument, and an item has no name; " +
+        "data belongs in the first argument, as in add({ name, ...data }, options)",
+    );
   return adder.add(value, options);
 }
 

@@ -178,6 +178,19 @@ describe("the options and arguments of a work queue", () => {
     expect((await stage.queue.get("a"))?.value).to.deep.equal([2]);
   });
 
+  it("cause a warning that says where data belongs if they look like a name and data", async () => {
+    const advice = "data belongs in the first argument";
+    const ofOptions = await warningsDuring(async () => {
+      await stage.queue.add("welcome", { jobId: "a", delay: "1s", to: undefined } as AddOptions);
+      await stage.queue.add({ to: "ada" }, { removeOnFail: true } as AddOptions);
+    });
+    expect(ofOptions.join()).not.to.include(advice);
+    const ofData = await warningsDuring(async () => {
+      await stage.queue.add("welcome", { to: "ada" } as AddOptions);
+    });
+    expect(ofData.join()).to.include(advice);
+  });
+
   it("are rejected beyond a method's parameters", async () => {
     const run = (): void => undefined;
     const calls: [keyof typeof stage.queue, ...unknown[]][] = [
