@@ -3,69 +3,90 @@
  * The channel between Socket.IO servers. All namespaces share it, so a server's messages have one order.
  */
 
-import type { ClusterMessage, ClusterResponse } from "socket.io-adapter";
-import { sleep } from "../../base/async/timer.ts";
+import type { Clock } from "../../base/async/clock.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type ChannelContext, warnOfGap } from "../../client/recipes/channel/channel.ts";
 import { Receiver } from "../../client/recipes/channel/receiver.ts";
 import { warn } from "../../client/support/warn.ts";
 import type { Task } from "../../client/tasks/task.ts";
 import { decodeMessage, type Envelope, encodeMessage } from "./codec.ts";
+import type { Message } from "./message.ts";
 
-const label = "the Socket.IO adapter";
+export const label = "the Socket.IO adapter";
 const warningMsMin = 60_000;
-/** The longest that a closing namespace waits for its last messages. */
-const flushMsMax = 3_000;
+/** A server receives its own heartbeats, so a longer silence is an outage. */
+const silenceMsMax = 8_000;
 
-/** The adapter of one namespace. */
+/** One namespace of one server. */
 export interface Member {
-  onMessage(message: ClusterMessage): void;
-  /** Makes the other servers respond, so that this one can count them. */
-  announce(): void;
+  onMessage(message: Message): void;
+  /** Messages may have been missed. All that are sent from now on will arrive. */
+  onGap(): void;
 }
 
 export class Bus {
+  readonly clock: Clock;
   readonly #context: ChannelContext;
   readonly #key: string;
   /** By the name of their namespace. */
   readonly #members = new Map<string, Set<Member>>();
   /** Runs while there are members. */
   #task: Task | undefined;
-  #receiver: Receiver | undefined;
+  /** Resolves after the first attempt to subscribe. Messages wait for it, so that no response is missed. */
+  #opened = Promise.resolve();
+  #wasInUse = true;
+  #listenedMs = 0;
+  #receivedAtMs = Number.NEGATIVE_INFINITY;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
   constructor(context: ChannelContext, key: string) {
+    this.clock = context.runtime.link.clock;
     this.#context = context;
     this.#key = key;
+  }
+
+  /** A time that stands still in an outage, when the silence of other servers means nothing. */
+  get listenedMs(): number {
+    return this.#listenedMs;
+  }
+
+  get isClosed(): boolean {
+    return this.#context.runtime.link.closed;
+  }
+
+  /** Whether any server has sent a message in the minute before this one started. */
+  async wasInUse(): Promise<boolean> {
+    await this.#opened;
+    return this.#wasInUse;
   }
 
   join(namespace: string, member: Member): void {
     this.#task ??= this.#subscribe();
     this.#members.set(namespace, (this.#members.get(namespace) ?? new Set()).add(member));
-    if (this.#receiver !== undefined) member.announce();
   }
 
-  /** Resolves when `lastSend` has, or after a while in an outage. */
-  async leave(namespace: string, member: Member, lastSend: Promise<void>): Promise<void> {
+  leave(namespace: string, member: Member): void {
     const members = this.#members.get(namespace);
     members?.delete(member);
     if (members?.size === 0) this.#members.delete(namespace);
-    if (this.#members.size === 0) {
-      void this.#task?.stop();
-      this.#task = undefined;
-      this.#receiver = undefined;
-    }
-    await sleep(flushMsMax, undefined, { clock: this.#context.runtime.link.clock, until: lastSend });
+    if (this.#members.size > 0) return;
+    void this.#task?.stop();
+    this.#task = undefined;
   }
 
-  /** Never rejects. Socket.IO has no caller for the error, so it becomes a warning. */
-  async send(message: ClusterMessage | ClusterResponse): Promise<void> {
-    try {
-      await this.#context.publisher.publish(this.#key, encodeMessage(message));
-    } catch (cause) {
-      // Heartbeats and the notice of closing have no data, and their loss corrects itself.
-      if ("data" in message || !this.#context.runtime.link.closed) this.#warn(cause);
-    }
+  /** Resolves when the message is committed. */
+  async send(message: Message): Promise<void> {
+    const text = encodeMessage(message);
+    await this.#opened;
+    await this.#context.publisher.publish(this.#key, text);
+  }
+
+  /** For a failure of `send` that has no caller. */
+  warnOfLoss(cause: unknown): void {
+    const nowMs = this.clock.monotonic();
+    if (nowMs - this.#warnedAtMs < warningMsMin) return;
+    this.#warnedAtMs = nowMs;
+    warn(`${label}: messages may not have reached the other servers: ${messageOf(cause)}`);
   }
 
   /** Unlike `subscribe` of a channel, it also outlasts an outage at its start. */
@@ -75,35 +96,41 @@ export class Bus {
       onMessage: (value: unknown) => this.#dispatch(value as Envelope),
       onGap: () => {
         warnOfGap(label);
-        this.#announceAll();
+        this.#reportGap();
       },
     };
-    return runtime.start(label, {}, async (task) => {
-      if (this.#receiver === undefined) {
-        const receiver = await Receiver.open(runtime, this.#key, listener, task.signal);
-        task.signal.throwIfAborted();
-        this.#receiver = receiver;
-        this.#announceAll();
+    let receiver: Receiver | undefined;
+    let attempts = 0;
+    let markOpened = (): void => undefined;
+    const subscription = runtime.start(label, {}, async (task) => {
+      if (receiver === undefined) {
+        attempts += 1;
+        const opening = Receiver.open(runtime, this.#key, listener, task.signal);
+        [receiver] = await Promise.all([opening, this.#readUse(task.signal)]).finally(markOpened);
+        if (attempts > 1) this.#reportGap();
       }
-      await this.#receiver.run(task);
+      await receiver.run(task);
     });
+    this.#opened = new Promise((resolve) => (markOpened = resolve));
+    return subscription;
+  }
+
+  async #readUse(signal: AbortSignal): Promise<void> {
+    const absent = { key: this.#key, target: "version", op: "=", operand: 0 } as const;
+    this.#wasInUse = !(await this.#context.runtime.txn({ if: [absent] }, { signal })).succeeded;
   }
 
   #dispatch(envelope: Envelope): void {
+    const nowMs = this.clock.monotonic();
+    if (nowMs - this.#receivedAtMs < silenceMsMax) this.#listenedMs += nowMs - this.#receivedAtMs;
+    this.#receivedAtMs = nowMs;
     const members = this.#members.get(envelope.message.nsp);
     if (members === undefined) return;
     const message = decodeMessage(envelope);
     for (const member of members) member.onMessage(message);
   }
 
-  #announceAll(): void {
-    for (const members of this.#members.values()) for (const member of members) member.announce();
-  }
-
-  #warn(cause: unknown): void {
-    const nowMs = this.#context.runtime.link.clock.monotonic();
-    if (nowMs - this.#warnedAtMs < warningMsMin) return;
-    this.#warnedAtMs = nowMs;
-    warn(`${label}: messages may not have reached the other servers: ${messageOf(cause)}`);
+  #reportGap(): void {
+    for (const members of this.#members.values()) for (const member of members) member.onGap();
   }
 }

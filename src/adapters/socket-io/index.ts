@@ -3,20 +3,19 @@
  * `balsa/socket.io`: lets the Socket.IO servers of an app reach each other's clients.
  */
 
-import {
-  Adapter,
-  type BroadcastOptions,
-  ClusterAdapterWithHeartbeat,
-  type ClusterMessage,
-  type ClusterResponse,
-  MessageType,
-  type Room,
-} from "socket.io-adapter";
+import { Adapter, type BroadcastOptions, type Room } from "socket.io-adapter";
+import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { internalsOf } from "../../client/internals.ts";
 import { channelKeyOf } from "../../client/recipes/channel/channel.ts";
+import { badRequest } from "../../client/support/call-error.ts";
+import { warn } from "../../client/support/warn.ts";
 import { type AdapterOptions, prefixOf } from "../prefix.ts";
-import { Bus, type Member } from "./bus.ts";
+import { Bus, label } from "./bus.ts";
+import { Group } from "./group.ts";
+import { type Request, type Selection, types } from "./message.ts";
+import { Registry } from "./registry.ts";
+import { SocketListSender } from "./socket-list.ts";
 
 export type { AdapterOptions };
 
@@ -28,10 +27,18 @@ export type { AdapterOptions };
  */
 export function createAdapter(client: BalsaClient, options?: AdapterOptions): (namespace: Namespace) => Adapter {
   const prefix = prefixOf(client, options, { adapter: "createAdapter", prefix: "socket.io/" });
-  const bus = new Bus(internalsOf(client), channelKeyOf(prefix));
+  // The package does not export its version. This method came with 2.5.0.
+  if (!("restoreSession" in Adapter.prototype))
+    throw badRequest("createAdapter needs socket.io-adapter 2.5 or later, which comes with Socket.IO 4.6 or later");
+  const context = internalsOf(client);
+  const shared = {
+    bus: new Bus(context, channelKeyOf(prefix)),
+    registry: new Registry(context.runtime, prefix),
+    socketLists: new SocketListSender(),
+  };
   // Socket.IO calls it with `new`, which an arrow function rejects.
   return function adapterOf(namespace) {
-    return new BalsaAdapter(namespace, bus);
+    return new BalsaAdapter(namespace as ServerNamespace, shared);
   };
 }
 
@@ -39,77 +46,201 @@ interface Namespace {
   readonly name: string;
 }
 
-/**
- * The base class acts on this server's sockets only after a message is published. The four overrides act at once, as the
- * default adapter does. So local clients never wait for the cluster, and get everything in the order of the calls.
- */
-class BalsaAdapter extends ClusterAdapterWithHeartbeat implements Member {
-  readonly #name: string;
-  readonly #bus: Bus;
-  #lastSend = Promise.resolve();
+interface ServerNamespace extends Namespace {
+  readonly server: {
+    readonly opts?: { readonly connectionStateRecovery?: unknown };
+    readonly sockets?: { readonly adapter: unknown };
+  };
+  _onServerSideEmit(packet: unknown[]): void;
+}
 
-  constructor(namespace: Namespace, bus: Bus) {
-    super(namespace, {});
-    this.#name = namespace.name;
-    this.#bus = bus;
-    try {
-      bus.join(this.#name, this);
-    } catch (cause) {
-      // Ends the timers of the base class.
-      super.close();
-      throw cause;
+/** What the namespaces of a server share. */
+interface Shared {
+  readonly bus: Bus;
+  readonly registry: Registry;
+  readonly socketLists: SocketListSender;
+}
+
+/**
+ * Acts on this server's sockets at once, as the default adapter does. So local clients never wait for the cluster, and
+ * get everything in the order of the calls.
+ */
+class BalsaAdapter extends Adapter {
+  readonly #namespace: ServerNamespace;
+  readonly #shared: Shared;
+  readonly #group: Group;
+  readonly #wantsRecovery: boolean;
+
+  constructor(namespace: ServerNamespace, shared: Shared) {
+    super(namespace);
+    const { name, server } = namespace;
+    const mainAdapter = name === "/" ? undefined : server.sockets?.adapter;
+    const isRelated = mainAdapter instanceof BalsaAdapter && mainAdapter.#shared === shared;
+    const main = isRelated ? mainAdapter.#group : undefined;
+    this.#namespace = namespace;
+    this.#shared = shared;
+    this.#group = new Group({ ...shared, name, main, onRequest: (request) => this.#onRequest(request) });
+    this.#wantsRecovery = Boolean(server.opts?.connectionStateRecovery);
+    if (this.#wantsRecovery && name === "/")
+      warn(`${label} recovers no connection state. Remove connectionStateRecovery, which makes each emit a write.`);
+  }
+
+  override close(): Promise<void> {
+    return this.#group.close();
+  }
+
+  override serverCount(): Promise<number> {
+    return this.#group.count();
+  }
+
+  override broadcast(packet: unknown, opts: BroadcastOptions): void {
+    // A server of 0.4 appends an offset for recovery to an event that lacks the flag.
+    const flags = this.#wantsRecovery ? { volatile: false, ...opts.flags } : (opts.flags ?? {});
+    if (isShared(opts)) this.#group.post({ type: types.broadcast, data: { packet, opts: plain({ ...opts, flags }) } });
+    super.broadcast(packet, opts);
+  }
+
+  override addSockets(opts: BroadcastOptions, rooms: Room[]): void {
+    if (isShared(opts)) this.#group.post({ type: types.join, data: { rooms, opts: plain(opts) } });
+    super.addSockets(opts, rooms);
+  }
+
+  override delSockets(opts: BroadcastOptions, rooms: Room[]): void {
+    if (isShared(opts)) this.#group.post({ type: types.leave, data: { rooms, opts: plain(opts) } });
+    super.delSockets(opts, rooms);
+  }
+
+  override disconnectSockets(opts: BroadcastOptions, close: boolean): void {
+    if (isShared(opts)) this.#group.post({ type: types.disconnect, data: { close, opts: plain(opts) } });
+    super.disconnectSockets(opts, close);
+  }
+
+  /**
+   * Socket.IO calls `serverCount` next, and waits for that many counts of clients. Servers may come and go meanwhile, so
+   * it gets the sum once all have responded, and zeros for the rest. After a failure, its own timeout reports an error.
+   */
+  override broadcastWithAck(
+    packet: unknown,
+    opts: BroadcastOptions,
+    onClientCount: (count: number) => void,
+    ack: (response: unknown) => void,
+  ): void {
+    let clients = 0;
+    const unacknowledged = new Map<string, number>();
+    const asking =
+      isShared(opts) &&
+      this.#group.ask({
+        request: (requestId) => ({ type: types.broadcast, data: { packet, requestId, opts: plain(opts) } }),
+        timeoutMs: opts.flags?.timeout,
+        onResponse: ({ type, uid, data }) => {
+          const added = type === types.clientCount ? data.clientCount : -1;
+          if (type === types.clientAck) ack(data.packet);
+          else clients += added;
+          unacknowledged.set(uid, (unacknowledged.get(uid) ?? 0) + added);
+          return unacknowledged.get(uid) === 0;
+        },
+      });
+    const report = ([servers]: [number, unknown]): void => {
+      for (let server = 1; server < servers; server++) onClientCount(0);
+      onClientCount(clients);
+    };
+    Promise.all([this.serverCount(), asking])
+      .then(report, () => undefined)
+      .catch(warnOfCallback);
+    super.broadcastWithAck(packet, opts, (count) => (clients += count), ack);
+  }
+
+  override async fetchSockets(opts: BroadcastOptions): Promise<unknown[]> {
+    const local = super.fetchSockets(opts);
+    if (!isShared(opts)) return await local;
+    const parts: unknown[][] = [];
+    await this.#group.ask({
+      request: (requestId) => ({ type: types.fetch, data: { requestId, opts: plain(opts) } }),
+      timeoutMs: opts.flags?.timeout || undefined,
+      onResponse: (response) => {
+        if (response.type === types.sockets) parts.push(response.data.sockets);
+        return true;
+      },
+    });
+    return [await local, ...parts].flat();
+  }
+
+  override serverSideEmit(packet: unknown[]): void {
+    const ack = packet.at(-1) as (error: unknown, responses: unknown[]) => void;
+    if (typeof ack !== "function") return this.#group.post({ type: types.serverEmit, data: { packet } });
+    const responses: unknown[] = [];
+    const asking = this.#group.ask({
+      request: (requestId) => ({ type: types.serverEmit, data: { requestId, packet: packet.slice(0, -1) } }),
+      onResponse: (response) => {
+        if (response.type === types.serverAck) responses.push(response.data.packet);
+        return true;
+      },
+    });
+    asking
+      .then(
+        () => ack(null, responses),
+        (error: unknown) => ack(error, responses),
+      )
+      .catch(warnOfCallback);
+  }
+
+  #onRequest({ type, data }: Request): void {
+    switch (type) {
+      case types.broadcast:
+        return this.#onBroadcast(data.packet, optionsOf(data.opts), data.requestId);
+      case types.join:
+        return super.addSockets(optionsOf(data.opts), data.rooms);
+      case types.leave:
+        return super.delSockets(optionsOf(data.opts), data.rooms);
+      case types.disconnect:
+        return super.disconnectSockets(optionsOf(data.opts), data.close);
+      case types.fetch:
+        return this.#onFetch(optionsOf(data.opts), data.requestId);
+      case types.serverEmit:
+        return this.#onServerEmit(data.packet, data.requestId);
     }
   }
 
-  /** The bus calls `announce` instead, once the responses can be received. */
-  override init(): void {}
-
-  announce(): void {
-    super.init();
+  #onBroadcast(packet: unknown, opts: BroadcastOptions, requestId: string | undefined): void {
+    if (requestId === undefined) return super.broadcast(packet, opts);
+    super.broadcastWithAck(
+      packet,
+      opts,
+      (clientCount) => this.#group.post({ type: types.clientCount, data: { requestId, clientCount } }),
+      (response: unknown) => this.#group.post({ type: types.clientAck, data: { requestId, packet: response } }),
+    );
   }
 
-  // oxlint-disable-next-line no-misused-promises -- `Adapter` allows a promise, and `io.close()` awaits it.
-  override async close(): Promise<void> {
-    super.close();
-    await this.#bus.leave(this.#name, this, this.#lastSend);
+  #onFetch(opts: BroadcastOptions, requestId: string): void {
+    super
+      .fetchSockets(opts)
+      .then((sockets) => this.#shared.socketLists.send(this.#group, requestId, sockets))
+      .catch((cause: unknown) => this.#shared.bus.warnOfLoss(cause));
   }
 
-  override broadcast(packet: unknown, opts: BroadcastOptions): Promise<void> {
-    if (isShared(opts)) this.publish({ type: MessageType.BROADCAST, data: { packet, opts: plain(opts) } });
-    return Promise.resolve(Adapter.prototype.broadcast.call(this, packet, opts));
+  #onServerEmit(packet: unknown[], requestId: string | undefined): void {
+    if (requestId === undefined) return this.#namespace._onServerSideEmit(packet);
+    let hasResponded = false;
+    const respond = (response: unknown): void => {
+      if (!hasResponded) this.#group.post({ type: types.serverAck, data: { requestId, packet: response } });
+      hasResponded = true;
+    };
+    this.#namespace._onServerSideEmit([...packet, respond]);
   }
+}
 
-  override addSockets(opts: BroadcastOptions, rooms: Room[]): Promise<void> {
-    if (isShared(opts)) this.publish({ type: MessageType.SOCKETS_JOIN, data: { rooms, opts: plain(opts) } });
-    return Promise.resolve(Adapter.prototype.addSockets.call(this, opts, rooms));
-  }
-
-  override delSockets(opts: BroadcastOptions, rooms: Room[]): Promise<void> {
-    if (isShared(opts)) this.publish({ type: MessageType.SOCKETS_LEAVE, data: { rooms, opts: plain(opts) } });
-    return Promise.resolve(Adapter.prototype.delSockets.call(this, opts, rooms));
-  }
-
-  override disconnectSockets(opts: BroadcastOptions, close: boolean): Promise<void> {
-    if (isShared(opts)) this.publish({ type: MessageType.DISCONNECT_SOCKETS, data: { close, opts: plain(opts) } });
-    return Promise.resolve(Adapter.prototype.disconnectSockets.call(this, opts, close));
-  }
-
-  /** The result is an offset for connection state recovery, which this adapter does not support. */
-  protected async doPublish(message: ClusterMessage): Promise<string> {
-    this.#lastSend = this.#bus.send(message);
-    return "";
-  }
-
-  /** Every server receives it. Only the requester knows its random request id. */
-  protected async doPublishResponse(_requester: string, response: ClusterResponse): Promise<void> {
-    await this.#bus.send(response);
-  }
+function warnOfCallback(cause: unknown): void {
+  warn(`${label}: a callback failed: ${messageOf(cause)}`);
 }
 
 function isShared({ flags }: BroadcastOptions): boolean {
   return flags?.local !== true;
 }
 
-function plain({ rooms, except = new Set(), flags = {} }: BroadcastOptions) {
+function plain({ rooms, except = new Set(), flags = {} }: BroadcastOptions): Selection {
   return { rooms: [...rooms], except: [...except], flags };
+}
+
+function optionsOf({ rooms, except, flags }: Selection): BroadcastOptions {
+  return { rooms: new Set(rooms), except: new Set(except), flags };
 }

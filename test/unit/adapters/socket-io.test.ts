@@ -3,17 +3,20 @@
  * Two Socket.IO servers with real clients, on the in-memory cluster.
  */
 
-import { once } from "node:events";
+import { EventEmitter, once } from "node:events";
+import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { deserialize, serialize } from "node:v8";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
-import { Server } from "socket.io";
-import { io as connect } from "socket.io-client";
+import { Server, type ServerOptions } from "socket.io";
+import { ClusterAdapterWithHeartbeat, type ClusterMessage, type ClusterResponse } from "socket.io-adapter";
+import { io as connect, type Socket } from "socket.io-client";
 import { createAdapter } from "../../../src/adapters/socket-io/index.ts";
 import type { BalsaClient } from "../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
-import { untilTrue } from "../../support/until.ts";
+import { failureOf, untilTrue } from "../../support/until.ts";
 import { warningsDuring } from "../../support/warnings.ts";
 
 interface Instance {
@@ -23,29 +26,105 @@ interface Instance {
   readonly seen: unknown[][];
 }
 
+/** Like a MessagePack parser, it carries more than JSON does. */
+const richParser = {
+  Encoder: class {
+    encode = (packet: unknown): Buffer[] => [serialize(packet)];
+  },
+  Decoder: class extends EventEmitter {
+    add = (bytes: Buffer): boolean => this.emit("decoded", deserialize(bytes));
+    destroy(): void {}
+  },
+};
+
+/** Speaks the protocol of 0.4, which is that of its base class, on the channel `old`. */
+class ClusterProtocol extends ClusterAdapterWithHeartbeat {
+  readonly #client: BalsaClient;
+
+  constructor(namespace: unknown, client: BalsaClient) {
+    super(namespace, {});
+    this.#client = client;
+  }
+
+  override init(): void {
+    void this.#client
+      .channel<{ message: ClusterMessage }>("old")
+      .subscribe(({ message }) => message.nsp === this.nsp.name && this.onMessage(message))
+      .then(() => super.init());
+  }
+
+  protected async doPublish(message: ClusterMessage | ClusterResponse): Promise<string> {
+    await this.#client.channel("old").publish({ message, binaries: [] });
+    return "";
+  }
+
+  protected async doPublishResponse(_requester: string, response: ClusterResponse): Promise<void> {
+    await this.doPublish(response);
+  }
+}
+
+/** Loads the adapter with another module in place of `socket.io-adapter`. */
+async function createAdapterWith(moduleUrl: string): Promise<typeof createAdapter> {
+  const url = new URL("../../../src/adapters/socket-io/index.js", import.meta.url);
+  const source = (await readFile(url, "utf8")).replace(
+    /from "(.*)"/g,
+    (_, path: string) => `from "${path === "socket.io-adapter" ? moduleUrl : new URL(path, url).href}"`,
+  );
+  return (await import(`data:text/javascript,${encodeURIComponent(source)}`)).createAdapter;
+}
+
 describe("the Socket.IO adapter", () => {
   let cluster: MemoryCluster;
   let one: Instance;
   let other: Instance;
   const open: { close(): unknown }[] = [];
 
-  async function start(client: BalsaClient, prefix = "chat/"): Promise<Instance> {
+  async function listen(client: BalsaClient, options: Partial<ServerOptions> = {}): Promise<Server> {
     const server = createServer().listen(0, "127.0.0.1");
     await once(server, "listening");
-    const io = new Server(server, { adapter: createAdapter(client, { prefix }) });
-    const seen: unknown[][] = [];
+    const io = new Server(server, { adapter: createAdapter(client, { prefix: "chat/" }), ...options });
     open.push(io);
+    return io;
+  }
+
+  /** Connects a client, which acknowledges `poll` with its id. */
+  async function visit(io: Server, name: string, parser?: unknown): Promise<Socket> {
+    const { port } = io.httpServer.address() as AddressInfo;
+    const options = { transports: ["websocket"], parser };
+    const socket = connect(`http://127.0.0.1:${port}${name}`, options);
+    open.unshift(socket.on("poll", (respond) => respond(socket.id)));
+    await untilTrue("a connection", () => socket.connected);
+    return socket;
+  }
+
+  async function start(client: BalsaClient, prefix = "chat/", options: Partial<ServerOptions> = {}): Promise<Instance> {
+    const io = await listen(client, { adapter: createAdapter(client, { prefix }), ...options });
+    const seen: unknown[][] = [];
     for (const name of ["/", "/admin"]) {
       io.of(name);
-      const socket = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}${name}`, {
-        transports: ["websocket"],
-      });
-      open.unshift(socket.onAny((...event) => seen.push([name, ...event])));
-      await untilTrue("a connection", () => socket.connected);
+      (await visit(io, name, options.parser)).onAny((...event) => seen.push([name, ...event]));
     }
     await cluster.advance(0);
     return { client, io, seen };
   }
+
+  const startTwo = async (options: Partial<ServerOptions>): Promise<[Instance, Instance]> => [
+    await start(cluster.connect(), "two/", options),
+    await start(cluster.connect(), "two/", options),
+  ];
+
+  /** The numbers of results of the calls that wait for other servers. All are made at once. */
+  async function census(namespace: Server["sockets"]): Promise<object> {
+    const [servers, sockets, acks, replies] = await Promise.all([
+      namespace.adapter.serverCount(),
+      namespace.fetchSockets(),
+      namespace.timeout(15_000).emitWithAck("poll"),
+      namespace.serverSideEmitWithAck("load"),
+    ]);
+    return { servers, sockets: sockets.length, acks: acks.length, replies: replies.length };
+  }
+
+  const respondLater = (respond: (load: number) => void): void => void cluster.advance(0).then(() => respond(1));
 
   const received = async ({ seen }: Instance, count: number): Promise<unknown[][]> => {
     await untilTrue(`${count} events`, () => seen.length >= count);
@@ -141,5 +220,130 @@ describe("the Socket.IO adapter", () => {
     await late.io.close();
     await cluster.advance(0);
     expect(await one.io.sockets.adapter.serverCount()).to.equal(2);
+  });
+
+  it("includes every server in the first calls of a new server, and of a new namespace", async () => {
+    for (const { io } of [one, other]) io.on("load", respondLater);
+    const io = await listen(cluster.connect());
+    expect(await census(io.sockets)).to.deep.equal({ servers: 3, sockets: 2, acks: 2, replies: 2 });
+    one.io.of("/board").on("load", respondLater);
+    await visit(one.io, "/board");
+    expect(await census(other.io.of("/board"))).to.deep.equal({ servers: 2, sockets: 1, acks: 1, replies: 1 });
+    expect(await census(io.of("/unique"))).to.deep.equal({ servers: 1, sockets: 0, acks: 0, replies: 0 });
+    expect(await one.io.local.timeout(15_000).emitWithAck("poll")).to.have.length(1);
+  });
+
+  it("waits for a silent server until it is gone, and forgets none in an outage of its own", async () => {
+    await warningsDuring(async () => {
+      cluster.disconnect(other.client);
+      const io = await listen(cluster.connect());
+      let sockets: unknown[] | undefined;
+      const fetching = io.fetchSockets().then((found) => (sockets = found));
+      await cluster.advance("5s");
+      expect(sockets).to.equal(undefined);
+      await cluster.advance("12s");
+      expect(await fetching).to.have.length(1);
+      expect(await one.io.fetchSockets()).to.have.length(1);
+      expect(String(await failureOf(other.io.timeout(1).fetchSockets()))).to.include("timeout reached");
+      cluster.reconnect(other.client);
+      await cluster.advance("5s");
+    });
+  });
+
+  it("fetches more sockets than fit in a message, and fails with the cause if one cannot be sent", async () => {
+    await Promise.all([visit(other.io, "/"), visit(other.io, "/")]);
+    for (const socket of other.io.sockets.sockets.values()) socket.data = "x".repeat(500_000);
+    const fetched = await one.io.fetchSockets();
+    expect(fetched.map(({ data }) => data.length)).to.deep.equal([undefined, 500_000, 500_000, 500_000]);
+    other.io.on("connection", (socket) => (socket.data = "x".repeat(2 ** 20)));
+    await visit(other.io, "/");
+    await warningsDuring(async () => {
+      expect(String(await failureOf(one.io.fetchSockets()))).to.match(/cannot send its sockets.*are allowed/);
+    });
+  });
+
+  it("lets a namespace that was cleaned up emit and ask, without counting it again", async () => {
+    const [here, there] = await startTwo({ cleanupEmptyChildNamespaces: true });
+    here.io.of(/board/);
+    there.io.of(/board/).on("connection", (socket) =>
+      socket.on("disconnect", async () => {
+        await cluster.advance(0);
+        socket.nsp.emit("left", (await socket.nsp.fetchSockets()).length);
+      }),
+    );
+    const staying = await visit(here.io, "/board");
+    (await visit(there.io, "/board")).close();
+    expect(await new Promise((resolve) => staying.once("left", resolve))).to.equal(1);
+    await cluster.advance("6s");
+    expect(await here.io.of("/board").adapter.serverCount()).to.equal(1);
+  });
+
+  it("is not revived by an emit after its close, and completes the questions of its last handlers", async () => {
+    let fetching: Promise<unknown[]> | undefined;
+    for (const socket of other.io.of("/admin").sockets.values())
+      socket.on("disconnect", () => (fetching = socket.nsp.fetchSockets()));
+    await other.io.close();
+    expect(await fetching).to.have.length(1);
+    other.io.emit("farewell");
+    expect(await received(one, 1)).to.deep.equal([["/", "farewell"]]);
+    await cluster.advance("6s");
+    expect(await one.io.sockets.adapter.serverCount()).to.equal(1);
+    expect(String(await failureOf(other.io.fetchSockets()))).to.include("the server is closed");
+  });
+
+  it("keeps the values that only another parser carries", async () => {
+    const [here, there] = await startTwo({ parser: richParser });
+    const values = [new Date(5), undefined, Number.NaN, { at: [new Date(7)], gone: undefined, far: -1 / 0 }];
+    here.io.emit("a", ...values, Int16Array.of(-300));
+    expect(await received(there, 1)).to.deep.equal([["/", "a", ...values, Int16Array.of(-300)]]);
+  });
+
+  it("warns once of connectionStateRecovery, and changes no event", async () => {
+    let io = one.io;
+    const warnings = await warningsDuring(async () => {
+      const instance = await start(cluster.connect(), "chat/", { connectionStateRecovery: {} });
+      io = instance.io;
+      one.io.emit("price", 42);
+      expect(await received(instance, 1)).to.deep.equal([["/", "price", 42]]);
+    });
+    io.emit("price", 43);
+    expect((await received(one, 2))[1]).to.deep.equal(["/", "price", 43]);
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include("connectionStateRecovery");
+  });
+
+  it("works with a server that speaks the protocol of 0.4, in both directions", async () => {
+    const client = cluster.connect();
+    function adapter(namespace: unknown): ClusterProtocol {
+      return new ClusterProtocol(namespace, client);
+    }
+    const current = await start(cluster.connect(), "balsa/channel/old/");
+    const old = await start(client, "unused/", { adapter });
+    await visit(current.io, "/");
+    for (const socket of current.io.sockets.sockets.values()) socket.data = "x".repeat(600_000);
+    for (const { io } of [old, current]) io.on("load", respondLater);
+    for (const { io } of [old, current])
+      expect(await census(io.sockets)).to.deep.equal({ servers: 2, sockets: 3, acks: 3, replies: 1 });
+    await old.io.close();
+    await cluster.advance(0);
+  });
+
+  it("works with socket.io-adapter 2.5.0, also when its client has closed, and rejects older versions", async () => {
+    const createOldest = await createAdapterWith(import.meta.resolve("socket.io-adapter-oldest"));
+    const client = cluster.connect();
+    const { io } = await start(client, "unused/", { adapter: createOldest(client, { prefix: "chat/" }) });
+    for (const each of [one.io, other.io, io]) each.on("load", respondLater);
+    for (const each of [one.io, io])
+      expect(await census(each.sockets)).to.deep.equal({ servers: 3, sockets: 3, acks: 3, replies: 2 });
+    client.close();
+    await warningsDuring(async () => {
+      io.emit("lost");
+      io.socketsJoin("room");
+      io.serverSideEmit("lost");
+      expect(String(await failureOf(io.fetchSockets()))).to.include("closed");
+      expect(String(await failureOf(io.timeout(1).emitWithAck("poll")))).to.include("timed out");
+    });
+    const createOlder = await createAdapterWith("data:text/javascript,export class Adapter {}");
+    expect(() => createOlder(one.client)).to.throw("needs socket.io-adapter 2.5 or later");
   });
 });

@@ -1,0 +1,58 @@
+/**
+ * @module
+ * A key for each running server. It tells a new server which others to wait for, or that it is alone.
+ */
+
+import { textOf } from "../../client/support/bytes.ts";
+import type { TaskRuntime } from "../../client/tasks/runtime.ts";
+import type { Task } from "../../client/tasks/task.ts";
+import { label } from "./bus.ts";
+
+const ttlMs = 10_000;
+
+export interface Registration extends Task {
+  /** Resolves when the key is first written, or on `stop`. */
+  readonly written: Promise<void>;
+}
+
+export class Registry {
+  readonly #runtime: TaskRuntime;
+  readonly #prefix: string;
+
+  constructor(runtime: TaskRuntime, prefix: string) {
+    this.#runtime = runtime;
+    this.#prefix = `${prefix}servers/`;
+  }
+
+  register(uid: string, onError: (cause: unknown) => void): Registration {
+    const key = `${this.#prefix}${uid}`;
+    let markWritten = (): void => undefined;
+    const written = new Promise<void>((resolve) => (markWritten = resolve));
+    const task = this.#runtime.start(label, { onError }, async (context) => {
+      const { signal } = context;
+      const share = await this.#runtime.lease(ttlMs, signal);
+      let isInDoubt = true;
+      try {
+        const put = { key, value: "", lease: share.id };
+        await this.#runtime.txn({ then: [{ put }] }, { signal, cluster: share.cluster });
+        isInDoubt = false;
+        markWritten();
+        await context.sleep(Number.POSITIVE_INFINITY, share.lost);
+      } finally {
+        await share.release({ then: [{ delete: { key } }] }, { isInDoubt });
+      }
+    });
+    const stop = (): Promise<void> => {
+      markWritten();
+      return task.stop();
+    };
+    return { stop, written };
+  }
+
+  async list(signal: AbortSignal): Promise<string[]> {
+    const range = { prefix: this.#prefix, values: false };
+    const { results } = await this.#runtime.txn({ then: [{ range }] }, { signal });
+    const items = results?.flatMap((result) => ("range" in result ? result.range.items : [])) ?? [];
+    return items.map(({ key }) => textOf(key).slice(this.#prefix.length));
+  }
+}
