@@ -48,11 +48,14 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
     this.#caller = caller;
     this.#link = link;
     this.caches = new Caches(this.#link);
-    const sendRequest: SendRequest = async (method, path, body) => {
+    const sendRequest: SendRequest = async (callOptions, method, path, body) => {
+      checkCallOptions("the call", callOptions);
+      const { signal, timeoutMs } = callOptions;
       const bytes = body === undefined ? {} : { body: jsonBody(body) };
       const isRead = method === "GET";
       // A membership change waits until a node has caught up.
-      return successOf(await link.call({ method, path, ...bytes, retryPolicy: isRead ? read : once, waits: !isRead }));
+      const policy = { retryPolicy: isRead ? read : once, waits: !isRead };
+      return successOf(await link.call({ method, path, ...bytes, ...policy, signal, timeoutMs }));
     };
     this.members = new Members(sendRequest);
     this.tokens = new Tokens(sendRequest);

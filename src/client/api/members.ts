@@ -3,6 +3,7 @@
  * Lists and changes the members of a cluster.
  */
 
+import type { CallOptions } from "../call/call.ts";
 import type { JsonObject } from "../call/response.ts";
 import { checkArguments } from "../check/arguments.ts";
 import { checkName } from "../check/value.ts";
@@ -44,6 +45,7 @@ export interface MemberAddresses {
 
 /** Sends one request, and returns the body of its response. Throws the error of a failed one. */
 export type SendRequest = (
+  options: CallOptions,
   method: "GET" | "POST" | "PATCH" | "DELETE",
   path: string,
   body?: JsonObject,
@@ -63,10 +65,10 @@ export class Members {
    * @example
    * for (const member of await client.members.list()) console.log(member.id, member.role);
    */
-  async list(): Promise<readonly ListedMember[]> {
-    checkArguments(arguments, 0, "members.list()");
+  async list(options: CallOptions = {}): Promise<readonly ListedMember[]> {
+    checkArguments(arguments, 1, "members.list(options)");
     return await runCall("members.list", undefined, async () => {
-      const { members } = await this.#send("GET", "/cluster/members");
+      const { members } = await this.#send(options, "GET", "/cluster/members");
       return Array.isArray(members) ? members.map(listedMemberOf) : [];
     });
   }
@@ -77,10 +79,10 @@ export class Members {
    * @example
    * console.log(await client.members.endpoints());
    */
-  async endpoints(): Promise<readonly string[]> {
-    checkArguments(arguments, 0, "members.endpoints()");
+  async endpoints(options: CallOptions = {}): Promise<readonly string[]> {
+    checkArguments(arguments, 1, "members.endpoints(options)");
     return await runCall("members.endpoints", undefined, async () => {
-      const { endpoints } = await this.#send("GET", "/cluster/endpoints");
+      const { endpoints } = await this.#send(options, "GET", "/cluster/endpoints");
       return Array.isArray(endpoints) ? endpoints.map(textOf) : [];
     });
   }
@@ -92,10 +94,10 @@ export class Members {
    * @example
    * await client.members.add({ id: "n4", httpAddr: "10.0.0.4:8091", raftAddr: "10.0.0.4:9091" });
    */
-  async add(member: NewMember): Promise<Member> {
-    checkArguments(arguments, 1, "members.add({ id, httpAddr, raftAddr, role })");
+  async add(member: NewMember, options: CallOptions = {}): Promise<Member> {
+    checkArguments(arguments, 2, "members.add({ id, httpAddr, raftAddr, role }, options)");
     return await runCall("members.add", member?.id, async () =>
-      memberOf(await this.#send("POST", "/cluster/members", { ...member })),
+      memberOf(await this.#send(options, "POST", "/cluster/members", { ...member })),
     );
   }
 
@@ -105,9 +107,9 @@ export class Members {
    * @example
    * await client.members.remove("n4");
    */
-  async remove(id: string): Promise<void> {
-    checkArguments(arguments, 1, "members.remove(id)");
-    await runCall("members.remove", id, async () => await this.#send("DELETE", pathOf(id)));
+  async remove(id: string, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, 2, "members.remove(id, options)");
+    await runCall("members.remove", id, async () => await this.#send(options, "DELETE", pathOf(id)));
   }
 
   /**
@@ -116,10 +118,10 @@ export class Members {
    * @example
    * await client.members.promote("n4");
    */
-  async promote(id: string): Promise<Member> {
-    checkArguments(arguments, 1, "members.promote(id)");
+  async promote(id: string, options: CallOptions = {}): Promise<Member> {
+    checkArguments(arguments, 2, "members.promote(id, options)");
     return await runCall("members.promote", id, async () =>
-      memberOf(await this.#send("POST", `${pathOf(id)}/promote`)),
+      memberOf(await this.#send(options, "POST", `${pathOf(id)}/promote`)),
     );
   }
 
@@ -129,10 +131,10 @@ export class Members {
    * @example
    * await client.members.update("n4", { httpAddr: "10.0.0.5:8091", raftAddr: "10.0.0.5:9091" });
    */
-  async update(id: string, addresses: MemberAddresses): Promise<Member> {
-    checkArguments(arguments, 2, "members.update(id, { httpAddr, raftAddr })");
+  async update(id: string, addresses: MemberAddresses, options: CallOptions = {}): Promise<Member> {
+    checkArguments(arguments, 3, "members.update(id, { httpAddr, raftAddr }, options)");
     return await runCall("members.update", id, async () =>
-      memberOf(await this.#send("PATCH", pathOf(id), { ...addresses })),
+      memberOf(await this.#send(options, "PATCH", pathOf(id), { ...addresses })),
     );
   }
 
@@ -142,11 +144,11 @@ export class Members {
    * @example
    * await client.members.transfer("n2");
    */
-  async transfer(id: string): Promise<void> {
-    checkArguments(arguments, 1, "members.transfer(id)");
+  async transfer(id: string, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, 2, "members.transfer(id, options)");
     await runCall("members.transfer", id, async () => {
       checkName("the id", id);
-      await this.#send("POST", "/cluster/transfer", { to: id });
+      await this.#send(options, "POST", "/cluster/transfer", { to: id });
     });
   }
 }

@@ -4,6 +4,7 @@
  */
 
 import { toPlainDuration } from "../../base/json/duration.ts";
+import type { CallOptions } from "../call/call.ts";
 import type { JsonObject } from "../call/response.ts";
 import { checkArguments } from "../check/arguments.ts";
 import { checkName } from "../check/value.ts";
@@ -60,11 +61,15 @@ export class Tokens {
    * @example
    * const { token } = await client.tokens.create("app", { read: ["app/"], write: ["app/"], ttl: "90d" });
    */
-  async create(name: string, permissions: TokenRights): Promise<TokenInfo & { readonly token: string }> {
-    checkArguments(arguments, 2, "tokens.create(name, { read, write, ttl, … })");
+  async create(
+    name: string,
+    permissions: TokenRights,
+    options: CallOptions = {},
+  ): Promise<TokenInfo & { readonly token: string }> {
+    checkArguments(arguments, 3, "tokens.create(name, { read, write, ttl, … }, options)");
     return await runCall("tokens.create", name, async () => {
       const body = { name, ...permissions, ttl: toPlainDuration(permissions?.ttl) };
-      const fields = await this.#send("POST", "/token", body);
+      const fields = await this.#send(options, "POST", "/token", body);
       return { ...tokenOf(fields), token: String(fields["token"]) };
     });
   }
@@ -75,10 +80,10 @@ export class Tokens {
    * @example
    * for (const { name, expiresAt } of await client.tokens.list()) console.log(name, expiresAt);
    */
-  async list(): Promise<readonly TokenInfo[]> {
-    checkArguments(arguments, 0, "tokens.list()");
+  async list(options: CallOptions = {}): Promise<readonly TokenInfo[]> {
+    checkArguments(arguments, 1, "tokens.list(options)");
     return await runCall("tokens.list", undefined, async () => {
-      const { tokens } = await this.#send("GET", "/token");
+      const { tokens } = await this.#send(options, "GET", "/token");
       return Array.isArray(tokens) ? tokens.map(tokenOf) : [];
     });
   }
@@ -89,10 +94,10 @@ export class Tokens {
    * @example
    * const { name, write, expiresAt } = await client.tokens.whoami();
    */
-  async whoami(): Promise<Identity> {
-    checkArguments(arguments, 0, "tokens.whoami()");
+  async whoami(options: CallOptions = {}): Promise<Identity> {
+    checkArguments(arguments, 1, "tokens.whoami(options)");
     return await runCall("tokens.whoami", undefined, async () => {
-      const fields = await this.#send("GET", "/whoami");
+      const fields = await this.#send(options, "GET", "/whoami");
       return {
         kind: String(fields["kind"]) as Identity["kind"],
         ...tokenOf(fields),
@@ -108,11 +113,11 @@ export class Tokens {
    * @example
    * await client.tokens.revoke("app");
    */
-  async revoke(name: string): Promise<void> {
-    checkArguments(arguments, 1, "tokens.revoke(name)");
+  async revoke(name: string, options: CallOptions = {}): Promise<void> {
+    checkArguments(arguments, 2, "tokens.revoke(name, options)");
     await runCall("tokens.revoke", name, async () => {
       checkName("the name", name);
-      await this.#send("DELETE", `/token/${encodeURIComponent(name)}`);
+      await this.#send(options, "DELETE", `/token/${encodeURIComponent(name)}`);
     });
   }
 }

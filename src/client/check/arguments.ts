@@ -17,7 +17,8 @@ export function checkArguments(given: ArrayLike<unknown>, count: number, usage: 
   if (at < 0 || isIteration(all, count) || (count === 0 && isEvent(all))) return;
   const problem = typeof all[at] === "function" ? "a callback, which would never be called" : "one too many";
   const message = `argument ${at + 1} is ${problem}; use ${usage}`;
-  if (!mayBeIncidental(all, count)) throw badRequest(message);
+  const isTolerated = mayBeIncidental(all, count) || (at === all.length - 1 && hasOnlyCallOptions(all[at]));
+  if (!isTolerated) throw badRequest(message);
   warnOnce(message);
 }
 
@@ -56,12 +57,17 @@ function isEvent([first]: readonly unknown[]): boolean {
 
 /**
  * Whether a correct program may pass these arguments without meaning to. `then` passes a result to a function without
- * parameters. `Array.from` and an iterator's `map` add an index to the element, and a stream's `map` adds `{ signal }`.
+ * parameters. `Array.from` and an iterator's `map` add an index to the element.
  */
 function mayBeIncidental(all: readonly unknown[], count: number): boolean {
   const [first, second] = all;
   if (all.length === 1) return typeof first !== "function" && !isPlain(first);
   if (all.length > 2 || (count === 0 && first !== undefined)) return false;
-  if (isPlain(second)) return Object.keys(second).join() === "signal";
   return Number.isSafeInteger(second) && Number(second) >= 0;
+}
+
+/** The manual of 0.4 offers `signal` and `timeoutMs` for every call, and a stream's `map` adds `{ signal }`. */
+function hasOnlyCallOptions(value: unknown): boolean {
+  const names = isPlain(value) ? Object.keys(value) : [];
+  return names.length > 0 && names.every((name) => name === "signal" || name === "timeoutMs");
 }

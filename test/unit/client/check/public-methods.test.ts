@@ -26,15 +26,15 @@ describe("public methods", () => {
   it("of the client reject extra arguments", async () => {
     await expectGuards(client.leases, { grant: 2, keepAlive: 2, get: 2, list: 1, revoke: 2, hold: 2 });
     await expectGuards(client.members, {
-      list: 0,
-      endpoints: 0,
-      add: 1,
-      remove: 1,
-      promote: 1,
-      update: 2,
-      transfer: 1,
+      list: 1,
+      endpoints: 1,
+      add: 2,
+      remove: 2,
+      promote: 2,
+      update: 3,
+      transfer: 2,
     });
-    await expectGuards(client.tokens, { create: 2, list: 0, whoami: 0, revoke: 1 });
+    await expectGuards(client.tokens, { create: 3, list: 1, whoami: 1, revoke: 2 });
     await expectGuards(client.caches, { list: 1, get: 2, put: 3, delete: 2 });
     await expectGuards(client, {
       ...{ get: 2, getText: 2, getJson: 2, getItem: 2, list: 2, keys: 2, listPage: 2, keysPage: 2, watch: 2 },
@@ -105,6 +105,22 @@ describe("public methods", () => {
       expect((await client.get("a"))?.revision).to.equal(revision);
     });
   }
+
+  it("for members and tokens honour a signal", async () => {
+    const signal = AbortSignal.abort();
+    for (const call of [client.members.list({ signal }), client.tokens.create("app", { admin: true }, { signal })])
+      expect(await call.then(() => "succeeded").catch(() => "failed")).to.equal("failed");
+    expect(await client.tokens.list({ timeoutMs: 1_000 })).to.deep.equal([]);
+  });
+
+  it("without options warn of signal and timeoutMs, and do their work", async () => {
+    const queue = client.queue("a");
+    await queue.add(1);
+    const warnings = await warningsDuring(async () => {
+      expect(await Reflect.apply(queue.counts.bind(queue), queue, [{ timeoutMs: 1_000 }])).to.include({ waiting: 1 });
+    });
+    expect(warnings.join()).to.contain("argument 1 is one too many; use counts()");
+  });
 
   it("reject a flag of a watch that would be ignored", async () => {
     const watch = client.watch({ key: "a" }, { previous: 1 as never });
