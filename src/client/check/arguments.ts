@@ -15,6 +15,7 @@ export function checkArguments(given: ArrayLike<unknown>, count: number, usage: 
   const all = Array.from(given);
   const at = all.findIndex((value, index) => index >= count && !isEmpty(value));
   if (at < 0 || isIteration(all, count) || (count === 0 && isEvent(all))) return;
+  if (at === all.length - 1 && isFromBalsa(all[at], count)) return;
   const problem = typeof all[at] === "function" ? "a callback, which would never be called" : "one too many";
   const message = `argument ${at + 1} is ${problem}; use ${usage}`;
   const isTolerated = mayBeIncidental(all, count) || (at === all.length - 1 && hasOnlyCallOptions(all[at]));
@@ -53,6 +54,13 @@ function isIteration(all: readonly unknown[], count: number): boolean {
 function isEvent([first]: readonly unknown[]): boolean {
   if (typeof first === "string") return /^SIG[A-Z\d]+$/.test(first);
   return typeof first === "object" && first !== null && "stopPropagation" in first;
+}
+
+/** Whether this is the turn or job that a task passes to its function, or a call's result that `then` passes on. */
+function isFromBalsa(value: unknown, count: number): boolean {
+  if (typeof value !== "object" || value === null) return false;
+  if ("signal" in value && "fence" in value) return true;
+  return count === 0 && ("revision" in value || ("waiting" in value && "running" in value));
 }
 
 /**

@@ -139,6 +139,19 @@ describe("public methods", () => {
     expect(warnings.join()).to.contain("StoreCache does not take ttl");
   });
 
+  it("may be passed to then, and as the function of a task", async () => {
+    const queue = client.queue<string>("a");
+    const channel = client.channel<string>("a");
+    const seen: string[] = [];
+    await channel.subscribe((text) => seen.push(text));
+    queue.work(channel.publish.bind(channel));
+    await queue.add("welcome");
+    await cluster.advance("1s");
+    expect(seen).to.deep.equal(["welcome"]);
+    expect(await client.put("a", "1").then(queue.counts.bind(queue))).to.include({ waiting: 0 });
+    await queue.counts().then(queue.resume.bind(queue));
+  });
+
   it("may be passed to map and forEach", async () => {
     const channel = client.channel<string>("a");
     const publish: (text: string) => unknown = channel.publish.bind(channel);
