@@ -27,6 +27,8 @@ export class Updater<Value> {
   readonly #store: UpdaterStore<Value>;
   /** For each entry with an attempt in flight, the updates that wait for the next attempt. */
   readonly #waiting = new Map<string, Update<Value>[]>();
+  /** The highest revision that a failed write expected. Such a write may still apply, until its entry is written. */
+  #doubtfulRevision = 0;
 
   constructor(store: UpdaterStore<Value>) {
     this.#store = store;
@@ -50,7 +52,7 @@ export class Updater<Value> {
         const applied = await this.#attempt(name, batch);
         for (const update of batch) update.resolve(applied.has(update));
       } catch (cause) {
-        if (cause instanceof BalsaError && cause.code === "PRECONDITION_FAILED") waiting.unshift(...batch);
+        if (isConflict(cause)) waiting.unshift(...batch);
         else for (const { reject } of batch) reject(cause);
       }
     }
@@ -70,7 +72,21 @@ export class Updater<Value> {
       // An expiry in the past deletes the entry.
       if (current.expiresAt !== undefined && current.expiresAt <= this.#store.now()) break;
     }
-    if (current !== stored) await this.#store.write(current, { modRevision: stored.modRevision });
+    const isDoubtful = applied.size > 0 && stored.modRevision <= this.#doubtfulRevision;
+    if (current !== stored || isDoubtful) await this.#write(current, stored.modRevision);
     return applied;
   }
+
+  async #write(entry: Entry<Value>, modRevision: number): Promise<void> {
+    try {
+      await this.#store.write(entry, { modRevision });
+    } catch (cause) {
+      if (!isConflict(cause)) this.#doubtfulRevision = Math.max(this.#doubtfulRevision, modRevision);
+      throw cause;
+    }
+  }
+}
+
+function isConflict(cause: unknown): boolean {
+  return cause instanceof BalsaError && cause.code === "PRECONDITION_FAILED";
 }

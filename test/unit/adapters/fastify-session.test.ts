@@ -103,6 +103,23 @@ describe("sessionStore under @fastify/session", () => {
     expect(await keysOf(cluster.client, "direct/")).to.deep.equal([]);
   });
 
+  it("keeps a save that changes nothing, if an older save that timed out arrives later", async () => {
+    const app = await appOf(cluster.client);
+    await app.inject({ url: "/", cookies });
+    const put = cluster.client.put.bind(cluster.client);
+    const delayed: Parameters<typeof put>[] = [];
+    cluster.client.put = (...args) => {
+      cluster.client.put = put;
+      delayed.push(args);
+      return Promise.reject(new Error("timed out"));
+    };
+    expect((await app.inject({ url: "/as/bob", cookies })).statusCode).to.equal(500);
+    expect((await app.inject({ url: "/as/ann", cookies })).statusCode).to.equal(200);
+    const outcomes = await Promise.allSettled(delayed.map((args) => put(...args)));
+    expect(outcomes.map(({ status }) => status)).to.deep.equal(["rejected"]);
+    expect((await app.inject({ url: "/", cookies })).body).to.equal("ann");
+  });
+
   it("does not write a save over a logout between its read and its write", async () => {
     const put = cluster.client.put.bind(cluster.client);
     cluster.client.put = async (...args) => {
