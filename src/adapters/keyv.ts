@@ -8,8 +8,10 @@ import type { KeyvStoreAdapter, StoredData } from "keyv";
 import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { badRequest, formatValue } from "../client/support/call-error.ts";
+import { KeyvCleanups } from "./keyv-cleanups.ts";
 import { Keyv5Layout, Keyv6Layout, type KeyvLayout } from "./keyv-layout.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
+import { warnOfFailure } from "./private-keys.ts";
 
 type OptionalMethod = "has" | "hasMany" | "getMany" | "setMany" | "deleteMany" | "iterator" | "disconnect";
 
@@ -51,6 +53,7 @@ class BalsaKeyvStore implements KeyvStore {
   /** Takes effect when `on` confirms that a `Keyv` is taking the store. */
   nextLayout: KeyvLayout | undefined;
   private readonly keyv5: Keyv5Layout;
+  private readonly cleanups = new KeyvCleanups();
   private readonly now: () => number;
 
   constructor(client: StoreClient, keyv5: Keyv5Layout) {
@@ -104,7 +107,11 @@ class BalsaKeyvStore implements KeyvStore {
 
   async delete(key: string): Promise<boolean> {
     const { entries, name } = this.layout.locate(key);
-    return await entries.delete(name);
+    if (!this.cleanups.includes(key)) return await entries.delete(name);
+    return await entries.delete(name).catch((cause: unknown) => {
+      warnOfFailure("keyvStore: the deletion of an expired entry failed", cause);
+      return false;
+    });
   }
 
   /** Resolves with whether each key existed for keyv 6, and with whether all did for keyv 5, whose type this has. */
@@ -119,7 +126,14 @@ class BalsaKeyvStore implements KeyvStore {
   }
 
   async *iterator<Value>(namespace?: string): AsyncGenerator<(string | Awaited<Value>)[], void> {
-    for await (const [key, value] of this.layout.all(namespace)) yield [key, value as Awaited<Value>];
+    for await (const [key, value] of this.layout.all(namespace)) {
+      const leave = this.layout === this.keyv5 ? this.cleanups.visit(namespace, key, value) : undefined;
+      try {
+        yield [key, value as Awaited<Value>];
+      } finally {
+        leave?.();
+      }
+    }
   }
 
   /** Leaves the client open: it belongs to the caller. */

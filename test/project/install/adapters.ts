@@ -111,9 +111,9 @@ console.log(JSON.stringify([await a.getMany(["old", "k"]), await b.deleteMany(["
 await cluster.close();
 `;
 
-/** The oldest versions that the manual names. express-rate-limit 6.0 needs Express 4. */
+/** The oldest versions that the manual names, but a keyv with `iterator`. express-rate-limit 6.0 needs Express 4. */
 const oldestPackages = [
-  ...["express@4", "express-rate-limit@6.0.0", "express-session@1.10.0", "keyv@5.4.0", "node-cron@4.4.1"],
+  ...["express@4", "express-rate-limit@6.0.0", "express-session@1.5.0", "keyv@5.2.3", "node-cron@4.4.1"],
   ...["@openfeature/server-sdk@1.13.0", "@aws-sdk/client-s3@3.521.0"],
 ];
 
@@ -167,7 +167,7 @@ const keyv = new Keyv({ store });
 await keyv.set("a", 1);
 // The iterator does not wait for its deletion of an expired entry.
 await store.set("keyv:expired", '{"value":2,"expires":1}');
-store.delete = () => Promise.reject(new Error("unreachable"));
+client.delete = () => Promise.reject(new Error("unreachable"));
 for await (const entry of keyv.iterator()) console.log("keyv", ...entry);
 
 await client.put("flags/on", "true");

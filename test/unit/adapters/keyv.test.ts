@@ -5,6 +5,7 @@ import { keyvStore } from "../../../src/adapters/keyv.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { awkwardKeys, keysOf } from "../../support/client/adapters.ts";
 import { failureOf } from "../../support/until.ts";
+import { warningsDuring } from "../../support/warnings.ts";
 
 // test/project/install/examples.ts runs keyv's own suite.
 describe("keyvStore", () => {
@@ -37,6 +38,22 @@ describe("keyvStore", () => {
     expect(await keyv.get("a")).to.equal(1);
     expect(["get", "hasMany", "namespace"].filter((name) => name in store)).to.include("hasMany");
     expect([await keyv.get("a"), await entriesOf(keyv)]).to.deep.equal([1, [["a", 1]]]);
+  });
+
+  it("only warns if the deletion fails that keyv before 5.4 starts for an expired entry, and never awaits", async () => {
+    const store = Object.assign(keyvStore(cluster.client), { namespace: "n" });
+    await store.set("n:expired", JSON.stringify({ value: 1, expires: 1 }));
+    await store.set("n:live", JSON.stringify({ value: 2 }));
+    const down = new Error("down");
+    cluster.client.delete = () => Promise.reject(down);
+    const entries = store.iterator("n");
+    await entries.next();
+    const warnings = await warningsDuring(async () => {
+      expect([await store.delete("n:n:expired"), await store.delete("n:expired")]).to.deep.equal([false, false]);
+    });
+    expect(String(warnings)).to.include("the deletion of an expired entry failed");
+    await entries.next();
+    for (const key of ["n:live", "n:expired"]) expect(await failureOf(store.delete(key))).to.equal(down);
   });
 
   it("takes a life below a second, by the client's clock", async () => {
