@@ -50,6 +50,11 @@ export class Bus {
     return this.#listenedMs;
   }
 
+  /** Fires when the client closes. */
+  get closing(): AbortSignal {
+    return this.#context.runtime.link.closing;
+  }
+
   get isClosed(): boolean {
     return this.#context.runtime.link.closed;
   }
@@ -75,8 +80,8 @@ export class Bus {
   }
 
   /** Resolves when the message is committed. */
-  async send(message: Message): Promise<void> {
-    const text = encodeMessage(message);
+  async send(message: Message, hasCustomParser: boolean): Promise<void> {
+    const text = encodeMessage(message, hasCustomParser);
     await this.#opened;
     await this.#context.publisher.publish(this.#key, text);
   }

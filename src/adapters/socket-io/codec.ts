@@ -20,10 +20,11 @@ export interface Envelope extends Extras {
   readonly message: Message;
 }
 
-export function encodeMessage(message: Message): string {
+/** With the default parser, the types would change nothing, and only bring a message closer to its limit. */
+export function encodeMessage(message: Message, hasCustomParser: boolean): string {
   // Only the arguments of clients pass through the app's parser.
   const isParsed = message.type === types.broadcast || message.type === types.clientAck;
-  const extras: Extras = { binaries: [], typed: isParsed ? [] : undefined };
+  const extras: Extras = { binaries: [], typed: isParsed && hasCustomParser ? [] : undefined };
   // Not `encodeJson`, which is slower, and would give remote clients another Set or Map than local ones get.
   return JSON.stringify({ message: extract(message, [], extras), ...extras });
 }

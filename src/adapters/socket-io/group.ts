@@ -9,7 +9,7 @@
  *   the probe follows its response to the namespace's announcement, if it has that namespace.
  */
 
-import { unlessAborted } from "../../base/async/abort.ts";
+import { joinSignals, onAbort, unlessAborted } from "../../base/async/abort.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import type { Bus, Member } from "./bus.ts";
@@ -50,6 +50,7 @@ export interface GroupConfig {
   readonly registry: Registry;
   /** The group of the server's main namespace. Undefined for that group itself. */
   readonly main: Group | undefined;
+  readonly hasCustomParser: boolean;
   onRequest(request: Request): void;
 }
 
@@ -96,7 +97,7 @@ export class Group implements Member {
 
   /** A closed group sends anonymously, so that the others do not count it again. */
   send(body: Presence | Request | Response, uid: string = this.#sender): Promise<void> {
-    const sending = this.#bus.send({ ...body, uid, nsp: this.#config.name });
+    const sending = this.#bus.send({ ...body, uid, nsp: this.#config.name }, this.#config.hasCustomParser);
     if (uid === this.uid) this.#sentAtMs = this.#bus.clock.monotonic();
     this.#lastSend = sending.catch(() => undefined);
     return sending;
@@ -159,9 +160,11 @@ export class Group implements Member {
     });
     if (isSealed) question.seal();
     else void this.#discover().then(() => this.#isDiscovered && question.seal());
+    const release = onAbort(this.#bus.closing, () => question.fail(new Error("the Balsa client is closed")));
     try {
       await question.done;
     } finally {
+      release();
       this.#questions.delete(question.id);
       this.#leaveIfIdle();
     }
@@ -239,12 +242,15 @@ export class Group implements Member {
 
   /** Resolves when all servers are known, or when the group has left the bus or the client has closed. */
   #discover(): Promise<void> {
-    this.#discovery ??= this.#retryDiscovery(this.#left.signal);
+    if (this.#discovery === undefined) {
+      const { signal, release } = joinSignals([this.#left.signal, this.#bus.closing]);
+      this.#discovery = this.#retryDiscovery(signal).finally(release);
+    }
     return this.#discovery;
   }
 
   async #retryDiscovery(signal: AbortSignal): Promise<void> {
-    while (!signal.aborted && !this.#bus.isClosed) {
+    while (!signal.aborted) {
       try {
         await unlessAborted(this.#config.main?.ask(probe) ?? this.#findServers(signal), signal);
         if (this.#isAnnouncementLost) throw new Error("the announcement is lost");

@@ -48,7 +48,7 @@ interface Namespace {
 
 interface ServerNamespace extends Namespace {
   readonly server: {
-    readonly opts?: { readonly connectionStateRecovery?: unknown };
+    readonly opts?: { readonly connectionStateRecovery?: unknown; readonly parser?: unknown };
     readonly sockets?: { readonly adapter: unknown };
   };
   _onServerSideEmit(packet: unknown[]): void;
@@ -79,7 +79,9 @@ class BalsaAdapter extends Adapter {
     const main = isRelated ? mainAdapter.#group : undefined;
     this.#namespace = namespace;
     this.#shared = shared;
-    this.#group = new Group({ ...shared, name, main, onRequest: (request) => this.#onRequest(request) });
+    const hasCustomParser = server.opts?.parser !== undefined;
+    const onRequest = (request: Request): void => this.#onRequest(request);
+    this.#group = new Group({ ...shared, name, main, hasCustomParser, onRequest });
     this.#wantsRecovery = Boolean(server.opts?.connectionStateRecovery);
     if (this.#wantsRecovery && name === "/")
       warn(`${label} recovers no connection state. Remove connectionStateRecovery, which makes each emit a write.`);

@@ -298,6 +298,26 @@ describe("the Socket.IO adapter", () => {
     expect(await received(there, 1)).to.deep.equal([["/", "a", ...values, Int16Array.of(-300)]]);
   });
 
+  it("counts a date as its JSON with the default parser", async () => {
+    const dates = Array.from({ length: 20_000 }, () => new Date(1e12));
+    one.io.emit("dates", dates);
+    one.io.emit("after");
+    expect((await received(other, 2)).map(([, event]) => event)).to.deep.equal(["dates", "after"]);
+  });
+
+  it("ends the calls that wait when the client closes", async () => {
+    const asking = failureOf(one.io.serverSideEmitWithAck("unanswered"));
+    await cluster.advance(0);
+    const client = cluster.connect();
+    cluster.disconnect(client);
+    const counting = (await listen(client)).sockets.adapter.serverCount();
+    await warningsDuring(async () => {
+      for (const each of [one.client, client]) each.close();
+      expect(String(await asking)).to.include("client is closed");
+      expect(await counting).to.equal(1);
+    });
+  });
+
   it("warns once of connectionStateRecovery, and changes no event", async () => {
     let io = one.io;
     const warnings = await warningsDuring(async () => {
