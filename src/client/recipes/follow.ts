@@ -12,6 +12,7 @@ import { checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkBytes } from "../check/value.ts";
 import { bindContext } from "../support/async-context.ts";
 import { badRequest, formatValue } from "../support/call-error.ts";
+import { FailureLog } from "../support/failure-log.ts";
 import { decodeJson } from "../support/json-value.ts";
 import { warn, warnOnce } from "../support/warn.ts";
 import type { Mirror } from "../tasks/mirror.ts";
@@ -57,6 +58,7 @@ export class FollowedMap<T> implements Followed<T> {
   readonly #prefix: string;
   readonly #clock: Clock;
   readonly #mirror: Mirror;
+  readonly #failures: FailureLog;
   readonly #closing = new AbortController();
   readonly #values = new Map<string, T>();
   /** The keys whose value is not JSON. Each has had its warning. */
@@ -67,6 +69,7 @@ export class FollowedMap<T> implements Followed<T> {
   private constructor(runtime: TaskRuntime, prefix: string) {
     this.#prefix = prefix;
     this.#clock = runtime.link.clock;
+    this.#failures = new FailureLog(this.#label, this.#clock);
     this.#mirror = runtime.createMirror({ prefix }, this.#closing.signal, {
       onUpdate: (keys) => this.#onUpdate(keys),
       onConnection: (isConnected) => this.#notify(this.#connectionListeners, isConnected),
@@ -143,6 +146,7 @@ export class FollowedMap<T> implements Followed<T> {
       unsubscribe();
       release();
       hold.cancel();
+      this.#failures.flush();
     };
   }
 
@@ -166,6 +170,7 @@ export class FollowedMap<T> implements Followed<T> {
     this.#changeListeners.clear();
     this.#connectionListeners.clear();
     this.#closing.abort();
+    this.#failures.flush();
   }
 
   get #label(): string {
@@ -213,7 +218,7 @@ export class FollowedMap<T> implements Followed<T> {
     for (const listener of [...listeners]) {
       if (!listeners.has(listener)) continue;
       new Promise((resolve) => resolve(listener(...values))).catch((cause: unknown) =>
-        warn(`${this.#label}: a listener failed: ${messageOf(cause)}`),
+        this.#failures.add(cause, {}, "a listener failed: "),
       );
     }
   }

@@ -8,7 +8,9 @@ const warned = new Set<string>();
 const warningsMax = 100;
 
 interface Platform {
-  readonly process?: { readonly emitWarning?: (text: string, type: string) => void };
+  readonly process?: {
+    readonly emitWarning?: (text: string, options: string | { type: string; detail?: string }) => void;
+  };
   readonly console?: { warn(text: string): void };
 }
 
@@ -18,9 +20,10 @@ export function warnOnce(text: string): void {
   warn(text);
 }
 
-/** Emits a process warning, or writes to the console on platforms without `process`. */
-export function warn(text: string): void {
+/** Emits a process warning, or writes to the console on platforms without `process`. `detail` is printed below it. */
+export function warn(text: string, detail?: string): void {
   const { process: node, console } = globalThis as Platform;
-  if (typeof node?.emitWarning === "function") node.emitWarning(text, "BalsaWarning");
-  else console?.warn(`BalsaWarning: ${text}`);
+  const type = "BalsaWarning";
+  if (typeof node?.emitWarning !== "function") console?.warn(`${type}: ${text}${detail ? `\n${detail}` : ""}`);
+  else node.emitWarning(text, detail === undefined ? type : { type, detail });
 }

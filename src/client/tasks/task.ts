@@ -7,11 +7,10 @@ import { joinSignals, onAbort } from "../../base/async/abort.ts";
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { messageOf } from "../../base/errors/caught.ts";
 import type { Compare } from "../api/transaction.ts";
 import { captureContext, type RunInContext } from "../support/async-context.ts";
 import { refreshBeforeReads } from "../support/awaited-signal.ts";
-import { warn } from "../support/warn.ts";
+import { FailureLog, type Occasion } from "../support/failure-log.ts";
 import { abortError, isAbortOf } from "./abort-error.ts";
 import type { Pacer } from "./pacer.ts";
 import { retryPauseMs } from "./requests.ts";
@@ -59,8 +58,6 @@ export interface Failure {
 }
 
 const hangMinutes = 15;
-/** Without `onError`, the same warning is repeated at most this often. */
-const warningMsMin = 60_000;
 
 /** What a recipe sees of its task. */
 export class TaskContext {
@@ -74,8 +71,8 @@ export class TaskContext {
   readonly #options: TaskOptions;
   readonly #clock: Clock;
   readonly #stopping = new AbortController();
+  readonly #failures: FailureLog;
   #ended: Promise<void> = Promise.resolve();
-  #warning = { text: "", atMs: 0 };
 
   constructor(label: string, options: TaskOptions, clock: Clock, pacer: Pacer) {
     this.pacer = pacer;
@@ -83,6 +80,7 @@ export class TaskContext {
     this.#label = label;
     this.#options = options;
     this.#clock = clock;
+    this.#failures = new FailureLog(label, clock);
   }
 
   /** Calls `attempt` at least once, repeats it with pauses, and keeps the process alive. Resolves when the task has ended. */
@@ -94,18 +92,22 @@ export class TaskContext {
   }
 
   async stop(reason: unknown = abortError(`${this.#label} was stopped`)): Promise<void> {
+    this.#failures.flush();
     this.#stopping.abort(reason);
     // The task waits for `run`, so `run` cannot wait for the task.
     if (!isCalledBy(this)) await this.#ended;
   }
 
-  /** Passes an error to `onError`, with `detail` as a second argument if there is one. Never throws. */
-  report(cause: unknown, detail?: object): void {
+  /**
+   * Passes an error to `onError`, with `detail` as a second argument if there is one. Never throws. Give an `occasion`
+   * for what the user's function threw.
+   */
+  report(cause: unknown, occasion?: Occasion, detail?: object): void {
     const onError: ((error: unknown, detail?: object) => unknown) | undefined = this.#options.onError;
-    if (onError === undefined) return this.#warn(messageOf(cause));
+    if (onError === undefined) return this.#failures.add(cause, occasion);
     const call = (): unknown => (detail === undefined ? onError(cause) : onError(cause, detail));
     new Promise((resolve) => resolve(this.inContext(call))).catch((error: unknown) =>
-      this.#warn(`onError failed: ${messageOf(error)}`),
+      this.#failures.add(error, occasion ?? {}, "onError failed: "),
     );
   }
 
@@ -139,19 +141,21 @@ export class TaskContext {
   }
 
   /** Calls the user's function. Returns what it threw, and reports that unless it is just the abort of `signal`. */
-  async run(callback: () => unknown, signal: AbortSignal): Promise<Failure | undefined> {
+  async run(callback: () => unknown, signal: AbortSignal, occasion: Occasion = {}): Promise<Failure | undefined> {
     try {
       await this.inContext(() => runAs(this, callback));
       return undefined;
     } catch (cause) {
-      if (!isAbortOf(signal, cause)) this.report(cause);
+      if (!isAbortOf(signal, cause)) this.report(cause, occasion);
       return { cause };
     }
   }
 
   /** Like `run`, after the pacer's pause. If the signal fires meanwhile, the function is not called. */
-  runPaced(callback: () => unknown, signal: AbortSignal): Promise<Failure | undefined> {
-    return this.pacer.run(async () => (signal.aborted ? { cause: signal.reason } : await this.run(callback, signal)));
+  runPaced(callback: () => unknown, signal: AbortSignal, occasion?: Occasion): Promise<Failure | undefined> {
+    return this.pacer.run(async () =>
+      signal.aborted ? { cause: signal.reason } : await this.run(callback, signal, occasion),
+    );
   }
 
   async #loop(attempt: (task: TaskContext) => Promise<void>): Promise<void> {
@@ -165,12 +169,6 @@ export class TaskContext {
       }
       await this.sleep(retryPauseMs);
     } while (!this.signal.aborted);
-  }
-
-  #warn(text: string): void {
-    const atMs = this.#clock.monotonic();
-    if (text === this.#warning.text && atMs - this.#warning.atMs < warningMsMin) return;
-    this.#warning = { text, atMs };
-    warn(`${this.#label}: ${text}`);
+    this.#failures.flush();
   }
 }

@@ -92,7 +92,7 @@ export interface ItemRecord {
   readonly [field: string]: unknown;
 }
 
-/** A record that a client writes has an id of at most 4 KiB and an error of 4096 characters, both escaped. */
+/** A record that a client writes has an id of at most 4 KiB, and an error and a stack of 4096 characters, all escaped. */
 const recordBytesMax = 64 * 1024;
 
 /** Undefined for a value that no queue wrote. */

@@ -142,7 +142,7 @@ export class Receiver {
         return result === undefined ? undefined : this.#awaitListener(task, result);
       });
     } catch (cause) {
-      task.report(cause);
+      task.report(cause, { subject: "in a listener" });
     }
   }
 

@@ -12,12 +12,13 @@ import { checkArguments } from "../../check/arguments.ts";
 import { checkTransaction } from "../../check/transaction.ts";
 import { badRequest, formatValue, runCall } from "../../support/call-error.ts";
 import { decodeJson, encodeJson } from "../../support/json-value.ts";
+import { describeFailure, describeStack } from "../../support/thrown.ts";
 import { isAbortOf } from "../../tasks/abort-error.ts";
 import type { Turn } from "../../tasks/task.ts";
-import { describeFailure, isPermanent } from "./failure.ts";
+import { isPermanent } from "./failure.ts";
 import { exists, isLastAttempt, writtenAt } from "./layout.ts";
 import type { FailedAttempt, WorkSettings } from "./options.ts";
-import type { Session } from "./session.ts";
+import type { Decision, Session } from "./session.ts";
 import type { Taken } from "./take.ts";
 
 export interface Job extends Turn {
@@ -69,6 +70,11 @@ export class Attempt {
     return this.#session.context.clock.monotonic() > this.#deadline;
   }
 
+  get #subject(): string {
+    const { id, attempt, attemptsMax } = this.#taken.running;
+    return `item ${JSON.stringify(id)}, attempt ${attempt} of ${attemptsMax}`;
+  }
+
   /** Resolves when `run` has ended or timed out, and the slot can be filled again. Never rejects. */
   async perform<T>(run: Run<T>): Promise<SlotState> {
     const session = this.#session;
@@ -96,12 +102,12 @@ export class Attempt {
 
     // A `done` that `run` did not await must not be lost silently.
     const unawaited = this.#donesInFlight > 0 ? await this.#lastDone : undefined;
-    if (failure !== undefined && !isAborted) this.#report(failure.cause);
-    if (this.#isAcknowledged || session.isLost) return "empty";
-    if (failure === undefined) {
-      failure = unawaited ?? this.#undecided;
-      if (failure !== undefined) this.#report(failure.cause);
-    } else if (unawaited !== undefined) task.report(unawaited.cause);
+    if (this.#isAcknowledged || session.isLost) {
+      if (failure !== undefined && !isAborted) this.#report(failure.cause, isLastAttempt(this.#taken.running));
+      return "empty";
+    }
+    if (failure === undefined) failure = unawaited ?? this.#undecided;
+    else if (unawaited !== undefined) task.report(unawaited.cause, { subject: this.#subject });
 
     if (isAborted && interrupt.aborted) await this.#giveBack();
     else if (failure !== undefined) await this.#fail(failure.cause);
@@ -119,7 +125,7 @@ export class Attempt {
     return new Promise((resolve) => {
       const timer = context.clock.setTimer(this.#settings.timeoutMs, () => resolve(this.#timedOut()));
       timer.unref();
-      void task.run(async () => {
+      const call = async (): Promise<void> => {
         try {
           this.#result = await run(itemValueOf<T>(value), job);
           // A blocked process runs no timers.
@@ -131,15 +137,17 @@ export class Attempt {
         } finally {
           timer.cancel();
         }
-      }, signal);
+      };
+      void task.run(call, signal, { subject: `${this.#subject}, after its timeout` });
     });
   }
 
-  #report(cause: unknown): void {
-    const { running } = this.#taken;
-    const dead = isLastAttempt(running) || (isPermanent(cause) && !this.#session.isLost);
-    const failed: FailedAttempt = { id: running.id, attempt: running.attempt, dead };
-    this.#session.task.report(cause, this.#isAcknowledged ? undefined : failed);
+  #report(cause: unknown, dead: boolean): void {
+    const { task } = this.#session;
+    if (this.#isAcknowledged) return task.report(cause, { subject: `${this.#subject}, after done()` });
+    const { id, attempt } = this.#taken.running;
+    const occasion = { subject: `${this.#subject}, ${dead ? "now dead" : "not dead"}`, isDead: dead };
+    task.report(cause, occasion, { id, attempt, dead } satisfies FailedAttempt);
   }
 
   #timedOut(): Failure {
@@ -229,19 +237,41 @@ export class Attempt {
     await this.#endUnfinished(layout.giveBack(this.#taken.running, clock.now()));
   }
 
+  /** Reports a final failure only once it is recorded, because a pending change keeps the item from being dead. */
   async #fail(cause: unknown): Promise<void> {
     const { layout, clock } = this.#session.context;
+    const { running } = this.#taken;
     const kind = isPermanent(cause) ? "permanent" : undefined;
-    await this.#endUnfinished(layout.fail(this.#taken.running, describeFailure(cause), clock.now(), kind));
+    const reason = { error: describeFailure(cause), stack: describeStack(cause) };
+    const operations = layout.fail(running, reason, clock.now(), kind);
+    if (kind === undefined && !isLastAttempt(running)) {
+      this.#report(cause, false);
+      await this.#endUnfinished(operations);
+      return;
+    }
+    let dead = isLastAttempt(running);
+    try {
+      dead = await this.#hasDied(await this.#endUnfinished(operations));
+    } finally {
+      this.#report(cause, dead);
+    }
   }
 
-  async #endUnfinished(operations: readonly Operation[]): Promise<void> {
+  async #hasDied({ succeeded, results }: Decision): Promise<boolean> {
+    const [change] = results ?? [];
+    if (succeeded && change !== undefined && "txn" in change) return !change.txn.succeeded;
+    // An earlier request, or another worker, has ended the attempt.
+    const key = this.#session.context.layout.dead + this.#taken.running.id;
+    return (await this.#session.decide({ if: [exists(key)] })).succeeded;
+  }
+
+  #endUnfinished(operations: readonly Operation[]): Promise<Decision> {
     const { running, fence } = this.#taken;
-    await this.#end([this.#session.context.layout.unlessChanged(running.id, fence, operations)]);
+    return this.#end([this.#session.context.layout.unlessChanged(running.id, fence, operations)]);
   }
 
-  async #end(operations: readonly Operation[]): Promise<void> {
-    await this.#session.decide({ if: [this.#isInSlot()], then: [...operations, ...this.#vacate()] });
+  #end(operations: readonly Operation[]): Promise<Decision> {
+    return this.#session.decide({ if: [this.#isInSlot()], then: [...operations, ...this.#vacate()] });
   }
 
   #isInSlot(): Compare {

@@ -16,6 +16,7 @@ export interface Waiting {
   readonly priority?: number | undefined;
   /** Why the last attempt failed. */
   readonly error?: string | undefined;
+  readonly stack?: string | undefined;
 }
 
 /** The value of a running item's key. It has the holder's options, so that any process can record the failure. */
@@ -32,6 +33,8 @@ export interface Running {
 /** The value of a dead item's key. Release 0.3 writes only `error`. */
 export interface Dead {
   readonly error: string;
+  /** Releases 0.3 and 0.4 write none. */
+  readonly stack?: string | undefined;
   readonly attempts?: number | undefined;
   readonly priority?: number | undefined;
 }
@@ -146,14 +149,19 @@ export class QueueLayout {
   }
 
   /** Records a failed attempt: the item waits for its backoff, or is dead. */
-  fail(running: Running, message: string, now: number, cause?: "crash" | "permanent"): Operation[] {
+  fail(
+    running: Running,
+    reason: Pick<Dead, "error" | "stack">,
+    now: number,
+    cause?: "crash" | "permanent",
+  ): Operation[] {
     const { id, attempt: attempts, backoffMs, priority } = running;
-    const error = message.slice(0, errorLengthMax);
+    const failed = { error: reason.error.slice(0, errorLengthMax), attempts, priority, stack: reason.stack };
     if (cause === "permanent" || isLastAttempt(running))
-      return [{ put: { key: this.dead + id, value: JSON.stringify({ error, attempts, priority } satisfies Dead) } }];
+      return [{ put: { key: this.dead + id, value: JSON.stringify(failed satisfies Dead) } }];
     const delayMs = Math.max(backoffMs, Math.min(backoffMs * 2 ** Math.min(attempts - 1, 32), doubledMsMax));
     const position = { name: uniqueName(now + delayMs), isDelayed: delayMs > 0, isSuspect: cause === "crash" };
-    return this.enqueue({ id, attempts, priority, error }, position);
+    return this.enqueue({ id, ...failed }, position);
   }
 
   /** Returns a running item to its position, without counting the attempt. */

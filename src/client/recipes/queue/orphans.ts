@@ -98,7 +98,11 @@ export async function recover(
         if: [writtenAt(key, modRevision), isAbsent(layout.workerOf(key))],
         then: [
           { delete: { key } },
-          layout.unlessChanged(running.id, modRevision, layout.fail(running, silenceError, clock.now(), "crash")),
+          layout.unlessChanged(
+            running.id,
+            modRevision,
+            layout.fail(running, { error: silenceError }, clock.now(), "crash"),
+          ),
         ],
       },
     }));

@@ -7,6 +7,7 @@ import type { Item } from "../../api/item.ts";
 import { isObject, type JsonObject, parseJson } from "../../call/response.ts";
 import { textOf } from "../../support/bytes.ts";
 import { badRequest } from "../../support/call-error.ts";
+import { describeFailure, describeStack } from "../../support/thrown.ts";
 import type { Ticks } from "./ticks.ts";
 
 /** Times are in milliseconds since 1970. */
@@ -27,13 +28,22 @@ export interface ScheduleRecord extends Times, Expression {
   readonly started?: Expression | undefined;
 }
 
+/** The last run that failed. */
+export interface FailedRun {
+  readonly tick: number;
+  readonly error: string;
+  readonly stack: string;
+}
+
+const errorLengthMax = 4_096;
+
 export function isSameExpression(one: Expression, other: Expression | undefined): boolean {
   return one.cron === other?.cron && one.timezone === other.timezone;
 }
 
-/** `state` holds the record. `running` exists, under a lease, while a tick runs. */
-export function scheduleKeysOf(prefix: string): { readonly state: string; readonly running: string } {
-  return { state: `${prefix}state`, running: `${prefix}running` };
+/** `state` holds the record. `running` exists, under a lease, while a tick runs. `error` holds a FailedRun. */
+export function scheduleKeysOf(prefix: string): Readonly<Record<"state" | "running" | "error", string>> {
+  return { state: `${prefix}state`, running: `${prefix}running`, error: `${prefix}error` };
 }
 
 /** The time up to which no tick can be claimed any more. */
@@ -61,6 +71,22 @@ export function decodeRecord({ key, value }: Pick<Item, "key" | "value">): Sched
       return { cron, timezone, since, last, ...(isExpression(started) ? { started } : {}) };
   }
   throw badRequest(`the key ${textOf(key)} does not hold the state of a schedule; delete it to start again`);
+}
+
+export function encodeFailedRun(tick: number, cause: unknown): string {
+  const error = describeFailure(cause).slice(0, errorLengthMax);
+  return JSON.stringify({ tick: dateOf(tick), error, stack: describeStack(cause) });
+}
+
+/** Undefined for a value that no schedule wrote. */
+export function decodeFailedRun(value: Uint8Array): FailedRun | undefined {
+  const fields = parseJson(value);
+  if (!isObject(fields)) return undefined;
+  const { error, stack } = fields;
+  const tick = timeOf(fields["tick"]);
+  return typeof error === "string" && typeof stack === "string" && !Number.isNaN(tick)
+    ? { tick, error, stack }
+    : undefined;
 }
 
 function isExpression(value: unknown): value is JsonObject & Expression {

@@ -6,13 +6,14 @@
  * key `running` with a lease, so that no runs overlap. Between its ticks a schedule holds nothing but a timer.
  */
 
-import { onAbort } from "../../../base/async/abort.ts";
+import { joinSignals, onAbort } from "../../../base/async/abort.ts";
 import type { Clock } from "../../../base/async/clock.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item } from "../../api/item.ts";
 import { type Compare, type Transaction, transactionRequest, transactionResultOf } from "../../api/transaction.ts";
 import { expectJson } from "../../call/cluster-link.ts";
 import { badRequest, formatValue, runCallSync } from "../../support/call-error.ts";
+import { isAbortOf } from "../../tasks/abort-error.ts";
 import { prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { LeaseShare } from "../../tasks/shared-lease.ts";
@@ -22,6 +23,7 @@ import { isTooFarAhead, readWithTime, tooFarAhead } from "./cluster-time.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
 import {
   decodeRecord,
+  encodeFailedRun,
   encodeRecord,
   floorOf,
   isSameExpression,
@@ -74,6 +76,8 @@ const onTimeMs = 1_000;
 const unwatchedMs = 1_000;
 const sleepMsMin = 30_000;
 const sleepMsMax = 3_600_000;
+/** The last error expires, so that a removed schedule leaves none behind. */
+const errorKeptMs = 90 * 86_400_000;
 
 export function schedule(
   runtime: TaskRuntime,
@@ -289,12 +293,23 @@ class Runner {
         onAbort(ended.signal, () => limit?.cancel());
         return run(given);
       };
-      void task.runPaced(start, turn.signal).then(resolve);
+      void task.runPaced(start, turn.signal, { subject: `tick ${given.tick.toISOString()}` }).then(resolve);
     });
     timer.cancel();
     hang.cancel();
     ended.abort();
-    if (failure === undefined) turn.release();
-    else turn.abort(failure.cause);
+    if (failure === undefined) return turn.release();
+    const isAborted = isAbortOf(turn.signal, failure.cause);
+    turn.abort(failure.cause);
+    if (!isAborted) await this.#storeError(task, lease, given.held, encodeFailedRun(tick, failure.cause));
+  }
+
+  /** For the console. The error is already reported, so the schedule goes on if this fails. */
+  async #storeError(task: TaskContext, { lost, cluster }: LeaseShare, held: Compare, value: string): Promise<void> {
+    const key = scheduleKeysOf(this.#config.prefix).error;
+    const put = { key, value, expires: new Date(this.#clock.now() + errorKeptMs) };
+    const ended = joinSignals([task.signal, lost]);
+    await this.#runtime.txn({ if: [held], then: [{ put }] }, { signal: ended.signal, cluster }).catch(() => undefined);
+    ended.release();
   }
 }

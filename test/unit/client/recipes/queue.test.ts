@@ -117,7 +117,7 @@ describe("a work queue", () => {
     const layout = new QueueLayout("q/");
     const hoursAfter = (attempt: number, backoffHours: number): number => {
       const running = { id: "a", attempt, attemptsMax: 10_000, backoffMs: backoffHours * 3_600_000 };
-      const [operation] = layout.fail(running, "no", 0);
+      const [operation] = layout.fail(running, { error: "no" }, 0);
       return operation !== undefined && "put" in operation
         ? layout.dueTimeOf(String(operation.put.key)) / 3_600_000
         : Number.NaN;

@@ -91,7 +91,7 @@ describe("singletons", () => {
     expect(fired()).to.deep.equal([true, true, false]);
   });
 
-  it("report what run throws, by default as one warning, and contain an onError that throws", async () => {
+  it("report what run throws, by default as a warning and a count, and contain an onError that throws", async () => {
     const run = (turn: Turn): never => {
       turns.push(turn);
       throw new Error("broken");
@@ -100,11 +100,14 @@ describe("singletons", () => {
       client.singleton("a", run);
       client.singleton("b", run, { onError: () => Promise.reject(new Error("worse")) });
       await cluster.advance(2_500);
+      client.close();
     });
     expect(fired()).to.deep.equal([true, true, true, true, true, true]);
     expect(warnings).to.have.members([
       'BalsaWarning: singleton("a"): broken',
       'BalsaWarning: singleton("b"): onError failed: worse',
+      'BalsaWarning: singleton("a"): 2 more failures, most recently: broken',
+      'BalsaWarning: singleton("b"): 2 more failures, most recently: onError failed: worse',
     ]);
   });
 
