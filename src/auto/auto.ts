@@ -6,6 +6,7 @@
 
 import { checkArguments } from "../client/check/arguments.ts";
 import type { AutoInstance, AutoSetup } from "./options.ts";
+import { startForReloads } from "./reload/start.ts";
 import { completeSetup } from "./setup/complete.ts";
 
 /**
@@ -26,5 +27,5 @@ export async function auto(options: AutoSetup): Promise<AutoInstance> {
   const checked = await completeSetup(options, process.env);
   // Imported lazily: it loads an HTTP server that other users of the package do not need.
   const { AutoProcess } = await import("./auto-process.ts");
-  return await AutoProcess.start(checked);
+  return await startForReloads(checked, process.env, () => AutoProcess.start(checked));
 }

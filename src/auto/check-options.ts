@@ -25,12 +25,24 @@ export interface CheckedOptions {
   /** Whether it runs alone without the backups that the call describes, because nothing names their destination. */
   readonly skipsBackups?: boolean;
   readonly handOver: boolean;
+  readonly reload?: boolean;
   readonly graceMs?: number | undefined;
   readonly backups?: CheckedBackups | undefined;
   readonly node: StartOptions;
 }
 
-const ownNames = ["name", "peers", "expect", "dropAfter", "found", "standbys", "handOver", "grace", "backups"];
+const ownNames = [
+  "name",
+  "peers",
+  "expect",
+  "dropAfter",
+  "found",
+  "standbys",
+  "handOver",
+  "grace",
+  "reload",
+  "backups",
+];
 
 /** Throws a StartError that names the option. Undefined options count as omitted. */
 export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
@@ -48,6 +60,7 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
     standbys = 5,
     handOver = true,
     grace,
+    reload = false,
     secret,
     backups,
     ...others
@@ -59,6 +72,7 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
   if (![1, 3, 5].includes(expect)) rejectOption("expect", expect, "1, 3 or 5");
   if (typeof found !== "boolean") rejectOption("found", found, "true or false");
   if (typeof handOver !== "boolean") rejectOption("handOver", handOver, "true or false");
+  if (typeof reload !== "boolean") rejectOption("reload", reload, "true or false");
   if (![0, 1, 2, 3, 4, 5].includes(standbys)) rejectOption("standbys", standbys, "a whole number from 0 to 5");
   const dropAfterMs = durationMsOf("dropAfter", dropAfter);
   const graceMs = grace === undefined ? undefined : durationMsOf("grace", grace);
@@ -80,6 +94,7 @@ export function checkAutoOptions(options: SetupWithPeers): CheckedOptions {
     peers: source,
     handOver,
     ...(graceMs !== undefined && { graceMs }),
+    ...(reload && { reload }),
     node,
   };
   return backups === undefined ? checked : { ...checked, backups: checkBackups(backups) };

@@ -34,6 +34,12 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
    * waits then end early enough for the final backup, which is retried until the kill. No default.
    */
   readonly grace?: string | number | undefined;
+  /**
+   * For development servers that reload modules. Repeated calls return the same instance, and a task that a reloaded
+   * module registers again replaces the earlier one. With peers, tasks are replaced only if `NODE_ENV` is
+   * `development`. Default: false.
+   */
+  readonly reload?: boolean | undefined;
   /** What `balsa secret` prints. Of a list, the first signs and all are trusted. */
   readonly secret?: string | readonly string[] | undefined;
 }

@@ -19,7 +19,7 @@ import { discover, register } from "./recipes/registry.ts";
 import { type ScheduledTurn, type ScheduleOptions, schedule } from "./recipes/schedule/schedule.ts";
 import { singleton } from "./recipes/singleton.ts";
 import type { QueueContext } from "./recipes/wait-queue.ts";
-import { runCall } from "./support/call-error.ts";
+import { formatValue, runCall } from "./support/call-error.ts";
 import type { Widened } from "./support/widened.ts";
 import { TaskRuntime } from "./tasks/runtime.ts";
 import type { Task, TaskOptions, Turn } from "./tasks/task.ts";
@@ -81,7 +81,8 @@ export class RecipeClient extends KeyClient {
    */
   async register(service: string, value: unknown, options: TaskOptions = {}): Promise<Task> {
     checkArguments(arguments, 3, "register(service, value, options)");
-    return await runCall("register", service, () => register(this.#tasks, service, value, options));
+    const open = (): Promise<Task> => register(this.#tasks, service, value, options);
+    return await runCall("register", service, () => this.#tasks.replacing(`register(${formatValue(service)})`, open));
   }
 
   /**

@@ -3,13 +3,15 @@
  * What all tasks of one client share: leases, watch connections, and a limit on their requests.
  */
 
-import { joinSignals, onAbort } from "../../base/async/abort.ts";
+import { joinSignals, onAbort, unlessAborted } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Item } from "../api/item.ts";
 import type { Transaction, TransactionResult } from "../api/transaction.ts";
 import type { Call } from "../call/call.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { warnOfCallback } from "../check/arguments.ts";
+import { type Claim, claimOn, untilReplaced } from "../support/claims.ts";
+import { warn } from "../support/warn.ts";
 import type { BufferedResponse } from "../transport/exchange.ts";
 import { abortError } from "./abort-error.ts";
 import { Mirror, type MirrorListener } from "./mirror.ts";
@@ -19,6 +21,11 @@ import { type LeaseShare, SharedLeases } from "./shared-lease.ts";
 import { SharedWatch } from "./shared-watch.ts";
 import { type Task, TaskContext, type TaskOptions } from "./task.ts";
 import type { Subscriber, Target } from "./watch-stream.ts";
+
+type Attempt = (task: TaskContext) => Promise<void>;
+
+/** How long a task waits for the run that it replaces before it warns. */
+const replacedWarningMs = 5_000;
 
 export class TaskRuntime {
   readonly link: ClusterLink;
@@ -42,14 +49,37 @@ export class TaskRuntime {
    * Calls `attempt` again and again until the task is stopped, with a second's pause after each. What it throws goes to
    * `onError`. `label` names the task in messages, as `singleton("mailer")`.
    */
-  start(label: string, options: TaskOptions, attempt: (task: TaskContext) => Promise<void>): Task {
+  start(label: string, options: TaskOptions, attempt: Attempt): Task {
     if (this.#isClosing) throw new BalsaError("UNREACHABLE", `${label}: this client is closed`, "not-applied");
     const task = new TaskContext(label, options, this.link.clock, this.#pacer);
     this.#tasks.add(task);
-    void task.start(attempt).then(() => this.#tasks.delete(task));
+    const claim = this.#claim(label);
+    const ended = task.start(claim === undefined ? attempt : this.#takeOver(label, task, claim, attempt));
+    void ended.then(() => {
+      this.#tasks.delete(task);
+      claim?.release();
+    });
     return {
       stop() {
         warnOfCallback(arguments, "await task.stop()");
+        return task.stop();
+      },
+    };
+  }
+
+  /** For a task that takes time to start: it replaces that of an earlier evaluation only once `open` has succeeded. */
+  async replacing(label: string, open: () => Promise<Task>): Promise<Task> {
+    const claim = claimOn(this.link, "listener", label);
+    if (claim === undefined) return await open();
+    const task = await open().catch((cause: unknown) => {
+      claim.release();
+      throw cause;
+    });
+    const release = untilReplaced(claim, () => void task.stop());
+    return {
+      stop() {
+        warnOfCallback(arguments, "await task.stop()");
+        release();
         return task.stop();
       },
     };
@@ -108,4 +138,27 @@ export class TaskRuntime {
   createMirror(target: Target, signal: AbortSignal, listener: MirrorListener): Mirror {
     return new Mirror(this.#requests, this.#watch, target, signal, listener);
   }
+
+  #claim(label: string): Claim | undefined {
+    if (isNamed(label)) return claimOn(this.link, "named", label);
+    return label.endsWith(").work") ? claimOn(this.link, "worker", label) : undefined;
+  }
+
+  /** Stops the tasks that `task` replaces. A worker starts at once, and a schedule or singleton when they have ended. */
+  #takeOver(label: string, task: TaskContext, claim: Claim, attempt: Attempt): Attempt {
+    onAbort(claim.replaced, () => void task.stop(abortError(`${label} was replaced by a reload`)));
+    onAbort(task.signal, () => claim.markStopping());
+    const earlierEnded = claim.takeOver();
+    if (!isNamed(label)) return attempt;
+    return async () => {
+      const text = `${label}: the reloaded code waits for the earlier run, which has to end when its signal fires`;
+      const timer = this.link.clock.setTimer(replacedWarningMs, () => warn(text)).unref();
+      await unlessAborted(earlierEnded, task.signal).finally(() => timer.cancel());
+      await attempt(task);
+    };
+  }
+}
+
+function isNamed(label: string): boolean {
+  return label.startsWith("schedule(") || label.startsWith("singleton(");
 }

@@ -63,8 +63,10 @@ export function channel<T>({ runtime, publisher }: ChannelContext, name: string)
       return await runCall(`${label}.subscribe`, undefined, async () => {
         checkSubscribe(listener, options);
         const { onGap = () => warnOfGap(label) } = options;
-        const receiver = await Receiver.open(runtime, key, { onMessage: (value) => listener(value as T), onGap });
-        return runtime.start(label, options, (task) => receiver.run(task));
+        return await runtime.replacing(label, async () => {
+          const receiver = await Receiver.open(runtime, key, { onMessage: (value) => listener(value as T), onGap });
+          return runtime.start(label, options, (task) => receiver.run(task));
+        });
       });
     },
   };

@@ -1,0 +1,96 @@
+/**
+ * @module
+ * The code that made a call, read from V8's stack, and what two such origins reveal about a reload. No loader announces
+ * that it evaluates a module again, and only `import()` gives each evaluation a URL of its own.
+ */
+
+import { findSourceMap } from "node:module";
+
+export interface Frame {
+  /** The source file, the same for all evaluations. */
+  readonly file: string;
+  /** The script's URL and the hash of its code. Evaluations of unchanged code may share it. */
+  readonly version: string;
+  readonly position: string;
+  /** Whether Node.js loaded it as an ES module, which it evaluates once per URL. */
+  readonly isNative: boolean;
+  /** Whether it is a module's own code, outside any function. */
+  readonly isTopLevel: boolean;
+}
+
+/** The program's frames, the innermost first, up to the first top level. Includes callers that await. */
+export type Origin = readonly Frame[];
+
+const framesMax = 64;
+
+export function captureOrigin(): Origin {
+  const sites = callSites();
+  const ownFolder = scriptOf(sites[0]).replace(/(?<=dist[/\\]src[/\\])(?:bundle|auto)[/\\].*$/, "");
+  const frames = sites
+    .filter((site) => !scriptOf(site).startsWith(ownFolder))
+    .map(frameOf)
+    .filter(({ file }) => !/^$|^node:|[/\\]node_modules[/\\]|\[turbopack\]|webpack-runtime/.test(file));
+  const top = frames.findIndex(({ isTopLevel }) => isTopLevel);
+  return top === -1 ? frames : frames.slice(0, top + 1);
+}
+
+/** Whether both calls began in one file, and passed through a file that was loaded again in between. */
+export function isNewVersion(earlier: Origin, later: Origin): boolean {
+  if (earlier.at(-1)?.file !== later.at(-1)?.file) return false;
+  return later.some(({ file, version }) => {
+    const versions = earlier.filter((frame) => frame.file === file).map((frame) => frame.version);
+    return versions.length > 0 && !versions.includes(version);
+  });
+}
+
+/** Whether the same statements made both calls. */
+export function isSamePath(earlier: Origin, later: Origin): boolean {
+  const pathOf = (origin: Origin): string => origin.map(({ file, position }) => `${file}:${position}`).join("\n");
+  return pathOf(earlier) === pathOf(later);
+}
+
+/** Empty if the runtime does not let a program read call sites. */
+function callSites(): readonly NodeJS.CallSite[] {
+  const prepare: unknown = Reflect.get(Error, "prepareStackTrace");
+  const limit = Error.stackTraceLimit;
+  try {
+    Reflect.set(Error, "prepareStackTrace", (_: Error, sites: NodeJS.CallSite[]) => sites);
+    Reflect.set(Error, "stackTraceLimit", framesMax);
+    const stack: unknown = new Error("origin").stack;
+    return Array.isArray(stack) ? (stack as NodeJS.CallSite[]) : [];
+  } finally {
+    Reflect.set(Error, "prepareStackTrace", prepare);
+    Reflect.set(Error, "stackTraceLimit", limit);
+  }
+}
+
+function scriptOf(site: NodeJS.CallSite | undefined): string {
+  return site?.getScriptNameOrSourceURL() ?? "";
+}
+
+function frameOf(site: NodeJS.CallSite): Frame {
+  const script = scriptOf(site);
+  const line = site.getLineNumber() ?? 1;
+  const column = site.getColumnNumber() ?? 1;
+  // Next.js puts a module into several chunks, whose names change.
+  const mapped = /[/\\]chunks[/\\]/.test(script) ? findSourceMap(script)?.findEntry(line - 1, column - 1) : undefined;
+  const source = mapped !== undefined && "originalSource" in mapped ? String(mapped.originalSource) : undefined;
+  return {
+    // Webpack puts the layer, such as `(rsc)`, before the path.
+    file: (source ?? script).replace(/\?.*$/, "").replace(/^webpack-internal:\/+\([^)]*\)/, ""),
+    version: `${script} ${site.getScriptHash()}`,
+    position: `${line}:${column}`,
+    isNative: !site.isEval() && script.startsWith("file:"),
+    isTopLevel: isTopLevel(site),
+  };
+}
+
+/** A module's code begins with its script. Vite wraps it by `new AsyncFunction`, and Turbopack names its wrapper. */
+function isTopLevel(site: NodeJS.CallSite): boolean {
+  const name = site.getFunctionName() ?? "";
+  if (/module[ _]+evaluation/.test(name)) return true;
+  if (site.getEnclosingLineNumber() !== 1) return false;
+  return site.isEval()
+    ? ["", "eval", "anonymous"].includes(name)
+    : name === "" && site.getEnclosingColumnNumber() === 1;
+}

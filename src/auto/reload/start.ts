@@ -1,0 +1,36 @@
+/**
+ * @module
+ * Starts the instance of a call of `auto`, and prepares it for modules that are evaluated again.
+ */
+
+import { resolve } from "node:path";
+import { internalsOf } from "../../client/internals.ts";
+import { type ClaimSource, setClaimSource } from "../../client/support/claims.ts";
+import type { Variables } from "../../cluster/options/variables.ts";
+import type { CheckedOptions } from "../check-options.ts";
+import type { AutoInstance } from "../options.ts";
+import { warnOfDuplicates } from "./duplicates.ts";
+import { Replacements } from "./replacements.ts";
+import { shareInstance } from "./shared-instance.ts";
+
+export function startForReloads(
+  checked: CheckedOptions,
+  env: Variables,
+  start: () => Promise<AutoInstance>,
+): Promise<AutoInstance> {
+  const startTracked = async (): Promise<AutoInstance> => {
+    const instance = await start();
+    const source = claimSourceOf(checked, env);
+    if (source !== undefined) setClaimSource(internalsOf(instance.client).link, source);
+    return instance;
+  };
+  return checked.reload === true ? shareInstance(checked, startTracked) : startTracked();
+}
+
+/** A reload is inferred, so a deployed instance never stops a task because of it. */
+function claimSourceOf({ reload, isAlone, node }: CheckedOptions, env: Variables): ClaimSource | undefined {
+  if (reload !== true) return isAlone === true ? warnOfDuplicates(resolve(node.data ?? ".")) : undefined;
+  if (isAlone !== true && env["NODE_ENV"] !== "development") return undefined;
+  const replacements = new Replacements();
+  return (kind, label) => replacements.claim(kind, label);
+}
