@@ -8,6 +8,7 @@ import type { Item, KeyHead } from "../api/item.ts";
 import type { RangeOperation } from "../api/transaction.ts";
 import { isObject, parseJson } from "../call/response.ts";
 import {
+  deadOf,
   errorOf,
   isLastAttempt,
   planOf,
@@ -195,6 +196,16 @@ export async function loadContent(
   if (keptItem === undefined || record === undefined) return null;
   const fields = parseJson(record.value);
   return { value: keptItem.value, result: isObject(fields) ? JSON.stringify(fields["result"]) : undefined };
+}
+
+/** The stack of the last attempt at a dead or waiting item. Releases 0.3 and 0.4, and a crash, leave none. */
+export async function loadStack(reader: Reader, { prefix }: Named, id: string): Promise<string | undefined> {
+  const layout = new QueueLayout(prefix);
+  const [dead, pointer] = await readKeys(reader, [layout.dead + id, layout.pointers + id]);
+  const position = dead === undefined && pointer !== undefined ? utf8Of(pointer.value) : undefined;
+  const [waiting] = position === undefined ? [] : await readKeys(reader, [layout.waiting + position]);
+  const record = dead === undefined ? waiting && waitingOf(waiting.value) : deadOf(dead.value);
+  return typeof record?.stack === "string" ? record.stack : undefined;
 }
 
 /**

@@ -75,7 +75,12 @@ describe("balsa queue", () => {
     ]);
     const worse = { id: "worse", state: "dead", error: "no route", value: "worse" };
     expect(await jsonOf("ls", "all", "--state", "dead", "--prefix", "w")).to.deep.equal([worse]);
-    expect(await jsonOf("show", "all", "worse")).to.deep.equal([{ ...worse, attempts: 1 }]);
+    const [shown] = await jsonOf("show", "all", "worse");
+    const stack = String(shown?.["stack"]);
+    expect(shown).to.deep.equal({ ...worse, attempts: 1, stack });
+    expect(stack).to.match(/^Error: no route\n +at .*queue-command\.test/);
+    expect(linesOf(await run("show", "all", "worse")).at(-1)).to.equal(`stack=${stack.replaceAll("\n", "\\n")}`);
+    expect((await runWith({ isTerminal: true }, "show", "all", "worse")).out).to.include(`\n\n${stack}\n`);
     const missing = { code: 1, out: "", err: 'balsa: the item "x" does not exist\n' };
     expect(await run("show", "all", "x")).to.deep.equal(missing);
   });

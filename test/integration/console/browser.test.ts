@@ -173,6 +173,9 @@ describe("the console in Chromium", function () {
       await shows(region("Waiting items"), `"<b>\\u{202e}${"long ".repeat(14)}lon…`);
       const values = { Running: '"slow"', Dead: '"bad/0"', Done: '"good"' };
       for (const [state, value] of Object.entries(values)) await shows(region(`${state} items`), value);
+      await button("View bad/0").click();
+      await shows(page.getByRole("dialog"), /at .*browser\.test/);
+      await button("Close").click();
       await button("View good").click();
       await shows(page.getByRole("dialog"), '"delivered"');
       await button("Close").click();
@@ -190,6 +193,18 @@ describe("the console in Chromium", function () {
     } finally {
       await worker.stop();
     }
+  });
+
+  it("shows a schedule's last error with its stack", async () => {
+    const run = () => Promise.reject(new Error("no data"));
+    const task = client.schedule("failing", "* * * * * *", run, { onError: () => undefined });
+    await until("an error", () => client.getItem("balsa/schedule/failing/error"));
+    await task.stop();
+    await open("/coordination/schedules");
+    await shows(region("Schedules"), "no data");
+    await button("Last error of failing").click();
+    await shows(page.getByRole("dialog"), /at run .*browser\.test/);
+    await button("Close").click();
   });
 
   it("kills the leader whose address was opened, sees the new one, and restarts the old one", async () => {

@@ -6,7 +6,7 @@
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { nearest } from "../../../base/errors/nearest.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
-import { loadQueue, retryAll } from "../../../client/inspect/queues.ts";
+import { loadQueue, loadStack, retryAll } from "../../../client/inspect/queues.ts";
 import { loadNamed, type Named, namedOf, nameRoots, type Reader } from "../../../client/inspect/scan.ts";
 import type { ManagedQueue } from "../../../client/recipes/queue/work-queue.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
@@ -107,10 +107,10 @@ async function showQueue({ reader, named, queue, flags }: Target): Promise<numbe
   return 0;
 }
 
-async function showItem({ queue, flags }: Target, id: string): Promise<number> {
+async function showItem({ reader, named, queue, flags }: Target, id: string): Promise<number> {
   const item = await queue.get(id);
   if (item === undefined) printNotice(`the item ${JSON.stringify(id)} does not exist`);
-  else printItem(flags, id, item);
+  else printItem(flags, id, item, item.error === undefined ? undefined : await loadStack(reader, named, id));
   return item === undefined ? 1 : 0;
 }
 

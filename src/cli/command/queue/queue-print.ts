@@ -88,12 +88,16 @@ export function printQueue(flags: Flags, queue: Queue): void {
   printFields(flags, queueFormat.jsonOf(queue), { queue: queue.name, ...fieldsOfQueue(queue) });
 }
 
-export function printItem(flags: Flags, id: string, item: QueueItem<unknown>): void {
+export function printItem(flags: Flags, id: string, item: QueueItem<unknown>, stack: string | undefined): void {
   const cells = Object.entries(item).map(([name, field]: [string, unknown]) => {
     const isText = typeof field === "string" && (name === "state" || name === "error");
     return [name, isText ? field : JSON.stringify(field)];
   });
-  printFields(flags, { id, ...item }, { id, ...Object.fromEntries(cells) });
+  printFields(flags, { id, ...item, stack }, { id, ...Object.fromEntries(cells) });
+  if (stack === undefined) return;
+  const output = listingOutputOf(flags);
+  if (output === "simple") print(escapeControls(`stack=${stack}`));
+  else if (output === "table") for (const line of ["", ...stack.split("\n")]) print(escapeControls(line));
 }
 
 function printFields(flags: Flags, json: object, fields: Readonly<Record<string, string>>): void {

@@ -5,10 +5,11 @@
 
 import type { VNode } from "preact";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { loadContent, type Queue, retryAll } from "../../../client/inspect/queues.ts";
+import { loadContent, loadStack, type Queue, retryAll } from "../../../client/inspect/queues.ts";
 import { mayWrite, useSession } from "../../api/index.ts";
 import { Button, Confirm, Dialog, Empty, formatBytes, KeyText, Loaded, plural } from "../../ui/index.ts";
 import { useLoad } from "./listing.tsx";
+import { TextBlock } from "./text-block.tsx";
 
 export interface ViewedItem {
   readonly id: string;
@@ -25,8 +26,6 @@ export interface ChangeProps {
 interface DialogProps extends ChangeProps {
   readonly onClose: () => void;
 }
-
-const shownBytesMax = 20_000;
 
 export function PauseButton({ queue, onChange }: ChangeProps): VNode | null {
   const { client, identity } = useSession();
@@ -97,39 +96,36 @@ export function RetryAllDialog({ queue, filter, retried, onRetried, onChange, on
 }
 
 export function ItemDialog({ queue, id, error, isChange, onClose }: ViewedItem & Omit<DialogProps, "onChange">): VNode {
-  const polled = useLoad((reader) => loadContent(reader, queue, id, isChange), [], Number.POSITIVE_INFINITY);
+  const polled = useLoad(
+    async (reader) => {
+      const content = await loadContent(reader, queue, id, isChange);
+      return content && { ...content, stack: error === undefined ? undefined : await loadStack(reader, queue, id) };
+    },
+    [],
+    Number.POSITIVE_INFINITY,
+  );
   return (
     <Dialog title="Queue item" onClose={onClose}>
       <div class="stack">
         <KeyText value={id} />
+        {error !== undefined && <TextBlock title="Error" value={error} />}
         <Loaded polled={polled}>
           {(content) =>
             content === null ? (
               <Empty title="The queue no longer has this item" />
             ) : (
               <>
-                <Text title={`Value, ${formatBytes(content.value.length)}`} value={content.value} />
-                {content.result !== undefined && <Text title="Result" value={content.result} />}
+                <TextBlock title={`Value, ${formatBytes(content.value.length)}`} value={content.value} />
+                {content.result !== undefined && <TextBlock title="Result" value={content.result} />}
+                {content.stack !== undefined && <TextBlock title="Stack" value={content.stack} />}
               </>
             )
           }
         </Loaded>
-        {error !== undefined && <Text title="Error" value={error} />}
         <div class="row end">
           <Button onClick={onClose}>Close</Button>
         </div>
       </div>
     </Dialog>
-  );
-}
-
-function Text({ title, value }: { readonly title: string; readonly value: string | Uint8Array }): VNode {
-  return (
-    <div>
-      <h3>{title}</h3>
-      <pre>
-        <KeyText value={value} max={shownBytesMax} multiline />
-      </pre>
-    </div>
   );
 }

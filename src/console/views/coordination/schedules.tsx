@@ -1,15 +1,18 @@
 /**
  * @module
- * Schedules, with their last and next tick.
+ * Schedules, with their last and next tick, and their last error.
  */
 
 import type { VNode } from "preact";
+import { useState } from "preact/hooks";
 import { loadNamed, nameRoots } from "../../../client/inspect/scan.ts";
+import type { FailedRun } from "../../../client/recipes/schedule/record.ts";
 import { kindPrefixOf } from "../../../client/tasks/options.ts";
 import { useSession } from "../../api/index.ts";
-import { Badge, type Column, formatTime, KeyText, Table, visibleText } from "../../ui/index.ts";
+import { Badge, Button, type Column, Dialog, formatTime, KeyText, Table, visibleText } from "../../ui/index.ts";
 import { HolderLink, ListCard, type ListProps, Moment, usePaged } from "./listing.tsx";
 import { loadSchedule, type Schedule } from "./model/schedules.ts";
+import { TextBlock } from "./text-block.tsx";
 
 const badges = {
   idle: ["neutral", "Idle"],
@@ -67,13 +70,41 @@ function Expression({ cron = "", timezone = "" }: Schedule): VNode {
   );
 }
 
-function State({ state, missed, problem, runner }: Schedule): VNode {
+function State({ name, state, missed, problem, runner, failed }: Schedule): VNode {
   const [tone, text] = badges[state];
   const note = missed === undefined ? problem : `No process has run the tick of ${formatTime(missed)}`;
   return (
     <>
       <Badge tone={tone}>{text}</Badge> {runner !== undefined && <HolderLink {...runner} />}
       {note !== undefined && <p class="muted small-text note wide-only">{visibleText(note.slice(0, 300))}</p>}
+      {failed !== undefined && <LastError name={name} failed={failed} />}
+    </>
+  );
+}
+
+function LastError({ name, failed }: { readonly name: string; readonly failed: FailedRun }): VNode {
+  // The dialog keeps its error when a later run fails.
+  const [viewed, setViewed] = useState<FailedRun>();
+  const close = (): void => setViewed(undefined);
+  return (
+    <>
+      <p class="muted small-text note wide-only">
+        Failed at {formatTime(failed.tick)}: <KeyText value={failed.error} max={160} />
+      </p>
+      <Button small kind="quiet" label={`Last error of ${visibleText(name)}`} onClick={() => setViewed(failed)}>
+        Last error
+      </Button>
+      {viewed !== undefined && (
+        <Dialog title="Last error" onClose={close}>
+          <div class="stack">
+            <TextBlock title={`Tick of ${formatTime(viewed.tick)}`} value={viewed.error} />
+            <TextBlock title="Stack" value={viewed.stack} />
+            <div class="row end">
+              <Button onClick={close}>Close</Button>
+            </div>
+          </div>
+        </Dialog>
+      )}
     </>
   );
 }

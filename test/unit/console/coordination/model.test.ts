@@ -14,6 +14,7 @@ import {
   loadDead,
   loadDone,
   loadQueue,
+  loadStack,
   loadWaiting,
   retryAll,
 } from "../../../../src/client/inspect/queues.ts";
@@ -184,6 +185,18 @@ describe("the console's Coordination view", () => {
     });
   });
 
+  it("loads the stack of a waiting and of a dead item, and none from a record of 0.4", async () => {
+    const named = namedOf("queue", "q");
+    await stage.queue.add(1, { id: "a" });
+    stage.work((_, { attempt }) => Promise.reject(new Error(`attempt ${attempt}`)), { attempts: 2 });
+    await stage.settle();
+    assert.match((await loadStack(reader(), named, "a")) ?? "", /^Error: attempt 1\n +at /);
+    await stage.cluster.advance("5s");
+    assert.match((await loadStack(reader(), named, "a")) ?? "", /^Error: attempt 2\n +at /);
+    await stage.cluster.client.put(`${named.prefix}dead/a`, '{"error":"no","attempts":2}');
+    assert.equal(await loadStack(reader(), named, "a"), undefined);
+  });
+
   describe("schedules", () => {
     const named = namedOf("schedule", "report");
     const at = (time: string): number => Date.parse(`2030-01-01T${time}Z`);
@@ -204,6 +217,15 @@ describe("the console's Coordination view", () => {
       await task.stop();
       assert.deepEqual(await load(at("01:01:05")), ["idle", at("00:01:00"), at("02:01:00"), undefined]);
       assert.deepEqual(await load(at("05:00:00")), ["overdue", at("00:01:00"), at("05:01:00"), at("01:01:00")]);
+    });
+
+    it("shows the last error, also after a later run has succeeded", async () => {
+      const run = ({ tick }: { tick: Date }) => tick.getUTCMinutes() === 1 && Promise.reject(new Error("no data"));
+      stage.cluster.client.schedule("report", "* * * * *", run, { onError: () => undefined });
+      await stage.cluster.advance("130s");
+      const { last, failed } = (await loadSchedule(reader(), named)) ?? {};
+      assert.deepEqual([last, failed?.tick, failed?.error], [at("00:02:00"), at("00:01:00"), "no data"]);
+      assert.match(failed?.stack ?? "", /^Error: no data\n +at run /);
     });
 
     it("marks a state that it cannot read", async () => {

@@ -5,7 +5,13 @@
 
 import { messageOf } from "../../../../base/errors/caught.ts";
 import { type Named, type Reader, readKeys } from "../../../../client/inspect/scan.ts";
-import { decodeRecord, floorOf, scheduleKeysOf } from "../../../../client/recipes/schedule/record.ts";
+import {
+  decodeFailedRun,
+  decodeRecord,
+  type FailedRun,
+  floorOf,
+  scheduleKeysOf,
+} from "../../../../client/recipes/schedule/record.ts";
 import { Ticks } from "../../../../client/recipes/schedule/ticks.ts";
 import { type Holder, holderOf } from "../../../../client/support/holder.ts";
 
@@ -21,6 +27,8 @@ export interface Schedule extends Named {
   readonly missed?: number;
   /** The process that runs a tick, and its lease, if the state is `running`. */
   readonly runner?: { readonly holder: Holder | undefined; readonly lease: string | null };
+  /** The last run that failed. Later runs may have succeeded. */
+  readonly failed?: FailedRun | undefined;
   /** Why the state is `invalid`. */
   readonly problem?: string;
 }
@@ -35,7 +43,7 @@ export async function loadSchedule(
   nowMs: number = Date.now(),
 ): Promise<Schedule | undefined> {
   const keys = scheduleKeysOf(named.prefix);
-  const [state, running] = await readKeys(reader, [keys.state, keys.running]);
+  const [state, running, error] = await readKeys(reader, [keys.state, keys.running, keys.error]);
   if (state === undefined) return undefined;
   try {
     const record = decodeRecord(state);
@@ -43,7 +51,8 @@ export async function loadSchedule(
     const ticks = new Ticks(cron, timezone, nowMs);
     const unclaimed = ticks.after(floorOf(record));
     const next = unclaimed > nowMs ? unclaimed : ticks.after(nowMs);
-    const known = { ...named, cron, timezone, last, next: Number.isFinite(next) ? next : undefined };
+    const failed = error && decodeFailedRun(error.value);
+    const known = { ...named, cron, timezone, last, failed, next: Number.isFinite(next) ? next : undefined };
     if (running !== undefined)
       return { ...known, state: "running", runner: { holder: holderOf(running.value), lease: running.lease } };
     return unclaimed < nowMs - overdueMs
