@@ -6,7 +6,7 @@
  * a cached value is stale by at most the watch's delay. While the watch is disconnected, nothing is cached.
  */
 
-import { unlessAborted } from "../../base/async/abort.ts";
+import { onAbort, unlessAborted } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { type CacheCounters, type Loaded, ReadThrough } from "../../base/cache/read-through.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -19,6 +19,7 @@ import { checkOptions, namesOf } from "../../client/check/options.ts";
 import { checkKey } from "../../client/check/value.ts";
 import { clockOf } from "../../client/internals.ts";
 import { bytesOf, type KeyLike } from "../../client/support/bytes.ts";
+import { claimOn, untilReplaced } from "../../client/support/claims.ts";
 
 export interface StoreCacheOptions<Value> {
   /** The caller closes the client, after the cache. */
@@ -91,6 +92,9 @@ export class StoreCache<Value = Uint8Array> implements AsyncDisposable {
     const { bytesMax = bytesMaxDefault, ttlMs = ttlMsDefault } = options;
     const bounds = { bytesMax, ttlMs, staleMs: 0, missingMs: ttlMs };
     this.#cache = new ReadThrough(bounds, { counters: this.#counters, clock: clockOf(options.client) });
+    const claim = claimOn(options.client, "listener", `StoreCache(${latin1Of(this.#prefix)})`);
+    const release = untilReplaced(claim, () => this.close());
+    onAbort(this.#cancellation.signal, release);
     void this.#watchChanges();
   }
 

@@ -13,6 +13,7 @@ import { queryOf, rangePairs } from "../../client/call/range.ts";
 import { internalsOf } from "../../client/internals.ts";
 import type { StoreClient } from "../../client/store-client.ts";
 import { textOf } from "../../client/support/bytes.ts";
+import { claimOn, untilReplaced } from "../../client/support/claims.ts";
 import { warnOnce } from "../../client/support/warn.ts";
 import { clearFolder } from "../folder.ts";
 import { warnOfFailure } from "../private-keys.ts";
@@ -48,6 +49,8 @@ export class BalsaSyncedRateLimitStore implements Store {
     this.#writer = new CountWriter(client, timeoutMs);
     this.#intervalMs = intervalMs;
     this.#timeoutMs = timeoutMs;
+    // If a replaced store is still used, it watches again after its next write.
+    untilReplaced(claimOn(client, "listener", `rateLimitStore(${prefix})`), () => this.#feed?.close());
   }
 
   /** Where the counters are. The middleware reads it to detect a request that is counted twice. */

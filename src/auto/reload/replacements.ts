@@ -35,9 +35,9 @@ export class Replacements {
     const endCall = this.#startCall();
     return {
       replaced: own.replaced.signal,
-      takeOver: async () => {
+      takeOver: async (successor) => {
         endCall();
-        for (const { replaced } of earlier) replaced.abort();
+        for (const { replaced } of earlier) replaced.abort(successor);
         await Promise.all(earlier.splice(0).map(({ ended }) => ended));
       },
       markStopping: () => undefined,

@@ -21,7 +21,8 @@ export function startForReloads(
   const startTracked = async (): Promise<AutoInstance> => {
     const instance = await start();
     const source = claimSourceOf(checked, env);
-    if (source !== undefined) setClaimSource(internalsOf(instance.client).link, source);
+    const { client } = instance;
+    if (source !== undefined) for (const owner of [client, internalsOf(client).link]) setClaimSource(owner, source);
     return instance;
   };
   return checked.reload === true ? shareInstance(checked, startTracked) : startTracked();

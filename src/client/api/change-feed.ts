@@ -89,6 +89,11 @@ export class ChangeFeed {
     });
   }
 
+  /** Calls `listener` once the feed has ended or failed. */
+  onEnd(listener: () => void): void {
+    onAbort(this.#cancellation.signal, listener);
+  }
+
   /** Ends the feed. Waiting consumers receive undefined. */
   close(): void {
     this.#clearBuffer();

@@ -9,6 +9,7 @@ import { type KeyRange, queryOf, rangePairs } from "../call/range.ts";
 import { checkWatchOptions, type WatchOptions } from "../check/call-options.ts";
 import { checkWatched } from "../check/range.ts";
 import { type KeyLike, queryPair } from "../support/bytes.ts";
+import { type Claim, claimOn, untilReplaced } from "../support/claims.ts";
 import type { Change } from "./change.ts";
 import { ChangeFeed } from "./change-feed.ts";
 
@@ -24,11 +25,14 @@ export type Watched = { readonly key: KeyLike } | KeyRange;
 export class Watch implements AsyncGenerator<Change, void, void> {
   readonly #feed: ChangeFeed;
   readonly #isBackground: boolean;
+  readonly #claim: Claim | undefined;
   #startHeld = false;
 
-  constructor(feed: ChangeFeed, isBackground = false) {
+  constructor(feed: ChangeFeed, isBackground = false, claim?: Claim) {
     this.#feed = feed;
     this.#isBackground = isBackground;
+    this.#claim = claim;
+    if (claim !== undefined) feed.onEnd(untilReplaced(claim, () => feed.close()));
   }
 
   /**
@@ -59,10 +63,13 @@ export class Watch implements AsyncGenerator<Change, void, void> {
     const release = this.#isBackground ? undefined : holdProcess();
     try {
       const change = await this.#feed.take();
-      return change === undefined ? { done: true, value: undefined } : { done: false, value: change };
+      if (change !== undefined) return { done: false, value: change };
     } finally {
       release?.();
     }
+    // After a reload, the earlier code gets no further result: a loop that watched again would replace the new code.
+    if (this.#claim?.replaced.aborted === true) await new Promise(() => undefined);
+    return { done: true, value: undefined };
   }
 
   /**
@@ -98,7 +105,10 @@ export class Watch implements AsyncGenerator<Change, void, void> {
 
 export function watch(link: ClusterLink, watched: Watched, options: WatchOptions): Watch {
   const about = { call: "watch", given: watched };
-  return new Watch(new ChangeFeed(link, () => watchPath(watched, options), { ...options, about }), options.background);
+  let path = "";
+  const feed = new ChangeFeed(link, () => (path = watchPath(watched, options)), { ...options, about });
+  const isTracked = path !== "" && options.background !== true;
+  return new Watch(feed, options.background, isTracked ? claimOn(link, "listener", path) : undefined);
 }
 
 /** Throws a BalsaError `BAD_REQUEST`. */

@@ -4,14 +4,15 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
-import type { Clock } from "../../base/async/clock.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { isTransient } from "../call/call.ts";
+import type { ClusterLink } from "../call/cluster-link.ts";
 import { checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkBytes } from "../check/value.ts";
 import { bindContext } from "../support/async-context.ts";
 import { badRequest, formatValue } from "../support/call-error.ts";
+import { claimOn, untilReplaced } from "../support/claims.ts";
 import { FailureLog } from "../support/failure-log.ts";
 import { decodeJson } from "../support/json-value.ts";
 import { warn, warnOnce } from "../support/warn.ts";
@@ -56,7 +57,7 @@ const invalidWarningsMax = 10;
 
 export class FollowedMap<T> implements Followed<T> {
   readonly #prefix: string;
-  readonly #clock: Clock;
+  readonly #link: ClusterLink;
   readonly #mirror: Mirror;
   readonly #failures: FailureLog;
   readonly #closing = new AbortController();
@@ -65,11 +66,13 @@ export class FollowedMap<T> implements Followed<T> {
   readonly #invalid = new Set<string>();
   readonly #changeListeners = new Set<(key: string, value: T | undefined) => void>();
   readonly #connectionListeners = new Set<(isConnected: boolean) => void>();
+  /** The map that a reloaded module has opened instead. Code that still has this map reads that one. */
+  #successor: FollowedMap<T> | undefined;
 
   private constructor(runtime: TaskRuntime, prefix: string) {
     this.#prefix = prefix;
-    this.#clock = runtime.link.clock;
-    this.#failures = new FailureLog(this.#label, this.#clock);
+    this.#link = runtime.link;
+    this.#failures = new FailureLog(this.#label, this.#link.clock);
     this.#mirror = runtime.createMirror({ prefix }, this.#closing.signal, {
       onUpdate: (keys) => this.#onUpdate(keys),
       onConnection: (isConnected) => this.#notify(this.#connectionListeners, isConnected),
@@ -78,16 +81,23 @@ export class FollowedMap<T> implements Followed<T> {
       },
     });
     // Makes `console.log` show the content.
-    Object.defineProperty(this, Symbol.for("nodejs.util.inspect.custom"), { value: () => new Map(this.#values) });
+    Object.defineProperty(this, Symbol.for("nodejs.util.inspect.custom"), { value: () => new Map(this) });
     const unsubscribe = onAbort(runtime.link.closing, () => this.close());
     onAbort(this.#closing.signal, unsubscribe);
   }
 
   static async open<T>(runtime: TaskRuntime, prefix: string): Promise<FollowedMap<T>> {
     const map = new FollowedMap<T>(runtime, prefix);
+    const claim = claimOn(runtime.link, "listener", map.#label);
+    onAbort(map.#closing.signal, () => claim?.release());
     try {
       await map.#mirror.load();
       await map.#awaitConnection();
+      const giveWay = (): void => {
+        map.#successor = claim?.replaced.reason as FollowedMap<T>;
+        map.close();
+      };
+      untilReplaced(claim, giveWay, map);
       return map;
     } catch (cause) {
       map.close();
@@ -97,57 +107,63 @@ export class FollowedMap<T> implements Followed<T> {
   }
 
   get revision(): number {
-    return this.#mirror.revision;
+    return this.#current.#mirror.revision;
   }
 
   get connected(): boolean {
-    return this.#mirror.connected;
+    return this.#current.#mirror.connected;
   }
 
   get size(): number {
-    return this.#values.size;
+    return this.#current.#values.size;
   }
 
   get(key: string): T | undefined {
-    return this.#values.get(key);
+    return this.#current.#values.get(key);
   }
 
   has(key: string): boolean {
-    return this.#values.has(key);
+    return this.#current.#values.has(key);
   }
 
   keys(): MapIterator<string> {
-    return this.#values.keys();
+    return this.#current.#values.keys();
   }
 
   values(): MapIterator<T> {
-    return this.#values.values();
+    return this.#current.#values.values();
   }
 
   entries(): MapIterator<[string, T]> {
-    return this.#values.entries();
+    return this.#current.#values.entries();
   }
 
   [Symbol.iterator](): MapIterator<[string, T]> {
-    return this.#values.entries();
+    return this.#current.#values.entries();
   }
 
   forEach(callback: (value: T, key: string, map: ReadonlyMap<string, T>) => void, thisArg?: unknown): void {
-    for (const [key, value] of this.#values) callback.call(thisArg, value, key, this);
+    for (const [key, value] of this.#current.#values) callback.call(thisArg, value, key, this);
   }
 
   onChange(listener: (key: string, value: T | undefined) => void): () => void {
     checkArguments(arguments, 1, "onChange(listener)");
     checkFunction("the listener", listener);
+    if (this.#successor !== undefined) return this.#current.onChange(listener);
     const unsubscribe = this.onChangeInBackground(listener);
-    const hold = this.#clock.setTimer(Number.POSITIVE_INFINITY, () => undefined);
-    const release = onAbort(this.#closing.signal, () => hold.cancel());
-    return () => {
+    const hold = this.#link.clock.setTimer(Number.POSITIVE_INFINITY, () => undefined);
+    const removed = new AbortController();
+    const remove = (): void => removed.abort();
+    const release = untilReplaced(claimOn(this.#link, "listener", `${this.#label}.onChange`), remove);
+    const detach = onAbort(this.#closing.signal, remove);
+    onAbort(removed.signal, () => {
       unsubscribe();
       release();
+      detach();
       hold.cancel();
       this.#failures.flush();
-    };
+    });
+    return remove;
   }
 
   /** For adapters: like `onChange`, but the listener does not keep the process alive. */
@@ -173,13 +189,22 @@ export class FollowedMap<T> implements Followed<T> {
     this.#failures.flush();
   }
 
+  get #current(): FollowedMap<T> {
+    let map = this.#successor;
+    if (map === undefined) return this;
+    while (map.#successor !== undefined) map = map.#successor;
+    // Skips the maps in between, so that they can be collected.
+    this.#successor = map;
+    return map;
+  }
+
   get #label(): string {
     return `follow(${formatValue(this.#prefix)})`;
   }
 
   async #awaitConnection(): Promise<void> {
     const timeout = new AbortController();
-    const timer = this.#clock.setTimer(connectMsMax, () => timeout.abort());
+    const timer = this.#link.clock.setTimer(connectMsMax, () => timeout.abort());
     try {
       await this.#mirror.until(() => this.connected, timeout.signal);
     } catch (cause) {

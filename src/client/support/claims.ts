@@ -13,10 +13,10 @@ export type ClaimKind = "named" | "worker" | "listener";
 
 /** One registration, from the program's call until its work has ended. */
 export interface Claim {
-  /** Fires when a later registration takes over. */
+  /** Fires when a later registration takes over. The reason is the `successor` that it has passed. */
   readonly replaced: AbortSignal;
   /** Call it once the work is set up. Stops the registrations that this one replaces, and resolves when they have ended. */
-  takeOver(): Promise<void>;
+  takeOver(successor?: object): Promise<void>;
   /** The work was asked to stop. */
   markStopping(): void;
   /** The work has ended, or could not start. */
@@ -28,19 +28,20 @@ export type ClaimSource = (kind: ClaimKind, label: string) => Claim | undefined;
 
 const sources = new WeakMap<object, ClaimSource>();
 
-export function setClaimSource(link: object, source: ClaimSource): void {
-  sources.set(link, source);
+/** `owner` is a client, or its link. */
+export function setClaimSource(owner: object, source: ClaimSource): void {
+  sources.set(owner, source);
 }
 
 /** Undefined unless `auto` tracks such registrations of this client. */
-export function claimOn(link: object, kind: ClaimKind, label: string): Claim | undefined {
-  return sources.get(link)?.(kind, label);
+export function claimOn(owner: object, kind: ClaimKind, label: string): Claim | undefined {
+  return sources.get(owner)?.(kind, label);
 }
 
 /** Calls `stop` when the listener is replaced. The caller calls the returned function when the listener ends otherwise. */
-export function untilReplaced(claim: Claim | undefined, stop: () => void): () => void {
+export function untilReplaced(claim: Claim | undefined, stop: () => void, successor?: object): () => void {
   if (claim === undefined) return () => undefined;
-  void claim.takeOver();
+  void claim.takeOver(successor);
   onAbort(claim.replaced, () => {
     claim.release();
     stop();
