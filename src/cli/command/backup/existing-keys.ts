@@ -11,10 +11,10 @@ import { parseJson } from "../../../client/call/response.ts";
 import { decodeRecord, floorOf, type Times } from "../../../client/recipes/schedule/record.ts";
 import { type LoadedKey, quoteKey } from "../import/key-loader.ts";
 
-/** The first key under the prefix that has no lease, and is not a schedule's state. */
+/** The first key under the prefix that has no lease, and is not a schedule's state or last error. */
 export async function firstDataKey(client: BalsaClient, prefix: string): Promise<Uint8Array | undefined> {
   for await (const { key, lease } of client.keys({ prefix })) {
-    if (lease !== null) continue;
+    if (lease !== null || isScheduleError(key)) continue;
     if (!mayBeScheduleState(key)) return key;
     const item = await client.getItem(key);
     if (item !== undefined && !isScheduleState(item)) return key;
@@ -35,7 +35,7 @@ export async function resolveConflicts(
   return puts.flatMap((put, at): LoadedKey[] => {
     const current = existing[at];
     if (current === undefined) return [{ ...put, modRevision: 0 }];
-    if (current.lease !== null) return [];
+    if (current.lease !== null || isScheduleError(put.key)) return [];
     const { key } = put;
     const { modRevision } = current;
     if ("value" in current && isScheduleState(current)) {
@@ -70,6 +70,10 @@ interface KeyValue {
 const scheduleKey = /^balsa\/schedule\/[^/]+\/state$/;
 const nodeCronKey = /^cron\/[^/]*$/;
 const nodeCronTick = /^\d{4}-\d\d-\d\dT[\d:.]+Z$/;
+
+function isScheduleError(key: Uint8Array): boolean {
+  return /^balsa\/schedule\/[^/]+\/error$/.test(latin1(key));
+}
 
 /** Whether the key's name is that of a schedule's state. `isScheduleState` also checks its value. */
 function mayBeScheduleState(key: Uint8Array): boolean {

@@ -5,6 +5,7 @@
 
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { firstDataKey, resolveConflicts } from "../../../../src/cli/command/backup/existing-keys.ts";
 import { PermanentError } from "../../../../src/client/index.ts";
 import { decodeFailedRun } from "../../../../src/client/recipes/schedule/record.ts";
 import { describeStack } from "../../../../src/client/support/thrown.ts";
@@ -98,6 +99,17 @@ describe("failures without onError", () => {
     const failed = stored && decodeFailedRun(stored.value);
     expect(failed).to.include({ tick: Date.parse("2030-01-01T00:02Z"), error: "no name" });
     expect(failed?.stack).to.include("renderMail");
+  });
+
+  it("leave no key that keeps a backup from being loaded", async () => {
+    const { client } = stage.cluster;
+    client.schedule("s", "* * * * *", renderMail, { onError: () => undefined });
+    await stage.cluster.advance("70s");
+    const stored = await client.getItem("balsa/schedule/s/error");
+    const puts = stored === undefined ? [] : [{ key: stored.key, value: stored.value }];
+    expect(puts).to.have.length(1);
+    expect(await firstDataKey(client, "")).to.equal(undefined);
+    expect(await resolveConflicts(client, puts, { overwrite: false })).to.deep.equal([]);
   });
 });
 
