@@ -62,13 +62,18 @@ const generalAdvice =
   "each other, use balsa/client instead. A single instance lists itself only if it keeps its disk, and always stops " +
   "before the next one starts: BALSA_PEER=127.0.0.1:8091, with BALSA_EXPECT=1 and a directory in BALSA_DATA";
 
+/** These builds set NODE_ENV to production, and import the app's modules. Peers would make a build join the cluster. */
+const buildAdvice = "In vite build or next build, do not call auto: see docs/guides/frameworks.md. Otherwise: ";
+
 /** Throws a StartError that says how to name the peers on this platform. */
 export function requireMayRunAlone(setup: AutoSetup, env: Variables): void {
   const detected = detectPlatform(env);
-  const sign = signInOptions(setup) ?? detected?.sign ?? signOfProduction(env);
+  const production = signOfProduction(env);
+  const sign = signInOptions(setup) ?? detected?.sign ?? production;
   if (sign === undefined) return;
   throw new StartError(
     `auto has no peers (BALSA_PEER), and does not run alone because ${sign}. ` +
+      (production === undefined ? "" : buildAdvice) +
       `${detected?.platform.advice ?? generalAdvice}. See "Platforms" in docs/guides/auto.md`,
   );
 }

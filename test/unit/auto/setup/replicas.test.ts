@@ -32,6 +32,15 @@ describe("the advice for an instance without peers", () => {
     });
   }
 
+  it("sends a build to the page on frameworks before it advises peers, also on a platform", () => {
+    for (const platform of [{}, { KUBERNETES_SERVICE_HOST: "kubernetes" }]) {
+      expect(errorOf({ ...platform, NODE_ENV: "production" })).to.match(
+        /vite build or next build, do not call auto: see docs\/guides\/frameworks\.md.*Set BALSA_PEER/,
+      );
+    }
+    expect(errorOf({}, { expect: 3 })).not.to.include("build");
+  });
+
   it("names the conditions for listing itself on an unknown platform", () => {
     expect(errorOf({ NODE_ENV: "production" }))
       .to.include("lists itself only if it keeps its disk, and always stops before the next one starts")
