@@ -74,13 +74,14 @@ describe("the examples of the docs", () => {
     }
   });
 
-  it("in JavaScript are the files of docs/examples/testing, each shown once or linked", () => {
+  it("in JavaScript are files of docs/examples, and each one for testing is shown once or linked", () => {
     const folder = new URL("docs/examples/testing/", root);
     const files = readdirSync(folder).map((name) => ({ name, text: readFileSync(new URL(name, folder), "utf8") }));
     const shown = pages.flatMap((page) =>
       [...readFileSync(new URL(page, root), "utf8").matchAll(/^```js\n(.*?)^```/gms)].map(([, text]) => text),
     );
-    expect(shown).to.have.members(files.map(({ text }) => text).filter((text) => shown.includes(text)));
+    const hooks = readFileSync(new URL("docs/examples/sveltekit/hooks.server.js", root), "utf8");
+    expect(shown).to.have.members([hooks, ...files.map(({ text }) => text).filter((text) => shown.includes(text))]);
     const guide = readFileSync(new URL("docs/guides/testing.md", root), "utf8");
     for (const { name } of files.filter(({ text }) => !shown.includes(text))) {
       expect(guide).to.include(`](../examples/testing/${name})`);

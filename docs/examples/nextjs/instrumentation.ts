@@ -1,7 +1,4 @@
 /** Next.js calls this when a server starts, and not in `next build`. */
 export async function register(): Promise<void> {
-  if (process.env.NEXT_RUNTIME === "nodejs") {
-    const { startBalsa } = await import("./lib/start-balsa");
-    await startBalsa();
-  }
+  if (process.env.NEXT_RUNTIME === "nodejs") await import("./lib/tasks");
 }

@@ -8,9 +8,9 @@ declare global {
 /** How long requests may delay a shutdown. The hand-over needs the rest of the platform's grace period. */
 const drainMsMax = 10_000;
 
-export async function startBalsa(): Promise<void> {
-  globalThis.balsa ??= auto({ name: "shop" }).then(closeBeforeExit);
-  await globalThis.balsa;
+export function startBalsa(): Promise<AutoInstance> {
+  globalThis.balsa ??= auto({ name: "shop", reload: true }).then(closeBeforeExit);
+  return globalThis.balsa;
 }
 
 /**
