@@ -28,6 +28,8 @@ import { HeldFailures } from "./hand-over/held-failures.ts";
 import { type ExitHook, onProcessEnd } from "./hand-over/process-end.ts";
 import { startTakeOver } from "./hand-over/take-over.ts";
 import type { AutoInstance } from "./options.ts";
+import { LeaseFiles } from "./restart/lease-files.ts";
+import { startReleasing } from "./restart/release.ts";
 import { InstanceRunner, type RunnerConfig } from "./runner.ts";
 import { aloneLine } from "./setup/alone.ts";
 
@@ -41,7 +43,10 @@ export interface StartedInstance extends AutoInstance {
 
 export class AutoProcess implements ExitHook {
   isClosing = false;
+  readonly onInterrupted: (() => void) | undefined;
   readonly #config: RunnerConfig;
+  /** Null with peers, and on a system that cannot prove the end of a process. */
+  readonly #leaseFiles: LeaseFiles | null;
   readonly #log: Logger;
   readonly #runner: InstanceRunner;
   readonly #failures = new HeldFailures();
@@ -50,7 +55,9 @@ export class AutoProcess implements ExitHook {
   #isEnding = false;
   #stopped: Promise<void> = Promise.resolve();
 
-  private constructor(config: RunnerConfig) {
+  private constructor(config: RunnerConfig, leaseFiles: LeaseFiles | null) {
+    this.onInterrupted = leaseFiles === null ? undefined : () => leaseFiles.markInterrupted();
+    this.#leaseFiles = leaseFiles;
     this.#config = config;
     this.#log = loggerOf(config.options.log);
     this.#runner = new InstanceRunner(config);
@@ -73,7 +80,8 @@ export class AutoProcess implements ExitHook {
       const { node, handOver, ...shared } = checked;
       const given = givenAddresses(node);
       const config = { ...shared, given, options, environment, directory, startedAtMs: Date.now() };
-      return await new AutoProcess(config).#start(handOver, temporary);
+      const leaseFiles = checked.isAlone ? await LeaseFiles.open(directory.root) : null;
+      return await new AutoProcess(config, leaseFiles).#start(handOver, temporary);
     } finally {
       defaultLog?.endStart();
       release();
@@ -163,6 +171,7 @@ export class AutoProcess implements ExitHook {
         intercept: backups?.restore === true ? this.#failures.intercept : undefined,
         successorSource: () => directory.readClusterId(),
       });
+      if (this.#leaseFiles !== null) await startReleasing(client, this.#leaseFiles);
       signal?.throwIfAborted();
       if (isAlone) this.#log.info(aloneLine(await runner.ready, directory.root, skipsBackups));
     } catch (cause) {

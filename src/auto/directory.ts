@@ -5,6 +5,7 @@
  *     auto/                 locked by the process that runs the instance
  *     auto/instance.json    the record
  *     auto/owner.json       for other processes on this directory: where the instance and the members are
+ *     auto/leases/          under an instance that runs alone: the leases of each process
  *     auto/restore/, auto/final/  the backup that a founding starts from, and the work on a final one
  *     auto/restoring/       while a node's files are written from a backup
  *     auto/retiring/        while a node's files are moved aside

@@ -10,7 +10,15 @@
 import { writeSync } from "node:fs";
 import { isatty } from "node:tty";
 import { inspect } from "node:util";
-import { cancellingSignals, noSignal, type StopSignal, stepSignal, stopSignals } from "./signals.ts";
+import {
+  cancellingSignals,
+  type EndSignal,
+  noSignal,
+  restartSignal,
+  type StopSignal,
+  stepSignal,
+  stopSignals,
+} from "./signals.ts";
 
 /** An instance of `auto`. Copies of this package share the listeners, so this interface only ever grows. */
 export interface ExitHook {
@@ -18,6 +26,8 @@ export interface ExitHook {
   readonly isClosing: boolean;
   /** A stop signal has arrived, so the grace period may have started. Release 0.4 lacks it. */
   onSignal?(): void;
+  /** The process ends because of a signal, and not a crash. With it, SIGUSR2 counts too. Release 0.4 lacks it. */
+  readonly onInterrupted?: (() => void) | undefined;
   /** The process was asked to stop, and keeps running for now. */
   onStopRequest(): void;
   /** The last use of the event loop before a signal ends the process. Never rejects. */
@@ -47,11 +57,14 @@ class ProcessEnd {
   readonly #hooks = new Set<ExitHook>();
   /** A bare `process.emit(signal)` has no argument, and ends no process. */
   readonly #listener = (name?: string): void => {
-    const signal = stopSignals.find((each) => each === name);
+    const signal = this.#signals.find((each) => each === name);
     if (signal !== undefined) this.#onSignal(signal);
   };
   /** The signals that have lost a listener of the program since the last callback of the event loop. */
-  readonly #justHandled = new Set<StopSignal>();
+  readonly #justHandled = new Set<EndSignal>();
+  #signals: readonly EndSignal[] = stopSignals;
+  /** Whether a signal has arrived, and no uncaught exception since. An exit then counts as its result. */
+  #isSignalled = false;
   #state = noSignal;
   #isListening = false;
   /** The uncaught exception that ends the process, until it is printed. */
@@ -60,13 +73,20 @@ class ProcessEnd {
   add(hook: ExitHook): () => void {
     if (this.#hooks.size === 0) this.#start();
     this.#hooks.add(hook);
+    if (hook.onInterrupted !== undefined) {
+      this.#signals = [...stopSignals, restartSignal];
+      this.#listen(restartSignal);
+    }
     return () => {
+      // The program has responded to the signal with `close()`.
+      if (this.#isSignalled && hook.isClosing) hook.onInterrupted?.();
       if (this.#hooks.delete(hook) && this.#hooks.size === 0) this.#stop();
     };
   }
 
   #start(): void {
     this.#isListening = true;
+    this.#isSignalled = false;
     this.#state = { ...noSignal, isEnding: this.#state.isEnding };
     // First, because Balsa's other listeners stop the threads and remove temporary directories.
     process.prependListener("exit", this.#onExit);
@@ -80,16 +100,17 @@ class ProcessEnd {
     process.off("exit", this.#onExit);
     process.off("removeListener", this.#onListenerRemoved);
     process.off("uncaughtExceptionMonitor", this.#onException);
-    for (const signal of stopSignals) process.off(signal, this.#listener);
+    for (const signal of this.#signals) process.off(signal, this.#listener);
+    this.#signals = stopSignals;
   }
 
-  #listen(signal: StopSignal): void {
+  #listen(signal: EndSignal): void {
     const listener = this.#listener;
     if (this.#isListening && !process.listeners(signal).includes(listener)) process.prependListener(signal, listener);
   }
 
   readonly #onListenerRemoved = (event: string | symbol, listener: unknown): void => {
-    const signal = stopSignals.find((name) => name === event);
+    const signal = this.#signals.find((name) => name === event);
     if (signal === undefined || listener === this.#listener) return;
     // A `once` listener in front of this one is gone by the time that this one runs.
     this.#justHandled.add(signal);
@@ -97,17 +118,29 @@ class ProcessEnd {
     if (process.listenerCount(signal) === 0) this.#listen(signal);
   };
 
-  #onSignal(signal: StopSignal): void {
+  #onSignal(signal: EndSignal): void {
     const hasOtherListener = process.listenerCount(signal) > 1;
     if (hasOtherListener) {
       process.off(signal, this.#listener);
       process.nextTick(() => this.#listen(signal));
     }
+    // The first process of a container survives a signal without a listener, until it is killed.
+    const isHandled = hasOtherListener || this.#justHandled.has(signal) || process.pid === 1;
+    this.#isSignalled = true;
+    if (!isHandled) this.#markInterrupted();
+    if (signal !== restartSignal) this.#onStopSignal(signal, isHandled);
+    else if (!isHandled) this.#raise(signal);
+  }
+
+  #markInterrupted(): void {
+    for (const hook of this.#hooks) hook.onInterrupted?.();
+  }
+
+  #onStopSignal(signal: StopSignal, isHandled: boolean): void {
     const { state, effect } = stepSignal(this.#state, {
       signal,
       nowMs: performance.now(),
-      // The first process of a container survives a signal without a listener, until it is killed.
-      isHandled: hasOtherListener || this.#justHandled.has(signal) || process.pid === 1,
+      isHandled,
       isClosing: [...this.#hooks].some(({ isClosing }) => isClosing),
       isTerminal: hasTerminal(),
     });
@@ -125,11 +158,13 @@ class ProcessEnd {
   }
 
   readonly #onExit = (): void => {
+    if (this.#isSignalled) this.#markInterrupted();
     if (!this.#state.isForced) this.#handOver();
   };
 
   readonly #onException = (error: unknown): void => {
     const isHandled = process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback();
+    this.#isSignalled = false;
     this.#crash = isHandled ? null : { error, atMs: performance.now() };
   };
 
@@ -149,6 +184,7 @@ class ProcessEnd {
 
   /** Blocks this thread. No listener can run meanwhile, so only a signal's default action can end the wait. */
   #handOver(): void {
+    process.off(restartSignal, this.#listener);
     let pending = [...this.#hooks].map((hook) => hook.startExit());
     const cell = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
     for (let isReleased = false; ; Atomics.wait(cell, 0, 0, checkMs)) {
@@ -162,14 +198,14 @@ class ProcessEnd {
     }
   }
 
-  #release(released: readonly StopSignal[]): void {
+  #release(released: readonly EndSignal[]): void {
     this.#isListening = false;
     for (const signal of released) process.removeAllListeners(signal);
   }
 
-  #raise(signal: StopSignal): void {
-    // Node.js does this for a signal that never had a listener.
-    if (isatty(0) && process.stdin.isRaw) process.stdin.setRawMode(false);
+  #raise(signal: EndSignal): void {
+    // Node.js does this for a stop signal that never had a listener.
+    if (signal !== restartSignal && isatty(0) && process.stdin.isRaw) process.stdin.setRawMode(false);
     this.#release([signal]);
     process.kill(process.pid, signal);
   }

@@ -6,6 +6,10 @@
 export const stopSignals = ["SIGTERM", "SIGINT"] as const;
 export type StopSignal = (typeof stopSignals)[number];
 
+/** nodemon's signal for a restart. It starts no hand-over, and Balsa only notes that it ends the process. */
+export const restartSignal = "SIGUSR2";
+export type EndSignal = StopSignal | typeof restartSignal;
+
 /** A signal within this time repeats the first: npm passes on what the whole process group has received already. */
 const repeatMs = 200;
 

@@ -32,6 +32,13 @@ export interface LinkOptions extends Platform {
   readonly repeatWrites: boolean;
 }
 
+export interface RecipeLease {
+  readonly id: string;
+  readonly ttlMs: number;
+  /** 0 once it is lost or released. */
+  readonly remainingMs: number;
+}
+
 const watchStartMsMax = 1_000;
 
 export class ClusterLink {
@@ -39,6 +46,8 @@ export class ClusterLink {
   readonly clock: Clock;
   /** Names this process in the keys that it holds. Empty if the platform cannot name it. */
   readonly holderTag: string;
+  /** Called with each lease that a recipe holds for this process, before its first use. `auto` sets it. */
+  onRecipeLease: ((lease: RecipeLease, cluster: KnownCluster) => void) | undefined;
   readonly #caller: Caller;
   readonly #options: LinkOptions;
   readonly #requestIds: RequestIds | undefined;

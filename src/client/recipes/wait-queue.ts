@@ -81,6 +81,7 @@ export async function waitInQueue(
     lease = await client.leases.hold(ttlMsOfOptions(options) ?? ttlMsDefault, { signal: call.signal, timeoutMs });
     // Unless the lease is lost already, the current cluster granted it.
     const own = { prefix, key: `${prefix}${lease.id}${suffix}`, lease, cluster: link.cluster };
+    if (!lease.lost.aborted) link.onRecipeLease?.(lease, own.cluster);
     cancellation = joinSignals([lease.lost, call.signal]);
     const { signal } = cancellation;
     const queueKey = { ...own, fence: await putQueueKey(link, own, value, { condition: "absent", signal, timeoutMs }) };

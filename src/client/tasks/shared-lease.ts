@@ -102,6 +102,7 @@ class SharedLease {
       granted = await this.#requestLease(ttlMs);
     }
     this.#granted = granted;
+    this.#requests.link.onRecipeLease?.(granted.held, granted.cluster);
     if (this.#unused.signal.aborted) void this.#revoke(granted);
     return granted;
   }

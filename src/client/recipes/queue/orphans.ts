@@ -9,7 +9,7 @@ import type { KeyClient } from "../../key-client.ts";
 import { textOf } from "../../support/bytes.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import { countKeys } from "./count-keys.ts";
-import { isAbsent, isLastAttempt, type QueueLayout, type Running, runningOf, writtenAt } from "./layout.ts";
+import { isAbsent, isLastAttempt, QueueLayout, type Running, runningOf, writtenAt } from "./layout.ts";
 
 /** What all parts of one queue work with. */
 export interface QueueContext {
@@ -107,5 +107,32 @@ export async function recover(
       },
     }));
     await runtime.txn({ then: recoveries }, { signal });
+  }
+}
+
+/** The queue of a worker's key; undefined for any other key. */
+export function layoutOfWorker(key: string): QueueLayout | undefined {
+  const prefix = /^(.*)index\/worker\/[^/]+$/s.exec(key)?.[1];
+  return prefix === undefined ? undefined : new QueueLayout(prefix);
+}
+
+/**
+ * Returns the running items of a worker whose process has ended, without counting their attempts. An item with
+ * `attempts: 1` must not run twice, so it is left to become an orphan.
+ */
+export async function giveBackItems(context: QueueContext, workerKey: string): Promise<void> {
+  const { client, runtime, clock, layout } = context;
+  const prefix = `${layout.running}${workerKey.slice(layout.workers.length)}/`;
+  for await (const { key, value, modRevision } of client.list({ prefix })) {
+    const running = runningOf(value);
+    if (running === undefined || running.attemptsMax === 1) continue;
+    await runtime.txn({
+      if: [writtenAt(textOf(key), modRevision)],
+      then: [
+        { delete: { key } },
+        { delete: { key: layout.held + textOf(key).slice(layout.running.length) } },
+        layout.unlessChanged(running.id, modRevision, layout.giveBack(running, clock.now())),
+      ],
+    });
   }
 }

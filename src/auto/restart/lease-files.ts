@@ -1,0 +1,107 @@
+/**
+ * @module
+ * The files in `auto/leases`, in which each client of an instance that runs alone lists the leases of its recipes. A
+ * file is named `<scope>-<pid>-<random>`, and has one JSON object per line. A lost line or file only delays a release,
+ * so nothing is synced, and failed writes are ignored.
+ */
+
+import { randomBytes } from "node:crypto";
+import { writeFileSync } from "node:fs";
+import { mkdir, readdir, readFile, rm, stat } from "node:fs/promises";
+import { join } from "node:path";
+import { parseJsonFields } from "../../base/json/parse.ts";
+import type { RecipeLease } from "../../client/call/cluster-link.ts";
+import { privateFileMode } from "../../storage/disk/files.ts";
+import { hasEnded } from "./proof.ts";
+import { pidStateOf, scopeOf } from "./system.ts";
+
+export interface ListedLease {
+  readonly id: string;
+  readonly ttlMs: number;
+  readonly clusterId: string;
+}
+
+export interface EndedProcess {
+  /** May include leases that have ended. */
+  readonly leases: readonly ListedLease[];
+  /** Whether a stop signal ended the process, and not a crash. */
+  readonly isInterrupted: boolean;
+}
+
+/** A file is rewritten when it has grown by this many lines, or has doubled. */
+const spareLines = 32;
+/** No process can prove the end of one in another scope, so age removes its file. */
+const foreignMsMax = 86_400_000;
+
+export class LeaseFiles {
+  readonly #folder: string;
+  readonly #scope: string;
+  readonly #ownName: string;
+  #listed: { readonly lease: RecipeLease; readonly line: string }[] = [];
+  #linesMax = spareLines;
+
+  private constructor(folder: string, scope: string) {
+    this.#folder = folder;
+    this.#scope = scope;
+    this.#ownName = `${scope}-${process.pid}-${randomBytes(8).toString("hex")}`;
+  }
+
+  /** Null if this system cannot prove that a process has ended. */
+  static async open(root: string): Promise<LeaseFiles | null> {
+    const folder = join(root, "auto", "leases");
+    await mkdir(folder, { mode: 0o700 }).catch(() => undefined);
+    const scope = await scopeOf(folder);
+    return scope === null ? null : new LeaseFiles(folder, scope);
+  }
+
+  /** Synchronous, so that the lease is listed before it is used. */
+  add(lease: RecipeLease, clusterId: string): void {
+    const line = `${JSON.stringify({ id: lease.id, ttlMs: lease.ttlMs, clusterId } satisfies ListedLease)}\n`;
+    this.#listed.push({ lease, line });
+    if (this.#listed.length <= this.#linesMax) return this.#write(line, "a");
+    this.#listed = this.#listed.filter((each) => each.lease.remainingMs > 0);
+    this.#linesMax = 2 * this.#listed.length + spareLines;
+    this.#write(this.#listed.map((each) => each.line).join(""), "w");
+  }
+
+  markInterrupted(): void {
+    if (this.#listed.length > 0) this.#write(`${JSON.stringify({ isInterrupted: true })}\n`, "a");
+  }
+
+  /** Calls `release` for each process that has provably ended, and then removes its file. */
+  async sweep(release: (ended: EndedProcess) => Promise<void>): Promise<void> {
+    for (const name of await readdir(this.#folder)) {
+      const [, scope, pid] = /^([0-9a-f]+)-([1-9]\d*)-[0-9a-f]+$/.exec(name) ?? [];
+      if (scope === undefined) continue;
+      const file = join(this.#folder, name);
+      if (hasEnded({ scope, pid: Number(pid) }, this.#scope, pidStateOf)) {
+        // A sibling may have removed the file.
+        await release(parseFile(await readFile(file, "utf8").catch(() => "")));
+        await rm(file, { force: true });
+      } else if (scope !== this.#scope && (await isOld(file))) await rm(file, { force: true });
+    }
+  }
+
+  #write(text: string, flag: "a" | "w"): void {
+    try {
+      writeFileSync(join(this.#folder, this.#ownName), text, { flag, mode: privateFileMode });
+    } catch {
+      // The leases then last for their time to live.
+    }
+  }
+}
+
+function parseFile(text: string): EndedProcess {
+  const lines = text.split("\n").map((line) => parseJsonFields(line));
+  const leases = lines.flatMap(({ id, ttlMs, clusterId }) =>
+    typeof id === "string" && typeof ttlMs === "number" && typeof clusterId === "string"
+      ? [{ id, ttlMs, clusterId }]
+      : [],
+  );
+  return { leases, isInterrupted: lines.some(({ isInterrupted }) => isInterrupted === true) };
+}
+
+async function isOld(file: string): Promise<boolean> {
+  const stats = await stat(file).catch(() => null);
+  return stats !== null && Date.now() - stats.mtimeMs > foreignMsMax;
+}

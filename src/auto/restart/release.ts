@@ -1,0 +1,59 @@
+/**
+ * @module
+ * Under an instance that runs alone, frees what ended processes held, so that a restart does not wait for their leases.
+ */
+
+import { sleep } from "../../base/async/timer.ts";
+import { codeOf } from "../../base/errors/caught.ts";
+import type { BalsaClient } from "../../client/balsa-client.ts";
+import { expectStatus } from "../../client/call/cluster-link.ts";
+import { internalsOf } from "../../client/internals.ts";
+import { giveBackItems, layoutOfWorker } from "../../client/recipes/queue/orphans.ts";
+import { textOf } from "../../client/support/bytes.ts";
+import type { LeaseFiles, ListedLease } from "./lease-files.ts";
+
+const sweepMs = 250;
+/** How long `auto` waits for the first sweep. */
+const firstSweepMsMax = 2_000;
+
+/** Lists the client's leases, and sweeps until the client closes. Resolves after the first sweep, and never rejects. */
+export async function startReleasing(client: BalsaClient, files: LeaseFiles): Promise<void> {
+  const { link } = internalsOf(client);
+  link.onRecipeLease = (lease, cluster) => {
+    if (cluster.id !== undefined) files.add(lease, cluster.id);
+  };
+  const sweep = (): Promise<void> =>
+    files
+      .sweep(async ({ leases, isInterrupted }) => {
+        for (const lease of leases) await release(client, lease, isInterrupted);
+      })
+      // The next sweep tries again, and the leases expire in any case.
+      .catch(() => undefined);
+  const first = sweep();
+  void first.then(async () => {
+    for (;;) {
+      await sleep(sweepMs, link.closing, { background: true });
+      if (link.closed) return;
+      await sweep();
+    }
+  });
+  await sleep(firstSweepMsMax, undefined, { until: first });
+}
+
+/** Any number of processes may do this at once. */
+async function release(client: BalsaClient, listed: ListedLease, isInterrupted: boolean): Promise<void> {
+  const { link, runtime } = internalsOf(client);
+  try {
+    const { ttlMs, keys } = await client.leases.get(listed.id);
+    const { cluster, clock } = link;
+    if (cluster.id !== listed.clusterId || ttlMs !== listed.ttlMs) return;
+    // Before the revocation, after which any worker would count the attempts.
+    for (const key of isInterrupted ? keys.map(textOf) : []) {
+      const layout = layoutOfWorker(key);
+      if (layout !== undefined) await giveBackItems({ client, runtime, clock, layout }, key);
+    }
+    expectStatus(await link.write({ method: "DELETE", path: `/lease/${listed.id}`, cluster }, {}), 204);
+  } catch (cause) {
+    if (codeOf(cause) !== "LEASE_NOT_FOUND") throw cause;
+  }
+}

@@ -1,0 +1,151 @@
+/**
+ * @module
+ * What the processes of an instance that runs alone hold is free when they have ended, and no earlier. All leases
+ * outlast the tests, so none expires.
+ */
+
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { Child } from "../../../scripts/stage/child.ts";
+import { InstanceDirectory } from "../../../src/auto/directory.ts";
+import { BalsaClient } from "../../../src/index.ts";
+import { until, untilTrue } from "../../support/until.ts";
+
+/** Prints a line for each thing that it gets. `$SETUP` runs first. */
+const program = `import { readFileSync } from "node:fs";
+import { auto, BalsaClient } from "${new URL("../../../src/index.js", import.meta.url).href}";
+const { client } = await auto({ name: "shop", data: "data" });
+const ttl = "10m";
+const hold = (line) => new Promise(() => console.log(line));
+await eval(process.env.SETUP);
+console.log("ready");
+if (!process.env.IDLE) {
+  client.singleton("bot", () => hold("singleton"), { ttl });
+  client.lock("door", { ttl }).then(() => hold("lock"));
+  for (const [name, attempts] of [["item", 3], ["once", 1]]) {
+    await client.queue(name).add(1, { id: "one" });
+    client.queue(name).work((_, job) => hold(name + " " + job.attempt), { ttl, attempts, backoff: "0s" });
+  }
+}`;
+
+describe("auto, when a process that ran alone has ended", function () {
+  this.timeout(120_000);
+  const children: Child[] = [];
+  const clients: BalsaClient[] = [];
+  let root = "";
+
+  beforeEach(async () => {
+    root = await mkdtemp(join(tmpdir(), "balsa-restart-"));
+    await writeFile(join(root, "app.mjs"), program);
+  });
+
+  afterEach(async () => {
+    for (const client of clients.splice(0)) client.close();
+    await Promise.all(children.splice(0).map((child) => stop(child, "SIGKILL")));
+    await rm(root, { recursive: true });
+  });
+
+  function start(env: NodeJS.ProcessEnv = {}): Child {
+    const child = new Child(process.execPath, ["app.mjs"], { cwd: root, env });
+    children.push(child);
+    return child;
+  }
+
+  async function stop(child: Child, signal: NodeJS.Signals): Promise<void> {
+    child.process.kill(signal);
+    await child.exited;
+  }
+
+  function linesOf(child: Child): string[] {
+    return String(child.output("stdout")).split("\n").slice(0, -1);
+  }
+
+  async function untilPrinted(child: Child, ...lines: readonly string[]): Promise<void> {
+    const isPrinted = (): boolean => {
+      expect(child.process.exitCode, String(child.output("stderr"))).to.equal(null);
+      return lines.every((line) => linesOf(child).includes(line));
+    };
+    await untilTrue(`it prints ${lines.join()}`, isPrinted, 40_000);
+  }
+
+  async function connect(): Promise<BalsaClient> {
+    const owner = await new InstanceDirectory(join(root, "data")).readOwner();
+    const client = new BalsaClient({ endpoints: [owner?.url ?? expect.fail("no owner")] });
+    clients.push(client);
+    return client;
+  }
+
+  async function leasesOf(client: BalsaClient): Promise<string[]> {
+    const ids: string[] = [];
+    for await (const { id } of client.leases.list()) ids.push(id);
+    return ids;
+  }
+
+  it("frees its work for the next process, and counts only the attempt that crashed", async () => {
+    const ends = [
+      { signal: "SIGTERM", SETUP: "", end: "SIGTERM" },
+      { signal: "SIGUSR2", SETUP: "", end: "SIGUSR2" },
+      {
+        signal: "SIGUSR2",
+        SETUP: "process.once('SIGUSR2', (name) => process.kill(process.pid, name))",
+        end: "SIGUSR2",
+      },
+      { signal: "SIGINT", SETUP: "process.on('SIGINT', () => process.exit(7))", end: 7 },
+      { signal: "SIGTERM", SETUP: "process.on('SIGTERM', () => { throw new Error('crash'); })", end: 1 },
+    ] as const;
+    for (const [index, { signal, SETUP, end }] of ends.entries()) {
+      const child = start({ SETUP });
+      await untilPrinted(child, "singleton", "lock", "item 1", ...(index === 0 ? ["once 1"] : []));
+      await stop(child, signal);
+      expect(child.process.signalCode ?? child.process.exitCode).to.equal(end);
+      if (index > 0) expect(linesOf(child)).not.to.include("once 1");
+    }
+    await untilPrinted(start(), "singleton", "lock", "item 2");
+    const once = (await connect()).queue("once");
+    await until("the item with one attempt is dead", async () => (await once.counts()).dead === 1 || undefined);
+  });
+
+  it("frees nothing of a sibling that survives a signal, is paused or is exiting, nor of a plain client", async () => {
+    await untilPrinted(start({ IDLE: "1" }), "ready");
+    const client = await connect();
+    const holder = start({
+      SETUP: `process.on("SIGTERM", () => console.log("survived"));
+        process.on("SIGINT", () => process.exit());
+        process.on("exit", () => { console.log("exiting"); for (;;); });
+        const { url } = JSON.parse(readFileSync("data/auto/owner.json"));
+        new BalsaClient({ endpoints: [url] }).lock("plain", { ttl });`,
+    });
+    await untilPrinted(holder, "singleton", "lock", "item 1");
+    const held = await leasesOf(client);
+    const successor = start();
+    await untilPrinted(successor, "ready");
+    for (const [signals, line] of [
+      [["SIGTERM"], "survived"],
+      [["SIGSTOP"], "survived"],
+      [["SIGCONT", "SIGINT"], "exiting"],
+    ] as const) {
+      for (const signal of signals) holder.process.kill(signal);
+      await untilPrinted(holder, line);
+      // A process is ready after its first sweep.
+      await untilPrinted(start({ IDLE: "1" }), "ready");
+      expect(await leasesOf(client)).to.include.members(held);
+      expect(linesOf(successor)).to.deep.equal(["ready"]);
+    }
+    await stop(holder, "SIGKILL");
+    await untilPrinted(successor, "singleton", "lock", "item 1");
+    expect((await client.keysPage({ prefix: "balsa/lock/plain/" })).items).to.have.length(1);
+  });
+
+  it("counts the attempt of a killed owner, whose sibling takes the node over", async () => {
+    const owner = start();
+    await untilPrinted(owner, "singleton", "lock", "item 1");
+    const sibling = start();
+    await untilPrinted(sibling, "ready");
+    expect(linesOf(sibling)).to.deep.equal(["ready"]);
+    await stop(owner, "SIGKILL");
+    await untilPrinted(sibling, "singleton", "lock", "item 2");
+  });
+});

@@ -1,0 +1,88 @@
+/**
+ * @module
+ * Which processes count as ended, and what their files list.
+ */
+
+import { spawnSync } from "node:child_process";
+import { appendFile, cp, mkdir, mkdtemp, readdir, rename, rm, utimes } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { type EndedProcess, LeaseFiles } from "../../../../src/auto/restart/lease-files.ts";
+import { hasEnded, isZombie } from "../../../../src/auto/restart/proof.ts";
+
+describe("the proof that a process has ended", () => {
+  it("needs the same scope, and a pid that is absent or a zombie", () => {
+    for (const state of ["absent", "zombie", "present"] as const) {
+      expect(hasEnded({ scope: "a", pid: 7 }, "a", () => state)).to.equal(state !== "present");
+      expect(hasEnded({ scope: "b", pid: 7 }, "a", () => state)).to.equal(false);
+    }
+  });
+
+  it("takes no process with a running thread for a zombie", () => {
+    expect(isZombie("Name:\tnode\nState:\tZ (zombie)\nThreads:\t1\n")).to.equal(true);
+    expect(isZombie("Name:\tnode\nState:\tZ (zombie)\nThreads:\t11\n")).to.equal(false);
+    expect(isZombie("Name:\tnode\nState:\tT (stopped)\nThreads:\t1\n")).to.equal(false);
+  });
+});
+
+describe("LeaseFiles", () => {
+  let root = "";
+  let folder = "";
+  let files: LeaseFiles;
+
+  const open = async (name: string): Promise<LeaseFiles> =>
+    (await LeaseFiles.open(join(root, name))) ?? expect.fail("no scope");
+
+  beforeEach(async () => {
+    root = await mkdtemp(join(tmpdir(), "balsa-leases-"));
+    folder = join(root, "a", "auto", "leases");
+    await mkdir(folder, { recursive: true });
+    files = await open("a");
+    files.add({ id: "12", ttlMs: 5, remainingMs: 5 }, "c");
+  });
+
+  afterEach(() => rm(root, { recursive: true }));
+
+  /** Gives this process's file to a process that has ended, and returns its name. */
+  async function endProcess(): Promise<string> {
+    const [name = ""] = await readdir(folder);
+    const ended = name.replace(`-${process.pid}-`, `-${spawnSync("true").pid}-`);
+    await rename(join(folder, name), join(folder, ended));
+    return ended;
+  }
+
+  async function sweep(swept: LeaseFiles): Promise<EndedProcess[]> {
+    const found: EndedProcess[] = [];
+    await swept.sweep((ended) => Promise.resolve(void found.push(ended)));
+    return found;
+  }
+
+  it("gives the complete lines of an ended process once, and nothing of a running one", async () => {
+    files.markInterrupted();
+    expect(await sweep(await open("a"))).to.deep.equal([]);
+    await appendFile(join(folder, await endProcess()), '{"id":"1');
+    expect(await sweep(files)).to.deep.equal([
+      { leases: [{ id: "12", ttlMs: 5, clusterId: "c" }], isInterrupted: true },
+    ]);
+    expect(await readdir(folder)).to.deep.equal([]);
+  });
+
+  it("ignores the files in a copy of the directory, and removes them when they are old", async () => {
+    const name = await endProcess();
+    await cp(join(root, "a"), join(root, "b"), { recursive: true });
+    const copy = await open("b");
+    expect(await sweep(copy)).to.deep.equal([]);
+    await utimes(join(root, "b", "auto", "leases", name), 0, 0);
+    expect(await sweep(copy)).to.deep.equal([]);
+    expect(await readdir(join(root, "b", "auto", "leases"))).to.deep.equal([]);
+  });
+
+  it("drops released leases from a growing file", async () => {
+    for (let id = 100; id < 400; id += 1) files.add({ id: String(id), ttlMs: 5, remainingMs: 0 }, "c");
+    await endProcess();
+    const ids = (await sweep(files)).flatMap(({ leases }) => leases.map(({ id }) => id));
+    expect(ids).to.include("12").and.have.length.below(40);
+  });
+});
