@@ -4,13 +4,12 @@
  */
 
 import type { ClientRateLimitInfo, Store } from "express-rate-limit";
-import { timeoutMsMax } from "../client/call/caller.ts";
 import { durationMsOf } from "../client/check/value.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { badRequest, formatValue } from "../client/support/call-error.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 import { BalsaRateLimitStore } from "./rate-limit/exact-store.ts";
 import { BalsaSyncedRateLimitStore } from "./rate-limit/synced-store.ts";
+import { checkTimeout } from "./rate-limit/timeout.ts";
 
 /** A store of express-rate-limit with its optional methods. */
 export interface RateLimitStore extends Store {
@@ -57,11 +56,4 @@ export function rateLimitStore(client: StoreClient, options?: RateLimitOptions):
   if (options?.syncEvery === undefined) return new BalsaRateLimitStore(client, prefix, { timeoutMs });
   const intervalMs = durationMsOf("rateLimitStore: syncEvery", options.syncEvery, syncMsMin);
   return new BalsaSyncedRateLimitStore(client, prefix, { intervalMs, timeoutMs });
-}
-
-function checkTimeout(value: unknown): number | undefined {
-  if (value === undefined || (typeof value === "number" && value >= 1 && value <= timeoutMsMax)) return value;
-  throw badRequest(
-    `rateLimitStore: timeoutMs is ${formatValue(value)}, and takes milliseconds from 1 to ${timeoutMsMax}`,
-  );
 }

@@ -3,18 +3,11 @@
  * The entry point of `balsa/express-session`: a store for express-session.
  */
 
-import { isDeepStrictEqual } from "node:util";
 import session, { type SessionData } from "express-session";
-import { isObject } from "../client/call/response.ts";
-import { clockOf } from "../client/internals.ts";
 import type { StoreClient } from "../client/store-client.ts";
-import { encodeJson } from "../client/support/json-value.ts";
 import type { Widened } from "../client/support/widened.ts";
-import { Entries, type Entry } from "./entries.ts";
-import { type AdapterOptions, prefixOf } from "./prefix.ts";
-import { warnOfFailure, withPrivateKeys } from "./private-keys.ts";
-import { RecentExpiries } from "./recent-expiries.ts";
-import { Updater } from "./updater.ts";
+import type { AdapterOptions } from "./prefix.ts";
+import { Sessions } from "./sessions.ts";
 
 type Callback<Result = void> = (error: unknown, result?: Result) => void;
 
@@ -35,11 +28,6 @@ export interface ConditionalSessionStore extends SessionStore {
 
 type Result<Call> = Widened<Call, SessionStore, ConditionalSessionStore>;
 
-/** The life of a session whose cookie has no expiry. */
-const defaultLifeMs = 86_400_000;
-/** A save that only moves the expiry by less than this is not written. Parallel requests differ by so little. */
-const sameExpiryMs = 1_000;
-
 /**
  * Returns a store for express-session and `@fastify/session`. A session expires with its cookie, or after a day if that
  * has no expiry. The default prefix is `sessions/`.
@@ -50,150 +38,47 @@ const sameExpiryMs = 1_000;
 export function sessionStore<Call extends true = true>(client: StoreClient, options?: AdapterOptions): Result<Call>;
 export function sessionStore<Call extends true = true>(client: StoreClient, options?: AdapterOptions): Result<Call>;
 export function sessionStore(client: StoreClient, options?: AdapterOptions): ConditionalSessionStore {
-  return new BalsaSessionStore(client, prefixOf(client, options, { adapter: "sessionStore", prefix: "sessions/" }));
+  return new BalsaSessionStore(new Sessions(client, options));
 }
 
+/** express-session needs the methods of its own base class. */
 class BalsaSessionStore extends session.Store implements ConditionalSessionStore {
-  readonly #client: StoreClient;
-  readonly #prefix: string;
-  readonly #entries: Entries<SessionData>;
-  readonly #expiries: RecentExpiries;
-  readonly #updater: Updater<SessionData>;
+  readonly #sessions: Sessions;
 
-  constructor(client: StoreClient, prefix: string) {
+  constructor(sessions: Sessions) {
     super();
-    this.#client = client;
-    this.#prefix = prefix;
-    this.#entries = new Entries(client, prefix);
-    this.#expiries = new RecentExpiries(clockOf(client));
-    this.#updater = new Updater({
-      read: (id) => this.#read(id),
-      write: (entry, condition) => this.#write(entry, condition),
-      now: () => clockOf(client).now(),
-    });
+    this.#sessions = sessions;
   }
 
   get(id: string, callback: Callback<SessionData | null>): void {
-    void this.#respond(callback, async () => (await this.#read(id))?.value ?? null);
+    this.#sessions.get(id, callback);
   }
 
   set(id: string, data: SessionData, callback?: Callback): void {
-    void this.#respond(callback, () => this.#write({ name: id, value: data, expiresAt: this.#lifeOf(data).expiresAt }));
+    this.#sessions.set(id, data, callback);
   }
 
   compareAndSet(id: string, generation: string, data: SessionData, callback?: Callback): void {
-    void this.#respond(callback, () => this.#replace(id, generation, data));
+    this.#sessions.compareAndSet(id, generation, data, callback);
   }
 
   destroy(id: string, callback?: Callback): void {
-    void this.#respond(callback, async () => {
-      await this.#entries.delete(id);
-    });
+    this.#sessions.destroy(id, callback);
   }
 
   override touch(id: string, data: SessionData, callback?: Callback): void {
-    void this.#respond(callback, () => this.#touch(id, data));
+    this.#sessions.touch(id, data, callback);
   }
 
   override all(callback: Callback<(SessionData & { readonly id: string })[]>): void {
-    void this.#respond(callback, async () => {
-      const sessions: (SessionData & { readonly id: string })[] = [];
-      for await (const { name, value } of this.#entries.all())
-        sessions.push(Object.defineProperty({ ...value, id: name }, "id", { enumerable: false }));
-      return sessions;
-    });
+    this.#sessions.all(callback);
   }
 
   override length(callback: Callback<number>): void {
-    void this.#respond(callback, async () => {
-      let count = 0;
-      for await (const _ of this.#entries.all()) count++;
-      return count;
-    });
+    this.#sessions.length(callback);
   }
 
   override clear(callback?: Callback): void {
-    void this.#respond(callback, () => this.#entries.clear());
+    this.#sessions.clear(callback);
   }
-
-  /** Calls the callback once with the outcome of `work`. Without a callback, an error becomes a warning. */
-  async #respond<Result>(callback: Callback<Result> | undefined, work: () => Promise<Result>): Promise<void> {
-    let result: Result;
-    try {
-      result = await withPrivateKeys("sessionStore", this.#prefix, work);
-    } catch (error) {
-      if (typeof callback === "function") return callback(error);
-      return warnOfFailure("sessionStore: a write failed", error);
-    }
-    callback?.(null, result);
-  }
-
-  async #read(id: string): ReturnType<Entries<SessionData>["get"]> {
-    const stored = await this.#entries.get(id);
-    this.#expiries.set(id, stored?.expiresAt);
-    return stored;
-  }
-
-  async #write(entry: Entry<SessionData>, condition?: { readonly modRevision: number }): Promise<void> {
-    // A write that fails may have been applied.
-    this.#expiries.set(entry.name, undefined);
-    await this.#entries.put(entry, condition);
-    this.#expiries.set(entry.name, entry.expiresAt);
-  }
-
-  /** Concurrent saves of one generation all succeed. */
-  async #replace(id: string, generation: string, data: SessionData): Promise<void> {
-    const { expiresAt } = this.#lifeOf(data);
-    // Data that JSON cannot hold fails here, and not in a write that other saves share.
-    const entry = { name: id, value: JSON.parse(encodeJson(data)) as SessionData, expiresAt };
-    const toleranceMs = Math.min(sameExpiryMs, (expiresAt - clockOf(this.#client).now()) / 10);
-    const isSame = (current: Entry<SessionData>): boolean =>
-      isWithin(toleranceMs, expiresAt, current.expiresAt) &&
-      isDeepStrictEqual(withoutExpiry(current.value), withoutExpiry(entry.value));
-    const isReplaced = await this.#updater.update(id, {
-      isExpected: (current) => generationOf(current) === generation,
-      change: (current) => (isSame(current) ? current : entry),
-    });
-    if (!isReplaced) throw Object.assign(new Error("the session was destroyed or regenerated"), { code: "ENOENT" });
-  }
-
-  /** Writes the stored data back by compare-and-set, since the request's copy may be outdated or destroyed. */
-  async #touch(id: string, data: SessionData): Promise<void> {
-    const { expiresAt, lifeMs } = this.#lifeOf(data);
-    if (isWithin(lifeMs / 10, expiresAt, this.#expiries.get(id))) return;
-    await this.#updater.update(id, {
-      isExpected: (current) => !isWithin(lifeMs / 10, expiresAt, current.expiresAt ?? expiresAt),
-      // The cookie moves too: a later `request.session.save()` takes the expiry from it.
-      change: ({ value }) => ({ name: id, value: { ...value, cookie: data.cookie ?? value.cookie }, expiresAt }),
-    });
-  }
-
-  /** When the session expires by the client's clock, and the length of its whole life. */
-  #lifeOf({ cookie }: Partial<SessionData>): { readonly expiresAt: number; readonly lifeMs: number } {
-    const now = clockOf(this.#client).now();
-    const { expires, maxAge, originalMaxAge } = cookie ?? {};
-    // A `Cookie` computes `expires` from the system's clock, so only its `maxAge` is right for another clock. A cookie
-    // that is plain data has `expires` as a Date or as text.
-    const isPlain = Object.hasOwn(cookie ?? {}, "expires");
-    const remainingMs =
-      isPlain && expires ? new Date(expires).getTime() - now : (maxAge ?? originalMaxAge ?? Number.NaN);
-    if (typeof remainingMs !== "number" || Number.isNaN(remainingMs))
-      return { expiresAt: now + defaultLifeMs, lifeMs: defaultLifeMs };
-    return { expiresAt: now + remainingMs, lifeMs: originalMaxAge ?? remainingMs };
-  }
-}
-
-/** As `@fastify/session` defines it. */
-function generationOf({ name, value }: Entry<SessionData>): unknown {
-  const metadata: unknown = Reflect.get(value, "__fastifySessionMetadata");
-  return (isObject(metadata) ? metadata["generation"] : undefined) ?? name;
-}
-
-function isWithin(toleranceMs: number, time: number, other: number | undefined): boolean {
-  return other !== undefined && Math.abs(time - other) < toleranceMs;
-}
-
-/** `@fastify/session` gives these fields of the cookie new values in every request. */
-function withoutExpiry(data: { readonly cookie?: object }): object {
-  return { ...data, cookie: { ...data.cookie, expires: null, originalExpires: null } };
 }

@@ -51,6 +51,15 @@ export class BalsaRateLimitStore implements Store {
   /** Never rejects: express-rate-limit 7.5 and 8.2 call it after the response, and handle no failure. */
   async decrement(key: string): Promise<void> {
     try {
+      await this.refund(key);
+    } catch (cause) {
+      warnOfFailure("rateLimitStore: decrement failed, so a skipped request may stay counted", cause);
+    }
+  }
+
+  /** Like `decrement`, but rejects after a failure. */
+  refund(key: string): Promise<void> {
+    return this.#run(async () => {
       const { prefix, expires } = this.#windows.current();
       const counter = prefix + nameOf(key);
       const options = { ...this.#options, expires };
@@ -58,9 +67,7 @@ export class BalsaRateLimitStore implements Store {
       // A reset or another decrement may come between the read and the write.
       const count = await this.#client.increment(counter, -1, options);
       if (count < 0) await this.#client.increment(counter, 1, options);
-    } catch (cause) {
-      warnOfFailure("rateLimitStore: decrement failed, so a skipped request may stay counted", cause);
-    }
+    });
   }
 
   /** A failure is also a warning. The middleware declares that its `resetKey` returns nothing, so few apps await it. */

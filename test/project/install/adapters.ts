@@ -84,6 +84,43 @@ await cluster.advance(0);
 await cluster.close();
 `;
 
+/** Two instances, in a project without the packages of Express. */
+const fastifyProgram = `import cookie from "@fastify/cookie";
+import rateLimit from "@fastify/rate-limit";
+import session from "@fastify/session";
+import { auto } from "balsa";
+import { rateLimitStore, sessionStore } from "balsa/fastify";
+import fastify from "fastify";
+
+declare module "fastify" {
+  interface Session {
+    visits: number;
+  }
+}
+
+async function start() {
+  const balsa = await auto({ name: "shop" });
+  const app = fastify().addHook("onClose", () => balsa.close());
+  // No window ends during the test.
+  await app.register(rateLimit, { store: rateLimitStore(balsa.client, { timeoutMs: 30_000 }), max: 3, timeWindow: 1e13 });
+  await app.register(cookie);
+  await app.register(session, { store: sessionStore(balsa.client), secret: "s".repeat(32), cookie: { secure: false } });
+  app.get("/", async ({ session }) => (session.visits = (session.visits ?? 0) + 1));
+  return { app, url: await app.listen({ host: "127.0.0.1" }) };
+}
+
+const first = await start();
+const second = await start();
+const headers = { cookie: "" };
+for (const { url } of [first, second, first, second]) {
+  const response = await fetch(url, { headers });
+  headers.cookie ||= response.headers.getSetCookie()[0].split(";")[0];
+  const body = await response.text();
+  console.log(response.ok ? body : String(response.status));
+}
+for (const { app } of [second, first]) await app.close();
+`;
+
 const keyvSuite = `import suite, { keyvIteratorTests } from "@keyv/test-suite";
 import { startCluster } from "balsa";
 import { keyvStore } from "balsa/keyv";
@@ -203,6 +240,15 @@ await OpenFeature.close();
 await cluster.close();
 `;
 
+/** Returns what the project's `program.ts` prints. */
+async function compileAndRun(project: string): Promise<string> {
+  const tsc = fileURLToPath(new URL("../../../../node_modules/.bin/tsc", import.meta.url));
+  const flags = ["--strict", "--module", "nodenext", "--target", "esnext", "--types", "node"];
+  await run(tsc, [...flags, "program.ts"], { cwd: project, timeoutMs: 60_000 });
+  const { stdout } = await run(process.execPath, ["program.js"], { cwd: project, timeoutMs: 60_000 });
+  return stdout;
+}
+
 describe("the installed adapters", function () {
   this.timeout(300_000);
   let cwd: string;
@@ -212,14 +258,14 @@ describe("the installed adapters", function () {
     cwd = await mkdtemp(join(tmpdir(), "balsa-adapters-"));
     const { peerDependencies, devDependencies } = await readManifest();
     const peers = Object.keys(peerDependencies);
-    expect(peers).to.have.length(7);
+    expect(peers).to.have.length(9);
     await writeFile(join(cwd, "package.json"), '{"type":"module"}');
     await packBuild(join(cwd, "balsa.tgz"));
     try {
       await install([...npmInstall, "./balsa.tgz"], cwd);
       installedWithBalsa = peers.filter((name) => existsSync(join(cwd, "node_modules", name)));
       const tested = [...peers, "socket.io"].map((name) => `${name}@${devDependencies[name]}`);
-      const fastify = ["fastify@5", "@fastify/cookie@11", "@fastify/session@11"];
+      const fastify = ["fastify@5", "@fastify/cookie@11"];
       await install([...npmInstall, ...tested, ...fastify, "@keyv/test-suite@2.1"], cwd);
     } catch (cause) {
       if (!(cause instanceof Skipped)) throw cause;
@@ -246,6 +292,22 @@ describe("the installed adapters", function () {
     await writeFile(join(cwd, "app.js"), appProgram);
     const { stdout } = await run(process.execPath, ["app.js"], { cwd, timeoutMs: 60_000 });
     expect(stdout).to.equal("2\n3\n200\n429\nhello\n");
+  });
+
+  it("compile and run in Fastify without express-session, where two instances share sessions and a limit", async () => {
+    const { devDependencies } = await readManifest();
+    const project = await mkdtemp(join(tmpdir(), "balsa-fastify-"));
+    try {
+      await writeFile(join(project, "package.json"), '{"type":"module"}');
+      await writeFile(join(project, "program.ts"), fastifyProgram);
+      const names = ["fastify", "@fastify/cookie", "@fastify/rate-limit", "@fastify/session", "@types/node"];
+      const packages = names.map((name) => `${name}@${devDependencies[name]}`);
+      await install([...npmInstall, join(cwd, "balsa.tgz"), ...packages], project);
+      expect(existsSync(join(project, "node_modules", "express-session"))).to.equal(false);
+      expect(await compileAndRun(project)).to.equal("1\n2\n3\n429\n");
+    } finally {
+      await rm(project, { recursive: true, force: true });
+    }
   });
 
   it("include balsa/s3, with import and with require", async () => {
@@ -316,10 +378,6 @@ describe("the installed adapters", function () {
       `@types/node@${devDependencies["@types/node"]}`,
     ];
     await install([...npmInstall, "../balsa.tgz", ...packages], project);
-    const tsc = fileURLToPath(new URL("../../../../node_modules/.bin/tsc", import.meta.url));
-    const flags = ["--strict", "--module", "nodenext", "--target", "esnext", "--types", "node"];
-    await run(tsc, [...flags, "program.ts"], { cwd: project, timeoutMs: 60_000 });
-    const { stdout } = await run(process.execPath, ["program.js"], { cwd: project, timeoutMs: 60_000 });
-    expect(stdout).to.equal("[[5,1],[false,true],1]\n");
+    expect(await compileAndRun(project)).to.equal("[[5,1],[false,true],1]\n");
   });
 });

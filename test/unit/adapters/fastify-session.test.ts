@@ -6,6 +6,7 @@ import type { SessionData } from "express-session";
 import fastify, { type InjectOptions } from "fastify";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { sessionStore } from "../../../src/adapters/express-session.ts";
+import * as forFastify from "../../../src/adapters/fastify.ts";
 import type { StoreClient } from "../../../src/client/store-client.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { countRequests, keysOf } from "../../support/client/adapters.ts";
@@ -20,7 +21,7 @@ declare module "fastify" {
 async function appOf(client: StoreClient) {
   const options = { secret: "s".repeat(32), cookie: { secure: false, maxAge: 3_600_000 } };
   const app = fastify().register(cookie);
-  app.register(session, { ...options, store: sessionStore(client) as never });
+  app.register(session, { ...options, store: forFastify.sessionStore(client) });
   app.get("/", ({ session }) => session.user ?? "nobody");
   app.get<{ Params: { user: string } }>("/as/:user", ({ session, params }) => (session.user = params.user));
   app.get("/logout", ({ session }) => session.destroy().then(() => "nobody"));

@@ -1,0 +1,14 @@
+/**
+ * @module
+ * Validates the option `timeoutMs` of the rate limit stores.
+ */
+
+import { timeoutMsMax } from "../../client/call/caller.ts";
+import { badRequest, formatValue } from "../../client/support/call-error.ts";
+
+export function checkTimeout(value: unknown): number | undefined {
+  if (value === undefined || (typeof value === "number" && value >= 1 && value <= timeoutMsMax)) return value;
+  throw badRequest(
+    `rateLimitStore: timeoutMs is ${formatValue(value)}, and takes milliseconds from 1 to ${timeoutMsMax}`,
+  );
+}

@@ -1,0 +1,98 @@
+import { EventEmitter, once } from "node:events";
+import rateLimit, { type RateLimitPluginOptions } from "@fastify/rate-limit";
+import { expect } from "chai";
+import fastify, { type FastifyInstance } from "fastify";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { rateLimitStore } from "../../../src/adapters/fastify.ts";
+import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
+
+describe("rateLimitStore under @fastify/rate-limit", () => {
+  let cluster: MemoryCluster;
+
+  beforeEach(async () => {
+    cluster = await memoryCluster({ now: new Date("2030-01-01") });
+  });
+
+  afterEach(() => cluster.close());
+
+  /** The app is wrapped, since it has a `then`. */
+  async function start(options: RateLimitPluginOptions = {}, client = cluster.connect()) {
+    const app = fastify();
+    await app.register(rateLimit, { store: rateLimitStore(client, { timeoutMs: 200 }), max: 1, ...options });
+    app.get("/", () => "ok");
+    return { app };
+  }
+
+  async function statusesOf(app: FastifyInstance, ...urls: string[]): Promise<number[]> {
+    const statuses: number[] = [];
+    for (const url of urls) statuses.push((await app.inject(url)).statusCode);
+    return statuses;
+  }
+
+  it("shares a count between instances until the window ends", async () => {
+    const { app: first } = await start();
+    const { app: second } = await start();
+    expect(await statusesOf(first, "/")).to.eql([200]);
+    await cluster.advance("15s");
+    const { statusCode, headers } = await second.inject("/");
+    expect([statusCode, headers["retry-after"]]).to.eql([429, "45"]);
+    await cluster.advance("45s");
+    expect(await statusesOf(second, "/")).to.eql([200]);
+  });
+
+  it("counts each route by itself, and a group together", async () => {
+    const { app } = await start();
+    for (const url of ["/a", "/b"]) app.get(url, { config: { rateLimit: {} } }, () => "ok");
+    for (const url of ["/c", "/d"]) app.get(url, { config: { rateLimit: { groupId: "g" } } }, () => "ok");
+    expect(await statusesOf(app, "/", "/a", "/b", "/c", "/d", "/a")).to.eql([200, 200, 200, 200, 429, 429]);
+  });
+
+  it("takes max and timeWindow from each request", async () => {
+    const { app } = await start({
+      keyGenerator: ({ url }) => url,
+      max: (_, key) => (key === "/?paid" ? 2 : 1),
+      timeWindow: (_, key) => (key === "/?paid" ? 1_000 : 60_000),
+    });
+    expect(await statusesOf(app, "/", "/", "/?paid", "/?paid", "/?paid")).to.eql([200, 429, 200, 200, 429]);
+    await cluster.advance("1s");
+    expect(await statusesOf(app, "/", "/?paid")).to.eql([429, 200]);
+  });
+
+  it("reads and refunds for createRateLimit, apart from other limiters", async () => {
+    const { app } = await start({ global: false });
+    const limiter = app.createRateLimit({ max: 5 });
+    const other = app.createRateLimit({ max: 6 });
+    app.get("/remaining", async (request) => {
+      const results = [await other(request)];
+      for (const call of [{ refund: true }, {}, {}, { increment: false }, { refund: true }])
+        results.push(await limiter(request, call));
+      return results.map((result) => !result.isAllowed && result.remaining);
+    });
+    expect((await app.inject("/remaining")).json()).to.eql([5, 5, 4, 3, 3, 4]);
+  });
+
+  for (const [skipOnError, status] of [
+    [false, 500],
+    [true, 200],
+  ] as const) {
+    it(`responds with ${status} after timeoutMs of an outage, if skipOnError is ${skipOnError}`, async () => {
+      const client = cluster.connect();
+      const asked = new EventEmitter();
+      const { app } = await start({ skipOnError, keyGenerator: () => String(asked.emit("key")) }, client);
+      cluster.disconnect(client);
+      const statuses = statusesOf(app, "/");
+      await once(asked, "key");
+      await cluster.advance("1s");
+      expect(await statuses).to.eql([status]);
+    });
+  }
+
+  for (const options of [{ continueExceeding: true }, { exponentialBackoff: true }, { timeWindow: 0 }]) {
+    it(`rejects ${JSON.stringify(options)} at the start, also for a route`, async () => {
+      const message = new RegExp(`rateLimitStore: .*${Object.keys(options).join()}`);
+      expect(await start(options).catch(String)).to.match(message);
+      const { app } = await start();
+      expect(() => app.get("/a", { config: { rateLimit: options } }, () => "ok")).to.throw(message);
+    });
+  }
+});
