@@ -31,7 +31,7 @@ export async function completeSetup(given: AutoSetup, env: Variables, cwd = ".")
   const { expect = 1 } = setup;
   // The list is known only once the process with the directory's lock has chosen its ports.
   const checked = checkAutoOptions({ ...setup, backups, expect, peers: () => [] });
-  const data = checked.node.data ?? (await makeProjectDirectory(cwd, checked.cluster.name));
+  const data = checked.node.data ?? (await makeProjectDirectory(cwd, checked.cluster.name, env));
   return { ...checked, node: { ...checked.node, data }, isAlone: true, skipsBackups: hasNoDestination };
 }
 

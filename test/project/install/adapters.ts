@@ -106,7 +106,7 @@ async function start() {
   await app.register(cookie);
   await app.register(session, { store: sessionStore(balsa.client), secret: "s".repeat(32), cookie: { secure: false } });
   app.get("/", async ({ session }) => (session.visits = (session.visits ?? 0) + 1));
-  return { app, url: await app.listen({ host: "127.0.0.1" }) };
+  return { app, url: await app.listen({ host: "127.0.0.1", port: 0 }) };
 }
 
 const first = await start();

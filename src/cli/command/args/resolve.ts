@@ -51,6 +51,11 @@ export class Settings {
     return this.#valueOf(name) !== undefined;
   }
 
+  /** Whether a flag, a variable or the config file gives this list, even with the values of its default. */
+  isListGiven(name: string): boolean {
+    return this.#valueOf(name) !== this.#table.find((setting) => setting.name === name)?.default;
+  }
+
   text(name: string): string | undefined {
     const value = this.#valueOf(name);
     return typeof value === "string" ? value : undefined;

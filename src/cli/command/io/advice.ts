@@ -4,6 +4,7 @@
  */
 
 import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Flags } from "../args/resolve.ts";
 
@@ -43,7 +44,16 @@ function adviceOnConnection({ message }: BalsaError, endpoints: readonly URL[], 
     return `${portless.host} has no port, so ${port} was asked; nodes listen at 8091 by default`;
   }
   if (flags["endpoints"] !== undefined || process.env["BALSA_ENDPOINTS"] !== undefined) return undefined;
-  return "is a node running? balsa cluster starts three here; --endpoints host:port names others";
+  return adviceOnMissingNode(process.cwd());
+}
+
+/** In an app's folder, `balsa cluster` would start another, empty cluster. */
+export function adviceOnMissingNode(cwd: string): string {
+  const others = "--endpoints host:port names others";
+  if (existsSync(join(cwd, ".balsa"))) return `is the app running? Its node in .balsa runs only with it; ${others}`;
+  for (let folder = dirname(cwd); folder !== dirname(folder); folder = dirname(folder))
+    if (existsSync(join(folder, ".balsa"))) return `to reach the app's node, run this command in ${folder}; ${others}`;
+  return `is a node running? balsa cluster starts three here; ${others}`;
 }
 
 /** A hint for a key that looks like a glob pattern. Undefined for other keys. */

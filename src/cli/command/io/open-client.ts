@@ -22,6 +22,7 @@ import { variableOf } from "../args/setting.ts";
 import { clientSettings } from "../args/settings.ts";
 import { secretVariable, tokenVariable } from "../args/variables.ts";
 import { adviceOn } from "./advice.ts";
+import { findAloneNode } from "./alone-node.ts";
 import { tlsOf, tokenOf } from "./client-access.ts";
 import type { OutputFormat } from "./print.ts";
 import { safeText } from "./terminal.ts";
@@ -94,10 +95,23 @@ export async function openClient(flags: Flags, roundsMax = 2, localEndpoint?: Lo
   if (secret !== undefined) rejectBesideSecret(settings, ["tls-ca", "tls-cert", "tls-key"]);
   const tls = await tlsOf(settings);
   const { token, path } = tokenOf(flags, settings);
-  const transport = new NodeTransport({}, { ...tls, secret });
+  const alone = settings.isListGiven("endpoints") ? undefined : await findAloneNode(".", process.env, endpoints);
+  if (alone !== undefined) printNotice(`using the node of ${alone.directory} at ${alone.url}`);
+  if (alone !== undefined && [secret, tls, token].every((credential) => credential === undefined))
+    return alone.connect({ timeoutMs, roundsMax });
+  const network = new NodeTransport({}, { ...tls, secret });
+  const transport = alone?.restrict(network) ?? network;
+  const options = {
+    endpoints: alone === undefined ? endpoints : [alone.url],
+    tls,
+    secret,
+    token,
+    timeoutMs,
+    roundsMax,
+  };
   const tokenSource = TokenFile.of(path, token);
   try {
-    return new BalsaClient({ endpoints, tls, secret, token, timeoutMs, roundsMax }, transport, { tokenSource });
+    return new BalsaClient(options, transport, { tokenSource });
   } catch (cause) {
     throw cause instanceof RangeError ? new UsageError(cause.message) : cause;
   }

@@ -1,0 +1,106 @@
+/**
+ * @module
+ * Finds the node of an app that runs alone in the working directory. The files in `.balsa` outlast a killed app and are
+ * copied with a project, so the address in them may belong to another program or cluster.
+ */
+
+import { once } from "node:events";
+import { connect } from "node:net";
+import { relative } from "node:path";
+import { InstanceDirectory } from "../../../auto/directory.ts";
+import { listProjectDirectories } from "../../../auto/setup/project-directory.ts";
+import { BalsaClient, type ClientOptions } from "../../../client/balsa-client.ts";
+import { clusterIdHeader } from "../../../client/call/known-cluster.ts";
+import { NodeTransport } from "../../../client/transport/node-transport.ts";
+import type { Transport } from "../../../client/transport/transport.ts";
+import { type LocalEndpoint, readLocalEndpoint } from "../../../cluster/host/local-access.ts";
+import type { Variables } from "../../../cluster/options/variables.ts";
+import { UsageError } from "../args/resolve.ts";
+
+const probeTimeoutMs = 5_000;
+
+/** Undefined if no app runs here, or if one of the default endpoints responds. Throws a UsageError if several run. */
+export async function findAloneNode(
+  cwd: string,
+  env: Variables,
+  defaults: readonly string[],
+): Promise<AloneNode | undefined> {
+  const directories = await listProjectDirectories(cwd, env);
+  if (directories.length === 0 || (await Promise.all(defaults.map(isListening))).includes(true)) return undefined;
+  const found = await Promise.all(directories.map((directory) => runningNodeOf(directory).catch(() => undefined)));
+  const nodes = found.filter((node) => node !== undefined);
+  if (nodes.length <= 1) return nodes[0];
+  const choices = nodes.map(({ directory, url }) => `${url} for ${relative(cwd, directory)}`);
+  throw new UsageError(`several nodes run here; choose one with --endpoints: ${choices.join(", ")}`);
+}
+
+export class AloneNode {
+  readonly directory: string;
+  readonly url: string;
+  readonly #clusterId: string;
+  #token: string;
+
+  constructor(directory: string, { url, token }: LocalEndpoint, clusterId: string) {
+    this.directory = directory;
+    this.url = url;
+    this.#token = token;
+    this.#clusterId = clusterId;
+  }
+
+  /** Uses the directory's local token, so it needs no secret. Like `makeLocalClient`, it verifies no certificate. */
+  connect(options: Pick<ClientOptions, "timeoutMs" | "roundsMax">): BalsaClient {
+    const transport = this.restrict(new NodeTransport({ rejectUnauthorized: false }));
+    const tokenSource = { read: () => Promise.resolve(this.#currentToken()) };
+    return new BalsaClient({ ...options, endpoints: [this.url] }, transport, { tokenSource });
+  }
+
+  /** Names the cluster in every request. Another cluster that takes the port during a command then rejects them. */
+  restrict(network: Transport): Transport {
+    return {
+      protocols: network.protocols,
+      request: (request) =>
+        network.request({ ...request, headers: { [clusterIdHeader]: this.#clusterId, ...request.headers } }),
+      close: () => network.close(),
+    };
+  }
+
+  /** A restart of the app changes the token, and a watch outlasts restarts. */
+  #currentToken(): string {
+    try {
+      const { url, token } = readLocalEndpoint(this.directory);
+      if (url === this.url) this.#token = token;
+    } catch {
+      // The app is stopped, so the request reports that no node responds.
+    }
+    return this.#token;
+  }
+}
+
+/** Rejects or resolves with undefined unless a process has this directory's lock, and its cluster responds. */
+async function runningNodeOf(directory: string): Promise<AloneNode | undefined> {
+  const endpoint = readLocalEndpoint(directory);
+  const files = new InstanceDirectory(directory);
+  // A copy of a project has the address and the cluster id of the original. Only the lock tells them apart.
+  const release = await files.tryLock();
+  await release?.();
+  const clusterId = await files.readClusterId();
+  if (release !== null || clusterId === undefined) return undefined;
+  const node = new AloneNode(directory, endpoint, clusterId);
+  await using client = node.connect({ timeoutMs: probeTimeoutMs, roundsMax: 1 });
+  return (await client.status(new URL(node.url)))["clusterId"] === clusterId ? node : undefined;
+}
+
+/** A port that neither accepts nor refuses in time counts as listening. */
+async function isListening(address: string): Promise<boolean> {
+  const { hostname, port } = new URL(`http://${address}`);
+  const signal = AbortSignal.timeout(probeTimeoutMs);
+  const socket = connect({ host: hostname, port: Number(port) });
+  try {
+    await once(socket, "connect", { signal });
+    return true;
+  } catch {
+    return signal.aborted;
+  } finally {
+    socket.destroy();
+  }
+}

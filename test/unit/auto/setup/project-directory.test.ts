@@ -1,0 +1,50 @@
+import { mkdir, mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { expect } from "chai";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { completeSetup } from "../../../../src/auto/setup/complete.ts";
+import { listProjectDirectories } from "../../../../src/auto/setup/project-directory.ts";
+import type { Variables } from "../../../../src/cluster/options/variables.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
+
+describe("the directory of an instance that runs alone", () => {
+  const test = { NODE_ENV: "test" };
+  let cwd = "";
+
+  beforeEach(async () => {
+    cwd = await mkdtemp(join(tmpdir(), "balsa-project-"));
+  });
+
+  afterEach(() => rm(cwd, { recursive: true }));
+
+  /** Also creates the folder that a start creates. */
+  async function use(env: Variables): Promise<string> {
+    const { data = "" } = (await completeSetup({ name: "shop" }, env, cwd)).node;
+    await mkdir(join(data, "auto"), { recursive: true });
+    return data;
+  }
+
+  it("differs between development and tests", async () => {
+    const ofDevelopment = join(cwd, ".balsa", "shop");
+    const ofTests = join(cwd, ".balsa", ".test", "shop");
+    for (const _ of [1, 2]) expect([await use({}), await use(test)]).to.eql([ofDevelopment, ofTests]);
+    expect(await listProjectDirectories(cwd, {})).to.eql([ofDevelopment]);
+    expect(await listProjectDirectories(cwd, test)).to.eql([ofTests]);
+  });
+
+  it("is the given one, also in tests", async () => {
+    expect(await use({ ...test, BALSA_DATA: join(cwd, "own") })).to.equal(join(cwd, "own"));
+  });
+
+  it("stays shared with a warning if 0.4 left it, until the user follows the warning", async () => {
+    const old = join(cwd, ".balsa", "shop");
+    await mkdir(join(old, "auto"), { recursive: true });
+    expect(await use({})).to.equal(old);
+    const warnings = await warningsDuring(async () => void expect(await use(test)).to.equal(old));
+    expect(String(warnings)).to.include(`create the empty file ${join(old, "development")}`);
+    expect(await listProjectDirectories(cwd, test)).to.eql([old]);
+    await writeFile(join(old, "development"), "");
+    expect([await use({}), await use(test)]).to.eql([old, join(cwd, ".balsa", ".test", "shop")]);
+  });
+});
