@@ -173,7 +173,7 @@ export class AutoProcess implements ExitHook {
       });
       if (this.#leaseFiles !== null) await startReleasing(client, this.#leaseFiles);
       signal?.throwIfAborted();
-      if (isAlone) this.#log.info(aloneLine(await runner.ready, directory.root, skipsBackups));
+      if (isAlone) this.#log.info(aloneLine(await runner.ready, directory.root, skipsBackups, options.ui));
     } catch (cause) {
       client?.close();
       await close().catch(() => undefined);
