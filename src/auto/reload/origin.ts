@@ -4,7 +4,7 @@
  * that it evaluates a module again, and only `import()` gives each evaluation a URL of its own.
  */
 
-import { findSourceMap } from "node:module";
+import { findSourceMap, type SourceMap, type SourceMapping } from "node:module";
 
 export interface Frame {
   /** The source file, the same for all evaluations. */
@@ -73,22 +73,31 @@ function frameOf(site: NodeJS.CallSite): Frame {
   const line = site.getLineNumber() ?? 1;
   const column = site.getColumnNumber() ?? 1;
   // Next.js puts a module into several chunks, whose names change.
-  const mapped = /[/\\]chunks[/\\]/.test(script) ? findSourceMap(script)?.findEntry(line - 1, column - 1) : undefined;
-  const source = mapped !== undefined && "originalSource" in mapped ? String(mapped.originalSource) : undefined;
+  const map = /[/\\]chunks[/\\]/.test(script) ? findSourceMap(script) : undefined;
+  const source = mappingAt(map, line, column)?.originalSource;
+  // Turbopack wraps a module in a function that has no source.
+  const start = mappingAt(map, site.getEnclosingLineNumber() ?? 1, site.getEnclosingColumnNumber() ?? 1);
+  const isWrapper = source !== undefined && start === undefined;
   return {
     // Webpack puts the layer, such as `(rsc)`, before the path.
     file: (source ?? script).replace(/\?.*$/, "").replace(/^webpack-internal:\/+\([^)]*\)/, ""),
     version: `${script} ${site.getScriptHash()}`,
     position: `${line}:${column}`,
     isNative: !site.isEval() && script.startsWith("file:"),
-    isTopLevel: isTopLevel(site),
+    isTopLevel: isWrapper || isTopLevel(site),
   };
 }
 
-/** A module's code begins with its script. Vite wraps it by `new AsyncFunction`, and Turbopack names its wrapper. */
+/** Undefined if the line has no mapping up to this column. Both count from 1. */
+function mappingAt(map: SourceMap | undefined, line: number, column: number): SourceMapping | undefined {
+  const entry: Partial<SourceMapping> | undefined = map?.findEntry(line - 1, column - 1);
+  return entry?.generatedLine === line - 1 ? (entry as SourceMapping) : undefined;
+}
+
+/** A module's code begins with its script. Vite wraps it by `new AsyncFunction`. */
 function isTopLevel(site: NodeJS.CallSite): boolean {
   const name = site.getFunctionName() ?? "";
-  if (/module[ _]+evaluation/.test(name)) return true;
+  if (/module[ _]+evaluation/.test(name)) return true; // Turbopack
   if (site.getEnclosingLineNumber() !== 1) return false;
   return site.isEval()
     ? ["", "eval", "anonymous"].includes(name)

@@ -1,4 +1,8 @@
+import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { type CheckedOptions, checkAutoOptions } from "../../../../src/auto/check-options.ts";
@@ -99,6 +103,32 @@ describe("auto, with modules that are evaluated again", () => {
     await evaluate("await state.listen(2);", "/app/b.js");
     await evaluate("await state.listen(3);", "/app/a.js");
     expect(await published()).to.have.members([2, 3]);
+  });
+
+  it("replaces the workers of a module that is imported under a new URL, and keeps those of its loop", async () => {
+    const directory = await mkdtemp(join(tmpdir(), "balsa-reload-"));
+    const file = join(directory, "jobs.mjs");
+    const code = `export async function start(client, log) {
+      for (const n of [1, 2]) {
+        client.queue("mails").work((_, { signal }) => new Promise((resolve) => {
+          log.push(n + new URL(import.meta.url).search);
+          signal.addEventListener("abort", resolve);
+        }));
+        await new Promise((resolve) => setImmediate(resolve));
+      }
+    }`;
+    try {
+      await writeFile(file, code);
+      for (const version of ["old", "new"]) {
+        const jobs = (await import(`${pathToFileURL(file).href}?${version}`)) as { start: Module };
+        await jobs.start(client, log, state);
+      }
+    } finally {
+      await rm(directory, { recursive: true });
+    }
+    for (const mail of [1, 2, 3]) await client.queue("mails").add(mail);
+    await cluster.advance("1s");
+    expect(log).to.have.members(["1?new", "2?new"]);
   });
 
   it("keeps the subscription of each request", async () => {
