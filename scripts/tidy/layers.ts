@@ -62,6 +62,7 @@ const layers: Readonly<Record<string, Layer>> = {
   adapters: { code: ["base", "client"], types: [] },
   // The entry points.
   cli: { code: ["base", "client", "storage", "cluster", "auto"], types: [] },
+  nestjs: { code: ["base", "client", "auto", "adapters"], types: [] },
   "index.ts": { code: ["base", "client", "cluster", "auto"], types: ["actors/runtime"] },
   workers: { code: ["storage", "actors", "server", "etcd", "auto"], types: [] },
   scripts: {

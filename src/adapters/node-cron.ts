@@ -46,7 +46,7 @@ export function runCoordinator(client: StoreClient, options?: AdapterOptions): R
       const [last] = items;
       if (last !== undefined && Date.parse(textOf(last.value)) >= Date.parse(tick)) return false;
       if (isTooFarAhead(Date.parse(tick), clusterMs)) {
-        warnOnce(`the node-cron task ${formatValue(name)}: ${tooFarAhead}`);
+        warnOnce(`the cron task ${formatValue(name)}: ${tooFarAhead}`);
         return false;
       }
       // If the outcome is unknown, this throws, and node-cron skips the tick.

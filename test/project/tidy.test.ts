@@ -98,7 +98,7 @@ describe("the tidy check", () => {
 
   it("lets neither the core nor another layer import an optional layer or the package's entry", () => {
     const optional = ["auto", "etcd", "adapters", "testing"];
-    const notCore = [...optional, "cli", "console"];
+    const notCore = [...optional, "cli", "console", "nestjs"];
     const src = new URL("../../../src/", import.meta.url);
     const folders = readdirSync(src, { encoding: "utf8", recursive: true })
       .filter((file) => file.endsWith(".ts"))

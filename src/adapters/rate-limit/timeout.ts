@@ -6,9 +6,7 @@
 import { timeoutMsMax } from "../../client/call/caller.ts";
 import { badRequest, formatValue } from "../../client/support/call-error.ts";
 
-export function checkTimeout(value: unknown): number | undefined {
+export function checkTimeout(value: unknown, adapter = "rateLimitStore"): number | undefined {
   if (value === undefined || (typeof value === "number" && value >= 1 && value <= timeoutMsMax)) return value;
-  throw badRequest(
-    `rateLimitStore: timeoutMs is ${formatValue(value)}, and takes milliseconds from 1 to ${timeoutMsMax}`,
-  );
+  throw badRequest(`${adapter}: timeoutMs is ${formatValue(value)}, and takes milliseconds from 1 to ${timeoutMsMax}`);
 }

@@ -1,0 +1,64 @@
+/**
+ * @module
+ * Finds the tick for which a job of the package `cron` fires. The time of firing cannot identify a tick, since a timer
+ * may be late. So the tick is noted whenever the job sets its timer, which it does in `start`, also after each tick.
+ */
+
+/** The public members of `CronJob` that Balsa uses. */
+export interface CronJob {
+  readonly cronTime: { readonly realDate: boolean; readonly source: unknown };
+  readonly isActive: boolean;
+  readonly waitForCompletion: boolean;
+  start(): void;
+  fireOnTick(): unknown;
+  nextDate(): { toMillis(): number };
+  /** When the timer last fired. A call of `fireOnTick` by the app does not change it. */
+  lastDate(): Date | null;
+}
+
+export const jobMembers: readonly (keyof CronJob)[] = [
+  "cronTime",
+  "isActive",
+  "waitForCompletion",
+  "start",
+  "fireOnTick",
+  "nextDate",
+  "lastDate",
+];
+
+/** Calls `onTick` instead of the job when its timer fires. The app's own calls of `fireOnTick` still run the job. */
+export function interceptTicks(job: CronJob, onTick: (tickMs: number, fire: () => unknown) => Promise<void>): void {
+  const start = job.start.bind(job);
+  const fire = job.fireOnTick.bind(job);
+  /** The timer is set for one of these ticks. They differ if a tick passed during `start`. */
+  let candidates = job.isActive ? [nextTickOf(job)] : [];
+  let lastFiring = job.lastDate();
+  /** One for each firing whose `fireOnTick` is still to come. Undefined for a tick from before the interception. */
+  const due: (number | undefined)[] = [];
+
+  function noteFiring(): void {
+    const firing = job.lastDate();
+    if (firing === null || firing === lastFiring) return;
+    lastFiring = firing;
+    due.push(candidates.findLast((tickMs) => tickMs <= firing.getTime()));
+  }
+
+  job.start = () => {
+    if (job.isActive) return;
+    noteFiring();
+    candidates = [nextTickOf(job)];
+    start();
+    candidates.push(nextTickOf(job));
+  };
+  job.fireOnTick = () => {
+    noteFiring();
+    if (due.length === 0) return fire();
+    const tickMs = due.pop();
+    return tickMs === undefined ? Promise.resolve() : onTick(tickMs, fire);
+  };
+}
+
+/** `nextDate` throws for a date that has passed. */
+function nextTickOf(job: CronJob): number {
+  return job.cronTime.realDate ? Number(job.cronTime.source) : job.nextDate().toMillis();
+}

@@ -1,0 +1,274 @@
+/**
+ * @module
+ * `BalsaModule` in Nest's testing module, with the real scheduler on a fake clock and a cluster in memory.
+ */
+
+import { setImmediate as nextIteration } from "node:timers/promises";
+import type { ModuleMetadata, Type } from "@nestjs/common";
+import { Cron, type CronOptions, ScheduleModule, SchedulerRegistry } from "@nestjs/schedule";
+import { Test, type TestingModule } from "@nestjs/testing";
+import { type Clock, install } from "@sinonjs/fake-timers";
+import { expect } from "chai";
+import { CronJob, CronTime } from "cron";
+import { afterEach, beforeEach, describe, it } from "mocha";
+import { BalsaClient } from "../../../src/client/balsa-client.ts";
+import { BalsaModule, type BalsaModuleOptions } from "../../../src/nestjs/index.ts";
+import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
+import { failureOf } from "../../support/until.ts";
+import { warningsDuring } from "../../support/warnings.ts";
+
+const startMs = Date.parse("2030-01-01T00:00:00.500Z");
+const everySecond = "* * * * * *";
+
+let cluster: MemoryCluster;
+let clock: Clock;
+let apps: TestingModule[];
+/** The second of each run, counted from midnight. */
+let runs: number[];
+let logged: string[];
+
+function record(): void {
+  runs.push(Math.floor((Date.now() - startMs + 500) / 1000));
+}
+
+/** A new class `Jobs`, as each process has its own, whose method `run` has `@Cron`. */
+function jobs(time: string | Date = everySecond, options: CronOptions = {}, work: () => unknown = record): Type {
+  class Jobs {
+    readonly #work = work;
+    run(): unknown {
+      return this.#work();
+    }
+  }
+  Cron(time, options)(Jobs.prototype, "run", Object.getOwnPropertyDescriptor(Jobs.prototype, "run") ?? {});
+  return Jobs;
+}
+
+async function boot(metadata: ModuleMetadata): Promise<TestingModule> {
+  const log = (text: unknown): number => logged.push(String(text));
+  const app = await Test.createTestingModule(metadata)
+    .setLogger({ log: () => undefined, warn: log, error: log })
+    .compile();
+  apps.push(app);
+  return await app.init();
+}
+
+function instance(providers: Type[], cron?: BalsaModuleOptions["cron"]): Promise<TestingModule> {
+  const imports = [BalsaModule.forRoot({ client: cluster.connect(), cron }), ScheduleModule.forRoot()];
+  // Every second instance has the other order.
+  return boot({ imports: apps.length % 2 === 0 ? imports : imports.toReversed(), providers });
+}
+
+function jobOf(app: TestingModule, name = "Jobs.run"): CronJob {
+  return app.get(SchedulerRegistry).getCronJob(name);
+}
+
+async function pass(seconds: number): Promise<void> {
+  for (let second = 0; second < seconds; second++) {
+    clock.tick(1_000);
+    await cluster.advance(1_000);
+    await nextIteration();
+  }
+}
+
+function useCluster(): void {
+  beforeEach(async () => {
+    cluster = await memoryCluster({ now: new Date(startMs) });
+    clock = install({ now: startMs, toFake: ["Date", "setTimeout", "clearTimeout"] });
+    apps = [];
+    runs = [];
+    logged = [];
+  });
+
+  afterEach(async () => {
+    try {
+      for (const app of apps) await app.close();
+    } finally {
+      clock.uninstall();
+      await cluster.close();
+    }
+    expect(logged).to.deep.equal([]);
+  });
+}
+
+describe("a @Cron method under BalsaModule", () => {
+  useCluster();
+
+  for (const options of [{}, { name: "a:b/c" }, { waitForCompletion: true }]) {
+    it(`runs once per tick in three instances, with ${JSON.stringify(options)}`, async () => {
+      for (const _ of [1, 2, 3]) await instance([jobs(everySecond, options)]);
+      await pass(3);
+      expect(runs).to.deep.equal([1, 2, 3]);
+    });
+  }
+
+  it("does not repeat ticks in an instance whose clock is behind", async () => {
+    const first = await instance([jobs()]);
+    await pass(2);
+    await first.close();
+    clock.setSystemTime(startMs);
+    await instance([jobs()]);
+    await pass(3);
+    expect(runs).to.deep.equal([1, 2, 3]);
+  });
+
+  it("claims the tick that a late timer was set for", async () => {
+    for (const _ of [1, 2]) await instance([jobs("*/5 * * * * *")]);
+    clock.jump(8_000);
+    await pass(1);
+    expect(runs).to.have.length(1);
+    expect(await cluster.client.getText("cron/Jobs.run")).to.equal("2030-01-01T00:00:05.000Z");
+  });
+
+  it("has the same tick in a time zone, with an offset and as a date", async () => {
+    await instance([jobs("2 30 5 * * *", { timeZone: "Asia/Kolkata" })]);
+    await instance([jobs("2 0 22 * * *", { utcOffset: -120 })]);
+    await instance([jobs(new Date("2030-01-01T00:00:02Z"))]);
+    await pass(1);
+    expect(apps.map((app) => jobOf(app).isActive)).to.deep.equal([true, true, true]);
+    await pass(2);
+    expect(apps.map((app) => jobOf(app).lastDate()?.getUTCSeconds())).to.deep.equal([2, 2, 2]);
+    expect(runs).to.deep.equal([2]);
+  });
+
+  it("is kept apart from the method of another class with the same name", async () => {
+    for (const _ of [1, 2]) await instance([jobs(), jobs()]);
+    await pass(2);
+    expect(runs).to.deep.equal([1, 1, 2, 2]);
+  });
+
+  it("follows disabled, start, stop, setTime and deleteCronJob", async () => {
+    for (const _ of [1, 2]) await instance([jobs(everySecond, { disabled: true })]);
+    await pass(1);
+    for (const app of apps) jobOf(app).start();
+    await pass(1);
+    for (const app of apps) await jobOf(app).stop();
+    await pass(1);
+    for (const app of apps) jobOf(app).start();
+    for (const app of apps) jobOf(app).setTime(new CronTime("*/3 * * * * *"));
+    await pass(3);
+    for (const app of apps) app.get(SchedulerRegistry).deleteCronJob("Jobs.run");
+    await pass(3);
+    expect(runs).to.deep.equal([2, 6]);
+  });
+
+  it("runs at once for each manual fireOnTick, which uses up no tick", async () => {
+    const job = jobOf(await instance([jobs()]));
+    await job.fireOnTick();
+    await pass(1);
+    await job.fireOnTick();
+    await pass(1);
+    expect(runs).to.deep.equal([0, 1, 1, 2]);
+  });
+
+  it("with waitForCompletion drops ticks while another instance runs it", async () => {
+    let finish = (): void => undefined;
+    const finished = new Promise<void>((resolve) => {
+      finish = resolve;
+    });
+    const work = (): Promise<void> => {
+      record();
+      return finished;
+    };
+    await instance([jobs("1 * * * * *", { waitForCompletion: true }, work)]);
+    await pass(1);
+    await instance([jobs(everySecond, { waitForCompletion: true }, work)]);
+    await pass(2);
+    finish();
+    await cluster.advance(0);
+    await pass(1);
+    expect(runs).to.deep.equal([1, 4]);
+  });
+
+  it("is skipped with a log line while the cluster is unreachable", async () => {
+    const client = (await instance([jobs("1 * * * * *")])).get(BalsaClient);
+    cluster.disconnect(client);
+    await pass(1);
+    await cluster.advance("2m");
+    expect(runs).to.deep.equal([]);
+    expect(logged.splice(0).join()).to.include('2030-01-01T00:00:01.000Z of the job "Jobs.run" was skipped');
+  });
+
+  it("starts before close resolves if its claim was in flight", async () => {
+    const app = await instance([jobs()]);
+    clock.tick(1_000);
+    await app.close();
+    expect(runs).to.deep.equal([1]);
+  });
+
+  for (const cron of [false, { except: ["Jobs.run"] }]) {
+    it(`runs in every instance with cron: ${JSON.stringify(cron)}`, async () => {
+      for (const _ of [1, 2]) await instance([jobs()], cron);
+      await pass(1);
+      expect(runs).to.deep.equal([1, 1]);
+    });
+  }
+});
+
+describe("BalsaModule", () => {
+  useCluster();
+
+  it("runs an added job once per tick, also after it was deleted and added again", async () => {
+    for (const _ of [1, 2]) {
+      const registry = (await instance([])).get(SchedulerRegistry);
+      const job = new CronJob(everySecond, record, null, true);
+      registry.addCronJob("added", job);
+      await pass(1);
+      registry.deleteCronJob("added");
+      registry.addCronJob("added", job);
+      job.start();
+    }
+    await pass(1);
+    expect(runs).to.deep.equal([1, 2, 3]);
+  });
+
+  it("warns of a name in cron.except that no job has", async () => {
+    const warnings = await warningsDuring(() => instance([jobs(everySecond, { name: "a" })], { except: ["a", "b"] }));
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.include('cron.except has "b"');
+  });
+
+  it("names the member that a version of cron lacks", async () => {
+    const registry = (await instance([])).get(SchedulerRegistry);
+    const job = { cronTime: {}, stop: () => undefined } as unknown as CronJob;
+    expect(() => registry.addCronJob("old", job)).to.throw("CronJob has no isActive");
+  });
+
+  it("takes its options from other providers, needs no scheduler, and leaves a given client open", async () => {
+    const settings = {
+      module: jobs(),
+      providers: [{ provide: "client", useValue: cluster.client }],
+      exports: ["client"],
+    };
+    const useFactory = async (client: BalsaClient): Promise<BalsaModuleOptions> => ({ client });
+    const app = await boot({
+      imports: [BalsaModule.forRootAsync({ imports: [settings], inject: ["client"], useFactory })],
+    });
+    expect(app.get(BalsaClient)).to.equal(cluster.client);
+    await app.close();
+    await cluster.client.put("open", "yes");
+    expect(await cluster.client.getText("open")).to.equal("yes");
+  });
+
+  it("starts no instance if a test overrides the client", async () => {
+    // `auto` would reject this name.
+    const imports = [BalsaModule.forRoot({ name: "" }), ScheduleModule.forRoot()];
+    const builder = Test.createTestingModule({ imports, providers: [jobs()] });
+    apps.push(await (await builder.overrideProvider(BalsaClient).useValue(cluster.client).compile()).init());
+    await pass(1);
+    expect(await cluster.client.getText("cron/Jobs.run")).to.equal("2030-01-01T00:00:01.000Z");
+  });
+
+  it("rejects bad options at the start", async () => {
+    const cases = [
+      [undefined, "the options are undefined"],
+      [{ client: undefined }, "client is undefined"],
+      [{ client: cluster.client, cron: ["a"] }, "has to be true, false or { except: [names] }"],
+      [{ client: cluster.client, corn: false }, "did you mean cron?"],
+    ] as const;
+    for (const [options, message] of cases) {
+      const imports = [BalsaModule.forRoot(options as unknown as BalsaModuleOptions)];
+      expect(String(await failureOf(boot({ imports })))).to.include(message);
+    }
+    expect(() => BalsaModule.forRootAsync({} as never)).to.throw("needs useFactory");
+  });
+});
