@@ -238,7 +238,7 @@ export class Instance {
     const { cluster, isAlone, backups, directory } = this.#config;
     if (backups === undefined) return null;
     return new Backups({
-      name: cluster.name,
+      name: backups.name ?? cluster.name,
       isAlone,
       plan: backups,
       directory,
@@ -382,7 +382,7 @@ export class Instance {
     if (backups?.restore !== true || localToken === undefined) return null;
     const { destination, tokens } = backups;
     const url = localUrl(options.http, credentials.of("http").mode);
-    const series = seriesOf(cluster.name, this.#config.isAlone);
+    const series = seriesOf(backups.name ?? cluster.name, this.#config.isAlone);
     return { series, root: directory.root, destination, tokens, url, localToken };
   }
 

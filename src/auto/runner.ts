@@ -182,7 +182,7 @@ export class InstanceRunner {
     const { cluster, backups, directory, isAlone } = this.#config;
     if (backups?.restore !== true) return null;
     const { destination } = backups;
-    const series = seriesOf(cluster.name, isAlone);
+    const series = seriesOf(backups.name ?? cluster.name, isAlone);
     const markers = this.#lastInstance?.finalMarkers ?? uncheckedMarkers;
     const files = { name: cluster.name, root: directory.root, hasLock: this.#hasLock };
     return { ...files, ...markers, series, destination, time: this.#time };

@@ -25,6 +25,8 @@ export interface CheckedBackups {
   readonly keep: number;
   readonly tokens: boolean;
   readonly restore: boolean;
+  /** The name under which backups are saved. Default: the cluster's. */
+  readonly name?: string;
 }
 
 /** Throws a StartError that names the field. */

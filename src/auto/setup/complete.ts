@@ -9,7 +9,7 @@ import type { Variables } from "../../cluster/options/variables.ts";
 import { checkBackupFields } from "../backups/check-options.ts";
 import { type CheckedOptions, checkAutoOptions } from "../check-options.ts";
 import type { AutoOptions, AutoSetup } from "../options.ts";
-import { makeProjectDirectory } from "./project-directory.ts";
+import { isTestDirectory, makeProjectDirectory } from "./project-directory.ts";
 import { requireMayRunAlone } from "./replicas.ts";
 import { withVariables } from "./variables.ts";
 
@@ -32,7 +32,11 @@ export async function completeSetup(given: AutoSetup, env: Variables, cwd = ".")
   // The list is known only once the process with the directory's lock has chosen its ports.
   const checked = checkAutoOptions({ ...setup, backups, expect, peers: () => [] });
   const data = checked.node.data ?? (await makeProjectDirectory(cwd, checked.cluster.name, env));
-  return { ...checked, node: { ...checked.node, data }, isAlone: true, skipsBackups: hasNoDestination };
+  // Neither tests nor development may restore the other's data.
+  const isTest = checked.node.data === undefined && isTestDirectory(data);
+  const plan =
+    isTest && checked.backups ? { ...checked.backups, name: `${checked.cluster.name}.test` } : checked.backups;
+  return { ...checked, backups: plan, node: { ...checked.node, data }, isAlone: true, skipsBackups: hasNoDestination };
 }
 
 /** False if there is an unknown field, which may be a misspelt destination. */

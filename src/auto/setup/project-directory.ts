@@ -9,7 +9,7 @@
 
 import { createHash } from "node:crypto";
 import { readdir, writeFile } from "node:fs/promises";
-import { join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { warnOnce } from "../../client/support/warn.ts";
 import { type Variables, variableValue } from "../../cluster/options/variables.ts";
@@ -48,6 +48,11 @@ export async function listProjectDirectories(cwd: string, env: Variables): Promi
   const ofTests = await directoriesIn(join(folder, testFolder));
   for (const directory of directories) if (await isSharedWithTests(directory)) ofTests.push(directory);
   return ofTests;
+}
+
+/** For a result of `makeProjectDirectory`. */
+export function isTestDirectory(directory: string): boolean {
+  return basename(dirname(directory)) === testFolder;
 }
 
 function isTest(env: Variables): boolean {

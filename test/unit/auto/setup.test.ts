@@ -174,6 +174,13 @@ describe("auto without peers", () => {
     expect(await readFile(join(cwd, ".balsa", ".gitignore"), "utf8")).to.equal("*\n");
   });
 
+  it("saves the backups of tests under another name, unless their directory is given", async () => {
+    const options = { backups: { directory: "backups", restore: true } };
+    expect((await complete({ NODE_ENV: "test" }, options)).backups?.name).to.equal("shop.test");
+    expect((await complete({ NODE_ENV: "test", BALSA_DATA: "own" }, options)).backups?.name).to.equal(undefined);
+    expect((await complete({}, options)).backups?.name).to.equal(undefined);
+  });
+
   it("gives every name its own folder inside .balsa", async () => {
     const names = ["..", ".", "../x", "/x", "a/b", "a\\b", "a_b", ".gitignore", "a ", '"a"', "店".repeat(128)];
     const paths = await Promise.all(names.map(async (name) => (await complete({}, { name })).node.data ?? ""));
