@@ -39,6 +39,8 @@ export interface ExitHook {
 const checkMs = 10;
 /** Node.js prints an uncaught exception only after the `exit` listeners, and a kill during a longer wait would hide it. */
 const crashHiddenMs = 1_000;
+/** A signal this soon after an uncaught exception is part of the crash: many handlers send it to their own process. */
+const crashSignalMs = 30_000;
 
 /** Returns the function that removes the hook. */
 export function onProcessEnd(hook: ExitHook): () => void {
@@ -63,8 +65,9 @@ class ProcessEnd {
   /** The signals that have lost a listener of the program since the last callback of the event loop. */
   readonly #justHandled = new Set<EndSignal>();
   #signals: readonly EndSignal[] = stopSignals;
-  /** Whether a signal has arrived, and no uncaught exception since. An exit then counts as its result. */
+  /** Whether a signal has arrived that is no part of a crash. An exit then counts as its result. */
   #isSignalled = false;
+  #exceptionAtMs = Number.NEGATIVE_INFINITY;
   #state = noSignal;
   #isListening = false;
   /** The uncaught exception that ends the process, until it is printed. */
@@ -126,8 +129,8 @@ class ProcessEnd {
     }
     // The first process of a container survives a signal without a listener, until it is killed.
     const isHandled = hasOtherListener || this.#justHandled.has(signal) || process.pid === 1;
-    this.#isSignalled = true;
-    if (!isHandled) this.#markInterrupted();
+    this.#isSignalled = performance.now() - this.#exceptionAtMs > crashSignalMs;
+    if (this.#isSignalled && !isHandled) this.#markInterrupted();
     if (signal !== restartSignal) this.#onStopSignal(signal, isHandled);
     else if (!isHandled) this.#raise(signal);
   }
@@ -165,7 +168,8 @@ class ProcessEnd {
   readonly #onException = (error: unknown): void => {
     const isHandled = process.listenerCount("uncaughtException") > 0 || process.hasUncaughtExceptionCaptureCallback();
     this.#isSignalled = false;
-    this.#crash = isHandled ? null : { error, atMs: performance.now() };
+    this.#exceptionAtMs = performance.now();
+    this.#crash = isHandled ? null : { error, atMs: this.#exceptionAtMs };
   };
 
   #printCrashIfDue(): void {

@@ -24,6 +24,7 @@ await eval(process.env.SETUP);
 console.log("ready");
 if (!process.env.IDLE) {
   client.singleton("bot", () => hold("singleton"), { ttl });
+  client.schedule("report", "* * * * * *", () => hold("tick"), { ttl });
   client.lock("door", { ttl }).then(() => hold("lock"));
   for (const [name, attempts] of [["item", 3], ["once", 1]]) {
     await client.queue(name).add(1, { id: "one" });
@@ -98,14 +99,25 @@ describe("auto, when a process that ran alone has ended", function () {
     ] as const;
     for (const [index, { signal, SETUP, end }] of ends.entries()) {
       const child = start({ SETUP });
-      await untilPrinted(child, "singleton", "lock", "item 1", ...(index === 0 ? ["once 1"] : []));
+      await untilPrinted(child, "singleton", "tick", "lock", "item 1", ...(index === 0 ? ["once 1"] : []));
       await stop(child, signal);
       expect(child.process.signalCode ?? child.process.exitCode).to.equal(end);
       if (index > 0) expect(linesOf(child)).not.to.include("once 1");
     }
-    await untilPrinted(start(), "singleton", "lock", "item 2");
+    await untilPrinted(start(), "singleton", "tick", "lock", "item 2");
     const once = (await connect()).queue("once");
     await until("the item with one attempt is dead", async () => (await once.counts()).dead === 1 || undefined);
+  });
+
+  it("counts the attempt of a process that responds to its crash with a stop signal", async () => {
+    const child = start({
+      SETUP: `process.on("SIGHUP", () => { throw new Error("crash"); });
+        process.on("uncaughtException", () => process.kill(process.pid, "SIGTERM"));`,
+    });
+    await untilPrinted(child, "item 1");
+    await stop(child, "SIGHUP");
+    expect(child.process.signalCode).to.equal("SIGTERM");
+    await untilPrinted(start(), "item 2");
   });
 
   it("frees nothing of a sibling that survives a signal, is paused or is exiting, nor of a plain client", async () => {
@@ -118,7 +130,7 @@ describe("auto, when a process that ran alone has ended", function () {
         const { url } = JSON.parse(readFileSync("data/auto/owner.json"));
         new BalsaClient({ endpoints: [url] }).lock("plain", { ttl });`,
     });
-    await untilPrinted(holder, "singleton", "lock", "item 1");
+    await untilPrinted(holder, "singleton", "tick", "lock", "item 1");
     const held = await leasesOf(client);
     const successor = start();
     await untilPrinted(successor, "ready");
@@ -135,17 +147,17 @@ describe("auto, when a process that ran alone has ended", function () {
       expect(linesOf(successor)).to.deep.equal(["ready"]);
     }
     await stop(holder, "SIGKILL");
-    await untilPrinted(successor, "singleton", "lock", "item 1");
+    await untilPrinted(successor, "singleton", "tick", "lock", "item 1");
     expect((await client.keysPage({ prefix: "balsa/lock/plain/" })).items).to.have.length(1);
   });
 
   it("counts the attempt of a killed owner, whose sibling takes the node over", async () => {
     const owner = start();
-    await untilPrinted(owner, "singleton", "lock", "item 1");
+    await untilPrinted(owner, "singleton", "tick", "lock", "item 1");
     const sibling = start();
     await untilPrinted(sibling, "ready");
     expect(linesOf(sibling)).to.deep.equal(["ready"]);
     await stop(owner, "SIGKILL");
-    await untilPrinted(sibling, "singleton", "lock", "item 2");
+    await untilPrinted(sibling, "singleton", "tick", "lock", "item 2");
   });
 });
