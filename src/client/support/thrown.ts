@@ -9,8 +9,8 @@ import { isObject } from "../call/response.ts";
 const causesMax = 8;
 /** At up to 3 bytes each, a stack fits into a waiting item's record (`recordBytesMax` in src/kv/queue/keys.ts). */
 const stackLengthMax = 4_096;
-/** A frame of V8, or of Firefox and Safari. */
-const framePattern = /^\s+at |^[^@]*@\S+:\d+$/;
+/** A frame of V8, or of Firefox and Safari. A URL with a password has a colon before its `@`, and is no frame. */
+const framePattern = /^\s+at |^[^@:]*@\S+:\d+$/;
 /** The characters other than a line feed that JSON would write as six. */
 const unprintable = /(?!\n)[\p{Cc}\p{Cs}]/gu;
 

@@ -147,6 +147,12 @@ describe("a failed attempt", () => {
 });
 
 describe("describeStack", () => {
+  it("takes no URL in a replaced message for a frame", () => {
+    const stack = "Error: cannot reach postgres://app:secret@db:5432\nconnect@https://example.com/app.js:1:2";
+    const error = Object.assign(new Error("redacted"), { stack });
+    expect(describeStack(error)).to.equal("Error: redacted\nconnect@https://example.com/app.js:1:2");
+  });
+
   it("keeps the frames of an error and its causes, however long their messages are", () => {
     const cause = new AggregateError([new RangeError("y".repeat(10_000))]);
     const text = describeStack(new Error("x".repeat(10_000), { cause }));
