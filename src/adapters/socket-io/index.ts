@@ -9,6 +9,7 @@ import type { BalsaClient } from "../../client/balsa-client.ts";
 import { internalsOf } from "../../client/internals.ts";
 import { channelKeyOf } from "../../client/recipes/channel/channel.ts";
 import { badRequest } from "../../client/support/call-error.ts";
+import { describeStack } from "../../client/support/thrown.ts";
 import { warn } from "../../client/support/warn.ts";
 import { type AdapterOptions, prefixOf } from "../prefix.ts";
 import { Bus, label } from "./bus.ts";
@@ -232,7 +233,7 @@ class BalsaAdapter extends Adapter {
 }
 
 function warnOfCallback(cause: unknown): void {
-  warn(`${label}: a callback failed: ${messageOf(cause)}`);
+  warn(`${label}: a callback failed: ${messageOf(cause)}`, describeStack(cause));
 }
 
 function isShared({ flags }: BroadcastOptions): boolean {

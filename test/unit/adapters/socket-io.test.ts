@@ -17,7 +17,7 @@ import { createAdapter } from "../../../src/adapters/socket-io/index.ts";
 import type { BalsaClient } from "../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { failureOf, untilTrue } from "../../support/until.ts";
-import { warningsDuring } from "../../support/warnings.ts";
+import { printedDuring, warningsDuring } from "../../support/warnings.ts";
 
 interface Instance {
   readonly client: BalsaClient;
@@ -206,6 +206,19 @@ describe("the Socket.IO adapter", () => {
       expect(await received(other, 1)).to.deep.equal([["/", "after"]]);
     });
     expect(warnings.join()).to.match(/at most 1048574 are allowed.*broken/);
+  });
+
+  it("prints the stack of a callback that throws", async () => {
+    other.io.on("ask", (respond: () => void) => respond());
+    const printed = await printedDuring(async () => {
+      await new Promise<void>((resolve) => {
+        one.io.serverSideEmit("ask", function countReplies() {
+          resolve();
+          throw new Error("broken");
+        });
+      });
+    });
+    expect(printed.join()).to.match(/a callback failed: broken\nError: broken\n +at countReplies /);
   });
 
   it("counts a server that started in an outage, until it closes", async () => {
