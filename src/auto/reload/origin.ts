@@ -1,10 +1,12 @@
 /**
  * @module
  * The code that made a call, read from V8's stack, and what two such origins reveal about a reload. No loader announces
- * that it evaluates a module again, and only `import()` gives each evaluation a URL of its own.
+ * that it evaluates a module again, and only those of Node.js tell evaluations apart: by URL or by `require.cache`.
  */
 
 import { findSourceMap, type SourceMap, type SourceMapping } from "node:module";
+import { isAbsolute } from "node:path";
+import { processMap } from "./process-state.ts";
 
 export interface Frame {
   /** The source file, the same for all evaluations. */
@@ -12,7 +14,7 @@ export interface Frame {
   /** The script's URL and the hash of its code. Evaluations of unchanged code may share it. */
   readonly version: string;
   readonly position: string;
-  /** Whether Node.js loaded it as an ES module, which it evaluates once per URL. */
+  /** Whether Node.js loaded it itself, so that each evaluation has its own version. */
   readonly isNative: boolean;
   /** Whether it is a module's own code, outside any function. */
   readonly isTopLevel: boolean;
@@ -73,7 +75,9 @@ function frameOf(site: NodeJS.CallSite): Frame {
   const line = site.getLineNumber() ?? 1;
   const column = site.getColumnNumber() ?? 1;
   // Next.js puts a module into several chunks, whose names change.
-  const map = /[/\\]chunks[/\\]/.test(script) ? findSourceMap(script) : undefined;
+  const isChunk = /[/\\]chunks[/\\]/.test(script);
+  const map = isChunk ? findSourceMap(script) : undefined;
+  const evaluation = isChunk || site.isEval() ? undefined : commonJsEvaluationOf(script);
   const source = mappingAt(map, line, column)?.originalSource;
   // Turbopack wraps a module in a function that has no source.
   const start = mappingAt(map, site.getEnclosingLineNumber() ?? 1, site.getEnclosingColumnNumber() ?? 1);
@@ -81,11 +85,24 @@ function frameOf(site: NodeJS.CallSite): Frame {
   return {
     // Webpack puts the layer, such as `(rsc)`, before the path.
     file: (source ?? script).replace(/\?.*$/, "").replace(/^webpack-internal:\/+\([^)]*\)/, ""),
-    version: `${script} ${site.getScriptHash()}`,
+    version: `${script} ${site.getScriptHash()} ${evaluation ?? 1}`,
     position: `${line}:${column}`,
-    isNative: !site.isEval() && script.startsWith("file:"),
+    isNative: evaluation !== undefined || (!site.isEval() && script.startsWith("file:")),
     isTopLevel: isWrapper || isTopLevel(site),
   };
+}
+
+/** Counts the modules that `require.cache` has held for this script. Undefined if none was seen there. */
+function commonJsEvaluationOf(script: string): number | undefined {
+  if (!isAbsolute(script)) return undefined;
+  const seen = processMap<{ readonly module: WeakRef<object>; readonly count: number }>("commonjs-evaluations");
+  // Bundlers rewrite a call of an imported `createRequire`.
+  const module = process.getBuiltinModule("node:module").createRequire(script).cache[script];
+  const last = seen.get(script);
+  if (module === undefined || module === last?.module.deref()) return last?.count;
+  const count = (last?.count ?? 0) + 1;
+  seen.set(script, { module: new WeakRef(module), count });
+  return count;
 }
 
 /** Undefined if the line has no mapping up to this column. Both count from 1. */
