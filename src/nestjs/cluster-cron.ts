@@ -1,7 +1,8 @@
 /**
  * @module
  * Lets one process run each tick of the jobs of @nestjs/schedule. Every process keeps its own timers, and claims a tick
- * before it runs the job. That package may be absent, so its providers are found by the names of their classes.
+ * before it runs the job. That package may be absent, and a bundler may rename its classes, so their methods identify
+ * its providers.
  */
 
 import { Logger } from "@nestjs/common";
@@ -33,6 +34,9 @@ const metadata = Reflect as unknown as {
   defineMetadata(key: unknown, value: unknown, target: object): void;
 };
 
+/** A second claim of a tick would always fail, so that the job would never run. */
+const owners = new WeakMap<object, ClusterCron>();
+
 export class ClusterCron {
   readonly #client: BalsaClient;
   readonly #except: readonly string[];
@@ -54,12 +58,18 @@ export class ClusterCron {
   /** Call it before the scheduler's `onModuleInit`, which looks for `@Cron` methods. */
   attach(modules: ModulesContainer): void {
     for (const module of modules.values()) {
-      const providers = new Map([...module.providers.values()].map(({ name, instance }) => [name, instance]));
-      if (module.name !== "ScheduleModule" || !providers.has("SchedulerRegistry")) continue;
-      const explorer = providers.get("ScheduleExplorer");
-      const registry = providers.get("SchedulerRegistry");
+      const providers = [...module.providers.values()];
+      const find = (method: string): unknown =>
+        providers.find(({ metatype }) => method in Object(metatype?.prototype))?.instance;
+      const explorer = find("lookupSchedulers");
+      const registry = find("getCronJobs");
+      if (explorer === undefined && !(module.name === "ScheduleModule" && registry !== undefined)) continue;
       requireMembers("ScheduleExplorer", explorer, ["lookupSchedulers"]);
       requireMembers("SchedulerRegistry", registry, ["addCronJob", "getCronJobs"]);
+      if (owners.get(module) === this) continue;
+      if (owners.has(module))
+        throw new StartError("BalsaModule is imported twice. Import it once, or pass cron: false to all but one");
+      owners.set(module, this);
       this.#nameMethods(explorer as ScheduleExplorer);
       this.#adoptJobs(registry as SchedulerRegistry);
     }
@@ -68,6 +78,7 @@ export class ClusterCron {
   warnOfUnknownExceptions(): void {
     for (const name of this.#unknown)
       warn(`BalsaModule: cron.except has ${formatValue(name)}, but no job has that name when the app starts`);
+    this.#unknown.clear();
   }
 
   /** Resolves when each claimed tick has started, or with `waitForCompletion` has ended. */

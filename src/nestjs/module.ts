@@ -4,10 +4,9 @@
  */
 
 import type { DynamicModule } from "@nestjs/common";
-import { ModuleRef, ModulesContainer } from "@nestjs/core";
+import { ModulesContainer } from "@nestjs/core";
 import { auto } from "../auto/auto.ts";
 import type { AutoInstance } from "../auto/options.ts";
-import { StartError } from "../base/errors/balsa-error.ts";
 import { BalsaClient } from "../client/balsa-client.ts";
 import { ClusterCron } from "./cluster-cron.ts";
 import {
@@ -46,16 +45,28 @@ export class BalsaModule {
   static forRootAsync(options: BalsaModuleAsyncOptions): DynamicModule {
     checkAsyncOptions(options);
     const { imports = [], inject = [], useFactory } = options;
-    return {
-      module: BalsaModule,
-      global: true,
+    const inner: DynamicModule = {
+      module: BalsaLifecycleModule,
       imports,
       providers: [
         { provide: optionsToken, inject, useFactory },
         {
           provide: Lifecycle,
-          inject: [optionsToken, ModulesContainer, ModuleRef],
+          inject: [optionsToken, ModulesContainer],
           useFactory: (...dependencies: ConstructorParameters<typeof Lifecycle>) => new Lifecycle(...dependencies),
+        },
+      ],
+      exports: [Lifecycle],
+    };
+    return {
+      module: BalsaModule,
+      global: true,
+      imports: [inner],
+      providers: [
+        {
+          provide: "BalsaHooks",
+          inject: [Lifecycle, BalsaClient],
+          useFactory: (lifecycle: Lifecycle, client: BalsaClient) => lifecycle.use(client),
         },
         // A test that overrides this provider starts no instance.
         { provide: BalsaClient, inject: [Lifecycle], useFactory: (lifecycle: Lifecycle) => lifecycle.connect() },
@@ -65,19 +76,28 @@ export class BalsaModule {
   }
 }
 
+class BalsaLifecycleModule {}
+
+/**
+ * Starts before the app's providers, and closes after them. NestJS orders the hooks by each module's distance, and
+ * reverses that order for the shutdown only since version 11. So two modules provide this object, one at each end of
+ * the order, and each hook runs twice.
+ */
 class Lifecycle {
   readonly #options: BalsaModuleOptions;
   readonly #modules: ModulesContainer;
-  readonly #moduleRef: ModuleRef;
+  #shutdownCount = 0;
   #instance: AutoInstance | undefined;
   #cron: ClusterCron | undefined;
 
-  constructor(options: BalsaModuleOptions, modules: ModulesContainer, moduleRef: ModuleRef) {
+  constructor(options: BalsaModuleOptions, modules: ModulesContainer) {
     checkModuleOptions(options);
-    makeOutermost(modules);
+    for (const module of modules.values()) {
+      if (module.metatype === BalsaModule) module.distance = Number.POSITIVE_INFINITY;
+      if (module.metatype === BalsaLifecycleModule) module.distance = Number.NEGATIVE_INFINITY;
+    }
     this.#options = options;
     this.#modules = modules;
-    this.#moduleRef = moduleRef;
   }
 
   async connect(): Promise<BalsaClient> {
@@ -87,36 +107,27 @@ class Lifecycle {
     return this.#instance.client;
   }
 
-  onModuleInit(): void {
+  use(client: BalsaClient): this {
     const { cron = true } = this.#options;
-    if (cron === false) return;
-    this.#cron = new ClusterCron(this.#moduleRef.get(BalsaClient), cron === true ? [] : cron.except);
-    this.#cron.attach(this.#modules);
+    if (cron !== false) this.#cron = new ClusterCron(client, cron === true ? [] : cron.except);
+    return this;
+  }
+
+  onModuleInit(): void {
+    this.#cron?.attach(this.#modules);
   }
 
   onApplicationBootstrap(): void {
     this.#cron?.warnOfUnknownExceptions();
   }
 
-  /** The scheduler has stopped its jobs by now. */
+  /** The scheduler has stopped its jobs by the second call. */
   async beforeApplicationShutdown(): Promise<void> {
     await this.#cron?.settle();
   }
 
   async onApplicationShutdown(): Promise<void> {
-    await this.#instance?.close();
-  }
-}
-
-/**
- * Makes this module the first to start and the last to shut down. NestJS orders the hooks by each module's distance.
- * All global modules have the same distance, so that the order of their imports would decide.
- */
-function makeOutermost(modules: ModulesContainer): void {
-  for (const module of modules.values()) {
-    if (module.metatype !== BalsaModule) continue;
-    if (!(module.distance >= Number.MAX_VALUE))
-      throw new StartError("BalsaModule needs NestJS 11 or later, which shuts down global modules last");
-    module.distance = Number.POSITIVE_INFINITY;
+    this.#shutdownCount += 1;
+    if (this.#shutdownCount > 1) await this.#instance?.close();
   }
 }

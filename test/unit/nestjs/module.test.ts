@@ -5,7 +5,7 @@
 
 import { setImmediate as nextIteration } from "node:timers/promises";
 import type { ModuleMetadata, Type } from "@nestjs/common";
-import { Cron, type CronOptions, ScheduleModule, SchedulerRegistry } from "@nestjs/schedule";
+import { Cron, type CronOptions, ScheduleExplorer, ScheduleModule, SchedulerRegistry } from "@nestjs/schedule";
 import { Test, type TestingModule } from "@nestjs/testing";
 import { type Clock, install } from "@sinonjs/fake-timers";
 import { expect } from "chai";
@@ -219,6 +219,25 @@ describe("BalsaModule", () => {
     }
     await pass(1);
     expect(runs).to.deep.equal([1, 2, 3]);
+  });
+
+  it("finds a scheduler whose classes a bundler has renamed", async () => {
+    const names = new Map([ScheduleModule, ScheduleExplorer, SchedulerRegistry].map((type) => [type, type.name]));
+    for (const type of names.keys()) Object.defineProperty(type, "name", { value: "a" });
+    try {
+      for (const _ of [1, 2]) await instance([jobs()]);
+    } finally {
+      for (const [type, value] of names) Object.defineProperty(type, "name", { value });
+    }
+    await pass(2);
+    expect(runs).to.deep.equal([1, 2]);
+  });
+
+  it("fails at the start if two imports would claim each tick", async () => {
+    const twice = [1, 2].map(() => BalsaModule.forRoot({ client: cluster.client }));
+    const failure = await failureOf(boot({ imports: [...twice, ScheduleModule.forRoot()], providers: [jobs()] }));
+    apps = [];
+    expect(String(failure)).to.include("imported twice");
   });
 
   it("warns of a name in cron.except that no job has", async () => {
