@@ -14,6 +14,8 @@ export interface Occasion {
   readonly subject?: string;
   /** Whether the failure has left a dead item. */
   readonly isDead?: boolean;
+  /** Whether the call ran in another process, so that there is no stack. */
+  readonly isRemote?: boolean;
 }
 
 interface Entry {
@@ -48,8 +50,8 @@ export class FailureLog {
     }
     const text = prefix + messageOf(cause);
     const subject = occasion?.subject;
-    const stack = occasion && describeStack(cause);
-    const detail = subject === undefined ? stack : `${subject}\n${stack}`;
+    const stack = occasion === undefined || occasion.isRemote ? undefined : describeStack(cause);
+    const detail = [subject, stack].filter((line) => line !== undefined).join("\n") || undefined;
     // The frames below the first vary with the path through the event loop.
     const error = text + (stack?.match(/^\s+at .*/m)?.[0] ?? "");
     if (this.#isNews(error, subject)) {

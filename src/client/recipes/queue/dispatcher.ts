@@ -14,7 +14,7 @@ import { isUnsupported } from "./count-keys.ts";
 import { IdleWatch } from "./idle-watch.ts";
 import { isSuspect } from "./layout.ts";
 import type { WorkSettings } from "./options.ts";
-import { listRunning, recover } from "./orphans.ts";
+import { listRunning, recover, silenceError } from "./orphans.ts";
 import type { Session } from "./session.ts";
 import { type FreeSlot, slotsMax, type Taken, type TakeRequest, type TakeResponse, takeByCommand } from "./take.ts";
 import { takeByTransaction } from "./take-by-transaction.ts";
@@ -174,7 +174,11 @@ export class Dispatcher {
       this.#recoveryDue = clock.monotonic() + recoveryPeriodMs;
       try {
         const { orphans } = await context.runtime.limit(() => listRunning(context, task.signal), task.signal);
-        await recover(context, orphans, task.signal);
+        for (const { id, attempt } of await recover(context, orphans, task.signal))
+          task.warnByDefault(silenceError, {
+            subject: `item ${JSON.stringify(id)}, attempt ${attempt}, now dead`,
+            isDead: true,
+          });
         this.#changed = await applyChanges(context, task.signal);
         this.#changeTimer?.cancel();
         if (this.#changed.size > 0 && !task.signal.aborted && !lost.aborted)

@@ -5,6 +5,7 @@
 
 import type { Clock } from "../../../base/async/clock.ts";
 import type { Item } from "../../api/item.ts";
+import type { OperationResult } from "../../api/transaction.ts";
 import type { KeyClient } from "../../key-client.ts";
 import { textOf } from "../../support/bytes.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
@@ -86,14 +87,19 @@ export function countsOf(
   return { waiting: keys.waiting + orphans.length - deadOrphans, running: held, dead: keys.dead + deadOrphans };
 }
 
-/** Records the failed attempts. Any number of processes may try: each attempt counts once. */
+/**
+ * Records the failed attempts. Any number of processes may try: each attempt counts once, and only the process that
+ * has recorded the last attempt of an item gets that attempt back.
+ */
 export async function recover(
   { runtime, clock, layout }: QueueContext,
   orphans: readonly Orphan[],
   signal?: AbortSignal,
-): Promise<void> {
+): Promise<Running[]> {
+  const dead: Running[] = [];
   for (let at = 0; at < orphans.length; at += recoveriesMax) {
-    const recoveries = orphans.slice(at, at + recoveriesMax).map(({ key, modRevision, running }) => ({
+    const batch = orphans.slice(at, at + recoveriesMax);
+    const recoveries = batch.map(({ key, modRevision, running }) => ({
       txn: {
         if: [writtenAt(key, modRevision), isAbsent(layout.workerOf(key))],
         then: [
@@ -106,8 +112,17 @@ export async function recover(
         ],
       },
     }));
-    await runtime.txn({ then: recoveries }, { signal });
+    const { results } = await runtime.txn({ then: recoveries }, { signal });
+    for (const [index, { running }] of batch.entries())
+      if (isLastAttempt(running) && hasRecordedFailure(results?.[index])) dead.push(running);
   }
+  return dead;
+}
+
+/** False if another process was first, or if a change has replaced the item. */
+function hasRecordedFailure(recovery: OperationResult | undefined): boolean {
+  const change = recovery !== undefined && "txn" in recovery ? recovery.txn.results[1] : undefined;
+  return change !== undefined && "txn" in change && !change.txn.succeeded;
 }
 
 /** The queue of a worker's key; undefined for any other key. */

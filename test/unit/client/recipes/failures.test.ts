@@ -39,6 +39,19 @@ describe("failures without onError", () => {
     expect(await stage.dead()).to.deep.equal([{ id: "a", value: 1, error: "no name" }]);
   });
 
+  it("print once that an item has died with its worker", async () => {
+    const silent = stage.cluster.connect();
+    await stage.queue.add(1, { id: "a" });
+    stage.hold({ attempts: 1 }, silent);
+    await stage.settle();
+    stage.cluster.disconnect(silent);
+    const printed = await printedDuring(async () => {
+      for (const client of [stage.cluster.client, stage.cluster.connect()]) client.queue("q").work(renderMail);
+      await stage.cluster.advance("2m");
+    });
+    expect(printed.map(lineOf(1))).to.deep.equal(['item "a", attempt 1, now dead']);
+  });
+
   it("are counted in a flood, which hides no new error, and the count comes by itself", async () => {
     await stage.queue.addMany(Array.from({ length: 51 }, (_, value) => ({ value })));
     const run = (value: unknown) => (value === 50 ? Promise.reject(new Error("other")) : renderMail());
