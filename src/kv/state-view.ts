@@ -67,6 +67,11 @@ export interface ReadView {
   getAt(key: Uint8Array, revision: number, isWanted: () => boolean): Promise<KeyRecord | undefined>;
   /** Lists keys. The caller must close the cursor before the view. */
   range(query: RangeQuery): RangeCursor;
+  /**
+   * The number of keys in the range at `revision`, from `historyFrom` on. Awaits `pause` between its steps, which may
+   * throw to end the count.
+   */
+  count(range: KeyRange, revision: number, pause: () => Promise<void>): Promise<number>;
   changes(query: ChangesQuery): Promise<ChangesRead>;
   /** Runs a read-only transaction (`isReadOnly`). The result is `txn` or `tooLarge`. */
   transact(transaction: Transaction): Promise<Result>;

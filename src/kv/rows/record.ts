@@ -102,13 +102,18 @@ export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32
 
 /** Verifies the row's checksum and decodes it. The value is a view of the row. Throws `RecordFormatError`. */
 export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): CurrentRecord {
+  verifyRecord(key, row, crc32);
+  return recordOfRow(row);
+}
+
+/** Throws `RecordFormatError` unless the row's checksum, format and kind are valid. */
+export function verifyRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): void {
   if (row.length < headerBytes) throw new RecordFormatError(`a record of ${row.length} bytes`);
   if (hashOfRow(row) !== crc32(row.subarray(4), crc32(key)))
     throw new RecordFormatError("the checksum of a record is wrong");
   if (row[4] !== formatVersions.plain && row[4] !== formatVersions.expiring)
     throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
   if (row[5] !== kinds.value && !isDeletedRow(row)) throw new RecordFormatError(`a record of kind ${row[5] ?? 0}`);
-  return recordOfRow(row);
 }
 
 /** The row must be verified or encoded by this process. The value is a view of it. */

@@ -111,17 +111,8 @@ async function growthSince(source: SteppedView, anchor: Anchor, revision: number
   return undefined;
 }
 
-async function scanCount(source: SteppedView, range: KeyRange, revision: number): Promise<number> {
-  const cursor = source.view.range({ range, revision, order: "asc", values: false });
-  try {
-    for (let count = 0; ; await source.pause()) {
-      const { items, done } = await cursor.next(countStep);
-      count += items.length;
-      if (done) return count;
-    }
-  } finally {
-    await cursor.close();
-  }
+function scanCount(source: SteppedView, range: KeyRange, revision: number): Promise<number> {
+  return source.view.count(range, revision, () => source.pause());
 }
 
 /** The part of `outer` that is not in `inner`, which shares a bound with it. Undefined if they are the same. */

@@ -47,6 +47,7 @@ import { type Row, type RowView, ScanRequiredError } from "../state-storage.ts";
 import { verified, verifiedSync } from "../verify/verified.ts";
 import { readChanges } from "./changes-reader.ts";
 import { HistoryReader } from "./history-reader.ts";
+import { countKeys } from "./key-count.ts";
 import { PastSearch } from "./past-search.ts";
 import { readRow } from "./point-reads.ts";
 import { RangeReader } from "./range-reader.ts";
@@ -114,6 +115,17 @@ export class RowReadView implements ReadView {
   range(query: RangeQuery): RangeCursor {
     assert(this.#hasHistoryFor(query.revision), "the history reaches the requested revision");
     return new RangeReader(query, this.#rows, this.#history);
+  }
+
+  async count(range: KeyRange, revision: number, pause: () => Promise<void>): Promise<number> {
+    assert(this.#hasHistoryFor(revision), "the history reaches the requested revision");
+    if (isEmptyRange(range)) return 0;
+    const cursor = this.#rows.scan(currentScan(range, "asc"));
+    try {
+      return await verified(() => countKeys(cursor, { history: this.#history, revision, pause }));
+    } finally {
+      await cursor.close();
+    }
   }
 
   async changes(query: ChangesQuery): Promise<ChangesRead> {

@@ -56,6 +56,7 @@ for (const [name, open] of [
             expect(await listed(view, { range: requested, order: "desc", revision, values })).to.deep.equal(
               [...(items as unknown[])].reverse(),
             );
+            expect(await view.count(requested, revision, () => Promise.resolve())).to.equal(found.length);
             for (const key of ["a", "ab", "b", "c"]) {
               const record = (await view.getAt(bytes(key), revision, wanted)) ?? null;
               expect(recordOf(record)).to.deep.equal(state.get(key) ?? null);

@@ -1,0 +1,58 @@
+/**
+ * @module
+ * Counts keys as of a revision. Each row is verified, but decoded only if its key has changed since that revision.
+ */
+
+import { crc32 } from "node:zlib";
+import { keyOfCurrent } from "../../../kv/rows/keys.ts";
+import { isDeletedRow, modRevisionOfRow, recordOfRow, verifyRecord } from "../../../kv/rows/record.ts";
+import type { Row, RowCursor } from "../state-storage.ts";
+import type { HistoryReader } from "./history-reader.ts";
+import { PastSearch } from "./past-search.ts";
+
+const rowsPerStep = 512;
+/** The most history search steps between two pauses. */
+const searchStepsMax = 64;
+
+export interface CountOptions {
+  readonly history: HistoryReader;
+  readonly revision: number;
+  readonly pause: () => Promise<void>;
+}
+
+/** `cursor` returns current rows. Throws `RecordFormatError`. */
+export async function countKeys(cursor: RowCursor, options: CountOptions): Promise<number> {
+  let count = 0;
+  for (let isFirst = true; ; isFirst = false) {
+    const rows = await cursor.next(rowsPerStep);
+    if (rows.length === 0) return count;
+    const changed: Row[] = [];
+    for (const row of rows) {
+      verifyRecord(keyOfCurrent(row.key), row.value, crc32);
+      if (modRevisionOfRow(row.value) > options.revision) changed.push(row);
+      else if (!isDeletedRow(row.value)) count++;
+    }
+    count += await countChanged(changed, options);
+    // A small range needs no pause.
+    if (!isFirst || rows.length === rowsPerStep) await options.pause();
+  }
+}
+
+/** How many keys of these verified rows existed at the revision. */
+async function countChanged(rows: readonly Row[], { history, revision, pause }: CountOptions): Promise<number> {
+  let count = 0;
+  let steps = 0;
+  for (const { key, value } of rows) {
+    const search = new PastSearch(history, keyOfCurrent(key), recordOfRow(value), revision);
+    try {
+      while (!search.found) {
+        if (++steps % searchStepsMax === 0) await pause();
+        await search.step();
+      }
+    } finally {
+      await search.close();
+    }
+    if (search.record?.kind === "value") count++;
+  }
+  return count;
+}
