@@ -97,8 +97,10 @@ function* rowsExcept(rows: Iterable<Row>, names: ReadonlySet<string>): Generator
 class RangeDraftBuilder {
   readonly #execution: Execution;
   readonly #changes = new Set<DraftedChange>();
-  /** The names of the keys that were put or deleted. */
-  readonly #changed = new Set<string>();
+  /** The names of the keys that were put. */
+  readonly #putNames = new Set<string>();
+  /** The ranges in which keys were deleted. Naming each key would slow a large deletion. */
+  readonly #deletedRanges: KeyRange[] = [];
   /** The puts whose keys were not deleted since. */
   readonly #puts = new Set<DraftedPut>();
   /** The names of the keys that were put after their deletion. */
@@ -117,7 +119,7 @@ class RangeDraftBuilder {
   }
 
   get changedKeys(): number {
-    return this.#changed.size;
+    return this.#deleted.keys + this.#putNames.size - this.#recreated.size;
   }
 
   changes(): DraftedChange[] {
@@ -177,10 +179,11 @@ class RangeDraftBuilder {
   #put({ key, value, leaseId, previous }: RangePut): KeyItem | null {
     const { batch, revision, limits } = this.#execution;
     const name = keyName(key);
-    const isRecreated = this.#changed.has(name);
+    const before = batch.present(key);
+    const isRecreated = before !== undefined && this.#deletedRanges.some((range) => isInRange(key, range));
     if (isRecreated) this.#recreated.add(name);
     this.#lacksKey ||= isRecreated && (value === null || leaseId === null);
-    const old = isRecreated ? undefined : batch.present(key);
+    const old = isRecreated ? undefined : before;
     const record: KeyRecord = {
       value: value ?? old?.value ?? new Uint8Array(0),
       createRevision: old?.createRevision ?? revision,
@@ -190,7 +193,7 @@ class RangeDraftBuilder {
       expiresAt: leaseId === null ? old?.expiresAt : undefined,
     };
     const change: DraftedPut = { kind: "put", key, record, ttlMs: 0, isRecreated };
-    this.#changed.add(name);
+    this.#putNames.add(name);
     this.#puts.add(change);
     this.#changes.add(change);
     // A short request could otherwise write thousands of large values again, in one batch.
@@ -223,12 +226,14 @@ class RangeDraftBuilder {
       deleted.keys++;
       deleted.bytes += key.length + record.value.length;
       if (deleted.keys > deletedKeysMax || deleted.bytes > deletedBytesMax) this.#exceeded ??= "deletion";
-      this.#changed.add(keyName(key));
       rows.add(key, record.row);
       if (previous) items.push(this.#returned(itemOf(key, record, true)));
       return true;
     });
-    if (rows.length > 0) this.#changes.add({ kind: "delete", rows });
+    if (rows.length > 0) {
+      this.#changes.add({ kind: "delete", rows });
+      this.#deletedRanges.push(range);
+    }
     const puts = yield* this.#putsIn(range);
     for (const put of puts) {
       this.#puts.delete(put);
@@ -249,8 +254,10 @@ class RangeDraftBuilder {
   *#scan(range: KeyRange, visit: (found: Keyed<ValueRecord>) => boolean): Steps<void> {
     if (this.#exceeded !== null || isEmptyRange(range)) return;
     const { batch, itemsPerStep } = this.#execution;
+    const deleted = this.#deletedRanges.filter((each) => isInRange(each.from, range) || isInRange(range.from, each));
     const visitUnchanged = (found: Keyed<ValueRecord>): boolean => {
-      const isChanged = this.#changed.size > 0 && this.#changed.has(keyName(found.key));
+      const isPut = this.#putNames.size > 0 && this.#putNames.has(keyName(found.key));
+      const isChanged = isPut || deleted.some((each) => isInRange(found.key, each));
       return this.#countScanned(found) && (isChanged || visit(found));
     };
     if (isSingleKey(range)) {

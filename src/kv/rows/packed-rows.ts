@@ -42,11 +42,13 @@ export class PackedRows implements Iterable<Row> {
   /** Keys and values are views of the buffers. */
   *[Symbol.iterator](): Generator<Row> {
     for (const { bytes, used } of this.#blocks) {
+      // The constructor takes about half the time of `subarray`.
+      const { buffer } = bytes;
       for (let at = 0; at < used; ) {
-        const valueAt = at + headerBytes + uint32At(bytes, at);
-        const end = valueAt + uint32At(bytes, at + 4);
-        yield { key: bytes.subarray(at + headerBytes, valueAt), value: bytes.subarray(valueAt, end) };
-        at = end;
+        const key = new Uint8Array(buffer, at + headerBytes, uint32At(bytes, at));
+        const value = new Uint8Array(buffer, at + headerBytes + key.length, uint32At(bytes, at + 4));
+        yield { key, value };
+        at += headerBytes + key.length + value.length;
       }
     }
   }
