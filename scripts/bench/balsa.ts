@@ -59,7 +59,15 @@ async function rolesOf(stage: Stage, started: Started): Promise<Roles> {
   });
   if (roles === undefined) throw new Error(`Balsa has no leader with two voters after ${timeoutMs / 1_000} s`);
   return {
-    nodes: nodes.map(({ id, process, data }) => ({ id, pid: process.pid, snapshotDirectory: join(data, "snapshots") })),
+    nodes: nodes.map(({ id, url, process, data }) => ({
+      id,
+      pid: process.pid,
+      snapshotDirectory: join(data, "snapshots"),
+      async hasDroppedHistory() {
+        const status = await observer.status(new URL(`${started.scheme}://${new URL(url).host}`));
+        return (status as { readonly compactedRevision: number }).compactedRevision > 1;
+      },
+    })),
     hasSameLeader: async () => (await observer.members.list()).find(({ leader }) => leader)?.id === roles.leader.id,
     leaderId: roles.leader.id,
     followerId: roles.follower.id,

@@ -61,7 +61,7 @@ export function renderComparison(compared: readonly ComparedSlices[], atLeast: n
   return { text, holds: tooLow.length === 0 && failed === 0 };
 }
 
-function decisionOf(tooLow: readonly string[], atLeast: number): string {
+export function decisionOf(tooLow: readonly string[], atLeast: number): string {
   return tooLow.length === 0
     ? `each is at least ${atLeast} times as fast`
     : `less than ${atLeast} times as fast: ${tooLow.join("; ")}`;

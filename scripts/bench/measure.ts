@@ -3,13 +3,13 @@
  * Runs a workload on several stores in alternating slices, so that changes in the machine's speed affect all of them.
  */
 
-import { sleep } from "../../src/base/async/timer.ts";
 import { messageOf } from "../../src/base/errors/caught.ts";
 import { processorMsOf, settle } from "./settle.ts";
 import type { Load, Workload } from "./workloads.ts";
 
-/** A slice fails if an operation is still in flight this long after its end. */
-const overtimeMsMax = 60_000;
+/** A slice fails if no operation completes for this long. */
+const stallMsMax = 60_000;
+const warmUpPerCaller = 20;
 
 export interface Slice {
   /** Until the last operation has completed. */
@@ -27,6 +27,9 @@ export interface Timing {
   /** Of one slice. */
   readonly seconds: number;
 }
+
+/** A slice lasts for a time, or for a number of operations. */
+export type Length = { readonly seconds: number } | { readonly operations: number };
 
 /** What a workload runs on: a store, or an app with its store. */
 export interface Subject<Target> {
@@ -47,24 +50,35 @@ export async function startRun<Target>(store: Subject<Target>, workload: Workloa
   return { store, workload, load: await workload.start(store.client) };
 }
 
-/** Returns the slices of each store, in the order of `stores`. A warm-up comes first. */
+/** Returns the slices of each store, in the order of `stores`. A warm-up of `warmUp` operations comes first. */
 export async function measureWorkload<Target>(
   stores: readonly Subject<Target>[],
   workload: Workload<Target>,
   { rounds, seconds }: Timing,
-  warmUpSlices = 0.5,
+  warmUp: number = workload.warmUp ?? warmUpPerCaller * workload.callers,
 ): Promise<readonly (readonly Slice[])[]> {
-  const runs: { readonly run: Run; readonly slices: Slice[] }[] = [];
+  const runs: Run[] = [];
   for (const store of stores) {
     const run = await startRun(store, workload);
-    await measureSlice(run, seconds * warmUpSlices);
-    runs.push({ run, slices: [] });
+    await measureSlice(run, { operations: warmUp });
+    runs.push(run);
   }
+  const slices = await measureRounds(runs, rounds, { seconds });
+  for (const { load } of runs) await load.stop?.();
+  return slices;
+}
+
+/** Returns the slices of each run. */
+export async function measureRounds(
+  runs: readonly Run[],
+  rounds: number,
+  length: Length,
+): Promise<readonly (readonly Slice[])[]> {
+  const all = runs.map((run) => ({ run, slices: [] as Slice[] }));
   for (let round = 0; round < rounds; round++) {
-    for (const { run, slices } of orderOf(runs, round)) slices.push(await measureSlice(run, seconds));
+    for (const { run, slices } of orderOf(all, round)) slices.push(await measureSlice(run, length));
   }
-  for (const { run } of runs) await run.load.stop?.();
-  return runs.map(({ slices }) => slices);
+  return all.map(({ slices }) => slices);
 }
 
 /** Reverses every other round, so that no store always runs right after the same one. */
@@ -73,30 +87,37 @@ export function orderOf<T>(items: readonly T[], round: number): readonly T[] {
 }
 
 /** Throws if an operation fails or hangs: figures with failures mean nothing. */
-export async function measureSlice({ store, workload, load }: Run, seconds: number): Promise<Slice> {
+export async function measureSlice({ store, workload, load }: Run, length: Length): Promise<Slice> {
   const pids = store.nodes.map(({ pid }) => pid);
   const [nodesBefore, clientBefore, startedAt] = [processorMsOf(pids), process.cpuUsage(), performance.now()];
   const latenciesMs: number[] = [];
+  let started = 0;
+  const isOver = (now: number): boolean =>
+    "seconds" in length ? now >= startedAt + length.seconds * 1_000 : started >= length.operations;
   const call = async (): Promise<void> => {
     let now = performance.now();
     do {
       const before = now;
+      started++;
       await load.step();
       now = performance.now();
       latenciesMs.push(now - before);
-    } while (now < startedAt + seconds * 1_000);
+    } while (!isOver(now));
   };
-  const done = new AbortController();
-  const hang = async (): Promise<never> => {
-    await sleep(seconds * 1_000 + overtimeMsMax, done.signal);
-    throw new Error(`an operation has not completed after ${overtimeMsMax / 1_000} s`);
-  };
+  let watchdog: NodeJS.Timeout | undefined;
+  const stalled = new Promise<never>((_, reject) => {
+    let completed = 0;
+    watchdog = setInterval(() => {
+      if (latenciesMs.length === completed) reject(new Error(`no operation has completed for ${stallMsMax / 1_000} s`));
+      completed = latenciesMs.length;
+    }, stallMsMax);
+  });
   try {
-    await Promise.race([Promise.all(Array.from({ length: workload.callers }, call)), hang()]);
+    await Promise.race([Promise.all(Array.from({ length: workload.callers }, call)), stalled]);
   } catch (cause) {
     throw new Error(`${workload.name} failed on ${store.name}: ${messageOf(cause)}`, { cause });
   } finally {
-    done.abort();
+    clearInterval(watchdog);
   }
   const [elapsedMs, { user, system }] = [performance.now() - startedAt, process.cpuUsage(clientBefore)];
   await load.endSlice?.();

@@ -5,11 +5,11 @@
 
 import { parseArgs } from "node:util";
 import { type App, appWorkloads } from "./redis/workloads.ts";
-import { type Workload, workloads } from "./workloads.ts";
+import { largeBytes, type Workload, workloads } from "./workloads.ts";
 
-export type Part = "open" | "tls" | "etcd3" | "listing" | "sustained" | "redis" | "socket.io";
+export type Part = "open" | "tls" | "etcd3" | "listing" | "sustained" | "sustained-128k" | "redis" | "socket.io";
 
-const parts: readonly Part[] = ["open", "tls", "etcd3", "listing", "sustained", "redis", "socket.io"];
+const parts: readonly Part[] = ["open", "tls", "etcd3", "listing", "sustained", "sustained-128k", "redis", "socket.io"];
 const workloadNames = workloads.map(({ name }) => name);
 const appWorkloadNames = appWorkloads.map(({ name }) => name);
 
@@ -24,11 +24,15 @@ export const usage: string = `npm run bench                        Balsa beside 
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone
     --pairs N                slices of each build, for each scenario (default 24)
+    --value-bytes N          only puts of this size, through the client
+    --sustained              such puts (default 131072 bytes) while nodes take snapshots and drop history
+    --sustained-seconds X    as above
     --at-least X             exit 1 when the median of a ratio of rates is below X
 `;
 
 const countMax = 1_000;
 const keysMax = 10_000_000;
+const valueBytesMax = 1_048_576;
 const secondsMax = 86_400;
 
 export interface StoresOptions {
@@ -47,28 +51,46 @@ export interface AgainstOptions {
   readonly against: string;
   readonly all: boolean;
   readonly pairs: number;
+  /** Undefined for the scenarios over plain HTTP. */
+  readonly valueBytes: number | undefined;
+  /** The longest sustained load; undefined for short slices. */
+  readonly sustainedSeconds: number | undefined;
   /** The lowest acceptable throughput ratio; undefined accepts any. */
   readonly atLeast: number | undefined;
 }
 
 const text = { type: "string" } as const;
-const ofStores = { parts: text, workloads: text, rounds: text, seconds: text, keys: text, "sustained-seconds": text };
-const ofAgainst = { against: text, all: { type: "boolean" }, pairs: text, "at-least": text } as const;
+const ofStores = { parts: text, workloads: text, rounds: text, seconds: text, keys: text };
+const ofAgainst = {
+  against: text,
+  all: { type: "boolean" },
+  pairs: text,
+  "at-least": text,
+  "value-bytes": text,
+  sustained: { type: "boolean" },
+} as const;
 
 /** Throws an Error that says what is wrong. */
 export function parseOptions(args: readonly string[]): StoresOptions | AgainstOptions {
-  const { values } = parseArgs({ args: [...args], options: { ...ofStores, ...ofAgainst } });
+  const { values } = parseArgs({ args: [...args], options: { ...ofStores, ...ofAgainst, "sustained-seconds": text } });
   const { against, all = false, pairs = "24", "at-least": atLeast } = values;
   const misplaced = Object.keys(values).find((name) => name in (against === undefined ? ofAgainst : ofStores));
   if (misplaced !== undefined) {
     throw new Error(`--${misplaced} ${against === undefined ? "belongs" : "does not belong"} to --against`);
   }
   if (against === "") throw new Error("--against wants a revision or a directory");
+  const sustainedSeconds = secondsIn("sustained-seconds", values["sustained-seconds"] ?? "600");
   if (against !== undefined) {
+    const { sustained = false, "value-bytes": bytes = sustained ? String(largeBytes) : undefined } = values;
+    if (all && bytes !== undefined) throw new Error("--all does not go with --value-bytes or --sustained");
+    if (sustained && "pairs" in values) throw new Error("--pairs does not go with --sustained");
+    if (!sustained && "sustained-seconds" in values) throw new Error("--sustained-seconds needs --sustained");
     return {
       against,
       all,
       pairs: countIn("pairs", pairs),
+      valueBytes: bytes === undefined ? undefined : countIn("value-bytes", bytes, valueBytesMax),
+      sustainedSeconds: sustained ? sustainedSeconds : undefined,
       atLeast: atLeast === undefined ? undefined : ratioIn(atLeast),
     };
   }
@@ -80,7 +102,7 @@ export function parseOptions(args: readonly string[]): StoresOptions | AgainstOp
     rounds: countIn("rounds", values.rounds ?? "3"),
     seconds: secondsIn("seconds", values.seconds ?? "1"),
     keys: countIn("keys", values.keys ?? "100000", keysMax),
-    sustainedSeconds: secondsIn("sustained-seconds", values["sustained-seconds"] ?? "600"),
+    sustainedSeconds,
   };
 }
 

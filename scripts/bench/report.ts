@@ -15,58 +15,52 @@ export interface Measured {
   readonly slices: readonly (readonly Slice[])[];
 }
 
-/** One table for each store but the last, which is the baseline of the others. A single store has no ratios. */
-export function renderWorkloads(names: readonly string[], measured: readonly Measured[]): string {
-  const baseline = names.length - 1;
-  if (baseline === 0) return workloadTable(names, measured);
-  const tables = names.slice(0, baseline).map((name, at) => {
-    const pairs = measured.map(({ workload, slices }) => ({
-      workload,
-      slices: [slices[at] ?? [], slices[baseline] ?? []],
-    }));
-    return workloadTable([name, names[baseline] ?? ""], pairs);
-  });
-  return tables.join("\n");
+interface Column {
+  readonly title: string;
+  readonly cell: (row: Measured) => string;
 }
 
-/** For one store, or for a store and its baseline. */
-function workloadTable(names: readonly string[], measured: readonly Measured[]): string {
-  const [stores, baseline] = [names.join(", "), names[1]];
-  const head = [
-    ...["workload", "callers", `per second: ${stores}`],
-    ...(baseline === undefined ? [] : [`× ${baseline}`]),
-    ...["p99 in ms", "node CPU in µs", "client CPU in µs"],
+/** A table of rates and a table of costs, with one column per store. The last store is the baseline of the ratios. */
+export function renderWorkloads(names: readonly string[], measured: readonly Measured[]): string {
+  const perStore = (title: string, format: (slices: readonly Slice[]) => string): readonly Column[] =>
+    names.map((name, at) => ({ title: `${name} ${title}`, cell: ({ slices }) => format(slices[at] ?? []) }));
+  const ratios = names.slice(0, -1).map(
+    (name, at): Column => ({
+      title: `${names.length > 2 ? `${name} ` : ""}× ${names.at(-1)}`,
+      cell: ({ slices }) => ratioOf(slices[at] ?? [], slices.at(-1) ?? []),
+    }),
+  );
+  const table = (columns: readonly Column[]): string =>
+    markdown([
+      ["workload", "callers", ...columns.map(({ title }) => title)],
+      ...measured.map((row) => [
+        row.workload.title,
+        String(row.workload.callers),
+        ...columns.map(({ cell }) => cell(row)),
+      ]),
+    ]);
+  const rates = perStore("per s", (slices) => count(median(slices.map((slice) => rateOf([slice])))));
+  const costs = [
+    ...perStore("p99", p99Of),
+    ...perStore("CPU", (slices) => microsecondsOf(slices, "nodesMs")),
+    ...perStore("client CPU", (slices) => microsecondsOf(slices, "clientMs")),
   ];
-  const rows = measured.map(({ workload, slices }) => {
-    const cell = (format: (slices: readonly Slice[]) => string): string => slices.map(format).join(", ");
-    const [ours = [], theirs] = slices;
-    return [
-      workload.title,
-      String(workload.callers),
-      cell((each) => count(median(each.map((slice) => rateOf([slice]))))),
-      ...(theirs === undefined ? [] : [ratioOf(ours, theirs)]),
-      cell(p99Of),
-      cell((each) => microsecondsOf(each, "nodesMs")),
-      cell((each) => microsecondsOf(each, "clientMs")),
-    ];
-  });
-  return markdown([head, ...rows]);
+  return `${table([...rates, ...ratios])}\n${table(costs)}\np99 is in ms, and CPU time in µs per operation.\n`;
 }
 
 /** One row per number of keys. A listing takes linear time if the time per key stays the same. */
 export function renderListings(names: readonly string[], listings: readonly Listing[]): string {
   const rows = listings.map(({ keys, durationsMs }) => {
     const medians = durationsMs.map((each) => median(each));
-    return [
-      count(keys),
-      medians.map(count).join(", "),
-      medians.map((ms) => ((ms * 1_000) / keys).toFixed(1)).join(", "),
-    ];
+    return [count(keys), ...medians.map(count), ...medians.map((ms) => ((ms * 1_000) / keys).toFixed(1))];
   });
-  return markdown([["keys", `ms: ${names.join(", ")}`, "µs per key"], ...rows]);
+  return markdown([
+    ["keys", ...names.map((name) => `${name} ms`), ...names.map((name) => `${name} µs per key`)],
+    ...rows,
+  ]);
 }
 
-/** A table with one column per store, and a sentence on whether every node took a snapshot. */
+/** A table with one column per store, and a warning if a node took too few snapshots. */
 export function renderSustained(results: readonly Sustained[]): { readonly text: string; readonly holds: boolean } {
   const row = (title: string, format: (result: Sustained) => string): string[] => [title, ...results.map(format)];
   const nodeRow = (title: string, read: (node: NodeUsage, puts: number) => number): string[] =>
@@ -75,6 +69,9 @@ export function renderSustained(results: readonly Sustained[]): { readonly text:
     row("sustained puts", ({ name }) => name),
     row("puts", ({ slices }) => count(operationsOf(slices))),
     row("puts per second", ({ slices }) => count(rateOf(slices))),
+    row(`× ${results.at(-1)?.name}`, ({ slices }) =>
+      (rateOf(slices) / rateOf(results.at(-1)?.slices ?? [])).toFixed(2),
+    ),
     row("p99 in ms", ({ slices }) => p99Of(slices)),
     row("node CPU in µs", ({ slices }) => microsecondsOf(slices, "nodesMs")),
     nodeRow("snapshots per node", (node) => node.snapshots),
@@ -82,21 +79,16 @@ export function renderSustained(results: readonly Sustained[]): { readonly text:
     nodeRow("resident memory per node at the end, MiB", (node) => node.residentMiB),
     nodeRow("of which anonymous, MiB", (node) => node.anonymousMiB),
   ]);
-  const lacking = results.flatMap(({ name, nodes }) =>
-    nodes.filter(({ snapshots }) => snapshots === 0).map(({ id }) => `${name} ${id}`),
-  );
-  const conclusion =
-    lacking.length === 0
-      ? "Every node took a snapshot."
-      : `No snapshot on ${lacking.join(", ")}: the figures lack its cost. Raise --sustained-seconds.`;
-  return { text: `${table}\n${conclusion}\n`, holds: lacking.length === 0 };
+  const lacking = results.flatMap((result) => result.lacking.map((id) => `${result.name} ${id}`));
+  const warning = `\nToo few snapshots on ${lacking.join(", ")}: the figures lack their cost. Raise --sustained-seconds.\n`;
+  return lacking.length === 0 ? { text: table, holds: true } : { text: `${table}${warning}`, holds: false };
 }
 
 function operationsOf(slices: readonly Slice[]): number {
   return slices.reduce((sum, slice) => sum + slice.latenciesMs.length, 0);
 }
 
-function rateOf(slices: readonly Slice[]): number {
+export function rateOf(slices: readonly Slice[]): number {
   return operationsOf(slices) / slices.reduce((sum, slice) => sum + slice.seconds, 0);
 }
 

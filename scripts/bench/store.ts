@@ -8,6 +8,8 @@ export interface StoreNode {
   readonly pid: number;
   /** Has a `.snap` file for each complete snapshot. */
   readonly snapshotDirectory: string;
+  /** Absent if the store keeps all history, as etcd does by default. */
+  readonly hasDroppedHistory?: () => Promise<boolean>;
 }
 
 export interface Cluster {

@@ -11,24 +11,24 @@ import { startBalsa, startBalsaForEtcd3 } from "./balsa.ts";
 import type { Comparison } from "./comparison.ts";
 import { startEtcd } from "./etcd.ts";
 import { measureListings } from "./listing.ts";
-import { measureSlice, measureWorkload, startRun } from "./measure.ts";
+import { measureRounds, measureSlice, measureWorkload, type Run, startRun } from "./measure.ts";
 import type { Part, StoresOptions } from "./options.ts";
 import { benchRedis, benchSocketIo } from "./redis/part.ts";
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
 import type { Store } from "./store.ts";
-import { measureSustained } from "./sustained.ts";
-import { mixed, smallPuts } from "./workloads.ts";
+import { measureSteady, measureSustained, sustainedSliceSeconds } from "./sustained.ts";
+import { largeBytes, lonePuts, mixed, smallPuts } from "./workloads.ts";
 
 /**
- * V8 needs some seconds of load to optimize the code of every thread. Code that runs once per group commit needs a
- * single writer for that. In slices.
+ * V8 optimizes a function after a number of calls, however long they take. Code that runs once per group commit needs
+ * about 7 000 puts of a single writer.
  */
 const warmUps = [
-  { workload: smallPuts, slices: 4 },
-  { workload: mixed, slices: 2 },
-  { workload: { ...smallPuts, callers: 1 }, slices: 15 },
+  { workload: smallPuts, operations: 10_000 },
+  { workload: mixed, operations: 5_000 },
+  { workload: lonePuts, operations: 8_000 },
 ];
-const sustainedSliceSeconds = 10;
+const coldPuts = 1_000;
 
 const titles: Readonly<Record<Part, string>> = {
   open: "Without TLS",
@@ -36,11 +36,12 @@ const titles: Readonly<Record<Part, string>> = {
   etcd3: "Both through npm's etcd3, without TLS",
   listing: "Listing in pages of 500 keys through npm's etcd3, without TLS",
   sustained: "Sustained puts, without TLS",
+  "sustained-128k": "Sustained puts of 128 KiB while Balsa drops history, without TLS",
   redis: "One Express app as three instances, on `auto` with a secret and on Redis",
   "socket.io": "Three Socket.IO servers, on `auto` with a secret and on `@socket.io/redis-adapter`",
 };
 
-/** Writes each part as soon as it is measured. Returns false if a leader changed, or a node took no snapshot. */
+/** Writes each part as soon as it is measured. Returns false if a leader changed, or snapshots are lacking. */
 export async function benchStores(
   options: StoresOptions,
   log: LogProgress,
@@ -77,7 +78,7 @@ export async function benchStores(
 }
 
 function lacksWorkloads(part: Part, { workloads, appWorkloads }: StoresOptions): boolean {
-  if (part === "listing" || part === "sustained" || part === "socket.io") return false;
+  if (part === "listing" || part.startsWith("sustained") || part === "socket.io") return false;
   return (part === "redis" ? appWorkloads : workloads).length === 0;
 }
 
@@ -107,19 +108,29 @@ async function measurePart(
   options: StoresOptions,
   log: LogProgress,
 ): Promise<Comparison> {
-  if (part === "sustained") {
-    const timing = { seconds: sustainedSliceSeconds, secondsMax: options.sustainedSeconds };
-    return renderSustained(await measureSustained(stores, timing, log));
-  }
-  log("warming up");
-  for (const { workload, slices } of warmUps) {
-    for (const store of stores) await measureSlice(await startRun(store, workload), slices * options.seconds);
+  const timing = { seconds: sustainedSliceSeconds, secondsMax: options.sustainedSeconds };
+  if (part === "sustained") return renderSustained(await measureSustained(stores, timing, log));
+  if (part === "sustained-128k") return renderSustained(await measureSteady(stores, largeBytes, timing, log));
+  const cold = options.workloads.includes(lonePuts) ? [await measureCold(stores, options.rounds, log)] : [];
+  for (const { workload, operations } of warmUps) {
+    log(`warming up: ${workload.name}`);
+    for (const store of stores) await measureSlice(await startRun(store, workload), { operations });
   }
   const measured: Measured[] = [];
   for (const workload of options.workloads) {
     log(workload.name);
     measured.push({ workload, slices: await measureWorkload(stores, workload, options) });
+    if (workload === lonePuts) measured.push(...cold);
   }
   const names = stores.map(({ name }) => name);
   return { text: renderWorkloads(names, measured), holds: true };
+}
+
+/** The first puts of a single writer. The stores must be new. */
+async function measureCold(stores: readonly Store[], rounds: number, log: LogProgress): Promise<Measured> {
+  log(`${lonePuts.name}, cold`);
+  const runs: Run[] = [];
+  for (const store of stores) runs.push(await startRun(store, lonePuts));
+  const slices = await measureRounds(runs, rounds, { operations: Math.ceil(coldPuts / rounds) });
+  return { workload: { ...lonePuts, title: "put, cold" }, slices };
 }

@@ -1,14 +1,20 @@
 /**
  * @module
- * Small puts until every node has taken a snapshot, so that bytes written and memory include the cost of one.
+ * Puts until every node has taken snapshots, so that rates, bytes written and memory include their cost.
  */
 
 import { readdirSync, readFileSync } from "node:fs";
 import type { LogProgress } from "../stage/progress-log.ts";
 import { formatCount } from "../stage/table.ts";
-import { measureSlice, orderOf, type Run, type Slice, startRun } from "./measure.ts";
+import { measureRounds, measureSlice, orderOf, type Run, type Slice, startRun } from "./measure.ts";
 import type { Store, StoreNode } from "./store.ts";
-import { smallPuts } from "./workloads.ts";
+import { putsOf, smallPuts } from "./workloads.ts";
+
+export const sustainedSliceSeconds = 10;
+/** The load between two snapshots is one whole cycle. */
+const steadySnapshots = 2;
+const fillSliceBytes = 64 * 2 ** 20;
+const fillSlicePutsMax = 20_000;
 
 /** The numbers are NaN if the system does not report them. */
 export interface NodeUsage {
@@ -25,6 +31,8 @@ export interface Sustained {
   readonly name: string;
   readonly slices: readonly Slice[];
   readonly nodes: readonly NodeUsage[];
+  /** The nodes that took too few snapshots. */
+  readonly lacking: readonly string[];
 }
 
 export interface SustainedTiming {
@@ -34,37 +42,98 @@ export interface SustainedTiming {
   readonly secondsMax: number;
 }
 
-interface Progress {
-  readonly run: Run;
-  readonly meters: readonly (() => NodeUsage)[];
-  readonly slices: Slice[];
-  nodes: readonly NodeUsage[];
+/** Measures one store from its creation on. */
+class Progress {
+  readonly #run: Run;
+  readonly #meters: readonly (() => NodeUsage)[];
+  readonly #snapshotsMin: number;
+  readonly #slices: Slice[] = [];
+  #nodes: readonly NodeUsage[];
+
+  constructor(run: Run, nodes: readonly StoreNode[], snapshotsMin: number) {
+    this.#run = run;
+    this.#meters = nodes.map(startMeter);
+    this.#snapshotsMin = snapshotsMin;
+    this.#nodes = this.#meters.map((read) => read());
+  }
+
+  get result(): Sustained {
+    const lacking = this.#nodes.filter(({ snapshots }) => snapshots < this.#snapshotsMin).map(({ id }) => id);
+    return { name: this.#run.store.name, slices: this.#slices, nodes: this.#nodes, lacking };
+  }
+
+  get isFinished(): boolean {
+    return this.result.lacking.length === 0;
+  }
+
+  async addSlice(seconds: number, log: LogProgress): Promise<void> {
+    this.#slices.push(await measureSlice(this.#run, { seconds }));
+    this.#nodes = this.#meters.map((read) => read());
+    const puts = this.#slices.reduce((sum, slice) => sum + slice.latenciesMs.length, 0);
+    const snapshots = this.#nodes.map((node) => node.snapshots).join(", ");
+    log(`${this.#run.store.name}: ${formatCount(puts)} puts, snapshots ${snapshots}`);
+  }
 }
 
-/** The slices alternate between the stores that still lack a snapshot. */
+/** Small puts. The slices alternate between the stores that still lack a snapshot. */
 export async function measureSustained(
   stores: readonly Store[],
-  { seconds, secondsMax }: SustainedTiming,
+  timing: SustainedTiming,
   log: LogProgress,
 ): Promise<readonly Sustained[]> {
   const all: Progress[] = [];
-  for (const store of stores) {
-    all.push({ run: await startRun(store, smallPuts), meters: store.nodes.map(startMeter), slices: [], nodes: [] });
+  for (const store of stores) all.push(new Progress(await startRun(store, smallPuts), store.nodes, 1));
+  await alternate(() => all.filter(({ isFinished }) => !isFinished), timing, log);
+  return all.map(({ result }) => result);
+}
+
+/**
+ * Puts of `bytes` in the steady state: the measurement starts when every node drops history, and ends when each has
+ * taken two more snapshots. A store that keeps all history gets as many slices as the others.
+ */
+export async function measureSteady(
+  stores: readonly Store[],
+  bytes: number,
+  timing: SustainedTiming,
+  log: LogProgress,
+): Promise<readonly Sustained[]> {
+  const started: { readonly run: Run; readonly nodes: readonly StoreNode[] }[] = [];
+  for (const store of stores) started.push({ run: await startRun(store, putsOf(bytes)), nodes: store.nodes });
+  const operations = Math.min(fillSlicePutsMax, Math.ceil(fillSliceBytes / bytes));
+  const endAt = performance.now() + stores.length * timing.secondsMax * 1_000;
+  for (let puts = 0; !(await haveDroppedHistory(stores)); puts += operations) {
+    if (performance.now() > endAt) throw new Error("a node has dropped no history: raise --sustained-seconds");
+    log(`filling the history: ${formatCount(puts)} puts`);
+    await measureRounds(
+      started.map(({ run }) => run),
+      1,
+      { operations },
+    );
   }
-  let unfinished = all;
-  for (let round = 0; unfinished.length > 0 && round * seconds < secondsMax; round++) {
-    for (const progress of orderOf(unfinished, round)) {
-      const { run, meters, slices } = progress;
-      slices.push(await measureSlice(run, Math.min(seconds, secondsMax - round * seconds)));
-      progress.nodes = meters.map((read) => read());
-      const puts = slices.reduce((sum, slice) => sum + slice.latenciesMs.length, 0);
-      log(
-        `${run.store.name}: ${formatCount(puts)} puts, snapshots ${progress.nodes.map((n) => n.snapshots).join(", ")}`,
-      );
+  const all = started.map(({ run, nodes }) => {
+    const dropsHistory = nodes.some((node) => node.hasDroppedHistory !== undefined);
+    return new Progress(run, nodes, dropsHistory ? steadySnapshots : 0);
+  });
+  await alternate(() => (all.every(({ isFinished }) => isFinished) ? [] : all), timing, log);
+  return all.map(({ result }) => result);
+}
+
+async function haveDroppedHistory(stores: readonly Store[]): Promise<boolean> {
+  const nodes = stores.flatMap((store) => store.nodes);
+  return !(await Promise.all(nodes.map(async (node) => await node.hasDroppedHistory?.()))).includes(false);
+}
+
+/** Each round gives one slice to the stores that are `due`. */
+async function alternate(
+  due: () => readonly Progress[],
+  { seconds, secondsMax }: SustainedTiming,
+  log: LogProgress,
+): Promise<void> {
+  for (let round = 0; due().length > 0 && round * seconds < secondsMax; round++) {
+    for (const progress of orderOf(due(), round)) {
+      await progress.addSlice(Math.min(seconds, secondsMax - round * seconds), log);
     }
-    unfinished = unfinished.filter(({ nodes }) => nodes.some(({ snapshots }) => snapshots === 0));
   }
-  return all.map(({ run, slices, nodes }) => ({ name: run.store.name, slices, nodes }));
 }
 
 /** Returns a function that reads what the node has used since now. */

@@ -4,6 +4,7 @@
  */
 
 import { randomBytes } from "node:crypto";
+import { formatCount } from "../stage/table.ts";
 import type { Client } from "./store.ts";
 
 export interface Load {
@@ -20,28 +21,45 @@ export interface Workload<Target = Client> {
   /** For the report. */
   readonly title: string;
   readonly callers: number;
+  /** Operations before the first slice, if the workload runs code that the general warm-up does not. */
+  readonly warmUp?: number;
   start(client: Target): Promise<Load>;
 }
 
 const smallBytes = 256;
 const readKeys = 1_000;
+export const largeBytes = 131_072;
 
 export const smallPuts: Workload = { name: "put", title: "put", callers: 64, start: puts(smallBytes, 10_000) };
+export const lonePuts: Workload = { ...smallPuts, name: "put-alone", callers: 1 };
 export const mixed: Workload = { name: "mixed", title: "90 % gets, 10 % puts", callers: 64, start: gets(10) };
 
 /** Large values come last, because the compactions and snapshots that they cause outlast their slices. */
 export const workloads: readonly Workload[] = [
   { name: "get", title: "linearizable get", callers: 64, start: gets() },
-  { name: "get-alone", title: "linearizable get", callers: 1, start: gets() },
+  { name: "get-alone", title: "linearizable get", callers: 1, warmUp: 3_000, start: gets() },
   mixed,
   smallPuts,
-  { ...smallPuts, name: "put-alone", callers: 1 },
-  { name: "lock", title: "acquire and release one lock", callers: 4, start: locks },
-  { name: "watch", title: "put, until a watch on another node reports it", callers: 1, start: watchedPuts },
+  lonePuts,
+  { name: "lock", title: "acquire and release one lock", callers: 4, warmUp: 200, start: locks },
+  {
+    name: "watch",
+    title: "put, until a watch on another node reports it",
+    callers: 1,
+    warmUp: 1_000,
+    start: watchedPuts,
+  },
   { name: "put-8k", title: "put of 8 KiB", callers: 16, start: puts(8_192, 1_000) },
-  { name: "put-128k", title: "put of 128 KiB", callers: 4, start: puts(131_072, 100) },
+  { name: "put-128k", title: "put of 128 KiB", callers: 4, start: puts(largeBytes, 100) },
   { name: "put-1m", title: "put of 1 MB", callers: 2, start: puts(1_000_000, 20) },
 ];
+
+/** Puts of any size, with about as many callers and keys as the nearest of `workloads`. */
+export function putsOf(bytes: number): Workload {
+  const callers = Math.min(64, Math.max(2, Math.round(4 * Math.sqrt(largeBytes / bytes))));
+  const keys = Math.min(10_000, Math.ceil((100 * largeBytes) / bytes));
+  return { name: `put-${bytes}`, title: `put of ${formatCount(bytes)} bytes`, callers, start: puts(bytes, keys) };
+}
 
 /**
  * Returns a source of random values. Each is another part of one buffer, which costs the callers no time. Values that

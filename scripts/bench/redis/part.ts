@@ -14,10 +14,8 @@ import { broadcastWorkloads } from "./broadcasts.ts";
 import { findRedis, type Program, type Setup, startOnBalsa, startOnRedis } from "./setups.ts";
 import type { App } from "./workloads.ts";
 
-/**
- * V8 needs some seconds of load to optimize the code of every thread, and longest for the first workload. In slices.
- */
-const warmUps = { first: 15, later: 4 };
+/** V8 optimizes a function after a number of calls, and the first workload starts cold. In operations. */
+const warmUps = { first: 8_000, later: 3_000, perCaller: 20 };
 const cpuNote = "Node CPU is that of the instances and the Redis servers. Client CPU is that of the load generator.\n";
 
 /** Returns the tables, or the reason why there are none. Throws if a request fails. */
@@ -48,8 +46,8 @@ async function measure(stage: Stage, program: Program, workloads: readonly Workl
   const measured: Measured[] = [];
   for (const workload of workloads) {
     stage.log(workload.name);
-    const warmUpSlices = measured.length === 0 ? warmUps.first : warmUps.later;
-    measured.push({ workload, slices: await measureWorkload(setups, workload, timing, warmUpSlices) });
+    const warmUp = (measured.length === 0 ? warmUps.first : warmUps.later) + warmUps.perCaller * workload.callers;
+    measured.push({ workload, slices: await measureWorkload(setups, workload, timing, warmUp) });
   }
   const names = setups.map(({ name }) => name);
   return { setups, table: renderWorkloads(names, measured) };

@@ -4,9 +4,11 @@ import { parseOptions } from "../../../scripts/bench/options.ts";
 import { appWorkloads } from "../../../scripts/bench/redis/workloads.ts";
 import { workloads } from "../../../scripts/bench/workloads.ts";
 
+const overHttp = { valueBytes: undefined, sustainedSeconds: undefined };
+
 describe("the bench's command line", () => {
   it("runs every part and workload by default", () => {
-    const parts = ["open", "tls", "etcd3", "listing", "sustained", "redis", "socket.io"];
+    const parts = ["open", "tls", "etcd3", "listing", "sustained", "sustained-128k", "redis", "socket.io"];
     expect(parseOptions([])).to.deep.equal({
       parts,
       workloads,
@@ -33,19 +35,28 @@ describe("the bench's command line", () => {
   });
 
   it("names another build, and the rest has defaults", () => {
-    const options = { against: "HEAD~3", all: false, pairs: 24, atLeast: undefined };
+    const options = { against: "HEAD~3", all: false, pairs: 24, ...overHttp, atLeast: undefined };
     expect(parseOptions(["--against", "HEAD~3"])).to.deep.equal(options);
   });
 
   it("accepts all options together", () => {
     const args = ["--against=../other", "--all", "--pairs", "40", "--at-least", "0.85"];
-    expect(parseOptions(args)).to.deep.equal({ against: "../other", all: true, pairs: 40, atLeast: 0.85 });
+    expect(parseOptions(args)).to.deep.equal({ against: "../other", all: true, pairs: 40, ...overHttp, atLeast: 0.85 });
+  });
+
+  it("takes a value size, which is 128 KiB for a sustained comparison", () => {
+    const parse = (args: string) => parseOptions(`--against a ${args}`.split(" "));
+    expect(parse("--value-bytes 8192")).to.include({ valueBytes: 8_192, sustainedSeconds: undefined });
+    expect(parse("--sustained")).to.include({ valueBytes: 131_072, sustainedSeconds: 600 });
   });
 
   for (const [args, why] of [
     [["--against"], /argument missing/],
     [["--against", ""], /a revision or a directory/],
     [["--all"], /--all belongs to --against/],
+    [["--sustained"], /--sustained belongs to --against/],
+    [["--against", "a", "--sustained", "--all"], /--all does not go with/],
+    [["--against", "a", "--sustained-seconds", "9"], /needs --sustained/],
     [["--pairs", "3"], /--pairs belongs to --against/],
     [["--against", "a", "--pairs", "0"], /a whole number from 1/],
     [["--against", "a", "--pairs", "1001"], /a whole number from 1/],
@@ -54,7 +65,10 @@ describe("the bench's command line", () => {
     [["--against", "a", "--at-least", "0"], /a ratio such as/],
     [["--against", "a", "--at-least", "85%"], /a ratio such as/],
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
-    [["--parts", "open,closed"], /some of open, tls, etcd3, listing, sustained, redis, socket.io, not "closed"/],
+    [
+      ["--parts", "open,closed"],
+      /some of open, tls, etcd3, listing, sustained, sustained-128k, redis, socket.io, not "closed"/,
+    ],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],
     [["--seconds", "0"], /--seconds wants seconds above 0/],

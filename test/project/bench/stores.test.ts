@@ -7,7 +7,7 @@ import { after, describe, it } from "mocha";
 import { measureWorkload, type Slice } from "../../../scripts/bench/measure.ts";
 import { renderSustained, renderWorkloads } from "../../../scripts/bench/report.ts";
 import type { Client, Store } from "../../../scripts/bench/store.ts";
-import { measureSustained } from "../../../scripts/bench/sustained.ts";
+import { measureSteady, measureSustained } from "../../../scripts/bench/sustained.ts";
 import { mixed, smallPuts } from "../../../scripts/bench/workloads.ts";
 
 /** Each slice has exactly one operation per caller. */
@@ -34,11 +34,11 @@ describe("the benchmark of stores", () => {
   const directory = mkdtempSync(join(tmpdir(), "balsa-bench-"));
   after(() => rmSync(directory, { recursive: true }));
 
-  it("warms up each store, and swaps their order with each round", async () => {
+  it("warms up each store by count, and swaps their order with each round", async () => {
     const calls: string[] = [];
     const stores = ["a", "b"].map((name) => fakeStore(name, () => calls.push(name)));
-    const slices = await measureWorkload(stores, { ...smallPuts, callers: 1 }, { rounds: 2, seconds });
-    expect(calls.join("")).to.equal("ababba");
+    const slices = await measureWorkload(stores, { ...smallPuts, callers: 1 }, { rounds: 2, seconds }, 3);
+    expect(calls.join("")).to.equal("aaabbbabba");
     expect(slices.map((each) => each.length)).to.deep.equal([2, 2]);
   });
 
@@ -65,17 +65,31 @@ describe("the benchmark of stores", () => {
     expect(results.map(({ slices }) => slices.length)).to.deep.equal([2, 3]);
     const { text, holds } = renderSustained(results);
     expect(text).to.include("| snapshots per node | 1 | 0 |\n| bytes written per put and node | ? | ? |");
-    expect(text).to.include("No snapshot on b n3:");
+    expect(text).to.include("Too few snapshots on b n3:");
     expect(holds).to.equal(false);
+  });
+
+  it("measures the steady state from the first dropped history until two more snapshots", async () => {
+    const snapshotDirectory = mkdtempSync(join(directory, "steady"));
+    let puts = 0;
+    const onPut = (): void => {
+      if (++puts % 8 === 0) writeFileSync(join(snapshotDirectory, `${puts}.snap`), "");
+    };
+    const node = { id: "n1", pid: -1, snapshotDirectory, hasDroppedHistory: async () => puts > 64 };
+    const keepsAll = { ...fakeStore("b"), nodes: [{ id: "e1", pid: -1, snapshotDirectory: directory }] };
+    const stores = [{ ...fakeStore("a", onPut), nodes: [node] }, keepsAll];
+    const results = await measureSteady(stores, 2 ** 20, { seconds, secondsMax: 60 }, () => undefined);
+    expect(puts).to.equal(2 * 64 + 16);
+    expect(results.map(({ slices }) => slices.length)).to.deep.equal([8, 8]);
+    expect(renderSustained(results).holds).to.equal(true);
   });
 
   it("reports bytes per put and memory as a range over the nodes", () => {
     const node = { id: "n1", snapshots: 1, bytesWritten: 2e6, residentMiB: 300, anonymousMiB: 100 };
     const nodes = [node, { ...node, bytesWritten: 3e6, residentMiB: 250 }];
-    const { text, holds } = renderSustained([{ name: "a", slices: [slice(400), slice(600)], nodes }]);
+    const { text, holds } = renderSustained([{ name: "a", slices: [slice(400), slice(600)], nodes, lacking: [] }]);
     expect(text).to.include("| puts | 1 000 |\n| puts per second | 500 |");
     expect(text).to.include("and node | 2 000 to 3 000 |\n| resident memory per node at the end, MiB | 250 to 300 |");
-    expect(text).to.include("Every node took a snapshot.");
     expect(holds).to.equal(true);
   });
 
@@ -86,15 +100,16 @@ describe("the benchmark of stores", () => {
       [100, 50, 100],
     ].map((rates) => rates.map(slice));
     const text = renderWorkloads(["a", "b", "etcd"], [{ workload: smallPuts, slices }]);
-    expect(text).to.include("| per second: a, etcd | × etcd |");
-    expect(text).to.include("| put | 64 | 200, 100 | 2.00 (2.00–9.00) | 2.0, 50 | 500, 500 | 100, 100 |");
-    expect(text).to.include("| put | 64 | 50, 100 | 0.50 (0.50–0.50) |");
+    expect(text).to.include("| a per s | b per s | etcd per s | a × etcd | b × etcd |");
+    expect(text).to.include("| put | 64 | 200 | 50 | 100 | 2.00 (2.00–9.00) | 0.50 (0.50–0.50) |");
+    expect(text).to.include("| put | 64 | 2.0 | 50 | 50 | 500 | 500 | 500 | 100 | 100 | 100 |");
   });
 
   it("reports a single store without ratios", () => {
     expect(renderWorkloads(["a"], [{ workload: smallPuts, slices: [[slice(10)]] }])).to.equal(
-      "| workload | callers | per second: a | p99 in ms | node CPU in µs | client CPU in µs |\n" +
-        "|---|---|---|---|---|---|\n| put | 64 | 10 | 50 | 500 | 100 |\n",
+      "| workload | callers | a per s |\n|---|---|---|\n| put | 64 | 10 |\n\n" +
+        "| workload | callers | a p99 | a CPU | a client CPU |\n|---|---|---|---|---|\n| put | 64 | 50 | 500 | 100 |\n\n" +
+        "p99 is in ms, and CPU time in µs per operation.\n",
     );
   });
 });
