@@ -5,13 +5,29 @@
 
 import * as copies from "./copy-damages.ts";
 import * as disks from "./disk-damages.ts";
-import { type FileHarm, fileHarmNames, harmFile, removeFolders, restoreOwner } from "./file-damages.ts";
+import { type FileHarm, fileHarmNames, harmFile, kindOf, removeFolders, restoreOwner } from "./file-damages.ts";
+import { overwrites } from "./overwrites.ts";
 import type { Damage, Scene } from "./scene.ts";
 
 export const damages: readonly Damage[] = [
   // The baseline: shows how long a plain restart takes, and that it is not mistaken for damage.
   { name: "none: kill -9 alone", target: "nothing", needs: [], inflict: whileStopped(() => "nothing") },
-  ...fileHarmNames.map(fileDamage),
+  ...fileHarmNames.map((harm) => fileDamage(harm, "files")),
+  ...(["a flipped bit", "cut to half", "missing"] as const).map((harm) => fileDamage(harm, "state")),
+  {
+    name: "a file of the state that cannot be read",
+    target: "state",
+    needs: ["disk faults"],
+    inflict: disks.failingStateFiles("reads"),
+  },
+  {
+    name: "a file of the state that cannot be written",
+    target: "state",
+    needs: ["disk faults"],
+    inflict: disks.failingStateFiles("writes and syncs"),
+  },
+  { name: "overwrites of 20 times the live data", target: "space", needs: [], inflict: overwrites("large") },
+  { name: "overwrites on small disks", target: "space", needs: ["loop disks"], inflict: overwrites("small") },
   {
     name: "a folder missing",
     target: "files",
@@ -79,16 +95,17 @@ export const damages: readonly Damage[] = [
   { name: "crashes during a resync", target: "healing", needs: [], inflict: copies.crashWhileHealing },
 ];
 
-function fileDamage(harm: FileHarm): Damage {
+function fileDamage(harm: FileHarm, target: "files" | "state"): Damage {
   const isOwner = harm === "owned by somebody else";
+  const folder = target === "state" ? "state/" : "";
+  const inflict = whileStopped(({ node, random, picker }) => harmFile(harm, node.staged.data, random, picker, folder));
   return {
-    name: `a file ${harm === "a flipped bit" ? "with a flipped bit" : harm}`,
-    target: "files",
+    name: `a file ${target === "state" ? "of the state " : ""}${harm === "a flipped bit" ? "with a flipped bit" : harm}`,
+    target,
     needs: isOwner ? ["owners"] : [],
     inflict: async (scene) => {
-      const harmed = await whileStopped(({ node, random, picker }) => harmFile(harm, node.staged.data, random, picker))(
-        scene,
-      );
+      const inflicted = await inflict(scene);
+      const harmed = { ...inflicted, fileKind: kindOf(inflicted.what) };
       return isOwner ? { ...harmed, repair: () => restoreOwner(scene.node.staged.data) } : harmed;
     },
   };

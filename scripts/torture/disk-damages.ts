@@ -4,9 +4,11 @@
  */
 
 import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { sleep } from "../../src/base/async/timer.ts";
 import { runSync } from "../stage/child.ts";
 import type { Faults } from "./disk-faults.ts";
+import { kindOf, pickFile } from "./file-damages.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
 import type { SupervisedNode } from "./supervised-node.ts";
 
@@ -63,6 +65,22 @@ export function failingDisk(faults: Faults): Damage["inflict"] {
     await scene.keepFor(lastsMs);
     node.faults?.set({});
     return { what, hit: [node] };
+  };
+}
+
+/** Fails the calls on one kind of file of the state. If the running node makes none, it is restarted. */
+export function failingStateFiles(calls: "reads" | "writes and syncs"): Damage["inflict"] {
+  return async (scene) => {
+    const { node, random, picker } = scene;
+    const kind = kindOf(pickFile(calls, node.staged.data, random, picker, "state/"));
+    const pattern = join(node.staged.data, kind.replaceAll("#", "[0-9]*"));
+    node.faults?.set(calls === "reads" ? { reads: -1, pattern } : { writes: -1, syncs: -1, pattern });
+    await scene.keepFor(lastsMs / 2);
+    if (node.faults?.failedCalls === 0) await node.staged.kill();
+    await scene.keepFor(lastsMs / 2);
+    const failed = node.faults?.failedCalls ?? 0;
+    node.faults?.set({});
+    return { what: `${kind}: ${failed} calls failed`, hit: [node], fileKind: failed > 0 ? kind : undefined };
   };
 }
 

@@ -15,6 +15,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import type { FairPicker, Random } from "../stage/random.ts";
+import { unlessGone } from "./disk-use.ts";
 
 const cutBytes = 10 * 1024;
 const nobody = 65_534;
@@ -41,17 +42,26 @@ const harms: Readonly<Record<FileHarm, (path: string, random: Random) => void>> 
   },
 };
 
-/**
- * Damages a file of the kind that has been picked least, and returns its name. A kind is a path with `#` for numbers:
- * `state/#/#.ldb`.
- */
-export function harmFile(harm: FileHarm, directory: string, random: Random, picker: FairPicker): string {
-  const isPossible = ({ isDirectory, bytes }: Content): boolean => !isDirectory && (bytes > 0 || harm === "missing");
-  const files = contentsOf(directory).filter(isPossible);
-  const kind = picker.next([...new Set(files.map(({ name }) => `${harm} ${kindOf(name)}`))], random);
-  const { name } = random.pick(files.filter((file) => `${harm} ${kindOf(file.name)}` === kind));
+/** Damages a file whose name starts with `folder`, and returns its name. */
+export function harmFile(harm: FileHarm, directory: string, random: Random, picker: FairPicker, folder = ""): string {
+  const name = pickFile(harm, directory, random, picker, folder);
   harms[harm](join(directory, name), random);
   return name;
+}
+
+/** The name of a file of the kind that has been picked least for this harm. */
+export function pickFile(harm: string, directory: string, random: Random, picker: FairPicker, folder: string): string {
+  const files = contentsOf(directory).filter(
+    ({ name, isDirectory, bytes }) => name.startsWith(folder) && !isDirectory && (bytes > 0 || harm === "missing"),
+  );
+  const kind = picker.next([...new Set(files.map(({ name }) => `${harm} ${kindOf(name)}`))], random);
+  return random.pick(files.filter((file) => `${harm} ${kindOf(file.name)}` === kind)).name;
+}
+
+/** The kinds of files in the state of a node, which may be running. */
+export function stateKindsOf(directory: string): readonly string[] {
+  const files = unlessGone(() => contentsOf(join(directory, "state")), []).filter(({ isDirectory }) => !isDirectory);
+  return files.map(({ name }) => kindOf(`state/${name}`));
 }
 
 /** Removes `count` folders and returns their names. */
@@ -84,13 +94,14 @@ interface Content {
 function contentsOf(directory: string): readonly Content[] {
   return readdirSync(directory, { recursive: true, encoding: "utf8" })
     .sort()
-    .map((name) => {
-      const status = statSync(join(directory, name));
-      return { name, isDirectory: status.isDirectory(), bytes: status.size };
+    .flatMap((name) => {
+      const status = statSync(join(directory, name), { throwIfNoEntry: false });
+      return status === undefined ? [] : [{ name, isDirectory: status.isDirectory(), bytes: status.size }];
     });
 }
 
-function kindOf(name: string): string {
+/** A kind of file is a path with `#` for numbers: `state/#/#.ldb`. */
+export function kindOf(name: string): string {
   return name.replace(/\d+/g, "#");
 }
 

@@ -29,9 +29,13 @@ export class LoopDisk {
     this.#mount();
   }
 
-  /** Uses up all free space, as another program might. */
-  fill(): void {
+  /** Uses up all free space but `leftBytes`, as another program might. */
+  fill(leftBytes = 0): void {
     const { bavail, bsize } = statfsSync(this.path);
+    if (leftBytes > 0) {
+      runSync("fallocate", "-l", `${Math.max(bsize, bavail * bsize - leftBytes)}`, join(this.path, "taken-part"));
+      return;
+    }
     for (let bytes = bavail * bsize; bytes >= bsize; bytes = Math.floor(bytes / 2)) {
       try {
         runSync("fallocate", "-l", `${bytes}`, join(this.path, `taken-${bytes}`));

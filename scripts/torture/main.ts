@@ -20,8 +20,10 @@ import { type Outcome, Torture } from "./torture.ts";
 const usage = `npm run torture [-- --minutes M --seed S --nodes 3|5 --only TEXT]
 
 Damages real nodes in a temporary folder. After each damage, every acknowledged write is read on every node.
-The exit code is 1 if a write was lost, or a node neither recovered nor said what to do. A rollback that no
-running node can detect is counted separately. As a control, a power cut without syncs has to lose data.
+Values of up to 1 MB are overwritten meanwhile, and compared whole: current, at past revisions, and listed.
+The exit code is 1 if a write was lost, a value was wrong, space was not reclaimed, or a node neither recovered
+nor said what to do. A rollback that no running node can detect is counted separately. As a control, a power
+cut without syncs has to lose data.
 
 The report counts how often a node warned (noticed), and how often all recovered by themselves (unaided).
 "votes again" is the median time until every damaged node voted.
@@ -110,9 +112,9 @@ async function run({ minutes, seed, nodes, only }: Options, stage: Stage): Promi
     const lostInTheEnd = await torture.lostInTheEnd();
     const hasCut = outcomes.some(({ damage }) => damage.target === "machine");
     const control = hasCut && !abilities.missing.has("disk faults") ? await cutWithoutSyncs(stage, abilities) : null;
-    return { outcomes, skipped, lostInTheEnd, control, end: null };
+    return { outcomes, skipped, coverage: torture.coverage, lostInTheEnd, control, end: null };
   } catch (cause) {
-    return { outcomes, skipped, lostInTheEnd: 0, control: null, end: messageOf(cause) };
+    return { outcomes, skipped, coverage: torture.coverage, lostInTheEnd: 0, control: null, end: messageOf(cause) };
   } finally {
     await torture.close();
     await stage.close();

@@ -5,12 +5,13 @@
 
 import { formatCount, formatMs, median, renderTable } from "../stage/table.ts";
 import type { Control } from "./control.ts";
-import type { Outcome } from "./torture.ts";
+import type { Coverage, Outcome } from "./torture.ts";
 
 export interface Findings {
   readonly outcomes: readonly Outcome[];
   /** Damages that this machine cannot do, with the reason. */
   readonly skipped: readonly string[];
+  readonly coverage: Coverage;
   /** Writes that were missing in the final read of all rounds. */
   readonly lostInTheEnd: number;
   /** Null when no power was cut, or syncs cannot be switched off. */
@@ -43,8 +44,8 @@ export function isSound({ outcomes, lostInTheEnd, control, end }: Findings): boo
   return end === null && lostInTheEnd === 0 && control?.lost !== 0 && outcomes.every((one) => faultOf(one) === null);
 }
 
-export function renderFindings({ outcomes, skipped, lostInTheEnd, control, end }: Findings): string {
-  const lines = skipped.map((what) => `skipped: ${what}`);
+export function renderFindings({ outcomes, skipped, coverage, lostInTheEnd, control, end }: Findings): string {
+  const lines = [...describeCoverage(coverage, outcomes), ...skipped.map((what) => `skipped: ${what}`)];
   if (end === null) lines.push(`read once more at the end: ${lostInTheEnd} lost`);
   else lines.push(`ended early: ${end}`);
   if (control !== null) {
@@ -52,6 +53,23 @@ export function renderFindings({ outcomes, skipped, lostInTheEnd, control, end }
     lines.push(`control, a power cut without syncs: ${control.lost} of ${control.acknowledged} lost${warning}`);
   }
   return `${renderReport(outcomes)}${lines.map((line) => `${line}\n`).join("")}`;
+}
+
+export function describeCoverage({ values, stateKinds }: Coverage, outcomes: readonly Outcome[]): readonly string[] {
+  const sum = (of: (one: Coverage["values"][number]) => number): string =>
+    formatCount(values.reduce((total, one) => total + of(one), 0));
+  const hit = outcomes.flatMap(({ fileKind }) => fileKind ?? []).sort();
+  const times = [...new Set(hit)].map((kind) => `${kind} (${hit.filter((one) => one === kind).length})`);
+  return [
+    `mixed sizes: ${sum((one) => one.overwrittenBytes / 1e6)} MB written over ${sum((one) => one.liveBytes / 1e6)} MB`,
+    `compared whole: ${sum((one) => one.checked.current)} current values, ${sum((one) => one.checked.past)} past ones, ` +
+      `${sum((one) => one.checked.listings)} listings`,
+    `kinds of files hit: ${times.join(", ") || "none"}`,
+    `kinds of the state's files not hit: ${stateKinds.filter((kind) => !hit.includes(kind)).join(", ") || "none"}`,
+    ...outcomes.flatMap(({ damage, what }) =>
+      damage.target === "space" && what !== "" ? `${damage.name}: ${what}` : [],
+    ),
+  ];
 }
 
 export function renderReport(outcomes: readonly Outcome[]): string {

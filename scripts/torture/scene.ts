@@ -56,6 +56,8 @@ export interface Inflicted {
   /** A description, such as the file or the timing. */
   readonly what: string;
   readonly hit: readonly SupervisedNode[];
+  /** The kind of file that was damaged, or whose calls failed. */
+  readonly fileKind?: string | undefined;
   /** The operator's repair if the node cannot recover by itself. Default: replace the member. */
   readonly repair?: () => void;
   /** The log line with which a running node asks for that repair. */
@@ -65,7 +67,7 @@ export interface Inflicted {
 export interface Damage {
   /** Its row in the report. */
   readonly name: string;
-  readonly target: "nothing" | "files" | "directory" | "disk" | "machine" | "healing";
+  readonly target: "nothing" | "files" | "state" | "space" | "directory" | "disk" | "machine" | "healing";
   readonly needs: readonly Ability[];
   /** No running node can detect the loss, so lost writes are counted separately. */
   readonly isUndetectable?: true;

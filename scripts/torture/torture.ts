@@ -13,6 +13,9 @@ import { FairPicker, Random } from "../stage/random.ts";
 import { applies, type Stage, type StagedNode } from "../stage/stage.ts";
 import type { Abilities } from "./abilities.ts";
 import { removeAll } from "./copy-damages.ts";
+import { stateKindsOf } from "./file-damages.ts";
+import { MixedLoad } from "./mixed-load.ts";
+import { MixedValues } from "./mixed-values.ts";
 import { createSupervisedNodes } from "./placed-nodes.ts";
 import { type Damage, type Inflicted, Scene } from "./scene.ts";
 import type { SupervisedNode } from "./supervised-node.ts";
@@ -21,6 +24,7 @@ import type { SupervisedNode } from "./supervised-node.ts";
 const entriesFirst = 12_000;
 const writers = 8;
 const writePauseMs = 20;
+const mixedSets = 2;
 const loadMs = 500;
 const recoveryMsMax = 90_000;
 const restartPollMs = 500;
@@ -31,6 +35,7 @@ export interface Outcome {
   readonly damage: Damage;
   /** A description of the damage, such as the file or the timing. */
   readonly what: string;
+  readonly fileKind?: string | undefined;
   readonly node: string;
   /** The log lines of the damaged nodes during this round. */
   readonly lines: readonly string[];
@@ -44,6 +49,14 @@ export interface Outcome {
   readonly example: string | null;
   /** Why the cluster did not recover; null if it did. */
   readonly failure: string | null;
+}
+
+/** What a run has exercised, so that its report shows a check that had nothing to check. */
+export interface Coverage {
+  /** The values of mixed sizes of each cluster. */
+  readonly values: readonly Pick<MixedValues, "liveBytes" | "overwrittenBytes" | "checked">[];
+  /** The kinds of files that a state had before any round. */
+  readonly stateKinds: readonly string[];
 }
 
 export interface TortureOptions {
@@ -62,6 +75,8 @@ export class Torture {
   /** Used only to order the damages, so that the order does not depend on their outcomes. */
   readonly #order: Random;
   readonly #picker = new FairPicker();
+  readonly #values: MixedValues[] = [];
+  readonly #stateKinds = new Set<string>();
   #nodes: readonly SupervisedNode[] = [];
   #clusters = 0;
   #round = 0;
@@ -74,6 +89,10 @@ export class Torture {
     this.#order = new Random(options.seed);
     // Must run before the stage removes its directory.
     process.prependListener("exit", this.#unmount);
+  }
+
+  get coverage(): Coverage {
+    return { values: this.#values, stateKinds: [...this.#stateKinds].sort() };
   }
 
   /** Inflicts the damage that has run least often. If the cluster does not recover, the next call starts a new one. */
@@ -126,6 +145,10 @@ export class Torture {
     const load = new Load(this.#staged, { prefix: "first", writers: 64 });
     if (first !== undefined) await applies(first.staged, entriesFirst + 1, 60_000);
     this.#reports = [await load.stop()];
+    const values = new MixedValues("mixed/", mixedSets);
+    this.#values.push(values);
+    const mixed = new MixedLoad(values, this.#nodes);
+    await mixed.writeAll().finally(() => mixed.close());
   }
 
   async #inflict(damage: Damage): Promise<Outcome> {
@@ -139,15 +162,28 @@ export class Torture {
     stage.log(`${round}: ${node.id}: ${damage.name}`);
     const load = new Load(this.#staged, { prefix: `round${round}`, writers, writePauseMs });
     const basis = { damage, node: node.id, acknowledged: 0, lost: 0, example: null, votesMs: Number.POSITIVE_INFINITY };
+    for (const kind of stateKindsOf(node.staged.data)) this.#stateKinds.add(kind);
+    const values = this.#values.at(-1) as MixedValues;
+    const { revision } = values;
+    const mixed = new MixedLoad(values, nodes);
     let done: Inflicted | undefined;
-    try {
+    const inflictAndRecover = async () => {
       await sleep(loadMs);
       done = await damage.inflict(new Scene({ stage, nodes, node, random, picker }));
       stage.log(`${round}: ${done.what}`);
       const startedAt = performance.now();
       const lastLogLine = await this.#awaitRecovery(done.hit, done);
-      const votesMs = performance.now() - startedAt;
+      return { ...done, lastLogLine, votesMs: performance.now() - startedAt };
+    };
+    try {
+      // Values that an undetectable rollback loses would be reported in every later round.
+      const work = damage.isUndetectable === true ? inflictAndRecover : () => mixed.whileWriting(inflictAndRecover);
+      const { hit, what, fileKind, lastLogLine, votesMs } = await mixed.whileReading(work);
       const report = await load.stop();
+      await this.#withRestarts(async () => {
+        await mixed.checkAll();
+        await mixed.compact(revision);
+      });
       const results = await this.#withRestarts(() => verifyOn(this.#staged, report));
       const [first, ...others] = results.sort((a, b) => b.wrong - a.wrong);
       const lost = first?.wrong ?? 0;
@@ -155,13 +191,23 @@ export class Torture {
       const acknowledged = report.writer.length;
       const example =
         lost === 0 ? null : `${first?.example}; the others lack ${others.map(({ wrong }) => wrong).join(", ")}`;
-      const { what, hit } = done;
-      return { ...basis, what, lines: linesOf(hit), votesMs, lastLogLine, acknowledged, lost, example, failure: null };
+      return {
+        ...basis,
+        what,
+        fileKind,
+        lines: linesOf(hit),
+        votesMs,
+        lastLogLine,
+        acknowledged,
+        lost,
+        example,
+        failure: null,
+      };
     } catch (cause) {
       const lines = linesOf(nodes);
       return { ...basis, what: done?.what ?? "", lines, lastLogLine: "", failure: messageOf(cause) };
     } finally {
-      await load.terminate();
+      await Promise.all([load.terminate(), mixed.close()]);
     }
   }
 

@@ -3,8 +3,8 @@
  * One measurement of what this process holds. It needs Linux.
  */
 
-import { readdirSync, readlinkSync, statSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readlinkSync } from "node:fs";
+import { unlessGone } from "../../torture/disk-use.ts";
 import { type HeapUse, measureHeaps } from "./heaps.ts";
 
 export type Phase = "idle" | "busy" | "restarting";
@@ -34,23 +34,4 @@ export async function takeSample(diskBytes: number): Promise<Sample> {
     diskBytes,
     residentBytes,
   };
-}
-
-export function bytesUnder(path: string): number {
-  return unlessGone(() => {
-    const stats = statSync(path);
-    return stats.isDirectory()
-      ? readdirSync(path).reduce((sum, name) => sum + bytesUnder(join(path, name)), 0)
-      : stats.size;
-  }, 0);
-}
-
-/** The node deletes and closes files meanwhile. */
-function unlessGone<T>(read: () => T, fallback: T): T {
-  try {
-    return read();
-  } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === "ENOENT") return fallback;
-    throw cause;
-  }
 }

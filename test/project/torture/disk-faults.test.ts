@@ -37,12 +37,25 @@ describe("disk faults", () => {
 
   after(() => rmSync(directory, { recursive: true }));
 
-  function outcomesWith(requested: Faults): string {
+  function outcomesWith(requested: Faults, source = program): string {
     faults.set(requested);
     const [command = "", ...within] = faults.within;
-    const args = [...within, process.execPath, "-e", program, join(directory, "file")];
+    const args = [...within, process.execPath, "-e", source, join(directory, "file")];
     return execFileSync(command, args, { encoding: "utf8" }).trim();
   }
+
+  it("fail only for the paths that match a pattern, and are counted", () => {
+    expect(outcomesWith({ writes: -1, pattern: join(directory, "other*") })).to.equal("done done done done done done");
+    expect(faults.failedCalls).to.equal(0);
+    expect(outcomesWith({ writes: -1, pattern: join(directory, "f*e") })).to.equal("EIO EIO EIO done done done");
+    expect(faults.failedCalls).to.equal(3);
+  });
+
+  it("fail reads", () => {
+    const reader = `try { require("node:fs").readFileSync(process.argv[1]) } catch (error) { console.log(error.code) }`;
+    outcomesWith({});
+    expect(outcomesWith({ reads: -1, pattern: join(directory, "file") }, reader)).to.equal("EIO");
+  });
 
   it("fail the configured number of times, separately for writes and syncs", () => {
     expect(outcomesWith({})).to.equal("done done done done done done");
