@@ -43,7 +43,7 @@ export function hasShrunk(sizes: readonly number[], bytes: number, liveBytes: nu
 }
 
 /** Returns the figures, and throws if they are too high. */
-async function overwrite({ nodes }: Scene, values: MixedValues, load: MixedLoad): Promise<string> {
+async function overwrite({ stage, nodes }: Scene, values: MixedValues, load: MixedLoad): Promise<string> {
   const { liveBytes, checked } = values;
   const stateBytes = (): number => Math.max(...nodes.map(({ staged }) => bytesUnder(join(staged.data, "state"))));
   const before = stateBytes();
@@ -55,6 +55,7 @@ async function overwrite({ nodes }: Scene, values: MixedValues, load: MixedLoad)
       await load.writeAll();
       await load.compact(revision);
       sizes.push(stateBytes());
+      stage.log(`pass ${sizes.length} of ${passes}: the largest state has ${megabytes(stateBytes())} MB`);
     }
   });
   const slowListings = checked.listings;
