@@ -9,7 +9,7 @@ import { inLanes } from "../stage/concurrency.ts";
 import { ignoreFailedCall, type MixedValues } from "./mixed-values.ts";
 import type { SupervisedNode } from "./supervised-node.ts";
 
-const timeoutMs = 3_000;
+const timeoutMs = 10_000;
 const persistMsMax = 90_000;
 const pauseMs = 150;
 const lanes = 4;
@@ -77,8 +77,8 @@ export class MixedLoad {
     ]);
   }
 
-  async close(): Promise<void> {
-    await Promise.all([this.#cluster, ...this.#readers].map((client) => client.close()));
+  close(): void {
+    for (const client of [this.#cluster, ...this.#readers]) client.close();
   }
 }
 

@@ -26,7 +26,7 @@ export function overwrites(disks: "large" | "small"): Damage["inflict"] {
       return { what: await overwrite(scene, values, load), hit: nodes };
     } finally {
       for (const { disk } of nodes) disk?.free();
-      await load.close();
+      load.close();
     }
   };
 }

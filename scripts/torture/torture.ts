@@ -207,7 +207,8 @@ export class Torture {
       const lines = linesOf(nodes);
       return { ...basis, what: done?.what ?? "", lines, lastLogLine: "", failure: messageOf(cause) };
     } finally {
-      await Promise.all([load.terminate(), mixed.close()]);
+      mixed.close();
+      await load.terminate();
     }
   }
 
