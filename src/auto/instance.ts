@@ -29,7 +29,7 @@ import type { DepartingNode } from "./decide/departure.ts";
 import { type InstanceOptions, type InstanceRecord } from "./decide/types.ts";
 import { type InstanceDirectory, type Owner } from "./directory.ts";
 import { type PeerList } from "./discovery.ts";
-import type { Ending } from "./hand-over/ending.ts";
+import type { Ending, LeaveLimits } from "./hand-over/ending.ts";
 import { leave, pollOthers } from "./hand-over/leave.ts";
 import { type ExitPlan } from "./hand-over/run-hand-over.ts";
 import { type Siblings } from "./hand-over/siblings.ts";
@@ -76,7 +76,7 @@ export interface InstanceConfig {
   readonly startedAtMs: number;
   readonly readyAtMs: number | null;
   /** How long a wait for the node's removal may take, if it starts now. */
-  readonly leaveMsMax: () => number;
+  readonly leaveLimits: () => LeaveLimits;
   /** Called once, when `auto` may resolve. */
   readonly onReady: (owner: Owner) => void;
 }
@@ -188,7 +188,7 @@ export class Instance {
     const interim = this.#interimBackup();
     return {
       departing,
-      waitMsMax: this.#config.leaveMsMax(),
+      limits: this.#config.leaveLimits(),
       interim: typeof interim?.destination === "string" ? interim : null,
       contact,
       polls: currentPolls(this.#state),
@@ -257,6 +257,7 @@ export class Instance {
       progress: counters
         ? { appliedIndex: counters.get("appliedIndex"), revision: counters.get("revisionApplied") }
         : null,
+      isLoadingSnapshot: counters?.get("receivingSnapshot") === 1 || counters?.get("installingSnapshot") === 1,
     };
   }
 
@@ -369,7 +370,7 @@ export class Instance {
     return await leave(departing, {
       node,
       siblings,
-      waitMsMax: this.#config.leaveMsMax(),
+      limits: this.#config.leaveLimits(),
       saveBackup: (signal) => this.saveInterimBackup(signal),
       poll: () => pollOthers(list, this.#polls, ownProcess(this.#state)),
       log: this.#log,

@@ -31,7 +31,8 @@ export interface AutoOptions extends Omit<StartOptions, "id" | "begin" | "peers"
   readonly handOver?: boolean | undefined;
   /**
    * The time between the platform's stop signal and its kill, as `"10s"` or in milliseconds. With `backups.restore`,
-   * waits then end early enough for the final backup, which is retried until the kill. No default.
+   * waits then end early enough for the final backup, which is retried until the kill. A voter also waits
+   * beyond its 20 s for a newcomer that makes progress. No default.
    */
   readonly grace?: string | number | undefined;
   /**
@@ -62,7 +63,8 @@ export interface AutoInstance extends AsyncDisposable {
   /** Whether this process runs a voting node now. A standby is a `client`. */
   readonly role: "voter" | "client";
   /**
-   * Leaves the cluster and stops. A voter that cannot be spared, or is not removed within 20 s, stays a member.
+   * Leaves the cluster and stops. A voter that cannot be spared, or is not removed in time, stays a member. It
+   * waits 20 s, unless `grace` is set.
    *
    * @example
    * process.on("SIGTERM", () => void balsa.close());

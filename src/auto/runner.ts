@@ -26,7 +26,15 @@ import { seriesOf } from "./decide/backup-name.ts";
 import { emptyRecord } from "./decide/types.ts";
 import type { InstanceDirectory, Owner } from "./directory.ts";
 import { PeerList } from "./discovery.ts";
-import { type FinalOutcome, isFinalBackupDue, type StopTime, waitMsMax, withStopRequest } from "./hand-over/ending.ts";
+import {
+  type FinalOutcome,
+  isFinalBackupDue,
+  type LeaveLimits,
+  leaveLimitsOf,
+  type StopTime,
+  waitMsMax,
+  withStopRequest,
+} from "./hand-over/ending.ts";
 import { Siblings } from "./hand-over/siblings.ts";
 import { Instance } from "./instance.ts";
 import { type LeaveOutcome, removalMs } from "./loop/leaving.ts";
@@ -162,6 +170,10 @@ export class InstanceRunner {
   /** The limit of a wait that comes before the final backup. */
   waitMsMax(usualMs: number): number {
     return waitMsMax(usualMs, { ...this.#time, restore: this.#config.backups?.restore === true }, Date.now());
+  }
+
+  #leaveLimits(): LeaveLimits {
+    return leaveLimitsOf(leaveMsMax, { ...this.#time, restore: this.#config.backups?.restore === true }, Date.now());
   }
 
   /** The backup that is due once the node has stopped; null if none is. `outcome` is that of a hand-over on a thread. */
@@ -366,7 +378,7 @@ export class InstanceRunner {
       startedAtMs,
       readyAtMs: this.#readyAtMs,
       onReady: this.#onReady,
-      leaveMsMax: () => this.waitMsMax(leaveMsMax),
+      leaveLimits: () => this.#leaveLimits(),
     });
     this.#lastInstance = this.#instance;
     if (this.#isClosing) this.#instance.markClosing();

@@ -37,6 +37,8 @@ export class Departure {
   readonly #node: DepartingNode;
   /** The addresses that did not fall silent together with this instance's stop, so a successor may be starting there. */
   readonly #vacant: Set<string>;
+  /** How far each newcomer had applied its log when it was last polled. */
+  readonly #copied = new Map<string, number>();
 
   constructor(node: DepartingNode) {
     this.#node = node;
@@ -64,6 +66,17 @@ export class Departure {
     if (view.members.some(({ role, healthy, leaving }) => role === "learner" && healthy && !leaving)) return true;
     if (this.#peersIn(polls).some((peer) => this.#canSucceed(peer, view))) return true;
     return silencesIn(polls).some((poll) => this.#mayStart(poll, view, polls));
+  }
+
+  /** Whether a newcomer loads a snapshot, or has applied entries since the previous call. */
+  seesProgress(polls: readonly Poll[]): boolean {
+    let hasProgress = false;
+    for (const { mode, copy, processId } of this.#peersIn(polls)) {
+      if (mode !== "staying" || copy === undefined) continue;
+      hasProgress ||= copy.isLoadingSnapshot || copy.appliedIndex > (this.#copied.get(processId) ?? -1);
+      this.#copied.set(processId, copy.appliedIndex);
+    }
+    return hasProgress;
   }
 
   /** Whether stopping as a voter leaves instances that stay or start without a majority. */

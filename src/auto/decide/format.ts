@@ -10,6 +10,7 @@ import { parseJsonText } from "../../base/json/parse.ts";
 import { parseBackupName } from "./backup-name.ts";
 import type {
   BackupView,
+  CopyProgress,
   Founding,
   FoundingVoter,
   InstanceRecord,
@@ -200,6 +201,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
     }),
   ),
   isBackingUp: optional(flag),
+  copy: optional(objectOf<CopyProgress>({ appliedIndex: count, isLoadingSnapshot: flag })),
   processId: withDefault(randomId, ""),
   mode: withDefault(oneOf("staying", "closing", "clientOnly", "halted"), "staying"),
   startedAtMs: withDefault(count, 0),

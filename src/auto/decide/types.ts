@@ -228,7 +228,14 @@ export interface InstanceStatus extends InstanceRecord, ProcessView {
   readonly backups?: BackupView;
   /** Set while it writes a periodic backup. */
   readonly isBackingUp?: boolean | undefined;
+  /** Set while its new node copies the data. Releases 0.3 and 0.4 do not send it. */
+  readonly copy?: CopyProgress;
   readonly node: NodeView | null;
+}
+
+export interface CopyProgress {
+  readonly appliedIndex: number;
+  readonly isLoadingSnapshot: boolean;
 }
 
 /** The result of the latest request for a peer's status. */

@@ -31,6 +31,30 @@ export function waitMsMax(usualMs: number, time: StopTime & { readonly restore: 
   return remainingMs === null ? usualMs : Math.min(usualMs, Math.floor(remainingMs / 2));
 }
 
+/** Without a final backup, the node and the app get this long to stop. */
+const stopMs = 5_000;
+
+/** How long a member waits for its removal. */
+export interface LeaveLimits {
+  readonly waitMsMax: number;
+  /** The limit while a newcomer makes progress. */
+  readonly extendedMsMax: number;
+}
+
+export function leaveLimitsOf(
+  usualMs: number,
+  time: StopTime & { readonly restore: boolean },
+  wallMs: number,
+): LeaveLimits {
+  const remainingMs = msUntilKill(time, wallMs) ?? 0;
+  const usualMsMax = waitMsMax(usualMs, time, wallMs);
+  const extendedMsMax = Math.max(usualMsMax, waitMsMax(remainingMs - stopMs, time, wallMs));
+  return { waitMsMax: usualMsMax, extendedMsMax };
+}
+
+/** An extended wait logs this warning again and again. It shows those who wait for the process that it has not hung. */
+export const stillWaitingPrefix = "still waiting for a newcomer that copies the data";
+
 /** What a process that ends knows about its directory, without reading the node's files. */
 export interface Ending {
   readonly restore: boolean;

@@ -20,6 +20,7 @@ import {
 } from "../loop/leaving.ts";
 import { isOwnPoll, type OwnProcess, pollsOf } from "../loop/poll-book.ts";
 import type { Polls } from "../polls.ts";
+import type { LeaveLimits } from "./ending.ts";
 import type { Siblings } from "./siblings.ts";
 
 /** How long an aborted backup may take to remove its unfinished file. */
@@ -28,7 +29,7 @@ const backupAbortMsMax = 250;
 export interface LeaveDependencies {
   readonly node: Pick<HostedNode, "observation" | "isRunning" | "observe" | "leave">;
   readonly siblings: Pick<Siblings, "passOn">;
-  readonly waitMsMax: number;
+  readonly limits: LeaveLimits;
   /** Saves the backup that covers a kill during the wait. */
   readonly saveBackup: (signal: AbortSignal) => Promise<void>;
   /** Polls the other listed instances again. */
@@ -51,7 +52,7 @@ interface Removal {
 
 /** Logs the outcome. */
 export async function leave(departing: DepartingNode, dependencies: LeaveDependencies): Promise<LeaveOutcome> {
-  const state = newLeaving(departing, dependencies.waitMsMax);
+  const state = newLeaving(departing, dependencies.limits);
   const removal: Removal = { cancellation: new AbortController(), ended: null };
   const backupEnd = new AbortController();
   let backup: Promise<void> = Promise.resolve();

@@ -16,13 +16,14 @@ import { type DnsSource, PeerList } from "../discovery.ts";
 import { type LeaveOutcome } from "../loop/leaving.ts";
 import { type OwnProcess } from "../loop/poll-book.ts";
 import { Polls } from "../polls.ts";
+import type { LeaveLimits } from "./ending.ts";
 import { type LeaveDependencies, leave, pollOthers } from "./leave.ts";
 import { Siblings } from "./siblings.ts";
 
 /** Everything that the hand-over thread knows about the instance. Plain data. */
 export interface ExitPlan {
   readonly departing: DepartingNode;
-  readonly waitMsMax: number;
+  readonly limits: LeaveLimits;
   /** Null without `restore`, and for the program's store. */
   readonly interim: InterimBackup | null;
   readonly contact: MemberContact;
@@ -71,7 +72,7 @@ export async function runHandOver(plan: ExitPlan, write: (line: LogLine) => void
   const dependencies: LeaveDependencies = {
     node,
     siblings: new Siblings(plan.root),
-    waitMsMax: plan.waitMsMax,
+    limits: plan.limits,
     saveBackup: async (signal) => {
       if (interim !== null) await saveInterimBackup(interim, signal, dependencies.log);
     },

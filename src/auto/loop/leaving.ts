@@ -5,9 +5,9 @@
  */
 
 import { type LogLevel } from "../../base/logger.ts";
-import { leaveMsMax } from "../../cluster/options/defaults.ts";
 import { type DepartingNode, Departure, type MemberView } from "../decide/departure.ts";
 import type { Poll } from "../decide/types.ts";
+import { type LeaveLimits, stillWaitingPrefix } from "../hand-over/ending.ts";
 
 const checkMs = 100;
 /** Once the removal is requested. All voters may be leaving at once, and their polls must not slow the leader down. */
@@ -15,6 +15,8 @@ const recheckMs = 400;
 const promotionMsMax = 2_000;
 /** A longer wait is logged as a warning, since it delays the end of the process. */
 const quietMs = 5_000;
+/** The interval of the warnings during an extended wait. */
+const reminderMs = 10_000;
 /** A voter that needs no successor is usually removed within this time. */
 export const removalMs = 1_000;
 /** How long a peer or a list that hangs may delay a survey. */
@@ -58,8 +60,11 @@ export type LeavingInput =
 export interface LeavingState {
   readonly node: DepartingNode;
   readonly departure: Departure;
-  /** The limit of the wait for the removal. */
-  readonly waitMsMax: number;
+  readonly limits: LeaveLimits;
+  /** The current limit of the wait for the removal. A newcomer's progress raises it. */
+  waitMsMax: number;
+  /** After how long a wait the next reminder is due. */
+  reminderDueMs: number;
   /** When the wait for the removal began, and later the wait for the successor's promotion. */
   waitingSinceMs: number;
   /** When the removal last seemed possible. */
@@ -80,11 +85,13 @@ export interface LeavingEffects {
   readonly startsBackup?: boolean;
 }
 
-export function newLeaving(node: DepartingNode, waitMsMax: number = leaveMsMax): LeavingState {
+export function newLeaving(node: DepartingNode, limits: LeaveLimits): LeavingState {
   return {
     node,
     departure: new Departure(node),
-    waitMsMax,
+    limits,
+    waitMsMax: limits.waitMsMax,
+    reminderDueMs: limits.waitMsMax,
     waitingSinceMs: 0,
     possibleAtMs: 0,
     survey: null,
@@ -121,29 +128,44 @@ export function stepLeaving(state: LeavingState, input: LeavingInput, nowMs: num
 }
 
 function onSurvey(state: LeavingState, survey: NonNullable<LeavingState["survey"]>, nowMs: number): LeavingEffects {
-  const { departure, waitMsMax } = state;
+  const { departure, limits } = state;
   const { polls, view } = survey;
-  const remainingMs = state.waitingSinceMs + waitMsMax - nowMs;
+  const waitedMs = nowMs - state.waitingSinceMs;
+  if (view.state === "voter" && departure.seesProgress(polls))
+    state.waitMsMax = Math.min(waitedMs + limits.waitMsMax, limits.extendedMsMax);
+  const remainingMs = state.waitMsMax - waitedMs;
   state.hadSuccessor ||= view.state === "voter" && departure.expectsSuccessor(view, polls);
   if (!survey.isRunning) return giveUp(state, "its node has stopped");
-  if (remainingMs <= 0) return giveUp(state, `it was not removed within ${waitMsMax / 1_000} s`);
+  if (remainingMs <= 0) return giveUp(state, `it was not removed within ${secondsOf(state.waitMsMax)} s`);
   const obstacle = departure.obstacle(view, polls);
   if (obstacle === null) state.possibleAtMs = nowMs;
   else if (nowMs - state.possibleAtMs >= obstacle.graceMs) return giveUp(state, obstacle.reason);
 
   const requestsRemoval = obstacle === null && !state.isRequested;
   state.isRequested ||= requestsRemoval;
-  const warns = !state.hasWarned && nowMs - state.waitingSinceMs >= quietMs;
-  state.hasWarned ||= warns;
-  const message = `waiting up to ${waitMsMax / 1_000} s for another instance to take over`;
+  const message = dueWarning(state, waitedMs);
   const startsBackup = !state.hasStartedBackup && obstacle === null && waitsAsVoter(state, view, nowMs);
   state.hasStartedBackup ||= startsBackup;
   const afterMs = Math.min(obstacle === null ? recheckMs : checkMs, remainingMs);
   return {
-    lines: warns ? [{ kind: "log", level: "warn", message }] : [],
+    lines: message === null ? [] : [{ kind: "log", level: "warn", message }],
     task: { kind: "survey", afterMs, requestsRemoval },
     startsBackup,
   };
+}
+
+function dueWarning(state: LeavingState, waitedMs: number): string | null {
+  if (waitedMs >= state.reminderDueMs) {
+    state.reminderDueMs = waitedMs + reminderMs;
+    return `${stillWaitingPrefix}, for up to ${secondsOf(state.limits.extendedMsMax - waitedMs)} s more`;
+  }
+  if (state.hasWarned || waitedMs < quietMs) return null;
+  state.hasWarned = true;
+  return `waiting up to ${secondsOf(state.waitMsMax)} s for another instance to take over`;
+}
+
+function secondsOf(ms: number): number {
+  return Math.round(ms / 100) / 10;
 }
 
 /** Whether the node needs a successor, or its removal takes longer than usual for another reason. */

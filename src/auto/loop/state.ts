@@ -98,6 +98,8 @@ export interface Context {
   readonly unusedId: string;
   /** How far the node has applied its log; null unless it runs. */
   readonly progress: { readonly appliedIndex: number; readonly revision: number } | null;
+  /** Whether the node receives or installs a snapshot. */
+  readonly isLoadingSnapshot?: boolean;
 }
 
 export interface Step extends Context {

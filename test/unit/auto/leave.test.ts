@@ -55,7 +55,7 @@ describe("a closing voter", () => {
       {
         node,
         siblings: { passOn: async () => hasSibling },
-        waitMsMax,
+        limits: { waitMsMax, extendedMsMax: waitMsMax },
         saveBackup: async (signal) => {
           result.backups.push(`started at ${elapsedS()} s`);
           signal.addEventListener("abort", () => result.backups.push(`aborted at ${elapsedS()} s`));

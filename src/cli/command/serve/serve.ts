@@ -7,7 +7,7 @@ import { once } from "node:events";
 import { accessSync, constants, existsSync, mkdirSync, rmdirSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, resolve } from "node:path";
-import { stillSavingMs, stillSavingPrefix } from "../../../auto/hand-over/ending.ts";
+import { stillSavingMs, stillSavingPrefix, stillWaitingPrefix } from "../../../auto/hand-over/ending.ts";
 import { hasTerminal } from "../../../auto/hand-over/process-end.ts";
 import { mayCancel } from "../../../auto/hand-over/signals.ts";
 import { parseAddress } from "../../../base/address/address.ts";
@@ -105,7 +105,7 @@ async function serveInstance(
     flags,
   );
   const print: LogPrinter["print"] = (line) => {
-    if (line.message.startsWith(stillSavingPrefix)) stop.extend();
+    if (line.message.startsWith(stillSavingPrefix) || line.message.startsWith(stillWaitingPrefix)) stop.extend();
     printer.print(line);
   };
   const options = autoOptionsOf(settings, addresses, print, secretOf(flags, settings));

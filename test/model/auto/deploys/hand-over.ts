@@ -5,6 +5,7 @@
 
 import type { DepartingNode } from "../../../../src/auto/decide/departure.ts";
 import type { Poll } from "../../../../src/auto/decide/types.ts";
+import type { LeaveLimits } from "../../../../src/auto/hand-over/ending.ts";
 import {
   type LeaveOutcome,
   type LeavingInput,
@@ -26,13 +27,13 @@ export interface HandOver {
   readonly network: Network;
   readonly own: OwnProcess;
   readonly observe: () => Observation;
-  readonly waitMsMax: number;
+  readonly limits: LeaveLimits;
   readonly startBackup: (sender: Sender) => void;
   readonly log: (line: LogEffect) => void;
 }
 
 export function* handOver(departing: DepartingNode, host: HandOver): Work<LeaveOutcome> {
-  const state = newLeaving(departing, host.waitMsMax);
+  const state = newLeaving(departing, host.limits);
   const backup = { fleet: host.world, isAborted: false };
   let input: LeavingInput = { kind: "start" };
   while (true) {

@@ -10,8 +10,8 @@ import { restoredLine } from "../../../../src/auto/founding-line.ts";
 import {
   type FinalOutcome,
   isFinalBackupDue,
+  leaveLimitsOf,
   type StopTime,
-  waitMsMax,
   withStopRequest,
 } from "../../../../src/auto/hand-over/ending.ts";
 import { finalMarkers } from "../../../../src/auto/loop/backups.ts";
@@ -400,7 +400,7 @@ export class Host {
       network: this.#network,
       own: ownProcess(this.state),
       observe,
-      waitMsMax: waitMsMax(leaveMsMax, { ...this.#time, restore: backups !== null }, this.#wallMs),
+      limits: leaveLimitsOf(leaveMsMax, { ...this.#time, restore: backups !== null }, this.#wallMs),
       startBackup: (sender) => backups === null || this.#interims.add(backups.saveInterim(sender)),
       log: (line) => this.#log(line),
     });

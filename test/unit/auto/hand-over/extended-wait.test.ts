@@ -1,0 +1,56 @@
+import { expect } from "chai";
+import type { InstanceStatus } from "../../../../src/auto/decide/types.ts";
+import { leaveLimitsOf, stillWaitingPrefix } from "../../../../src/auto/hand-over/ending.ts";
+import { newLeaving, stepLeaving } from "../../../../src/auto/loop/leaving.ts";
+import { addressesOf, hosting, ours } from "../fixtures.ts";
+
+const three = [1, 2, 3];
+const member = { role: "voter", healthy: true, leaving: false } as const;
+const members = three.map((n) => ({ ...member, id: `n${n}`, ...addressesOf(n) }));
+const view = { state: "voter", hasLeader: true, clusterVersion: 8, members } as const;
+const node = { name: "app", expect: 3, nodeId: "n1", clusterId: ours, electionTimeoutMs: 1_000 } as const;
+
+type Newcomer = (second: number) => Partial<InstanceStatus>;
+
+const applying: Newcomer = (second) => ({ copy: { appliedIndex: second, isLoadingSnapshot: false } });
+const installing: Newcomer = () => ({ copy: { appliedIndex: 0, isLoadingSnapshot: true } });
+
+/** The voter is never removed. Returns the second at which it gives up, and those of its reminders. */
+function waitFor(
+  newcomer: Newcomer,
+  graceMs: number | undefined,
+  restore = false,
+): { end: number; reminders: number[] } {
+  const limits = leaveLimitsOf(20_000, { graceMs, stopAtMs: 0, restore }, 0);
+  const state = newLeaving({ ...node, usesDns: false, polls: [] }, limits);
+  const reminders: number[] = [];
+  stepLeaving(state, { kind: "offered", isPassedOn: false }, 0);
+  for (let second = 0; second < 1_000; second++) {
+    const polls = [hosting(2, three), hosting(3, three), hosting(4, three, { state: "joining" }, newcomer(second))];
+    const { lines, task } = stepLeaving(state, { kind: "surveyed", polls, view, isRunning: true }, second * 1_000);
+    if (lines.some(({ message }) => message.startsWith(stillWaitingPrefix))) reminders.push(second);
+    if (task.kind === "cancelRemoval") return { end: second, reminders };
+  }
+  throw new Error("the voter waits forever");
+}
+
+describe("a voter that waits for a newcomer", () => {
+  const cases: readonly (readonly [string, Newcomer, number | undefined, boolean, number])[] = [
+    ["20 s without grace", applying, undefined, false, 20],
+    ["until 5 s before the kill while entries are applied", applying, 60_000, false, 55],
+    ["as long while a snapshot is loaded", installing, 60_000, false, 55],
+    ["half of the grace period before a final backup", applying, 60_000, true, 30],
+    ["half of a short grace period too", applying, 10_000, true, 5],
+    ["its 20 s in a short grace period without a final backup", applying, 10_000, false, 20],
+    ["20 s after the last progress", (second) => applying(Math.min(second, 15)), 60_000, false, 35],
+    ["20 s for a newcomer that is stuck", () => applying(0), 60_000, false, 20],
+    ["20 s for a newcomer that shows no progress", () => ({}), 60_000, false, 20],
+    ["no time for a newcomer that closes", (second) => ({ ...applying(second), mode: "closing" }), 60_000, false, 0],
+  ];
+  for (const [title, newcomer, graceMs, restore, end] of cases)
+    it(`waits ${title}`, () => expect(waitFor(newcomer, graceMs, restore).end).to.equal(end));
+
+  it("logs a reminder every 10 s beyond the usual wait", () => {
+    expect(waitFor(applying, 60_000).reminders).to.eql([20, 30, 40, 50]);
+  });
+});
