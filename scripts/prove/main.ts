@@ -12,6 +12,7 @@ import { formatMs, renderTable } from "../stage/table.ts";
 import { apps } from "./apps/apps.ts";
 import { auth } from "./auth/auth.ts";
 import { auto } from "./auto/auto.ts";
+import { catchUp } from "./auto/catch-up.ts";
 import { largeBackups } from "./backups/large-backups.ts";
 import { etcd } from "./etcd/etcd.ts";
 import type { Check, Experiment, RunOptions } from "./experiment.ts";
@@ -61,6 +62,7 @@ export const experiments: readonly Experiment[] = [
   cache,
   auth,
   auto,
+  catchUp,
   largeBackups,
   apps,
   soak,

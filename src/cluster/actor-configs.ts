@@ -81,6 +81,9 @@ function raftConfig(config: NodeConfig): RaftConfig {
     ...(begin.kind === "found" ? { founding: begin } : {}),
     snapshotLogBytes,
     usesLogAllowance: options.snapshotLogBytes === undefined,
+    // The clients of etcd's API expect to decide on compactions themselves.
+    shortensHistory:
+      managed !== undefined && options.historyBytesMax === undefined && addresses.etcdListen === undefined,
     peerQueueBytesMax: nodeLimits.peerQueueBytesMax,
     frameBytesMax: nodeLimits.frameBytesMax,
     peerConnectionsMax: connections.peerConnectionsMax,

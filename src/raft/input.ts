@@ -39,8 +39,13 @@ export type Input =
   | { readonly kind: "snapshotTaken"; readonly snapshot: SnapshotMetadata; readonly isLogTooLarge?: boolean }
   /** An attempt to take a snapshot has ended. If it succeeded, `snapshotTaken` came before. */
   | { readonly kind: "snapshotAttempted" }
-  /** Sets `RaftState.snapshotCost`. */
-  | { readonly kind: "snapshotCost"; readonly cost: number }
+  /** Sets `snapshotCost`, `newestSnapshotCost` (default: the same) and `newcomersWait` of `RaftState`. */
+  | {
+      readonly kind: "snapshotCost";
+      readonly cost: number;
+      readonly newestCost?: number;
+      readonly newcomersWait?: boolean;
+    }
   /** `installSnapshot` is complete: log and state are both durably at the snapshot. */
   | { readonly kind: "snapshotInstalled"; readonly snapshot: SnapshotMetadata }
   /** The snapshot in flight to `to` has arrived (including `installSnapshotRequest`) or was abandoned. */

@@ -64,6 +64,8 @@ export function createRaft(options: RaftOptions, boot: RaftBoot): RaftState {
     snapshot: boot.snapshot,
     installing: null,
     snapshotCost: 0,
+    newestSnapshotCost: 0,
+    newcomersWait: false,
     reads: { local: [], confirming: [], round: 0, roundAtTick: 0, grantedIndex: 0, nextWireId },
     lease: createLease(options, currentTerm),
     forwarded: [],

@@ -57,6 +57,10 @@ export interface RaftState {
   installing: SnapshotMetadata | null;
   /** The cost of writing or installing a snapshot (`catch-up.ts`). 0: one is sent only for compacted entries. */
   snapshotCost: number;
+  /** The cost of installing the newest snapshot, which is higher if the state has shrunk since. */
+  newestSnapshotCost: number;
+  /** Whether the owner would compact the history before a newcomer gets the state. */
+  newcomersWait: boolean;
 
   // Clients (§8).
   readonly reads: Reads;

@@ -37,6 +37,7 @@ import {
 import { acknowledgeWithheld } from "./replication/acknowledge.ts";
 import { onAppendEntriesRequest, onHeartbeatRequest } from "./replication/append-entries.ts";
 import { onAppendEntriesMatched, onAppendEntriesRejected, onHeartbeatResponse } from "./replication/append-response.ts";
+import { onSnapshotCost } from "./replication/catch-up.ts";
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { expectEveryCommit } from "./replication/commit-notice.ts";
 import { expediteHeartbeat } from "./replication/heartbeat-request.ts";
@@ -100,8 +101,7 @@ export function step(state: RaftState, input: Input): void {
     case "snapshotAttempted":
       return onSnapshotAttempted(state);
     case "snapshotCost":
-      state.snapshotCost = input.cost;
-      return;
+      return onSnapshotCost(state, input);
     case "snapshotInstalled":
       return onSnapshotInstalled(state, input.snapshot);
     case "snapshotSent":

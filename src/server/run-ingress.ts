@@ -359,6 +359,10 @@ class IngressThread implements RunningActor, Backend {
     this.#context.supervisor.recover?.(order);
   }
 
+  setNeededRevision(revision: number | null): void {
+    this.#context.counters.set("changesNeededFrom", revision === null ? 0 : revision + 1);
+  }
+
   instanceStatus(): object | undefined {
     return this.#instance?.status;
   }

@@ -104,7 +104,7 @@ async function runRestoresFromS3(stage: Stage): Promise<readonly Check[]> {
 }
 
 /** Runs `steps` on a new deployment, and returns the checks that they added. Keeps the log if one fails. */
-async function withDeployment(
+export async function withDeployment(
   stage: Stage,
   steps: (deployment: Deployment, checks: Check[]) => Promise<void>,
 ): Promise<readonly Check[]> {

@@ -73,6 +73,8 @@ export interface RaftConfig {
   readonly snapshotLogBytes: number;
   /** Whether the log must also exceed its allowance (`log-allowance.ts`). */
   readonly usesLogAllowance: boolean;
+  /** Whether this node agrees to a shorter history before a newcomer's copy. Any member can prevent that. */
+  readonly shortensHistory?: boolean;
   readonly peerQueueBytesMax: number;
   readonly frameBytesMax: number;
   /** The limits on connections accepted from peers, and on those that have not completed the handshake. */

@@ -104,6 +104,22 @@ export interface KeepSnapshot {
   readonly snapshot: SnapshotMetadata | null;
 }
 
+/** The size to which the history is shortened for a newcomer. */
+export const shortHistoryBytes: number = 32 * 1024 * 1024;
+
+/** Compact the history to `shortHistoryBytes`. Replaces an unfinished request. */
+export interface ShortenHistory {
+  readonly kind: "shortenHistory";
+  /** This revision stays readable, however large the history is then. */
+  readonly keptRevision: number;
+}
+
+/** The history is as short as `ShortenHistory` allows, or this node no longer leads. */
+export interface HistoryShortened {
+  readonly kind: "historyShortened";
+  readonly historyBytes: number;
+}
+
 /** The member with the least disk space beyond its reserve, as far as this node knows. Sent on change. */
 export interface LeastSpare {
   readonly kind: "leastSpare";
@@ -123,7 +139,8 @@ export type RaftToStore =
   | StoreSnapshotChunk
   | InstallSnapshot
   | KeepSnapshot
-  | LeastSpare;
+  | LeastSpare
+  | ShortenHistory;
 
 /** The state's position, verified to be a prefix of the log without gaps. Sent once, as the first message. */
 export interface StoreOpened {
@@ -226,4 +243,5 @@ export type StoreToRaft =
   | NextKeyExpiry
   | StateHashed
   | FreeSpaceChanged
-  | SpareChanged;
+  | SpareChanged
+  | HistoryShortened;

@@ -42,6 +42,14 @@ export interface StepSample {
   readonly logAllowanceBytes: number;
   /** The cost of writing or installing a snapshot. 0 or omitted if unknown. */
   readonly snapshotCost?: number;
+  /** Set with each tick, if the history may be shortened for newcomers. */
+  readonly history?: HistorySample | undefined;
+}
+
+export interface HistorySample {
+  readonly bytes: number;
+  /** The oldest revision that this node's readers need; without any, its current one. */
+  readonly neededRevision: number;
 }
 
 export type RaftActorInput =

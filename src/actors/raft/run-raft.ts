@@ -19,10 +19,12 @@ import type { Channel } from "../runtime/channel.ts";
 import { monotonicMs } from "../runtime/clock.ts";
 import type { ActorContext, AdvertisedAddresses, LinkCuts, PeerAddress, RunningActor } from "../runtime/context.ts";
 import { Mailbox } from "../runtime/mailbox.ts";
+import type { SharedCounters } from "../runtime/shared-counters.ts";
 import { type HangLimits, Watchdog } from "../runtime/watchdog.ts";
 import type { Sender } from "../transport/link-context.ts";
 import { Links } from "../transport/links.ts";
 import type { PeerMessage } from "../transport/wire/message-parser.ts";
+import type { HistorySample } from "./input.ts";
 import { deferralMs, type RaftActorEffects, type RaftActorInput, type StepSample } from "./input.ts";
 import { AlarmLog } from "./report/alarm-log.ts";
 import { ApplyLag, HeartbeatGauge, publishCounters, ReceiveGauge } from "./report/publish.ts";
@@ -205,7 +207,7 @@ export class RaftRunner {
   }
 
   #step(inputs: readonly RaftActorInput[]): void {
-    const { counters } = this.#context;
+    const { counters, config } = this.#context;
     const appliedIndex = counters.get("appliedIndex");
     this.#applyLag.onApplied(appliedIndex, counters.get("appliedAtUs") / 1000);
     try {
@@ -218,6 +220,7 @@ export class RaftRunner {
         leases: counters.get("leases"),
         logAllowanceBytes: counters.get("logAllowanceBytes"),
         snapshotCost: counters.get("snapshotCost"),
+        history: config.shortensHistory === true && inputs.some(isTick) ? sampleHistory(counters) : undefined,
       };
       this.#executeEffects(stepRaftActor(this.#state, inputs, sample));
     } catch (cause) {
@@ -318,4 +321,15 @@ export async function startRaft(context: ActorContext<RaftConfig>): Promise<Runn
     setInstance: ({ clusterVersionLimit }) => runner.limitClusterVersion(clusterVersionLimit),
     expectPeers: (peers) => runner.expectPeers(peers),
   };
+}
+
+function isTick({ kind }: RaftActorInput): boolean {
+  return kind === "tick";
+}
+
+function sampleHistory(counters: SharedCounters): HistorySample {
+  const current = counters.get("revisionApplied");
+  const neededFrom = counters.get("changesNeededFrom");
+  const neededRevision = neededFrom === 0 ? current : Math.min(current, neededFrom - 1);
+  return { bytes: counters.get("historyBytes"), neededRevision };
 }

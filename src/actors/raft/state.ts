@@ -73,6 +73,34 @@ function createSpare(): Spare {
   return { ownBytes: plenty, received: new Map(), leastBytes: plenty, ticksSinceSent: 0 };
 }
 
+/** What the actor knows about the cost of a member's catch-up (`step/catch-up.ts`). */
+export interface CatchUp {
+  /** The cost of a snapshot: of a new one, of the one in flight, and at most of the one up to `newestIndex`. */
+  cost: number;
+  startedCost: number;
+  newestCost: number;
+  newestIndex: LogIndex;
+  historyBytes: number;
+  /** The oldest revision that the readers of each other process need. */
+  readonly reports: Map<string, { readonly from: NodeId; readonly revision: number; remainingMs: number }>;
+  ticksSinceSent: number;
+  /** The learners at the last tick, and for how long the newest of them is still expected to copy. */
+  learners: readonly NodeId[];
+  copyMs: number;
+  /** The revision up to which the history may be compacted; null if that is unknown. */
+  keptRevision: number | null;
+  shortening:
+    | { readonly kind: "running"; keptRevision: number; readonly costWithoutHistory: number }
+    | { readonly kind: "done"; readonly cost: number; restMs: number }
+    | null;
+}
+
+function createCatchUp(): CatchUp {
+  const costs = { cost: 0, startedCost: 0, newestCost: 0, newestIndex: 0 };
+  const history = { historyBytes: 0, keptRevision: null, shortening: null };
+  return { ...costs, ...history, reports: new Map(), ticksSinceSent: 0, learners: [], copyMs: 0 };
+}
+
 /** The smallest offset in this term between an entry timestamp and the local time at which it stopped being used. */
 export interface LeaderClock {
   readonly term: Term;
@@ -159,6 +187,7 @@ export interface RaftActorState {
   readonly comparison: Comparison;
   readonly space: Space;
   readonly spare: Spare;
+  readonly catchUp: CatchUp;
   readonly health: Health;
   readonly wallClocks: WallClocks;
   ownReadId: number;
@@ -214,6 +243,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     comparison: createComparison(),
     space: createSpace(),
     spare: createSpare(),
+    catchUp: createCatchUp(),
     health: createHealth(),
     wallClocks: createWallClocks(),
     ownReadId: ownReadIdsFrom,

@@ -71,6 +71,8 @@ export const counterCells = [
   // ingress
   /** 1 while ingress waits for the state to advance. The store then notifies it of every batch. */
   "stateAwaited",
+  /** The revision after the oldest one that a watch or a listing needs; 0 if there is none. */
+  "changesNeededFrom",
   // main
   /** 1 if this node takes scheduled backups. */
   "backupsScheduled",

@@ -10,7 +10,7 @@ import { type HistoryLimits, isHistoryTooLong, planCompaction, planTrim } from "
 import type { StateMeta } from "../../kv/rows/meta.ts";
 import type { Row } from "../../kv/rows/row.ts";
 import { historyBytesWithin } from "../../storage/disk/spare-space.ts";
-import type { LeastSpare } from "../protocol/raft-store.ts";
+import { type LeastSpare, shortHistoryBytes } from "../protocol/raft-store.ts";
 import { isInstalling, propose, type StoreState } from "./state.ts";
 
 /** The delay, in cluster time, before a compaction without effect is proposed again. */
@@ -21,14 +21,35 @@ export function onLeastSpare(state: StoreState, least: LeastSpare): void {
   state.smallestDisk = historyYields === true && historyBytesWithin(least.spareBytes) < limits.bytesMax ? least : null;
 }
 
-function limitsOf({ options: { limits }, smallestDisk }: StoreState): HistoryLimits {
+function limitsOf(state: StoreState): HistoryLimits {
+  const {
+    options: { limits },
+    smallestDisk,
+  } = state;
+  if (shorteningEnd(state) !== null) return { ...limits, bytesMax: shortHistoryBytes };
   return smallestDisk === null ? limits : { ...limits, bytesMax: historyBytesWithin(smallestDisk.spareBytes) };
+}
+
+/** The revision at which the compactions for a newcomer must end; null if none is due. */
+function shorteningEnd({ keptRevision, meta }: StoreState): number | null {
+  if (keptRevision === null || meta.compactedRevision >= keptRevision) return null;
+  return meta.historyBytes > shortHistoryBytes ? keptRevision : null;
+}
+
+/** Call it when no trim is in flight. A snapshot includes the chunks that are compacted but not dropped yet. */
+function endShortening(state: StoreState): void {
+  const { keptRevision, expiry, meta } = state;
+  if (keptRevision === null) return;
+  if (expiry.term !== null && (shorteningEnd(state) !== null || (meta.historyBytes > 0 && mayTrim(state)))) return;
+  state.keptRevision = null;
+  state.outbox.toRaft.push({ kind: "historyShortened", historyBytes: meta.historyBytes });
 }
 
 export function startTrim(state: StoreState): void {
   const { meta } = state;
   if (state.readingHistory || state.trim !== null || state.writing !== null || isInstalling(state)) return;
   if (state.batchRun !== null) return;
+  endShortening(state);
   if (meta.historyBytes === 0) return;
   if (!mayTrim(state) && !mayCompact(state)) return;
   state.readingHistory = true;
@@ -61,11 +82,13 @@ export function onHistoryRead(state: StoreState, chunks: readonly Row[]): void {
   state.trim = trim;
   state.oldest = oldest;
   if (trim !== null || !mayCompact(state)) return;
-  const revision = planCompaction(metaNow(state), chunks, limitsOf(state), crc32);
-  if (revision === null) return;
+  const planned = planCompaction(metaNow(state), chunks, limitsOf(state), crc32);
+  if (planned === null) return;
+  const end = shorteningEnd(state);
+  const revision = Math.min(planned, end ?? planned);
   state.compaction = { revision, time: state.expiry.now };
   propose(state, [{ kind: "compact", revision }], false);
-  warnOfSmallDisk(state);
+  if (end === null) warnOfSmallDisk(state);
 }
 
 /** Logs the first compaction that a disk has caused. */

@@ -138,6 +138,8 @@ export interface StoreState {
   smallestDisk: LeastSpare | null;
   /** Whether the log has a line about that limit. */
   hasWarnedOfDisk: boolean;
+  /** While the history is shortened for a newcomer: the revision that must stay readable. */
+  keptRevision: number | null;
   expiry: Expiry;
   keyExpiry: KeyExpiry;
   /** Raft requests one snapshot at a time. */
@@ -196,6 +198,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     compaction: null,
     smallestDisk: null,
     hasWarnedOfDisk: false,
+    keptRevision: null,
     expiry: createExpiry(),
     keyExpiry: createKeyExpiry(),
     isSnapshotRequested: false,

@@ -96,6 +96,9 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       return message.topic === "keys" ? onKeysProposed(state, message) : onProposalResult(state, message);
     case "leastSpare":
       return onLeastSpare(state, message);
+    case "shortenHistory":
+      state.keptRevision = message.keptRevision;
+      return;
     case "takeSnapshot":
       state.isSnapshotRequested = true;
       if (message.replace === true) state.snapshotIndex = 0;

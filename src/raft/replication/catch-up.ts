@@ -5,20 +5,21 @@
  * on the estimates. Their unit is the work of writing or installing one byte of a snapshot.
  */
 
+import type { Input } from "../input.ts";
 import { bytesBetween } from "../log/log-weight.ts";
 import { isVoter } from "../members/configuration.ts";
 import { note } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
 import type { LogIndex } from "../types.ts";
 import { hasCommittedInTerm } from "./commit.ts";
-import type { Progress } from "./progress.ts";
+import { makeDue, type Progress } from "./progress.ts";
 
 /** The cost of replaying an entry, in addition to its size. */
 const entryCost = 2048;
 
 /** Updates `progress.catchUp`. Returns true if the newest snapshot is to be sent now. */
 export function chooseCatchUp(state: RaftState, progress: Progress): boolean {
-  const { log, snapshot, snapshotCost } = state;
+  const { log, snapshot, snapshotCost, newestSnapshotCost } = state;
   if (progress.catchUp !== "undecided") return false;
   if (progress.kind === "replicate" && progress.nextIndex > log.appliedIndex) {
     progress.catchUp = "decided";
@@ -29,20 +30,45 @@ export function chooseCatchUp(state: RaftState, progress: Progress): boolean {
   if (isVoter(state.configuration, progress.id) && !hasCommittedInTerm(state)) return false;
 
   const reached = progress.nextIndex - 1;
+  if (state.newcomersWait && reached === 0 && !isVoter(state.configuration, progress.id)) {
+    note(state, `waits for a shorter history for ${progress.id}: its log is empty`);
+    progress.catchUp = "awaitsCompaction";
+    return false;
+  }
   const byLog = reached < log.startIndex ? Number.POSITIVE_INFINITY : replayCost(state, reached, log.appliedIndex);
-  const byNewest = snapshotCost + replayCost(state, snapshot.lastIncludedIndex, log.appliedIndex);
+  const byNewest = newestSnapshotCost + replayCost(state, snapshot.lastIncludedIndex, log.appliedIndex);
   // A new snapshot is written, then installed.
-  if (2 * snapshotCost >= Math.min(byLog, byNewest)) return isSnapshotCheaper(state, progress);
+  if (2 * snapshotCost >= Math.min(byLog, byNewest)) return isSnapshotCheaper(state, progress, newestSnapshotCost);
   note(state, `waits for a new snapshot for ${progress.id}: it lacks ${log.appliedIndex - reached} applied entries`);
   progress.catchUp = "awaitsSnapshot";
   return false;
 }
 
 /** Whether installing the newest snapshot costs less than replaying the entries that it covers, if the log has them. */
-export function isSnapshotCheaper(state: RaftState, { nextIndex }: Progress): boolean {
-  const { log, snapshot, snapshotCost } = state;
-  if (snapshotCost === 0 || nextIndex <= log.startIndex) return false;
-  return replayCost(state, nextIndex - 1, snapshot.lastIncludedIndex) > snapshotCost;
+export function isSnapshotCheaper(
+  state: RaftState,
+  { nextIndex }: Progress,
+  cost: number = state.snapshotCost,
+): boolean {
+  const { log, snapshot } = state;
+  if (cost === 0 || nextIndex <= log.startIndex) return false;
+  return replayCost(state, nextIndex - 1, snapshot.lastIncludedIndex) > cost;
+}
+
+export function onSnapshotCost(state: RaftState, input: Extract<Input, { kind: "snapshotCost" }>): void {
+  state.snapshotCost = input.cost;
+  state.newestSnapshotCost = input.newestCost ?? input.cost;
+  state.newcomersWait = input.newcomersWait ?? false;
+  for (const progress of state.progress) {
+    if (state.newcomersWait || progress.catchUp !== "awaitsCompaction") continue;
+    progress.catchUp = "undecided";
+    makeDue(progress, "always");
+  }
+}
+
+/** If true, the owner compacts the history, and then clears `newcomersWait`. */
+export function isCompactionAwaited({ progress }: RaftState): boolean {
+  return progress.some(({ catchUp }) => catchUp === "awaitsCompaction");
 }
 
 /** If true, the owner takes a snapshot, and steps `snapshotAttempted` when that has succeeded or failed. */

@@ -16,9 +16,10 @@ export type SendDue = "no" | "entries" | "always";
 
 /**
  * The choice between snapshot and log (`catch-up.ts`). `awaitsSnapshot`: no appends until a new one is taken.
+ * `awaitsCompaction`: no appends and no choice while `newcomersWait` is set.
  * `skipsLog`: a snapshot was sent although the log has its entries. `decided`: any other outcome.
  */
-export type CatchUp = "undecided" | "awaitsSnapshot" | "skipsLog" | "decided";
+export type CatchUp = "undecided" | "awaitsCompaction" | "awaitsSnapshot" | "skipsLog" | "decided";
 
 export interface Progress {
   readonly id: NodeId;

@@ -49,7 +49,7 @@ function sendAppend(state: RaftState, progress: Progress, sendIfEmpty: boolean):
   const { log, options } = state;
   if (isPaused(progress)) return false;
   const prefersSnapshot = chooseCatchUp(state, progress);
-  if (progress.catchUp === "awaitsSnapshot") return false;
+  if (progress.catchUp === "awaitsSnapshot" || progress.catchUp === "awaitsCompaction") return false;
   const { nextIndex } = progress;
   const previousTerm = termAt(log, nextIndex - 1);
   if (previousTerm === null || prefersSnapshot) {

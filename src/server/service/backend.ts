@@ -66,6 +66,8 @@ export interface Backend {
   instanceStatus(): object | undefined;
   /** Passes the request to the instance of `auto`, whose status shows the outcome. */
   requestRecovery?(order: RecoveryOrder): void;
+  /** Publishes the oldest revision that readers need; null if there is none. */
+  setNeededRevision?(revision: number | null): void;
   readiness(): readonly ReadinessCheck[];
   metrics(): Promise<string>;
   /** Logs a warning for the operator. */

@@ -29,6 +29,7 @@ import {
   yieldToOthers,
 } from "./reads.ts";
 import type { ServiceRequest } from "./request.ts";
+import { type NeededRevision, reconnectMs, slowReaderMs } from "./watch/needed-revision.ts";
 
 /** Maximum concurrent streams. Each holds a read view, which pins disk space, until it ends. */
 const streamsMax = 16;
@@ -82,14 +83,16 @@ export interface QueryRequest extends ServiceRequest {
 export class KvService {
   readonly #dispatcher: Dispatcher;
   readonly #reads: ViewReads;
+  readonly #needed: NeededRevision;
   readonly #streams = new Semaphore(streamsMax, 0);
   readonly #counts = new RangeCounts();
   /** The stale reads of this event-loop iteration. */
   #stale: PendingGet[] = [];
 
-  constructor(dispatcher: Dispatcher, reads: ViewReads) {
+  constructor(dispatcher: Dispatcher, reads: ViewReads, needed: NeededRevision) {
     this.#dispatcher = dispatcher;
     this.#reads = reads;
+    this.#needed = needed;
   }
 
   get<Request extends ServiceRequest, Options extends GetOptions>(
@@ -219,6 +222,7 @@ export class KvService {
       { level: options.level, revision: options.revision, accessRequest },
       async (view, ageMs) => {
         const revision = readableRevision(view, options.revision);
+        this.#needed.keep(revision, reconnectMs);
         const record = await view.getAt(options.key, revision, () => request.isOpen);
         if (request.isOpen) pending.onGet(request, options, { revision, record }, ageMs);
       },
@@ -261,12 +265,17 @@ export class KvService {
     const read = { level, revision: options.revision, accessRequest: { kind: "read", range } as const, streams };
     this.#reads.submit(call, read, async (view, ageMs) => {
       const revision = readableRevision(view, options.revision);
+      this.#needed.keep(revision, reconnectMs);
       const cursor = view.range({ range, order, values, revision });
       try {
         await onRange({
           revision,
           ageMs,
-          fill: (page) => this.#fill(call, cursor, page),
+          fill: async (page) => {
+            const last = await this.#fill(call, cursor, page);
+            if (last !== undefined) this.#needed.keep(revision, slowReaderMs);
+            return last;
+          },
           batches: (itemsMax) => this.#batches(cursor, itemsMax),
         });
       } finally {

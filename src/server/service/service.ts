@@ -23,6 +23,7 @@ import type { ServiceRequest } from "./request.ts";
 import { TokenService } from "./tokens.ts";
 import { TransactionService } from "./transactions.ts";
 import { WatchHub } from "./watch/hub.ts";
+import { NeededRevision } from "./watch/needed-revision.ts";
 
 /**
  * @example
@@ -49,6 +50,7 @@ export class Service {
   readonly clock: ServerClock;
   readonly #dispatcher: Dispatcher;
   readonly #access: Access;
+  readonly #needed: NeededRevision;
 
   constructor(backend: Backend, options: ServiceOptions) {
     const dispatcher = new Dispatcher(backend, options);
@@ -58,10 +60,11 @@ export class Service {
       dispatcher.wait(call, linearizableRead, dispatcher.timeoutMsOf(call), onCaughtUp),
     );
     this.auth = this.#access;
-    this.kv = new KvService(dispatcher, reads);
+    this.#needed = new NeededRevision(options.clock, (revision) => backend.setNeededRevision?.(revision));
+    this.kv = new KvService(dispatcher, reads, this.#needed);
     this.transactions = new TransactionService(dispatcher, reads);
     this.leases = new LeaseService(dispatcher, reads);
-    this.watches = new WatchHub(dispatcher);
+    this.watches = new WatchHub(dispatcher, this.#needed);
     this.members = new MemberService(dispatcher);
     this.tokens = new TokenService(dispatcher);
     this.caches = new CacheService(dispatcher);
@@ -119,6 +122,7 @@ export class Service {
   stop(): void {
     this.#dispatcher.stop();
     this.watches.stop();
+    this.#needed.stop();
     this.caches.stop();
     this.members.stop();
   }

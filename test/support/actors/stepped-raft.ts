@@ -8,7 +8,7 @@ import { createLogActor, type LogActor, type LogInput, logActorOptions } from ".
 import type { RaftConfig } from "../../../src/actors/protocol/config.ts";
 import type { RaftToIngress } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { RaftToStore } from "../../../src/actors/protocol/raft-store.ts";
-import type { RaftActorEffects, RaftActorInput, SendSnapshot } from "../../../src/actors/raft/input.ts";
+import type { HistorySample, RaftActorEffects, RaftActorInput, SendSnapshot } from "../../../src/actors/raft/input.ts";
 import { createRaftActor, type RaftActorState, startedCore } from "../../../src/actors/raft/state.ts";
 import { stepRaftActor as turnRaft } from "../../../src/actors/raft/step/step.ts";
 import type { Message } from "../../../src/raft/message.ts";
@@ -46,6 +46,7 @@ export class SteppedRaft {
   wallOffsetMs = 0;
   logAllowanceBytes = 0;
   snapshotCost = 0;
+  history: HistorySample | undefined = undefined;
   readonly #log: LogActor;
   readonly #storage: SegmentLog;
   readonly #raftInputs: RaftActorInput[] = [];
@@ -110,6 +111,7 @@ export class SteppedRaft {
         applySteps: this.applySteps,
         logAllowanceBytes: this.logAllowanceBytes,
         snapshotCost: this.snapshotCost,
+        history: this.history,
         stateAwaited: this.stateAwaited,
         leases: 0,
       });

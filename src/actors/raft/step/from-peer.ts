@@ -10,6 +10,7 @@ import type { ServiceMessage } from "../../transport/wire/service-message.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { onMembersRequest, onMembersResponse } from "../revoked-peers.ts";
 import type { RaftActorState } from "../state.ts";
+import { onReadersReport } from "./catch-up.ts";
 import { onPeerStateHash } from "./comparison.ts";
 import { onApplyReport } from "./health.ts";
 import { memberProgressOf, onInspected } from "./inspection.ts";
@@ -38,6 +39,8 @@ export function onService(
       return onPeerStateHash(state, state.core, from, message, effects);
     case "spaceNotice":
       return onSpaceNotice(state, from, message, effects);
+    case "readersReport":
+      return onReadersReport(state, from, message);
     case "spareReport":
       return onSpareReport(state, from, message, effects);
     case "applyReport":

@@ -12,6 +12,7 @@ import type { StoreToRaft } from "../../protocol/raft-store.ts";
 import { onAppliedTo } from "../freshness.ts";
 import type { RaftActorEffects } from "../input.ts";
 import { ownProposalId, type RaftActorState, startedCore } from "../state.ts";
+import { onHistoryShortened } from "./catch-up.ts";
 import { onOwnStateHash } from "./comparison.ts";
 import { takeSnapshotWhenDue } from "./from-log.ts";
 import { onOwnFreeSpace } from "./space.ts";
@@ -57,6 +58,8 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
     case "spareChanged":
       onOwnSpare(state, message.spareBytes, effects);
       return takeSnapshotWhenDue(state, effects);
+    case "historyShortened":
+      return onHistoryShortened(state, message.historyBytes);
     case "snapshotChunk":
     case "snapshotChunkStored":
       return;

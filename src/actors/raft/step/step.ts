@@ -7,7 +7,6 @@
 import { unreachable } from "../../../base/errors/assert.ts";
 import { collect } from "../../../raft/collect.ts";
 import { isMemberIncarnation } from "../../../raft/members/incarnation.ts";
-import { isSnapshotAwaited } from "../../../raft/replication/catch-up.ts";
 import { bestSuccessor } from "../../../raft/replication/commit.ts";
 import { hasDeferred } from "../../../raft/replication/thrift.ts";
 import { awaitedVoters } from "../../../raft/rollback/awaited.ts";
@@ -18,6 +17,7 @@ import { type FromPeer, noEffects, type RaftActorEffects, type RaftActorInput, t
 import { isBarred, onBarredMessage } from "../revoked-peers.ts";
 import type { RaftActorState } from "../state.ts";
 import { applyEffects } from "./apply-effects.ts";
+import { logAllowanceDuringCopy, onSnapshotCost, prepareCatchUp, tickHistory } from "./catch-up.ts";
 import { onLeadershipChanged } from "./comparison.ts";
 import { onIngress } from "./from-ingress.ts";
 import { onLog, onLogAllowance } from "./from-log.ts";
@@ -39,14 +39,14 @@ import { reportClock, tickWallClock } from "./wall-clock.ts";
 export function stepRaftActor(
   state: RaftActorState,
   inputs: readonly RaftActorInput[],
-  { nowMs, wallMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes, snapshotCost = 0 }: StepSample,
+  sample: StepSample,
 ): RaftActorEffects {
+  const { nowMs, wallMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes, history } = sample;
   const effects = noEffects();
   onAppliedIndex(state, appliedIndex);
   if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
   state.applySteps = applySteps;
-  onLogAllowance(state, logAllowanceBytes, effects);
-  onSnapshotCost(state, snapshotCost);
+  onLogAllowance(state, logAllowanceDuringCopy(state, logAllowanceBytes), effects);
   let ticked = false;
   let isDeferralOver = false;
   if (state.core !== null && state.config.options.voteHoldMs > 0) step(state.core, { kind: "clock", nowMs });
@@ -63,11 +63,13 @@ export function stepRaftActor(
     if (hasHeartbeat) reportToLeader(state, state.core, effects);
     if (hasHeartbeat) reportClock(state, state.core, effects, { nowMs, wallMs });
     if (ticked) tickWallClock(state, state.core, effects, { nowMs, wallMs });
+    if (ticked && history !== undefined) tickHistory(state, state.core, history, effects);
+    onSnapshotCost(state, sample.snapshotCost ?? 0);
     if (stateAwaited) sendAwaitNotice(state, state.core, effects, nowMs);
     // A tick flushes everything, so nothing deferred waits longer than a tick for a commit that does not come.
     const options = { deferrable: !stateAwaited && !ticked, thrifty: !isDeferralOver && !ticked };
     applyEffects(state, collect(state.core, options), effects);
-    takeAwaitedSnapshot(state, state.core, effects);
+    prepareCatchUp(state, state.core, effects);
     effects.startsDeferral = !state.isDeferring && hasDeferred(state.core);
     state.isDeferring = effects.startsDeferral || (state.isDeferring && !isDeferralOver);
     publishStatus(state, state.core, effects);
@@ -203,23 +205,4 @@ function confirmConfiguration(state: RaftActorState, { log }: RaftState, effects
   if (state.configurationAwaitedAt === null || log.appliedIndex < state.configurationAwaitedAt) return;
   state.configurationAwaitedAt = null;
   effects.toIngress.push({ kind: "configurationPublished", appliedIndex: log.appliedIndex });
-}
-
-// The actor's part in a member's catch-up (`src/raft/replication/catch-up.ts`): it reports what a snapshot costs, and
-// requests the snapshot that members wait for.
-
-/** A member that installs a snapshot needs space for the file, and for a second state. */
-const spareBytesPerCost = 2;
-
-/** Reports no cost while a disk is too small, so that snapshots are sent only where the log cannot be. */
-function onSnapshotCost({ core, space, spare }: RaftActorState, estimate: number): void {
-  const cost = space.own === "ample" && spare.leastBytes >= spareBytesPerCost * estimate ? estimate : 0;
-  if (core !== null && cost !== core.snapshotCost) step(core, { kind: "snapshotCost", cost });
-}
-
-/** All members that wait share one snapshot, also one that is already being made. */
-function takeAwaitedSnapshot(state: RaftActorState, core: RaftState, effects: RaftActorEffects): void {
-  if (state.snapshotInFlight || !isSnapshotAwaited(core)) return;
-  state.snapshotInFlight = true;
-  effects.toStore.push({ kind: "takeSnapshot" });
 }

@@ -8,6 +8,7 @@ import { CodecError } from "../../../base/cbor/codec-error.ts";
 import type { LogIndex, NodeId } from "../../../raft/types.ts";
 import { idsOf, membersMax } from "../../../storage/format/configuration.ts";
 import { booleanOf, integerOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
+import { type ReadersReport, readersReportId, readersReportOfRows, rowsOfReadersReport } from "./readers-report.ts";
 import {
   noticeOfRows,
   rowsOfNotice,
@@ -22,7 +23,7 @@ import {
 /** Requests the followers' progress from the leader. */
 export interface InspectRequest {
   readonly kind: "inspectRequest";
-  /** Positive: 0 marks a `SpaceNotice`, and -1 a `SpareReport`. */
+  /** Positive: 0 marks a `SpaceNotice`, -1 a `SpareReport`, and -2 a `ReadersReport`. */
   readonly inspectId: number;
 }
 
@@ -96,6 +97,7 @@ export type ServiceMessage =
   | StateHashNotice
   | SpaceNotice
   | SpareReport
+  | ReadersReport
   | ApplyReport
   | ClockReport
   | MembersRequest
@@ -123,6 +125,8 @@ export function serviceToWire(message: ServiceMessage): unknown {
       return inspectResponseToWire(unsolicitedId, rowsOfNotice(message));
     case "spareReport":
       return inspectResponseToWire(spareReportId, rowsOfSpareReport(message));
+    case "readersReport":
+      return inspectResponseToWire(readersReportId, rowsOfReadersReport(message));
     case "clockReport":
       return [serviceKinds.clockReport, message.wallMs];
     case "membersRequest":
@@ -156,6 +160,7 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
       const inspectId = integerOf(id, "inspectId");
       const progress = progressOf(rows);
       if (inspectId === spareReportId) return spareReportOfRows(progress);
+      if (inspectId === readersReportId) return readersReportOfRows(progress);
       return inspectId === unsolicitedId ? noticeOfRows(progress) : { kind: "inspectResponse", inspectId, progress };
     }
     case serviceKinds.stateMark: {

@@ -18,6 +18,7 @@ import { CatchUpBudget } from "./catch-up-budget.ts";
 import { WatchFeed } from "./feed.ts";
 import { HalfClosed } from "./half-closed.ts";
 import { WatchHistory } from "./history.ts";
+import { type NeededRevision, reconnectMs, slowReaderMs } from "./needed-revision.ts";
 import { type HistoryStart, historyFloor, historyStartOf, isBelow } from "./read-changes.ts";
 import type { WatchSink } from "./sink.ts";
 import { type WatchCounters, Watcher, type WatchOptions } from "./watcher.ts";
@@ -63,14 +64,16 @@ export class WatchHub {
   readonly #feed: WatchFeed;
   readonly #history: WatchHistory;
   readonly #halfClosed: HalfClosed;
+  readonly #needed: NeededRevision;
   readonly #watchers = new Set<Watcher>();
   readonly #counters: WatchCounters = { events: 0, lagged: 0 };
   #rangeBytes = 0;
   #stopChecks: (() => void) | undefined;
 
-  constructor(dispatcher: Dispatcher) {
+  constructor(dispatcher: Dispatcher, needed: NeededRevision) {
     const { backend, options } = dispatcher;
     this.#dispatcher = dispatcher;
+    this.#needed = needed;
     const { watchBytesMax, watchesBytesMax, clock } = options;
     this.#backlogs = new Backlogs({ bytesMax: watchBytesMax, totalBytesMax: watchesBytesMax });
     this.#feed = new WatchFeed(backend, (watcher) => this.#history.catchUp(watcher), clock);
@@ -187,6 +190,7 @@ export class WatchHub {
     this.#evictHalfClosed();
     this.#watchers.add(watcher);
     this.#rangeBytes += rangeBytesOf(watcher.options.ranges);
+    this.#keepHistory(watcher);
     watcher.start();
     this.#stopChecks ??= this.#dispatcher.options.clock.poll(checkIntervalMs, () => void this.#checkWatches());
     this.#history.catchUp(watcher);
@@ -195,6 +199,7 @@ export class WatchHub {
       progress: () => watcher.progress(this.#livePosition(watcher)),
       onClosed: () => {
         onStreamEnd();
+        this.#keepHistory(watcher);
         this.#forget(watcher);
         this.#feed.leave(watcher);
         watcher.close();
@@ -211,6 +216,7 @@ export class WatchHub {
     const slice = new TimeSlice(clock);
     const nowMs = clock.monotonic();
     for (const watcher of [...this.#watchers]) {
+      this.#keepHistory(watcher);
       const { maxAgeMs } = watcher.options;
       if (isOlder(this.#dispatcher.backend, maxAgeMs)) this.#end(watcher);
       const keepAliveMs = Math.min(idleMsMax, maxAgeMs / 2);
@@ -218,6 +224,10 @@ export class WatchHub {
       this.#keepAlive(watcher);
       if (slice.isExpired) await slice.next();
     }
+  }
+
+  #keepHistory(watcher: Watcher): void {
+    this.#needed.keep(watcher.neededRevision, watcher.hasLagged ? slowReaderMs : reconnectMs);
   }
 
   #keepAlive(watcher: Watcher): void {

@@ -61,6 +61,8 @@ export class Watcher {
   /** Set while `drained` waits. */
   #onDrained: (() => void) | null = null;
   #isContended = false;
+  /** Whether the watch has ended because its client is too slow. */
+  hasLagged = false;
   /** The monotonic time when bytes were last written. */
   wroteAtMs: number;
 
@@ -90,6 +92,12 @@ export class Watcher {
 
   get position(): ChangePosition {
     return this.#position;
+  }
+
+  /** The revision that must be readable for the watch to resume at its position. */
+  get neededRevision(): number {
+    const { revision } = this.#position;
+    return this.isAtRevisionEnd ? revision : Math.max(0, revision - 1);
   }
 
   /** Whether the watch has ended, so that nothing more is written. */
@@ -200,6 +208,7 @@ export class Watcher {
   endLagged(through: ChangePosition | null): void {
     if (this.#ended) return;
     if (through !== null && this.#held === null && isAbove(through, this.#position)) this.#position = through;
+    this.hasLagged = true;
     if (this.isAtRevisionEnd) this.#lag(this.#position.revision);
     else this.end();
   }

@@ -1,5 +1,6 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { shortHistoryBytes } from "../../../../src/actors/protocol/raft-store.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { retainedBytesMax } from "../../../../src/kv/machine/trim.ts";
 import { applyMessage, command, put, SteppedStore } from "./support.ts";
@@ -45,6 +46,33 @@ describe("the store's history", () => {
       expect(store.warnings.filter((line) => line.includes("disk of n3"))).to.have.lengthOf(historyYields ? 1 : 0);
     });
   }
+
+  it("is shortened on request, never beyond the kept revision, and reports that once its chunks are dropped", async () => {
+    const store = new SteppedStore();
+    store.lead(1);
+    for (let index = 1; index <= 25; index++) {
+      store.raft(applyMessage([put(index, "a", "x".repeat(1_000_000))]));
+      await store.settle();
+    }
+    const shorten = async (keptRevision: number): Promise<void> => {
+      store.raft({ kind: "shortenHistory", keptRevision });
+      await store.settle();
+      const { historyBytes } = store.state.meta;
+      expect(store.shortenedBytes.splice(0)).to.deep.equal([historyBytes]);
+    };
+    await shorten(3);
+    expect(store.state.meta.compactedRevision).to.equal(3);
+    await shorten(25);
+    expect(store.state.meta.historyBytes).to.be.within(0.9 * shortHistoryBytes, shortHistoryBytes);
+    store.raft(applyMessage([put(store.state.receivedIndex + 1, "a", "x".repeat(2_000_000))]));
+    await store.settle();
+    expect(store.state.meta.historyBytes).to.be.above(shortHistoryBytes);
+  });
+
+  it("is not shortened by a follower, which reports that at once", () => {
+    const { toRaft } = new SteppedStore().raft({ kind: "shortenHistory", keptRevision: 9 });
+    expect(toRaft).to.deep.equal([{ kind: "historyShortened", historyBytes: 0 }]);
+  });
 
   it("is unchanged without a command: on a follower, and without a leader", async () => {
     const store = new SteppedStore(1);

@@ -95,6 +95,8 @@ export class SteppedStore {
   /** That number at the time of each proposal. */
   readonly readsBeforeProposal: number[] = [];
   readonly warnings: string[] = [];
+  /** The size in each `historyShortened` so far. */
+  readonly shortenedBytes: number[] = [];
   /** Effects that `settle` has not executed yet. */
   #unsettled: StoreEffects[] = [];
 
@@ -120,6 +122,8 @@ export class SteppedStore {
     this.effects = stepStore(this.state, inputs, this.stateAwaited);
     this.#unsettled.push(this.effects);
     this.warnings.push(...this.effects.warnings);
+    for (const message of this.effects.toRaft)
+      if (message.kind === "historyShortened") this.shortenedBytes.push(message.historyBytes);
     return this.effects;
   }
 

@@ -39,6 +39,13 @@ describe("a notice of disk space", () => {
     expect(() => serviceFromWire([33, -1, []])).to.throw(CodecError);
   });
 
+  it("has such a sibling for the revision that readers need", () => {
+    const report = { kind: "readersReport", process: "77", revision: 2 ** 40 } as const;
+    expect(serviceToWire(report)).to.deep.equal([33, -2, [["77", 2 ** 40, true]]]);
+    expect(serviceFromWire(serviceToWire(report) as unknown[])).to.deep.equal(report);
+    expect(() => serviceFromWire([33, -2, []])).to.throw(CodecError);
+  });
+
   it("is rejected with an unknown free-space state", () => {
     expect(() => serviceFromWire([33, 0, [["n1", 3, true]]])).to.throw(CodecError);
   });

@@ -1,0 +1,90 @@
+/**
+ * @module
+ * Experiment: a newcomer joins a cluster of `auto` that has little data and a long history.
+ */
+
+import { randomBytes } from "node:crypto";
+import { messageOf } from "../../../src/base/errors/caught.ts";
+import { BalsaClient } from "../../../src/client/index.ts";
+import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
+import { formatCount, formatMs } from "../../stage/table.ts";
+import { type Check, type Experiment, note, same, withinMs } from "../experiment.ts";
+import { withDeployment } from "./auto.ts";
+import type { Deployment, Instance } from "./deployment.ts";
+
+const keys = 100_000;
+const valueBytes = 100;
+const keysPerRequest = 100;
+const writers = 8;
+const prefix = "data/";
+const readyMsMax = 6_000;
+
+export const catchUp: Experiment = {
+  name: "catch-up",
+  claim: "A newcomer does not wait for old history, and no reader loses a revision because of it.",
+  does:
+    `Three instances get a million writes to ${formatCount(keys)} keys of ${valueBytes} bytes, ${keysPerRequest} per ` +
+    "request. Then a fourth starts. A fifth starts while a listing at a follower is between two pages.",
+  async run(stage) {
+    return await withDeployment(stage, async (deployment, checks) => {
+      deployment.logStep("starting three instances");
+      await Promise.all([1, 2, 3].map(() => deployment.start().ready));
+      const client = clientOf(deployment, deployment.instances);
+      stage.defer(() => client.close());
+      deployment.logStep("writing");
+      await write(client, 1_000_000);
+      checks.push(note("the history before", await historySizeOf(deployment, client)));
+      deployment.logStep("starting a newcomer");
+      checks.push(withinMs("the newcomer is ready", readyMsMax, await deployment.start().ready));
+      checks.push(note("the history afterwards", await historySizeOf(deployment, client)));
+      checks.push(...(await joinDuringListing(deployment, client)));
+    });
+  },
+};
+
+async function joinDuringListing(deployment: Deployment, client: BalsaClient): Promise<readonly Check[]> {
+  deployment.logStep("starting a newcomer during a listing");
+  // The last newcomer does not lead.
+  const reader = clientOf(deployment, deployment.instances.slice(-1));
+  try {
+    const listing = reader.list({ prefix })[Symbol.asyncIterator]();
+    await listing.next();
+    await write(client, 200_000);
+    const readyMs = await deployment.start().ready;
+    return [
+      note("with a listing, the newcomer is ready", formatMs(readyMs)),
+      note("the history that the listing keeps", await historySizeOf(deployment, client)),
+      same("the listing's other keys", `${keys - 1}`, await countRest(listing).then(String, messageOf)),
+    ];
+  } finally {
+    reader.close();
+  }
+}
+
+async function countRest(listing: AsyncIterator<unknown>): Promise<number> {
+  let count = 0;
+  while ((await listing.next()).done !== true) count += 1;
+  return count;
+}
+
+function clientOf({ secret }: Deployment, instances: readonly Instance[]): BalsaClient {
+  return new BalsaClient({ endpoints: instances.map(({ http }) => http), secret }, new NodeTransport({}, { secret }));
+}
+
+async function write(client: BalsaClient, count: number): Promise<void> {
+  let written = 0;
+  const nextPair = (): [string, string] => [
+    `${prefix}${written++ % keys}`,
+    randomBytes(valueBytes / 2).toString("hex"),
+  ];
+  const runWriter = async (): Promise<void> => {
+    while (written < count) await client.putAll(Object.fromEntries(Array.from({ length: keysPerRequest }, nextPair)));
+  };
+  await Promise.all(Array.from({ length: writers }, runWriter));
+}
+
+async function historySizeOf({ instances }: Deployment, client: BalsaClient): Promise<string> {
+  const status = await client.status(new URL(`https://${instances[0]?.http}`));
+  const { historyBytes } = status["storage"] as { readonly historyBytes: number };
+  return `${Math.round(historyBytes / 2 ** 20)} MiB`;
+}

@@ -1,0 +1,128 @@
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { shortHistoryBytes } from "../../../../src/actors/protocol/raft-store.ts";
+import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
+import { configurationOf } from "../../../support/core-node.ts";
+
+const longBytes = 8 * shortHistoryBytes;
+const envelope = { to: "n1", term: 2 } as const;
+const configuration = configurationOf(["n1", "n2", "n3"], ["n4"]);
+
+/** A leader whose newest snapshot has a long history. Its own readers need revision 900. n4 has not responded yet. */
+async function leader(): Promise<SteppedRaft> {
+  const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration });
+  raft.snapshotCost = longBytes + 1_000;
+  raft.history = { bytes: longBytes, neededRevision: 900 };
+  await raft.elect();
+  await raft.receive({ ...envelope, kind: "appendEntriesMatched", from: "n2", matchIndex: 6 });
+  raft.appliedIndex = 6;
+  return raft;
+}
+
+function report(raft: SteppedRaft, from: string, revision: number, process = "1"): Promise<void> {
+  const message = { kind: "readersReport", process, revision } as const;
+  return raft.step({ kind: "serviceFromPeer", from, incarnation: from, message });
+}
+
+async function admitNewcomer(raft: SteppedRaft): Promise<void> {
+  await raft.step({ kind: "tick" });
+  const hint = { index: 0, term: 0 };
+  await raft.receive({ ...envelope, kind: "appendEntriesRejected", from: "n4", prevLogIndex: 5, hint });
+}
+
+async function shortening(): Promise<SteppedRaft> {
+  const raft = await leader();
+  await report(raft, "n2", 800);
+  await report(raft, "n3", 700);
+  await admitNewcomer(raft);
+  return raft;
+}
+
+function keptRevisions({ toStore }: SteppedRaft): number[] {
+  return toStore.flatMap((message) => (message.kind === "shortenHistory" ? [message.keptRevision] : []));
+}
+
+function sentSnapshots({ sendSnapshots }: SteppedRaft): number[] {
+  return sendSnapshots.map(({ snapshot }) => snapshot.lastIncludedIndex);
+}
+
+async function passTicks(raft: SteppedRaft, ticks: number): Promise<void> {
+  for (let tick = 0; tick < ticks; tick++) {
+    await raft.step({ kind: "tick" });
+    await raft.receive({ ...envelope, kind: "heartbeatResponse", from: "n2", readRound: 0 });
+  }
+}
+
+describe("a long history before a newcomer's copy", () => {
+  it("is shortened up to the oldest revision that any member needs, and a new snapshot is sent", async () => {
+    const raft = await shortening();
+    expect([keptRevisions(raft), sentSnapshots(raft)]).to.deep.equal([[700], []]);
+    await raft.step({ kind: "fromStore", message: { kind: "historyShortened", historyBytes: shortHistoryBytes } });
+    expect(raft.toStore.at(-1)).to.deep.equal({ kind: "takeSnapshot" });
+    const snapshot = { ...snapshotAt(6), lastIncludedTerm: 2, configuration };
+    await raft.step({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot, bytes: 1 } });
+    expect(sentSnapshots(raft)).to.deep.equal([6]);
+  });
+
+  it("costs no new snapshot if readers keep most of it", async () => {
+    const raft = await shortening();
+    await raft.step({ kind: "fromStore", message: { kind: "historyShortened", historyBytes: 0.8 * longBytes } });
+    expect(sentSnapshots(raft)).to.deep.equal([5]);
+  });
+
+  it("keeps the revisions of a reader that appears meanwhile", async () => {
+    const raft = await shortening();
+    await report(raft, "n2", 300);
+    await passTicks(raft, 2);
+    expect(keptRevisions(raft)).to.deep.equal([700, 300]);
+  });
+
+  it("keeps the revisions that a member's previous process needed", async () => {
+    const raft = await leader();
+    await report(raft, "n2", 800);
+    await report(raft, "n3", 100);
+    await report(raft, "n3", 850, "2");
+    await admitNewcomer(raft);
+    expect(keptRevisions(raft)).to.deep.equal([100]);
+  });
+
+  it("stays if a member does not report", async () => {
+    const raft = await leader();
+    await report(raft, "n2", 800);
+    await admitNewcomer(raft);
+    expect([keptRevisions(raft), sentSnapshots(raft)]).to.deep.equal([[], [5]]);
+  });
+
+  it("stays if a member's report is over a minute old", async () => {
+    const raft = await leader();
+    await report(raft, "n3", 700);
+    await passTicks(raft, 60_000 / raft.state.config.options.tickMs);
+    await report(raft, "n2", 800);
+    await raft.receive({ ...envelope, kind: "heartbeatResponse", from: "n4", readRound: 0 });
+    await admitNewcomer(raft);
+    expect([raft.core.role, keptRevisions(raft)]).to.deep.equal(["leader", []]);
+  });
+
+  it("keeps the log's allowance for 20 s after a newcomer has joined", async () => {
+    const raft = await shortening();
+    raft.logAllowanceBytes = longBytes;
+    await passTicks(raft, 1);
+    raft.logAllowanceBytes = shortHistoryBytes;
+    await passTicks(raft, 1);
+    expect(raft.state.logAllowanceBytes).to.equal(longBytes);
+    await passTicks(raft, 20_000 / raft.state.config.options.tickMs);
+    expect(raft.state.logAllowanceBytes).to.equal(shortHistoryBytes);
+  });
+
+  it("causes reports to all members, unlike a short one", async () => {
+    const raft = await leader();
+    const recipientsAt = async (bytes: number): Promise<string[]> => {
+      raft.history = { bytes, neededRevision: 900 };
+      raft.serviceToPeers.length = 0;
+      await passTicks(raft, 5);
+      return raft.serviceToPeers.flatMap(({ to, message }) => (message.kind === "readersReport" ? [to] : []));
+    };
+    expect(await recipientsAt(longBytes)).to.deep.equal(["n2", "n3", "n4"]);
+    expect(await recipientsAt(1_000)).to.deep.equal([]);
+  });
+});
