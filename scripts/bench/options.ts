@@ -7,9 +7,28 @@ import { parseArgs } from "node:util";
 import { type App, appWorkloads } from "./redis/workloads.ts";
 import { largeBytes, type Workload, workloads } from "./workloads.ts";
 
-export type Part = "open" | "tls" | "etcd3" | "listing" | "sustained" | "sustained-128k" | "redis" | "socket.io";
+export type Part =
+  | "open"
+  | "tls"
+  | "etcd3"
+  | "listing"
+  | "heavy"
+  | "sustained"
+  | "sustained-128k"
+  | "redis"
+  | "socket.io";
 
-const parts: readonly Part[] = ["open", "tls", "etcd3", "listing", "sustained", "sustained-128k", "redis", "socket.io"];
+const parts: readonly Part[] = [
+  "open",
+  "tls",
+  "etcd3",
+  "listing",
+  "heavy",
+  "sustained",
+  "sustained-128k",
+  "redis",
+  "socket.io",
+];
 const workloadNames = workloads.map(({ name }) => name);
 const appWorkloadNames = appWorkloads.map(({ name }) => name);
 
@@ -19,7 +38,7 @@ export const usage: string = `npm run bench                        Balsa beside 
                              of the part redis: ${appWorkloadNames.join(", ")}
     --rounds N               slices of each store, for each workload (default 3)
     --seconds X              length of such a slice (default 1)
-    --keys N                 keys of the longest listing (default 100000)
+    --keys N                 keys of the longest listing, and of heavy requests (default 100000)
     --sustained-seconds X    longest sustained load on each store, which ends with its snapshots (default 600)
 npm run bench -- --against REV|DIR   this build beside that of a revision, or the one in a directory, over plain HTTP
     --all                    puts and gets; without it puts alone

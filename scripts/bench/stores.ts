@@ -10,6 +10,7 @@ import { Stage } from "../stage/stage.ts";
 import { startBalsa, startBalsaForEtcd3 } from "./balsa.ts";
 import type { Comparison } from "./comparison.ts";
 import { startEtcd } from "./etcd.ts";
+import { benchHeavyRequests } from "./heavy.ts";
 import { measureListings } from "./listing.ts";
 import { measureRounds, measureSlice, measureWorkload, type Run, startRun } from "./measure.ts";
 import type { Part, StoresOptions } from "./options.ts";
@@ -35,6 +36,7 @@ const titles: Readonly<Record<Part, string>> = {
   tls: "With TLS on client and peer ports, and a token for Balsa",
   etcd3: "Both through npm's etcd3, without TLS",
   listing: "Listing in pages of 500 keys through npm's etcd3, without TLS",
+  heavy: "Heavy requests through npm's etcd3, without TLS",
   sustained: "Sustained puts, without TLS",
   "sustained-128k": "Sustained puts of 128 KiB while Balsa drops history, without TLS",
   redis: "One Express app as three instances, on `auto` with a secret and on Redis",
@@ -78,7 +80,7 @@ export async function benchStores(
 }
 
 function lacksWorkloads(part: Part, { workloads, appWorkloads }: StoresOptions): boolean {
-  if (part === "listing" || part.startsWith("sustained") || part === "socket.io") return false;
+  if (part === "listing" || part === "heavy" || part.startsWith("sustained") || part === "socket.io") return false;
   return (part === "redis" ? appWorkloads : workloads).length === 0;
 }
 
@@ -96,6 +98,10 @@ async function runPart(
     const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];
     const names = stores.map(({ name }) => name);
     return { stores, text: renderListings(names, await measureListings(stores, options, stage.log)), holds: true };
+  }
+  if (part === "heavy") {
+    const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];
+    return { stores, text: await benchHeavyRequests(stores, options, stage.log), holds: true };
   }
   const balsa = part === "etcd3" ? await startBalsaForEtcd3(stage) : await startBalsa(stage, part === "tls");
   const stores = [balsa, ...(await startBaseline())];
