@@ -10,7 +10,7 @@ import type { OpenView } from "../actors/ingress/outbox.ts";
 import type { IngressRequest, ReadinessCheck, Ticket } from "../actors/ingress/request.ts";
 import { createIngress, type Ingress, type IngressInput } from "../actors/ingress/step.ts";
 import type { IngressConfig } from "../actors/protocol/config.ts";
-import type { IngressToRaft, RaftToIngress } from "../actors/protocol/ingress-raft.ts";
+import type { IngressToRaft, RaftToIngress, Relayed } from "../actors/protocol/ingress-raft.ts";
 import type { IngressToMain, MainToIngress } from "../actors/protocol/main-ingress.ts";
 import type { IngressToStore, StoreToIngress } from "../actors/protocol/store-ingress.ts";
 import type { Channel } from "../actors/runtime/channel.ts";
@@ -77,7 +77,7 @@ class IngressThread implements RunningActor, Backend {
   readonly #watchdog: Watchdog;
   readonly #service: Service;
   readonly #ports: ClientPorts;
-  readonly #raft: Channel<RaftToIngress, IngressToRaft>;
+  readonly #raft: Channel<RaftToIngress | Relayed, IngressToRaft | Relayed>;
   readonly #store: Channel<StoreToIngress, IngressToStore>;
   readonly #tls: Record<TlsPort, PortTls>;
   readonly #main: Channel<MainToIngress, IngressToMain>;
@@ -115,13 +115,9 @@ class IngressThread implements RunningActor, Backend {
     this.#nodes = new NodeCallers(caCertificatesOf(config.peerTls));
     this.#service = new Service(this, serviceOptionsOf(config));
     this.#ports = new ClientPorts(this, this.#service, config, createEtcd);
-    this.#raft = context.channel<RaftToIngress, IngressToRaft>("raft");
+    this.#raft = context.channel("raft");
     this.#store = context.channel<StoreToIngress, IngressToStore>("store");
-    this.#raft.onMessages((messages) => {
-      // With many readers, batch the input, so that the next read-index request is sent before the responses are
-      // written.
-      this.#mailbox.push({ kind: "raft", messages }, this.#ingress.pending > 1 ? "batched" : "immediate");
-    });
+    this.#raft.onMessages((messages) => this.#onRaft(messages));
     this.#store.onMessages((messages) => this.#mailbox.push({ kind: "store", messages }, "immediate"));
     this.#main = context.channel<MainToIngress, IngressToMain>("main");
     const local = this.#ports.http.connectLocal((messages) => this.#main.send(messages));
@@ -184,6 +180,18 @@ class IngressThread implements RunningActor, Backend {
     this.#store.close();
     this.#main.close();
     this.#loads.close();
+  }
+
+  #onRaft(received: readonly (RaftToIngress | Relayed)[]): void {
+    const messages: RaftToIngress[] = [];
+    for (const message of received) {
+      if (message.kind === "roundTripsMeasured") this.#service.relay.tick();
+      if (message.kind === "relayed") this.#service.relay.receive(message);
+      else messages.push(message);
+    }
+    if (messages.length === 0) return;
+    // With many readers, batch the input, so that the next read-index request is sent before the responses are written.
+    this.#mailbox.push({ kind: "raft", messages }, this.#ingress.pending > 1 ? "batched" : "immediate");
   }
 
   #step(inputs: readonly IngressInput[]): void {
@@ -330,6 +338,10 @@ class IngressThread implements RunningActor, Backend {
 
   cancel(ticket: Ticket): void {
     this.#mailbox.push({ kind: "cancelled", ticket });
+  }
+
+  relay(frames: readonly Relayed[]): void {
+    this.#raft.send(frames);
   }
 
   isStarted(): boolean {

@@ -65,6 +65,16 @@ export interface PublishConfiguration {
   readonly appliedIndex: LogIndex;
 }
 
+/**
+ * A frame of the relay (`src/server/service/relay`), to or from `peer`. It bypasses the steps of both actors, and may be
+ * lost. The relay limits the bytes in flight.
+ */
+export interface Relayed {
+  readonly kind: "relayed";
+  readonly peer: NodeId;
+  readonly bytes: Uint8Array;
+}
+
 export type IngressToRaft =
   | Propose
   | ProposeConfiguration

@@ -12,7 +12,7 @@ import { clusterVersionOf } from "../../raft/members/configuration.ts";
 import { isRoutine } from "../../raft/replication/routine.ts";
 import { emptyConfiguration, type NodeId } from "../../raft/types.ts";
 import type { RaftConfig } from "../protocol/config.ts";
-import type { IngressToRaft, RaftToIngress } from "../protocol/ingress-raft.ts";
+import type { IngressToRaft, RaftToIngress, Relayed } from "../protocol/ingress-raft.ts";
 import type { LogToRaft, RaftToLog } from "../protocol/raft-log.ts";
 import type { RaftToStore, StoreToRaft } from "../protocol/raft-store.ts";
 import type { Channel } from "../runtime/channel.ts";
@@ -52,7 +52,7 @@ export class RaftRunner {
   readonly #now: () => number;
   readonly #state: RaftActorState;
   readonly #links: Links;
-  readonly #ingress: Channel<IngressToRaft, RaftToIngress>;
+  readonly #ingress: Channel<IngressToRaft | Relayed, RaftToIngress | Relayed>;
   readonly #log: Channel<LogToRaft, RaftToLog>;
   readonly #store: Channel<StoreToRaft, RaftToStore>;
   readonly #mailbox: Mailbox<RaftActorInput>;
@@ -171,7 +171,10 @@ export class RaftRunner {
 
   #subscribe(): void {
     this.#ingress.onMessages((messages) => {
-      for (const message of messages) this.#mailbox.push({ kind: "fromIngress", message }, "immediate");
+      for (const message of messages) {
+        if (message.kind === "relayed") this.#links.relay(message.peer, message.bytes);
+        else this.#mailbox.push({ kind: "fromIngress", message }, "immediate");
+      }
     });
     this.#log.onMessages((messages) => {
       for (const message of messages)
@@ -192,7 +195,10 @@ export class RaftRunner {
   #onPeerMessages({ nodeId: from, incarnation, clusterVersionMax }: Sender, messages: readonly PeerMessage[]): void {
     for (const peerMessage of messages) {
       if (peerMessage.kind === "service") {
-        this.#mailbox.push({ kind: "serviceFromPeer", from, incarnation, message: peerMessage.message });
+        const { message } = peerMessage;
+        if (message.kind !== "relay") this.#mailbox.push({ kind: "serviceFromPeer", from, incarnation, message });
+        else if (!isBarred(this.#state, from))
+          this.#ingress.send([{ kind: "relayed", peer: from, bytes: message.bytes }]);
         continue;
       }
       const { message, entries } = peerMessage;

@@ -10,6 +10,7 @@ import type { Credentials } from "../../base/tls/credentials.ts";
 import type { PortTls } from "../../base/tls/mode.ts";
 import type { Message } from "../../raft/message.ts";
 import type { NodeId } from "../../raft/types.ts";
+import { relayClusterVersion } from "../../storage/format/cluster-version.ts";
 import { IncomingLink } from "./incoming-link.ts";
 import { createLinkCounters, type LinkContext, type LinkCounters, type Sender } from "./link-context.ts";
 import { Listener } from "./listener.ts";
@@ -37,6 +38,8 @@ interface AddressOverride {
 
 /** How often established connections are checked. */
 const tickIntervalMs = 500;
+/** A link with a longer send queue drops the frames of the relay. */
+const relayQueuedBytesMax = 4 * 1024 * 1024;
 
 export class Links {
   readonly counters: LinkCounters = createLinkCounters();
@@ -157,6 +160,13 @@ export class Links {
       return false;
     }
     return link.send(frames);
+  }
+
+  /** Sends a frame of the relay, unless the peer cannot read it, or Raft's messages need the connection. */
+  relay(peer: NodeId, bytes: Uint8Array): void {
+    const link = this.#outgoing.get(peer);
+    if (link?.reads(relayClusterVersion) !== true || link.queuedBytes > relayQueuedBytesMax) return;
+    this.sendMessages(peer, [{ kind: "service", message: { kind: "relay", bytes } }]);
   }
 
   /**

@@ -31,6 +31,7 @@ import { createToken, getIdentity, getUnauthenticated, listTokens, revokeToken }
 import { runBatch } from "./batch/batch.ts";
 import { deleteGroup, getGroup, listGroups, putGroup } from "./cache/groups.ts";
 import { getCacheValue, invalidateCacheValue } from "./cache/reads.ts";
+import { publishMessages, subscribeToMessages } from "./channel/channel.ts";
 import { type Context, type ExchangeCall, type Target } from "./context.ts";
 import type { Exchange } from "./exchange/exchange.ts";
 import { type Method, withHead } from "./exchange/message.ts";
@@ -92,6 +93,7 @@ const table: Readonly<Record<`/${string}`, RouteEntry>> = {
   "/lease/:id/keepalive": { methods: { POST: data(keepLeaseAlive) } },
   "/session": { methods: { POST: data(openWriteSession) } },
   "/watch": { methods: { GET: data(watchKeys), POST: data(watchRanges) } },
+  "/channel": { methods: { PUT: data(publishMessages), POST: data(subscribeToMessages) } },
   "/join": { methods: { POST: admin(joinMember) } },
   "/remove": { methods: { POST: admin(removeMember) } },
   "/cluster/members": { methods: { GET: observe(listMembers), POST: admin(createMember) }, observes: true },

@@ -6,6 +6,7 @@
 import type { NodeView } from "../../actors/ingress/context.ts";
 import type { MetadataView } from "../../actors/ingress/metadata.ts";
 import type { IngressRequest, ReadinessCheck, Ticket } from "../../actors/ingress/request.ts";
+import type { Relayed } from "../../actors/protocol/ingress-raft.ts";
 import type { LogFields, RecoveryOrder } from "../../actors/runtime/context.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
@@ -54,6 +55,8 @@ export interface Backend {
   loadFromProgram(group: string, key: string, timeoutMs: number): Promise<Uint8Array | null>;
   /** Cancels a request whose client has disconnected. */
   cancel(ticket: Ticket): void;
+  /** Sends frames to the relays of other nodes. They may be lost. */
+  relay?(frames: readonly Relayed[]): void;
   /** Whether this node has read its term and revision. `status` and `metrics` are wrong until then. */
   isStarted(): boolean;
   /** Whether this node has bootstrapped a cluster that it may still abandon for an older one (`bootstrap-gate.ts`). */

@@ -19,6 +19,7 @@ import { MaintenanceService } from "./maintenance.ts";
 import { MemberService } from "./members.ts";
 import type { ServiceOptions } from "./options.ts";
 import { ViewReads } from "./reads.ts";
+import { Relay } from "./relay/relay.ts";
 import type { ServiceRequest } from "./request.ts";
 import { TokenService } from "./tokens.ts";
 import { TransactionService } from "./transactions.ts";
@@ -41,6 +42,7 @@ export class Service {
   readonly transactions: TransactionService;
   readonly leases: LeaseService;
   readonly watches: WatchHub;
+  readonly relay: Relay;
   readonly members: MemberService;
   readonly tokens: TokenService;
   readonly caches: CacheService;
@@ -65,6 +67,7 @@ export class Service {
     this.transactions = new TransactionService(dispatcher, reads);
     this.leases = new LeaseService(dispatcher, reads);
     this.watches = new WatchHub(dispatcher, this.#needed);
+    this.relay = new Relay(dispatcher);
     this.members = new MemberService(dispatcher);
     this.tokens = new TokenService(dispatcher);
     this.caches = new CacheService(dispatcher);
@@ -116,6 +119,7 @@ export class Service {
   wake(): void {
     this.#access.closeRevokedStreams();
     this.watches.wake();
+    this.relay.wake();
   }
 
   /** Rejects new calls and ends all watches. Pending calls still get their outcomes. */
@@ -123,6 +127,7 @@ export class Service {
     this.#dispatcher.stop();
     this.watches.stop();
     this.#needed.stop();
+    this.relay.stop();
     this.caches.stop();
     this.members.stop();
   }

@@ -15,7 +15,7 @@ import type { TransactionOperation } from "../../kv/transaction.ts";
  * adds write sessions and commands that expire many leases. Version 4 adds cluster metadata and commands that name
  * their token. docs/reference/formats.md lists what later versions add.
  */
-export const clusterVersionMax = 10;
+export const clusterVersionMax = 11;
 
 /**
  * The first cluster version in which the log may hold each operation. A node stops on an operation that it does not
@@ -43,6 +43,9 @@ export const operationClusterVersions: Readonly<Record<Operation["kind"], number
 
 /** Cache groups with `followCacheControl` or `passContentType`. An earlier release would silently ignore both. */
 export const groupOptionsClusterVersion = 5;
+
+/** Messages that nodes relay to each other, and never store. */
+export const relayClusterVersion = 11;
 
 /** Grants that name their lease id, and wide ids in any command. */
 const chosenLeaseIdsClusterVersion = 8;

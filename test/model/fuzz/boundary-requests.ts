@@ -118,6 +118,12 @@ export const samples: Readonly<Record<string, readonly Sample[]>> = {
   ],
   "GET /watch": [queried("/watch", { key: "a", since: 0 }), queried("/watch", { start: "a", end: "b" })],
   "POST /watch": [(f) => ({ target: "/watch", body: { ranges: [{ key: f("a") }, { prefix: f("b") }] } })],
+  "PUT /channel": [
+    (f) => ({ target: `/channel?${query(f, { key: "a", publisher: "p", number: "1", after: "1" })}`, body: f("[1]") }),
+  ],
+  "POST /channel": [
+    (f) => ({ target: "/channel", body: { keys: [f("a")], replaces: [{ id: f("i"), keys: [f("b")] }] } }),
+  ],
   "POST /join": [member("/join")],
   "POST /remove": [(f) => ({ target: "/remove", body: { id: f("n4") } })],
   "GET /cluster/endpoints": [plain("/cluster/endpoints")],

@@ -53,6 +53,9 @@ export function onService(
       return onMembersRequest(state.core, from, effects);
     case "membersResponse":
       return onMembersResponse(state, message);
+    case "relay":
+      // The runner passes it to ingress, without a step.
+      return;
     default:
       unreachable(message);
   }

@@ -7,7 +7,7 @@
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import type { LogIndex, NodeId } from "../../../raft/types.ts";
 import { idsOf, membersMax } from "../../../storage/format/configuration.ts";
-import { booleanOf, integerOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
+import { booleanOf, bytesOf, integerOf, listOf, nodeIdOf, tupleOf, uintOf } from "../../../storage/format/field.ts";
 import { type ReadersReport, readersReportId, readersReportOfRows, rowsOfReadersReport } from "./readers-report.ts";
 import {
   noticeOfRows,
@@ -90,7 +90,14 @@ export interface ClockReport {
 /** The cluster version from which a `ClockReport` may be sent. */
 export const clockReportClusterVersion = 7;
 
+/** A frame between the relays of two nodes, which only their ingress threads read. Since cluster version 11. */
+export interface RelayMessage {
+  readonly kind: "relay";
+  readonly bytes: Uint8Array;
+}
+
 export type ServiceMessage =
+  | RelayMessage
   | AwaitNotice
   | InspectRequest
   | InspectResponse
@@ -113,6 +120,7 @@ export const serviceKinds = {
   membersResponse: 37,
   awaitNotice: 38,
   clockReport: 40,
+  relay: 41,
 } as const;
 
 export function serviceToWire(message: ServiceMessage): unknown {
@@ -129,6 +137,8 @@ export function serviceToWire(message: ServiceMessage): unknown {
       return inspectResponseToWire(readersReportId, rowsOfReadersReport(message));
     case "clockReport":
       return [serviceKinds.clockReport, message.wallMs];
+    case "relay":
+      return [serviceKinds.relay, message.bytes];
     case "membersRequest":
       return [serviceKinds.membersRequest];
     case "awaitNotice":
@@ -182,6 +192,8 @@ export function serviceFromWire(wire: readonly unknown[]): ServiceMessage | unde
     }
     case serviceKinds.clockReport:
       return { kind: "clockReport", wallMs: integerOf(tupleOf(wire, 2, "clockReport")[1], "wallMs") };
+    case serviceKinds.relay:
+      return { kind: "relay", bytes: bytesOf(tupleOf(wire, 2, "relay")[1], "bytes") };
     case serviceKinds.membersRequest:
       tupleOf(wire, 1, "membersRequest");
       return { kind: "membersRequest" };

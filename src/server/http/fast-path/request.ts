@@ -1,7 +1,7 @@
 /**
  * @module
- * Parses the requests that the fast path supports: complete, for a key, a counter or a cached value, and in the form
- * that most clients send.
+ * Parses the requests that the fast path supports: complete, for a key, a counter, a channel or a cached value, and in
+ * the form that most clients send.
  *
  * It rejects nothing: any other input goes to node:http, which accepts or rejects it. So it must return only requests
  * that node:http accepts too, and parse them identically.
@@ -31,7 +31,7 @@ const lineEnd = "\r\n";
 const headEnd = "\r\n\r\n";
 /** The target has only visible characters, and no `#`. */
 const requestLine =
-  /^((?:GET|HEAD|PUT|DELETE)(?= \/(?:key|_geecache)\/[^ ])|POST(?= \/increment\/[^ ])) ([!"$-~]+) HTTP\/1\.1$/;
+  /^((?:GET|HEAD|PUT|DELETE)(?= \/(?:key|_geecache)\/[^ ])|POST(?= \/increment\/[^ ])|PUT(?= \/channel\?)) ([!"$-~]+) HTTP\/1\.1$/;
 
 /** Reads the requests of one connection. Most clients send the same headers each time, which are parsed only once. */
 export class RequestReader {

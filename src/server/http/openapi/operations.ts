@@ -170,6 +170,17 @@ export const operations: Readonly<Record<string, Operation>> = {
     body: json(ref("WatchRanges")),
     responses: { 200: events },
   },
+  "PUT /channel": {
+    summary: "Publish messages that are not durable",
+    parameters: ["key", "publisher", "number", "after"],
+    body: bytes,
+    responses: { 204: {} },
+  },
+  "POST /channel": {
+    summary: "Subscribe to messages that are not durable",
+    body: fields({ "keys?": listOf(text), "replaces?": listOf(object({ id: text, keys: listOf(text) })) }),
+    responses: { 200: events },
+  },
   "POST /join": { summary: "Join the cluster", body: newMember, responses: { 200: anyObject } },
   "POST /remove": { summary: "Leave the cluster", body: fields({ id: text }), responses: { 200: anyObject } },
   "GET /cluster/members": { summary: "List members", responses: { 200: fields({ members: listOf(ref("Member")) }) } },

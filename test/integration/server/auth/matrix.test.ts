@@ -146,6 +146,14 @@ const operations: Readonly<Record<string, readonly Operation[]>> = {
     { target: "/watch", body: '{"ranges":[{"prefix":"a/"},{"key":"a/1"}]}', allowed: readers },
     { target: "/watch?since=1", body: '{"ranges":[{"prefix":"a/"},{"prefix":""}]}', allowed: adminOnly },
   ],
+  "PUT /channel": [
+    { target: "/channel?key=a/1&publisher=p&number=1", body: "[1]", allowed: writers },
+    { target: "/channel?key=c&publisher=p&number=1", body: "[1]", allowed: adminOnly },
+  ],
+  "POST /channel": [
+    { target: "/channel", body: '{"keys":["a/1"]}', allowed: readers },
+    { target: "/channel", body: '{"keys":["a/1"],"replaces":[{"id":"x","keys":["c"]}]}', allowed: adminOnly },
+  ],
   "POST /join": [{ target: "/join", body: "{}", allowed: adminOnly }],
   "POST /remove": [{ target: "/remove", body: "{}", allowed: adminOnly }],
   "GET /cluster/members": [{ target: "/cluster/members", allowed: observers }],

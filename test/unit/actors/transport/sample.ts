@@ -146,5 +146,6 @@ export const sampleServices: readonly ServiceMessage[] = [
   { kind: "stateMark", index: largest, revision: 2 ** 33, stateHash: 2 ** 48 - 1 },
   { kind: "applyReport", appliedIndex: largest, stalled: true },
   { kind: "awaitNotice" },
+  { kind: "relay", bytes: Uint8Array.of(1, 2, 3) },
   { kind: "clockReport", wallMs: 1_893_456_000_000 },
 ];

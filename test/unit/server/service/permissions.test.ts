@@ -9,6 +9,7 @@ import { parseGroup } from "../../../../src/server/cache/group-settings.ts";
 import type { Call } from "../../../../src/server/service/auth/access.ts";
 import type { ServiceRequest } from "../../../../src/server/service/request.ts";
 import type { Service } from "../../../../src/server/service/service.ts";
+import { relayClusterVersion } from "../../../../src/storage/format/cluster-version.ts";
 import { rightsOf, type TestPermissions } from "../../../support/server/tokens.ts";
 import {
   get,
@@ -34,7 +35,16 @@ const tokens = {
   admin: { admin: true },
 } as const satisfies Record<string, TestPermissions>;
 
-type Subsystem = "kv" | "transactions" | "leases" | "watches" | "members" | "tokens" | "caches" | "maintenance";
+type Subsystem =
+  | "kv"
+  | "transactions"
+  | "leases"
+  | "watches"
+  | "relay"
+  | "members"
+  | "tokens"
+  | "caches"
+  | "maintenance";
 type Methods<Of> = {
   [Name in keyof Of & string]: Of[Name] extends (...args: never) => unknown ? Name : never;
 }[keyof Of & string];
@@ -46,6 +56,10 @@ type WithoutCall =
   | "maintenance.alarms"
   | "watches.wake"
   | "watches.stop"
+  | "relay.receive"
+  | "relay.tick"
+  | "relay.wake"
+  | "relay.stop"
   | "members.stop"
   | "caches.stop";
 type OperationName = Exclude<MethodName, WithoutCall>;
@@ -54,6 +68,7 @@ const key = Buffer.from("a/1");
 const cached = { group: "store", key: "1", isPeer: false };
 const groupSettings = Buffer.from('{"source":{"store":{"prefix":"a/"}}}');
 let leaseId = 0;
+let node: TestNode;
 
 /** Who may call each operation, besides the admin. An operation that is missing here does not compile. */
 const operations: Record<OperationName, readonly [allowed: readonly (keyof typeof tokens)[], Invoke]> = {
@@ -87,6 +102,19 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
     ({ leases }, call, send) => leases.list(call, stale, async (reader) => send(await reader.fill(pageOf(10), 0))),
   ],
   "watches.watch": [["reader"], watch("a/", new RecordingSink())],
+  "relay.publish": [
+    ["writer"],
+    ({ relay }, call, send) => {
+      const { leadership } = node.node;
+      const configuration = { ...leadership.configuration, level: relayClusterVersion };
+      node.node = { ...node.node, leadership: { ...leadership, configuration } };
+      relay.publish(call, { key: "a/1", publisher: "p", number: 1, after: 0, values: Buffer.from("[1]") }, send);
+    },
+  ],
+  "relay.subscribe": [
+    ["reader"],
+    ({ relay }, call, send) => relay.subscribe(call, { keys: ["a/1"], replaces: [] }, () => send()),
+  ],
   "members.list": [["observer"], ({ members }, call, send) => members.list(call, () => send())],
   "members.statuses": [["observer"], ({ members }, call, send) => members.statuses(call, () => send())],
   "members.endpoints": [
@@ -148,8 +176,6 @@ const operations: Record<OperationName, readonly [allowed: readonly (keyof typeo
 };
 
 describe("service: permissions", () => {
-  let node: TestNode;
-
   beforeEach(() => {
     node = new TestNode({ tokens: "required" });
     for (const [name, rights] of Object.entries(tokens)) node.addToken(name, rights);
@@ -229,6 +255,8 @@ describe("service: permissions", () => {
     ["kv.get", "reader"],
     ["kv.range", "reader"],
     ["watches.watch", "reader"],
+    ["relay.publish", "writer"],
+    ["relay.subscribe", "reader"],
     ["members.endpoints", "reader"],
     ["members.change", "admin"],
   ] as const) {

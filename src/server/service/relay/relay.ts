@@ -1,0 +1,183 @@
+/**
+ * @module
+ * Relays the messages that are not durable: from a publisher to the subscribers at this node, and to all other members.
+ */
+
+import { randomInt, randomUUID } from "node:crypto";
+import type { Relayed } from "../../../actors/protocol/ingress-raft.ts";
+import { CodecError } from "../../../base/cbor/codec-error.ts";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { AccessRequest } from "../../../kv/permission.ts";
+import { successorOf } from "../../../kv/rows/keys.ts";
+import { clusterVersionOf } from "../../../raft/members/configuration.ts";
+import type { Configuration } from "../../../raft/types.ts";
+import { relayClusterVersion } from "../../../storage/format/cluster-version.ts";
+import type { Call } from "../auth/access.ts";
+import { type Dispatcher, linearizableRead } from "../dispatcher.ts";
+import { isOlder } from "../freshness.ts";
+import { type Batch, decodeRelayFrame, encodeRelayFrame, type RelayFrame } from "./frame.ts";
+import { RelayPeers } from "./peers.ts";
+import { type RelaySink, RelayStreams, type SubscribeRequest } from "./streams.ts";
+
+/** A node whose state is older counts as cut off, so its clients move to another. */
+const stateAgeMsMax = 5_000;
+/** The leader of a new cluster raises the version within this time, and a publisher waits for that. */
+const raiseMsMax = 2_000;
+const raisePollMs = 20;
+const keepAliveMs = 2_000;
+
+/** Called when the subscription is accepted. `start` returns the function to call when the connection has closed. */
+export type OnSubscribed = (start: (sink: RelaySink) => () => void) => void;
+
+export class Relay {
+  readonly #dispatcher: Dispatcher;
+  readonly #peers = new RelayPeers(() => randomInt(1, 2 ** 48));
+  readonly #streams: RelayStreams;
+  #configuration: Configuration | undefined;
+  /** When this node first knew a leader. */
+  #ledSinceMs: number | undefined;
+  #hasJustSent = false;
+  #stopKeepAlives: (() => void) | undefined;
+
+  constructor(dispatcher: Dispatcher) {
+    this.#dispatcher = dispatcher;
+    this.#streams = new RelayStreams(this.#peers.usedKeys, dispatcher.options.watchesMax);
+  }
+
+  /** Needs the permission to write the key. `onPublished` does not mean that any subscriber has the batch. */
+  publish(call: Call, batch: Batch, onPublished: () => void): void {
+    const key = Buffer.from(batch.key);
+    // A put and a delete need the same permission.
+    const access = { kind: "operation", operation: { kind: "delete", key, condition: { kind: "none" } } } as const;
+    const revision = (): number => this.#dispatcher.backend.counter("revisionApplied");
+    this.#admit(call, [access], batch.after > revision(), () => {
+      if (!this.#isEnabled) return this.#awaitVersion(call, () => this.publish(call, batch, onPublished));
+      // Subscribers would wait forever for a revision of another cluster.
+      const accepted = batch.after > revision() ? { ...batch, after: 0 } : batch;
+      this.#peers.publish(accepted);
+      this.#flushSoon();
+      this.#streams.deliver([accepted]);
+      onPublished();
+    });
+  }
+
+  /** Needs the permission to read all keys. Works at any cluster version, so that an upgrade causes no gap. */
+  subscribe(call: Call, request: SubscribeRequest, onSubscribed: OnSubscribed): void {
+    const keys = [request, ...request.replaces].flatMap((each) => each.keys);
+    this.#admit(call, keys.map(readOf), false, () => {
+      this.#streams.checkCapacity(keys);
+      onSubscribed((sink) => {
+        const id = randomUUID();
+        const release = call.abortOnRevocation();
+        this.#streams.open(id, request, sink);
+        this.#stopKeepAlives ??= this.#dispatcher.options.clock.poll(keepAliveMs, () => this.#streams.keepAlive());
+        return () => {
+          release();
+          this.#streams.remove(id);
+        };
+      });
+    });
+  }
+
+  /** Handles a peer's frame. */
+  receive({ peer, bytes }: Relayed): void {
+    let frame: RelayFrame;
+    try {
+      frame = decodeRelayFrame(bytes);
+    } catch (cause) {
+      // The offset of the next frame reveals the loss.
+      if (cause instanceof CodecError) return;
+      throw cause;
+    }
+    if (this.#peers.receive(peer, frame)) this.#streams.reportGap();
+    this.#streams.deliver(frame.batches);
+    this.#flush();
+  }
+
+  /** Call once a second, in order with the frames: the time in which this thread was blocked is then no peer's silence. */
+  tick(): void {
+    const silent = this.#peers.tick();
+    this.#flush();
+    if (isOlder(this.#dispatcher.backend, stateAgeMsMax)) return this.#streams.endAll();
+    if (this.#isEnabled) this.#streams.reportSilence(silent);
+  }
+
+  /** Call when the leader or the members may have changed. */
+  wake(): void {
+    const { backend, options } = this.#dispatcher;
+    const { configuration, leaderId } = backend.node.leadership;
+    if (leaderId !== null) this.#ledSinceMs ??= options.clock.monotonic();
+    if (configuration === this.#configuration) return;
+    this.#configuration = configuration;
+    this.#peers.setMembers(Object.keys(configuration.members).filter((id) => id !== options.nodeId));
+    this.#flush();
+  }
+
+  stop(): void {
+    this.#stopKeepAlives?.();
+    this.#streams.endAll();
+  }
+
+  get #isEnabled(): boolean {
+    return clusterVersionOf(this.#dispatcher.backend.node.leadership.configuration) >= relayClusterVersion;
+  }
+
+  /**
+   * No state machine authorizes a message again, so a token passes a read barrier. So does any call at a node that may
+   * be cut off, which then fails as a write would.
+   */
+  #admit(call: Call, accesses: readonly AccessRequest[], isBehind: boolean, onAdmitted: () => void): void {
+    const dispatcher = this.#dispatcher;
+    const { leaderId, removed } = dispatcher.backend.node.leadership;
+    const authorize = (): void => {
+      dispatcher.assertOpen();
+      for (const access of accesses) call.authorize(access);
+    };
+    const timeoutMs = dispatcher.timeoutMsOf(call);
+    authorize();
+    const isCurrent = !isBehind && leaderId !== null && !removed && !isOlder(dispatcher.backend, stateAgeMsMax);
+    if (isCurrent && call.grant === undefined) return onAdmitted();
+    dispatcher.wait(call, linearizableRead, timeoutMs, () => {
+      authorize();
+      onAdmitted();
+    });
+  }
+
+  #awaitVersion({ request }: Call, retry: () => void): void {
+    const { clock } = this.#dispatcher.options;
+    if (this.#ledSinceMs === undefined || clock.monotonic() - this.#ledSinceMs >= raiseMsMax) {
+      const detail = `messages that are not durable need cluster version ${relayClusterVersion} on all members`;
+      throw new BalsaError("ROUTE_NOT_FOUND", detail);
+    }
+    clock.setTimer(raisePollMs, () => {
+      try {
+        if (request.isOpen) retry();
+      } catch (error) {
+        this.#dispatcher.fail(request, error);
+      }
+    });
+  }
+
+  /** A lone batch leaves at once. Those that follow in the same event-loop iteration share a frame. */
+  #flushSoon(): void {
+    if (this.#hasJustSent) return;
+    this.#hasJustSent = true;
+    this.#flush();
+    this.#dispatcher.options.clock.defer(() => {
+      this.#hasJustSent = false;
+      this.#flush();
+    });
+  }
+
+  #flush(): void {
+    const frames = this.#peers.take();
+    this.#dispatcher.backend.relay?.(
+      frames.map(({ peer, frame }) => ({ kind: "relayed", peer, bytes: encodeRelayFrame(frame) })),
+    );
+  }
+}
+
+function readOf(text: string): AccessRequest {
+  const key = Buffer.from(text);
+  return { kind: "read", range: { from: key, to: successorOf(key) } };
+}
