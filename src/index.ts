@@ -19,7 +19,7 @@ export {
   type TransactionOptions,
 } from "./client/balsa-client.ts";
 export type { ReadLevel, ReadOptions } from "./client/call/range.ts";
-export type { Channel, SubscribeOptions } from "./client/recipes/channel/channel.ts";
+export type { Channel, ChannelOptions, SubscribeOptions } from "./client/recipes/channel/channel.ts";
 export type { Followed } from "./client/recipes/follow.ts";
 export type { Job } from "./client/recipes/queue/attempt.ts";
 export { PermanentError } from "./client/recipes/queue/failure.ts";

@@ -17,18 +17,24 @@ export interface AdapterOptions {
 const prefixBytesMax = 1024;
 
 /**
- * Returns the prefix of the options, or the default. `others` names the adapter's further options. Throws
- * `BAD_REQUEST`, with the adapter's name.
+ * Returns the prefix of the options, or the default. `others` names the adapter's further options, and `critical` those
+ * whose misspelling is an error. Throws `BAD_REQUEST`, with the adapter's name.
  */
 export function prefixOf(
   client: unknown,
   options: AdapterOptions | undefined,
-  defaults: { readonly adapter: string; readonly prefix: string; readonly others?: readonly string[] },
+  defaults: {
+    readonly adapter: string;
+    readonly prefix: string;
+    readonly others?: readonly string[];
+    readonly critical?: readonly string[];
+  },
 ): string {
   try {
     if (typeof client !== "object" || client === null || !("txn" in client))
       throw badRequest("the first argument has to be a Balsa client, such as the `client` of `await auto(…)`");
-    checkOptions("the adapter", options, { known: ["prefix", ...(defaults.others ?? [])], critical: ["prefix"] });
+    const critical = ["prefix", ...(defaults.critical ?? [])];
+    checkOptions("the adapter", options, { known: [...critical, ...(defaults.others ?? [])], critical });
     const { prefix = defaults.prefix } = options ?? {};
     // An empty prefix would make `clear` delete the keys of the whole program.
     if (typeof prefix !== "string" || prefix === "" || bytesOf(prefix).length > prefixBytesMax)

@@ -8,8 +8,9 @@ import { checkArguments } from "./check/arguments.ts";
 import type { ElectionOptions, QueueOptions } from "./check/call-options.ts";
 import { setInternalsOf } from "./internals.ts";
 import { KeyClient } from "./key-client.ts";
-import { type Channel, type ChannelContext, channel } from "./recipes/channel/channel.ts";
+import { type Channel, type ChannelContext, type ChannelOptions, channel } from "./recipes/channel/channel.ts";
 import { Publisher } from "./recipes/channel/publisher.ts";
+import { RelayFeed } from "./recipes/channel/relay-feed.ts";
 import { Deletions } from "./recipes/deletions.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Followed, follow } from "./recipes/follow.ts";
@@ -33,7 +34,7 @@ export class RecipeClient extends KeyClient {
     super(link);
     this.#queues = { client: this, link, deletions: new Deletions(link) };
     this.#tasks = new TaskRuntime(link);
-    this.#channels = { runtime: this.#tasks, publisher: new Publisher(this, link) };
+    this.#channels = { runtime: this.#tasks, publisher: new Publisher(this, link), feed: new RelayFeed(link) };
     setInternalsOf(this, { ...this.#channels, link });
   }
 
@@ -115,9 +116,9 @@ export class RecipeClient extends KeyClient {
    * @example
    * await client.channel<string>("news").subscribe((text) => console.log(text));
    */
-  channel<T = unknown>(name: string): Channel<T> {
-    checkArguments(arguments, 1, "channel(name)");
-    return channel<T>(this.#channels, name);
+  channel<T = unknown>(name: string, options?: ChannelOptions): Channel<T> {
+    checkArguments(arguments, 2, "channel(name, options)");
+    return channel<T>(this.#channels, name, options);
   }
 
   /**

@@ -28,6 +28,7 @@ export class Bus {
   readonly clock: Clock;
   readonly #context: ChannelContext;
   readonly #key: string;
+  readonly #isDurable: boolean;
   /** By the name of their namespace. */
   readonly #members = new Map<string, Set<Member>>();
   /** Runs while there are members. */
@@ -39,10 +40,11 @@ export class Bus {
   #receivedAtMs = Number.NEGATIVE_INFINITY;
   #warnedAtMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: ChannelContext, key: string) {
+  constructor(context: ChannelContext, key: string, isDurable: boolean) {
     this.clock = context.runtime.link.clock;
     this.#context = context;
     this.#key = key;
+    this.#isDurable = isDurable;
   }
 
   /** A time that stands still in an outage, when the silence of other servers means nothing. */
@@ -79,11 +81,11 @@ export class Bus {
     this.#task = undefined;
   }
 
-  /** Resolves when the message is committed. */
+  /** Resolves when the message is committed, or relayed. */
   async send(message: Message, hasCustomParser: boolean): Promise<void> {
     const text = encodeMessage(message, hasCustomParser);
     await this.#opened;
-    await this.#context.publisher.publish(this.#key, text);
+    await this.#context.publisher.publish(this.#key, text, this.#isDurable);
   }
 
   /** For a failure of `send` that has no caller. */
@@ -98,6 +100,7 @@ export class Bus {
   #subscribe(): Task {
     const { runtime } = this.#context;
     const listener = {
+      isDurable: this.#isDurable,
       onMessage: (value: unknown) => this.#dispatch(value as Envelope),
       onGap: () => {
         warnOfGap(label);
@@ -110,8 +113,12 @@ export class Bus {
     const subscription = runtime.start(label, {}, async (task) => {
       if (receiver === undefined) {
         attempts += 1;
-        const opening = Receiver.open(runtime, this.#key, listener, task.signal);
-        [receiver] = await Promise.all([opening, this.#readUse(task.signal)]).finally(markOpened);
+        try {
+          await this.#readUse(task.signal);
+          receiver = await Receiver.open(this.#context, this.#key, listener, task.signal);
+        } finally {
+          markOpened();
+        }
         if (attempts > 1) this.#reportGap();
       }
       await receiver.run(task);

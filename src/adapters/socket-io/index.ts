@@ -7,33 +7,33 @@ import { Adapter, type BroadcastOptions, type Room } from "socket.io-adapter";
 import { messageOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
 import { internalsOf } from "../../client/internals.ts";
-import { channelKeyOf } from "../../client/recipes/channel/channel.ts";
+import { type ChannelOptions, channelKeyOf, isDurableIn } from "../../client/recipes/channel/channel.ts";
 import { badRequest } from "../../client/support/call-error.ts";
 import { describeStack } from "../../client/support/thrown.ts";
 import { warn } from "../../client/support/warn.ts";
-import { type AdapterOptions, prefixOf } from "../prefix.ts";
+import { type AdapterOptions as PrefixOptions, prefixOf } from "../prefix.ts";
 import { Bus, label } from "./bus.ts";
 import { Group } from "./group.ts";
 import { type Request, type Selection, types } from "./message.ts";
 import { Registry } from "./registry.ts";
 import { SocketListSender } from "./socket-list.ts";
 
-export type { AdapterOptions };
+export interface AdapterOptions extends PrefixOptions, ChannelOptions {}
 
 /**
  * Returns the argument for `io.adapter()`. Servers with the same prefix (default `socket.io/`) form one group.
  *
  * @example
- * io.adapter(createAdapter(client));
+ * io.adapter(createAdapter(client, { durable: false }));
  */
 export function createAdapter(client: BalsaClient, options?: AdapterOptions): (namespace: Namespace) => Adapter {
-  const prefix = prefixOf(client, options, { adapter: "createAdapter", prefix: "socket.io/" });
+  const prefix = prefixOf(client, options, { adapter: "createAdapter", prefix: "socket.io/", critical: ["durable"] });
   // The package does not export its version. This method came with 2.5.0.
   if (!("restoreSession" in Adapter.prototype))
     throw badRequest("createAdapter needs socket.io-adapter 2.5 or later, which comes with Socket.IO 4.6 or later");
   const context = internalsOf(client);
   const shared = {
-    bus: new Bus(context, channelKeyOf(prefix)),
+    bus: new Bus(context, channelKeyOf(prefix), isDurableIn(options)),
     registry: new Registry(context.runtime, prefix),
     socketLists: new SocketListSender(),
   };

@@ -79,7 +79,11 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
 }
 
 /** The timer runs only while waiting for data, so a slow reader does not count as a silent node. */
-async function* chunksOf(stream: StreamingResponse, silenceMs: number, clock: Clock): AsyncGenerator<Uint8Array> {
+export async function* chunksOf(
+  stream: StreamingResponse,
+  silenceMs: number,
+  clock: Clock,
+): AsyncGenerator<Uint8Array> {
   // A manual clock skips idle time, and with it the node's keep-alives.
   const limitMs = clock.isManual === true ? Number.POSITIVE_INFINITY : silenceMs;
   const chunks = stream.chunks[Symbol.asyncIterator]();

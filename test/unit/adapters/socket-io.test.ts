@@ -162,6 +162,22 @@ describe("the Socket.IO adapter", () => {
     expect([one, other, apart].map(({ io }) => io.sockets.sockets.size)).to.deep.equal([0, 0, 1]);
   });
 
+  it("connects servers of both settings, and stores no message of one that is not durable", async () => {
+    const client = cluster.connect();
+    const adapter = createAdapter(client, { prefix: "chat/", durable: false });
+    const relaying = await start(client, "chat/", { adapter });
+    for (const { io } of [one, other, relaying]) io.on("load", (respond) => respond(1));
+    for (const { io } of [one, relaying])
+      expect(await census(io.sockets)).to.deep.equal({ servers: 3, sockets: 3, acks: 3, replies: 2 });
+    one.io.emit("stored");
+    expect(await received(relaying, 2 + 1)).to.deep.include(["/", "stored"]);
+    const { revision } = await client.listPage({ prefix: "" });
+    relaying.io.emit("relayed");
+    await untilTrue("the event", () => one.seen.some(([, name]) => name === "relayed"));
+    expect((await client.listPage({ prefix: "" })).revision).to.equal(revision);
+    expect(() => createAdapter(client, { durable: 0 } as never)).to.throw("true or false");
+  });
+
   it("gives remote clients the same payload as local ones", async () => {
     const bytes = Uint8Array.from([0, 1, 254, 255]);
     const nested = { list: [bytes.subarray(1, 3), bytes.buffer, Buffer.alloc(0)], at: new Date(0), set: new Set([1]) };

@@ -1,11 +1,12 @@
 /**
  * @module
  * Publish and subscribe. A channel is one key: its puts carry the messages, and its history is their order.
+ * Messages that are not durable go through the nodes' relay instead, under the same key.
  */
 
 import { checkArguments } from "../../check/arguments.ts";
 import { checkOptions } from "../../check/options.ts";
-import { formatValue, runCall } from "../../support/call-error.ts";
+import { badRequest, formatValue, runCall } from "../../support/call-error.ts";
 import { encodeJson } from "../../support/json-value.ts";
 import { warn } from "../../support/warn.ts";
 import { checkFunction, prefixOf } from "../../tasks/options.ts";
@@ -13,11 +14,20 @@ import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { Task } from "../../tasks/task.ts";
 import type { Publisher } from "./publisher.ts";
 import { Receiver } from "./receiver.ts";
+import type { RelayFeed } from "./relay-feed.ts";
+
+export interface ChannelOptions {
+  /**
+   * False keeps published messages off all disks, and is much faster. Such a message arrives at most once, and a
+   * subscriber that may have missed some gets `onGap`. Subscribers receive both kinds. Default: true.
+   */
+  readonly durable?: boolean | undefined;
+}
 
 export interface Channel<T> {
   /**
-   * Sends a JSON value of up to 1 MiB to all subscribers, and resolves when it is committed. The messages of one client
-   * keep the order of its calls.
+   * Sends a JSON value of up to 1 MiB to all subscribers, and resolves when it is committed, or with
+   * `durable: false` when a node has accepted it. The messages of one client keep the order of its calls.
    *
    * @example
    * await client.channel<string>("news").publish("hello");
@@ -25,7 +35,8 @@ export interface Channel<T> {
   publish(value: T): Promise<void>;
   /**
    * Calls `listener` for every message that is published after this has resolved: once, and in the same order as for all
-   * subscribers. If the listener returns a promise, its next call waits for that.
+   * subscribers. If the listener returns a promise, its next call waits for that. Messages that are not durable may be
+   * lost, and have an order only for each publisher.
    *
    * @example
    * const task = await client.channel<string>("news").subscribe((text) => console.log(text));
@@ -34,7 +45,7 @@ export interface Channel<T> {
 }
 
 export interface SubscribeOptions {
-  /** Messages may be lost, by compaction or a replaced cluster. Delivery goes on. Default: a process warning. */
+  /** Messages may be lost, by compaction, a replaced cluster, or since they are not durable. Default: a warning. */
   onGap?(this: void): unknown;
   /** Receives what the listener throws, and the errors that the subscription outlasts. Default: a process warning. */
   onError?(this: void, error: unknown): unknown;
@@ -44,19 +55,29 @@ export interface SubscribeOptions {
 export interface ChannelContext {
   readonly runtime: TaskRuntime;
   readonly publisher: Publisher;
+  readonly feed: RelayFeed;
 }
 
 export function channelKeyOf(prefix: string): string {
   return `${prefix}messages`;
 }
 
-export function channel<T>({ runtime, publisher }: ChannelContext, name: string): Channel<T> {
+/** Throws BAD_REQUEST. */
+export function isDurableIn({ durable = true }: ChannelOptions = {}): boolean {
+  if (typeof durable === "boolean") return durable;
+  throw badRequest(`durable is ${formatValue(durable)}, and has to be true or false`);
+}
+
+export function channel<T>(context: ChannelContext, name: string, channelOptions?: ChannelOptions): Channel<T> {
+  const { runtime, publisher } = context;
+  checkOptions("channel", channelOptions, { known: ["durable"], critical: ["durable"] });
+  const isDurable = isDurableIn(channelOptions);
   const key = channelKeyOf(prefixOf("channel", name));
   const label = `channel(${formatValue(name)})`;
   return {
     async publish(value) {
       checkArguments(arguments, 1, "channel(name).publish(value)");
-      await runCall(`${label}.publish`, undefined, () => publisher.publish(key, encodeJson(value)));
+      await runCall(`${label}.publish`, undefined, () => publisher.publish(key, encodeJson(value), isDurable));
     },
     async subscribe(listener, options = {}) {
       checkArguments(arguments, 2, "channel(name).subscribe(listener, options)");
@@ -64,7 +85,11 @@ export function channel<T>({ runtime, publisher }: ChannelContext, name: string)
         checkSubscribe(listener, options);
         const { onGap = () => warnOfGap(label) } = options;
         return await runtime.replacing(label, async () => {
-          const receiver = await Receiver.open(runtime, key, { onMessage: (value) => listener(value as T), onGap });
+          const receiver = await Receiver.open(context, key, {
+            isDurable,
+            onMessage: (value) => listener(value as T),
+            onGap,
+          });
           return runtime.start(label, options, (task) => receiver.run(task));
         });
       });
@@ -73,7 +98,9 @@ export function channel<T>({ runtime, publisher }: ChannelContext, name: string)
 }
 
 export function warnOfGap(label: string): void {
-  warn(`${label}: messages may be lost, because their history is compacted or the cluster was replaced`);
+  warn(
+    `${label}: messages may be lost, because their history is compacted, the cluster was replaced, or they are not durable`,
+  );
 }
 
 function checkSubscribe(listener: unknown, options: SubscribeOptions): void {

@@ -1,7 +1,7 @@
 /**
  * @module
  * Writes the messages of one client's channels. Each channel has one put in flight, which keeps the order of calls.
- * The messages that arrive meanwhile share the next put, as a JSON array.
+ * The messages that arrive meanwhile share the next put, as a JSON array. A put is durable, or goes to the relay.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
@@ -9,6 +9,7 @@ import { isTransient } from "../../call/call.ts";
 import type { ClusterLink } from "../../call/cluster-link.ts";
 import type { KeyClient } from "../../key-client.ts";
 import { bytesOf } from "../../support/bytes.ts";
+import { RelaySender } from "./relay-sender.ts";
 
 /** The default limit of a value, less the array's brackets. */
 const messageBytesMax = 2 ** 20 - 2;
@@ -23,6 +24,7 @@ const keyLifeMs = 60_000;
 interface Message {
   readonly text: string;
   readonly bytes: number;
+  readonly isDurable: boolean;
   readonly sinceMs: number;
   resolve(): void;
   reject(cause: unknown): void;
@@ -31,6 +33,7 @@ interface Message {
 export class Publisher {
   readonly #client: KeyClient;
   readonly #link: ClusterLink;
+  readonly #relay: RelaySender;
   /** The unsent messages of each key that is being written. */
   readonly #queues = new Map<string, Message[]>();
   #pendingBytes = 0;
@@ -38,10 +41,11 @@ export class Publisher {
   constructor(client: KeyClient, link: ClusterLink) {
     this.#client = client;
     this.#link = link;
+    this.#relay = new RelaySender(link);
   }
 
-  /** `text` is JSON. Resolves when it is committed. */
-  async publish(key: string, text: string): Promise<void> {
+  /** `text` is JSON. Resolves when it is committed, or else when a node has relayed it. */
+  async publish(key: string, text: string, isDurable: boolean): Promise<void> {
     const bytes = bytesOf(text).length;
     if (bytes > messageBytesMax) {
       const detail = `the message has ${bytes} bytes as JSON, at most ${messageBytesMax} are allowed`;
@@ -52,7 +56,7 @@ export class Publisher {
     this.#pendingBytes += bytes + overheadBytes;
     try {
       await new Promise<void>((resolve, reject) => {
-        this.#queueOf(key).push({ text, bytes, sinceMs: this.#link.clock.monotonic(), resolve, reject });
+        this.#queueOf(key).push({ text, bytes, isDurable, sinceMs: this.#link.clock.monotonic(), resolve, reject });
       });
     } finally {
       this.#pendingBytes -= bytes + overheadBytes;
@@ -74,7 +78,8 @@ export class Publisher {
     await Promise.resolve();
     while (queue.length > 0) {
       let bytes = 0;
-      const batch = takeWhile(queue, (message, at) => (bytes += message.bytes + 1) < batchBytesMax || at === 0);
+      const fits = (message: Message, at: number): boolean => (bytes += message.bytes + 1) < batchBytesMax || at === 0;
+      const batch = takeWhile(queue, (message, at) => message.isDurable === queue[0]?.isDurable && fits(message, at));
       await this.#write(key, batch, queue);
     }
     this.#queues.delete(key);
@@ -83,8 +88,9 @@ export class Publisher {
   /** Settles the batch's messages, and never rejects. */
   async #write(key: string, batch: readonly Message[], queue: Message[]): Promise<void> {
     try {
-      const expires = new Date(this.#link.clock.now() + keyLifeMs);
-      await this.#client.put(key, `[${batch.map(({ text }) => text).join(",")}]`, { expires });
+      const values = `[${batch.map(({ text }) => text).join(",")}]`;
+      const isRelayed = batch[0]?.isDurable === false && (await this.#relay.trySend(key, values));
+      if (!isRelayed) await this.#put(key, values);
       for (const message of batch) message.resolve();
     } catch (cause) {
       if (cause instanceof BalsaError && cause.code === "VALUE_TOO_LARGE" && batch.length > 1) {
@@ -96,6 +102,12 @@ export class Publisher {
       for (const message of batch) message.reject(cause);
       if (cause instanceof BalsaError && isTransient(cause)) this.#rejectOverdue(queue, cause);
     }
+  }
+
+  async #put(key: string, values: string): Promise<void> {
+    const expires = new Date(this.#link.clock.now() + keyLifeMs);
+    const { modRevision } = await this.#client.put(key, values, { expires });
+    this.#relay.onDurable(key, modRevision);
   }
 
   /** Otherwise, in an outage, a message would wait for the timeout of each batch ahead of it. */

@@ -1,6 +1,7 @@
 /**
  * @module
  * One subscriber of a channel: it reads the puts of the channel's key from a watch, and passes on their messages.
+ * Relayed messages wait in an inbox, and take turns with the puts.
  *
  * The watch only fills a backlog. The listener is called by the task's own loop, so a slow one delays no other.
  */
@@ -17,12 +18,16 @@ import { decodeJson } from "../../support/json-value.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import { SharedWatch } from "../../tasks/shared-watch.ts";
 import type { TaskContext } from "../../tasks/task.ts";
+import { Inbox } from "./inbox.ts";
+import type { RelayFeed } from "./relay-feed.ts";
 
 /** Beyond this backlog, the receiver leaves the watch, and later reads on from the cluster's history. */
 const backlogBytesMax = 4 * 2 ** 20;
 const overheadBytes = 256;
 
 export interface ReceiverListener {
+  /** If true, the loss of relayed messages is a gap only on a channel that is known to have had some. */
+  readonly isDurable: boolean;
   /** A returned promise is awaited before the next call. */
   onMessage(value: unknown): unknown;
   /** Messages may be lost. All that are published from now on will arrive. */
@@ -39,16 +44,21 @@ export class Receiver {
   readonly #runtime: TaskRuntime;
   readonly #key: string;
   readonly #listener: ReceiverListener;
+  readonly #inbox: Inbox;
   #position: Position;
+  /** Cleared by the first attempt, which leaves the feed when its task stops. */
+  #leaveFeed: (() => void) | undefined;
 
-  /** Resolves with a receiver of all messages from now on. */
+  /** Resolves with a receiver of all messages from now on. Call `run` next. */
   static async open(
-    runtime: TaskRuntime,
+    { runtime, feed }: { readonly runtime: TaskRuntime; readonly feed: RelayFeed },
     key: string,
     listener: ReceiverListener,
     signal?: AbortSignal,
   ): Promise<Receiver> {
-    return new Receiver(runtime, key, listener, await readPosition(runtime, key, signal));
+    const receiver = new Receiver(runtime, key, listener, await readPosition(runtime, key, signal));
+    receiver.#leaveFeed = await feed.join(key, receiver.#inbox, signal);
+    return receiver;
   }
 
   private constructor(runtime: TaskRuntime, key: string, listener: ReceiverListener, position: Position) {
@@ -56,10 +66,14 @@ export class Receiver {
     this.#key = key;
     this.#listener = listener;
     this.#position = position;
+    this.#inbox = new Inbox(listener.isDurable);
   }
 
   /** One attempt of the task. The next continues at the same position. A stop does not wait for the listener. */
   async run(task: TaskContext): Promise<void> {
+    const leaveFeed = this.#leaveFeed;
+    this.#leaveFeed = undefined;
+    if (leaveFeed !== undefined) onAbort(task.signal, leaveFeed);
     await unlessAborted(this.#run(task), task.signal);
   }
 
@@ -78,6 +92,7 @@ export class Receiver {
       present = await readPosition(this.#runtime, this.#key, signal);
       if (!(await this.#hasHistory(signal))) {
         this.#position = present;
+        this.#inbox.clear();
         return await this.#call(task, () => this.#listener.onGap());
       }
       if (this.#position.revision >= present.revision) return;
@@ -88,7 +103,7 @@ export class Receiver {
   /** Delivers messages until the position reaches `lastRevision`, the backlog overflows, or the watch is compacted. */
   async #receive(task: TaskContext, watch: Pick<SharedWatch, "subscribe">, lastRevision: number): Promise<void> {
     const position = this.#position;
-    const backlog: Uint8Array[] = [];
+    const backlog: { readonly revision: number; readonly values: Uint8Array }[] = [];
     let bytes = 0;
     let end: { readonly cause: unknown } | undefined;
     let wake = (): void => undefined;
@@ -104,7 +119,7 @@ export class Receiver {
         position.revision = revision;
         for (const change of changes) {
           if (change.kind !== "put") continue;
-          backlog.push(change.item.value);
+          backlog.push({ revision, values: change.item.value });
           bytes += change.item.value.length + overheadBytes;
         }
         if (bytes > backlogBytesMax || revision >= lastRevision) leave();
@@ -113,14 +128,28 @@ export class Receiver {
       onEnd: leave,
     });
     const release = onAbort(task.signal, () => leave(task.signal.reason));
+    this.#inbox.onArrival = () => wake();
     while (backlog.length > 0 || end === undefined) {
-      const batch = backlog.shift();
-      if (batch === undefined) await new Promise<void>((resolve) => (wake = resolve));
-      else await this.#deliver(task, batch).finally(() => (bytes -= batch.length + overheadBytes));
+      const put = backlog.shift();
+      const revision = put === undefined ? position.revision : put.revision - 1;
+      if (this.#inbox.isReady(revision)) await this.#deliverRelayed(task, revision);
+      else if (put === undefined) await new Promise<void>((resolve) => (wake = resolve));
+      if (put === undefined) continue;
+      await this.#deliver(task, put.values);
+      bytes -= put.values.length + overheadBytes;
     }
     release();
     if (end.cause === undefined || isCompacted(end.cause)) return;
     throw end.cause as unknown;
+  }
+
+  /** All puts up to `revision` are delivered. What arrives meanwhile waits, so that a flood holds up no put. */
+  async #deliverRelayed(task: TaskContext, revision: number): Promise<void> {
+    for (let left = this.#inbox.length; left > 0 && this.#inbox.isReady(revision); left--) {
+      const values = this.#inbox.take();
+      if (values === undefined) await this.#call(task, () => this.#listener.onGap());
+      else await this.#deliver(task, values);
+    }
   }
 
   /** Never rejects. */

@@ -77,6 +77,17 @@ export function describeChannels(subject: Subject): void {
       await Promise.all(tasks.map((task) => task.stop()));
       expect(seen[0]).to.have.members([0, 1, 2, 3, 4, 5]).and.deep.equal(seen[1]);
     });
+
+    it("relays messages that are not durable", async () => {
+      const client = await subject.connect(`balsa/channel/${name}/`);
+      const channel = client.channel<number>(name, { durable: false });
+      const seen: number[] = [];
+      const task = await channel.subscribe((n) => seen.push(n), options);
+      for (const n of [0, 1, 2]) await channel.publish(n);
+      await subject.until("all messages", () => seen.length >= 3);
+      await task.stop();
+      expect(seen).to.deep.equal([0, 1, 2]);
+    });
   });
 }
 

@@ -1,0 +1,75 @@
+/**
+ * @module
+ * One connection that receives the relayed messages of several channels. It never reconnects.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { type ClusterLink, jsonBody } from "../../call/cluster-link.ts";
+import { chunksOf } from "../../call/read-events.ts";
+import { bytesOf } from "../../support/bytes.ts";
+import { EventStreamReader, linesOf } from "../../support/event-stream.ts";
+import type { RelayedBatch } from "./inbox.ts";
+
+export interface StreamRequest {
+  readonly keys: readonly string[];
+  /** The node continues those of these streams that it has. */
+  readonly replaces: readonly { readonly id: string; readonly keys: readonly string[] }[];
+}
+
+/** `used` lists the keys that may ever have had relayed messages. */
+export interface Opened {
+  readonly id: string;
+  readonly replaced: readonly string[];
+  readonly used: readonly string[];
+}
+
+export interface StreamListener {
+  /** Every endpoint has failed once. */
+  onPause(): void;
+  /** Later events wait for the result. */
+  onOpen(opened: Opened): Promise<void>;
+  onBatch(key: string, batch: RelayedBatch): void;
+  onGap(used: readonly string[]): void;
+}
+
+/** A node sends a keep-alive every 2 s. */
+const silenceMs = 5_000;
+
+/** Resolves when another stream has replaced this one, and rejects on any other end. Does not keep the process alive. */
+export async function readStream(
+  link: ClusterLink,
+  request: StreamRequest,
+  signal: AbortSignal,
+  listener: StreamListener,
+): Promise<void> {
+  const stream = await link.openRead({
+    method: "POST",
+    path: "/channel",
+    headers: { accept: "text/event-stream" },
+    body: jsonBody(request),
+    signal,
+    background: true,
+    onPause: () => listener.onPause(),
+  });
+  try {
+    const events = new EventStreamReader();
+    for await (const line of linesOf(chunksOf(stream, silenceMs, link.clock))) {
+      signal.throwIfAborted();
+      const { event, data } = events.readLine(line) ?? {};
+      if (data === undefined) continue;
+      if (event === "messages") deliver(data, listener);
+      else if (event === "open") await listener.onOpen(JSON.parse(data) as Opened);
+      else if (event === "gap") listener.onGap((JSON.parse(data) as Pick<Opened, "used">).used);
+      else if (event === "replaced") return;
+    }
+  } finally {
+    stream.close();
+  }
+  throw new BalsaError("CONNECTION_LOST", "the node has ended the stream");
+}
+
+function deliver(data: string, listener: StreamListener): void {
+  const headerEnd = data.indexOf("\n");
+  const { key, ...header } = JSON.parse(data.slice(0, headerEnd)) as Omit<RelayedBatch, "values"> & { key: string };
+  listener.onBatch(key, { ...header, values: bytesOf(data.slice(headerEnd + 1)) });
+}
