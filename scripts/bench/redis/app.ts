@@ -14,6 +14,8 @@ import type * as library from "../../../src/index.ts";
 
 export interface AppSettings {
   readonly port: number;
+  /** The option of the Socket.IO adapter. */
+  readonly durable?: boolean;
   readonly backend: { readonly balsa: library.AutoOptions } | { readonly redisPort: number };
 }
 

@@ -16,15 +16,16 @@ import type { App } from "./workloads.ts";
 
 /** V8 optimizes a function after a number of calls, and the first workload starts cold. In operations. */
 const warmUps = { first: 8_000, later: 3_000, perCaller: 20 };
+const names = ["Balsa", "Redis"];
 const cpuNote = "Node CPU is that of the instances and the Redis servers. Client CPU is that of the load generator.\n";
 
 /** Returns the tables, or the reason why there are none. Throws if a request fails. */
 export async function benchRedis(stage: Stage, options: StoresOptions): Promise<string> {
   const redis = await findRedis();
   if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
-  const { setups, table } = await measure(stage, "app.js", options.appWorkloads, options);
+  const { setups, measured } = await measure(stage, "app.js", [true], options.appWorkloads, options);
   return [
-    table,
+    renderWorkloads(names, measured),
     renderFootprint(setups),
     `Redis ${redis.version} syncs every write, and has two replicas for which it does not wait. Its limiter is always ` +
       `exact.\n${cpuNote}`,
@@ -35,22 +36,38 @@ export async function benchRedis(stage: Stage, options: StoresOptions): Promise<
 export async function benchSocketIo(stage: Stage, options: StoresOptions): Promise<string> {
   const redis = await findRedis();
   if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
-  const { table } = await measure(stage, "socket-server.js", broadcastWorkloads, options);
+  const settings = [false, true];
+  const { measured } = await measure(stage, "socket-server.js", settings, broadcastWorkloads, options);
+  const rows = settings.flatMap((durable, at) =>
+    measured.map(({ workload, slices }) => ({
+      workload: { ...workload, title: `${workload.title}; durable: ${durable}` },
+      slices: [slices[at] ?? [], slices.at(-1) ?? []],
+    })),
+  );
+  const table = renderWorkloads(names, rows);
   return `${table}\nRedis ${redis.version} has two replicas, and stores no published message.\n${cpuNote}`;
 }
 
-async function measure(stage: Stage, program: Program, workloads: readonly Workload<App>[], timing: Timing) {
-  // Each of the nine child processes adds a listener for `exit`.
+/** Starts Balsa once for each value of `durable` in `settings`, and then Redis. */
+async function measure(
+  stage: Stage,
+  program: Program,
+  settings: readonly boolean[],
+  workloads: readonly Workload<App>[],
+  timing: Timing,
+) {
+  // Each child process adds a listener for `exit`.
   process.setMaxListeners(2 * process.getMaxListeners());
-  const setups = [await startOnBalsa(stage, program), await startOnRedis(stage, program)];
+  const setups: Setup[] = [];
+  for (const durable of settings) setups.push(await startOnBalsa(stage, program, durable));
+  setups.push(await startOnRedis(stage, program));
   const measured: Measured[] = [];
   for (const workload of workloads) {
     stage.log(workload.name);
     const warmUp = (measured.length === 0 ? warmUps.first : warmUps.later) + warmUps.perCaller * workload.callers;
     measured.push({ workload, slices: await measureWorkload(setups, workload, timing, warmUp) });
   }
-  const names = setups.map(({ name }) => name);
-  return { setups, table: renderWorkloads(names, measured) };
+  return { setups, measured };
 }
 
 function renderFootprint(setups: readonly Setup[]): string {

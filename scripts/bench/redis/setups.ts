@@ -39,7 +39,7 @@ export async function findRedis(): Promise<{ readonly version: string } | { read
   }
 }
 
-export async function startOnBalsa(stage: Stage, program: Program): Promise<Setup> {
+export async function startOnBalsa(stage: Stage, program: Program, durable = true): Promise<Setup> {
   stage.log("starting the app on Balsa");
   // A node also takes the port after its HTTP port.
   const first = await freePortRange(3 * copies);
@@ -47,7 +47,8 @@ export async function startOnBalsa(stage: Stage, program: Program): Promise<Setu
   const secret = newSecret();
   const settings = peers.map((http, at) => ({
     port: first + 3 * at + 2,
-    backend: { balsa: { name: "bench", peers, http, secret, data: join(stage.directory, `balsa-${at}`) } },
+    durable,
+    backend: { balsa: { name: "bench", peers, http, secret, data: join(stage.directory, `balsa-${first}-${at}`) } },
   }));
   return await startInstances(stage, "Balsa", program, settings, []);
 }

@@ -13,11 +13,11 @@ import type { AppSettings } from "./app.ts";
 /** Counts the servers that hold the data. */
 type CountCopies = () => Promise<number>;
 
-async function onBalsa(io: Server, options: AutoOptions): Promise<CountCopies> {
+async function onBalsa(io: Server, options: AutoOptions, durable: boolean | undefined): Promise<CountCopies> {
   const { auto } = await import("../../../src/index.ts");
   const { createAdapter } = await import("../../../src/adapters/socket-io/index.ts");
   const { client } = await auto(options);
-  io.adapter(createAdapter(client));
+  io.adapter(createAdapter(client, { durable }));
   return async () => (await client.members.list()).filter(({ role }) => role === "voter").length;
 }
 
@@ -29,9 +29,9 @@ async function onRedis(io: Server, port: number): Promise<CountCopies> {
   return async () => (await client.info("replication")).split("state=online").length;
 }
 
-const { port, backend } = JSON.parse(process.env["APP_SETTINGS"] ?? "") as AppSettings;
+const { port, backend, durable } = JSON.parse(process.env["APP_SETTINGS"] ?? "") as AppSettings;
 const io = new Server();
-const countCopies = await ("balsa" in backend ? onBalsa(io, backend.balsa) : onRedis(io, backend.redisPort));
+const countCopies = await ("balsa" in backend ? onBalsa(io, backend.balsa, durable) : onRedis(io, backend.redisPort));
 io.on("connection", (socket) => socket.on("send", (message: unknown) => io.emit("message", message)));
 const server = createServer((_, response) => {
   // The setup is complete when this server also knows the other two.

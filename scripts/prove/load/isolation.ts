@@ -10,6 +10,7 @@ import { type Histogram, quantileBetween, readHistogram } from "../../stage/metr
 import { leaderOf, type Stage, type StagedNode, type StatusView } from "../../stage/stage.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
 import { type Check, check, type Experiment } from "../experiment.ts";
+import { floodWithMessages } from "./message-flood.ts";
 
 const blockMs = 10_000;
 const floodMs = 10_000;
@@ -30,7 +31,8 @@ export const isolation: Experiment = {
     "Clients cannot disturb consensus: if the leader is blocked or flooded by them, heartbeats go on and there is no election.",
   does:
     `The leader's ingress thread is blocked solid for ${blockMs / 1_000} s; then ${writers} writers with ${readersPerWriter} reading ` +
-    `connections each ask the leader as much as they can for ${floodMs / 1_000} s. Gaps are read from /metrics before and after.`,
+    `connections each ask the leader as much as they can for ${floodMs / 1_000} s. Then all nodes ` +
+    "are flooded with messages that are not durable. Gaps are read from /metrics before and after.",
   async run(stage: Stage) {
     const nodes = await stage.cluster(3);
     const leader = await leaderOf(nodes);
@@ -39,6 +41,9 @@ export const isolation: Experiment = {
     const between = await snapshot(nodes, leader);
     const flood = await floodLeader(leader);
     const after = await snapshot(nodes, leader);
+    leader.log("flooding all nodes with messages");
+    const messages = await floodWithMessages(nodes, floodMs);
+    const last = await snapshot(nodes, leader);
     return [
       check("ingress blocked for", `>= ${formatMs(blockMs * 0.95)}`, formatMs(blockedMs), blockedMs >= blockMs * 0.95),
       ...gapChecks("blocked", nodes, leader, [before, between]),
@@ -46,6 +51,9 @@ export const isolation: Experiment = {
       flood,
       ...gapChecks("flooded", nodes, leader, [between, after]),
       ...termChecks("flooded", nodes, leader, [between, after]),
+      ...messages,
+      ...gapChecks("messages", nodes, leader, [after, last]),
+      ...termChecks("messages", nodes, leader, [after, last]),
     ];
   },
 };
