@@ -38,6 +38,10 @@ export class Flow {
     return this.#silentTicks >= silentTicksMin;
   }
 
+  get isBackedUp(): boolean {
+    return this.#queuedBytes > queueBytesMax / 8;
+  }
+
   enqueue(batch: Batch): void {
     if (this.isSilent) return this.skip();
     if (this.#queuedBytes + sizeOf(batch) > queueBytesMax) this.skip();

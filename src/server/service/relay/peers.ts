@@ -27,6 +27,17 @@ export class RelayPeers {
     for (const peer of members) this.#flowOf(peer);
   }
 
+  /** Whether even the fastest member falls behind. The publishers are then too fast, and no node is too slow. */
+  get isBackedUp(): boolean {
+    let isBackedUp = false;
+    for (const [peer, flow] of this.#flows) {
+      if (flow.isSilent || !this.#members.has(peer)) continue;
+      if (!flow.isBackedUp) return false;
+      isBackedUp = true;
+    }
+    return isBackedUp;
+  }
+
   publish(batch: Batch): void {
     this.#ownKeys.add(batch.key);
     this.usedKeys.add(batch.key);

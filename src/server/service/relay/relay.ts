@@ -23,7 +23,9 @@ import { type RelaySink, RelayStreams, type SubscribeRequest } from "./streams.t
 const stateAgeMsMax = 5_000;
 /** The leader of a new cluster raises the version within this time, and a publisher waits for that. */
 const raiseMsMax = 2_000;
-const raisePollMs = 20;
+/** The longest that a response is held to slow its publisher down. */
+const paceMsMax = 200;
+const pollMs = 10;
 const keepAliveMs = 2_000;
 
 /** Called when the subscription is accepted. `start` returns the function to call when the connection has closed. */
@@ -57,7 +59,7 @@ export class Relay {
       this.#peers.publish(accepted);
       this.#flushSoon();
       this.#streams.deliver([accepted]);
-      onPublished();
+      this.#pace(onPublished, paceMsMax);
     });
   }
 
@@ -149,13 +151,19 @@ export class Relay {
       const detail = `messages that are not durable need cluster version ${relayClusterVersion} on all members`;
       throw new BalsaError("ROUTE_NOT_FOUND", detail);
     }
-    clock.setTimer(raisePollMs, () => {
+    clock.setTimer(pollMs, () => {
       try {
         if (request.isOpen) retry();
       } catch (error) {
         this.#dispatcher.fail(request, error);
       }
     });
+  }
+
+  /** Without this, a burst of large messages would overflow the queues of a healthy cluster. */
+  #pace(respond: () => void, leftMs: number): void {
+    if (leftMs <= 0 || !this.#peers.isBackedUp) return respond();
+    this.#dispatcher.options.clock.setTimer(pollMs, () => this.#pace(respond, leftMs - pollMs));
   }
 
   /** A lone batch leaves at once. Those that follow in the same event-loop iteration share a frame. */

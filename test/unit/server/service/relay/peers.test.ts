@@ -80,7 +80,9 @@ describe("relay: peers", () => {
       seen.push(...exchange());
     }
     expect(seen).to.have.length(20).and.not.include("gap");
+    expect(a.isBackedUp).to.equal(false);
     for (let number = 20; number < 30; number++) a.publish(batchOf(number, queueBytesMax / 8));
+    expect(a.isBackedUp).to.equal(true);
     expect(exchange()).to.deep.equal(["gap", 27, 28, 29]);
   });
 
