@@ -80,7 +80,7 @@ describe(`boundary values in requests (BALSA_FUZZ_SEED=${fuzzSeed})`, () => {
         let isUnchanged = true;
         for (const { target, body, headers } of variantsOf(sample, random)) {
           // HEAD runs the same checks without a stream. A request that is too long to parse always gets a body.
-          const isStream = path === "/watch" && target.length < 30_000;
+          const isStream = (path === "/watch" || (path === "/channel" && method === "POST")) && target.length < 30_000;
           const options = {
             headers: { ...(random.below(2) === 0 ? admin : {}), "balsa-timeout": "1s", ...headers },
             ...(body === undefined

@@ -225,7 +225,8 @@ describe("the permission matrix", () => {
   async function statusOf(method: string, { target, body, headers }: Operation, sender: SendOptions): Promise<number> {
     const whole = { headers: { ...headers, ...sender.headers }, ...(body === undefined ? {} : { body }) };
     const path = target.replace("LEASE", lease);
-    if (!path.startsWith("/watch")) return (await sendRequest(node.port, method, path, whole)).status;
+    const isStream = path.startsWith("/watch") || path === "/channel";
+    if (!isStream) return (await sendRequest(node.port, method, path, whole)).status;
     if (method !== "POST") return (await sendRequest(node.port, "HEAD", path, whole)).status;
     return await statusOfStream(node.port, path, whole);
   }
