@@ -47,6 +47,7 @@ function endShortening(state: StoreState): void {
 
 export function startTrim(state: StoreState): void {
   const { meta } = state;
+  state.recentHistory.update(meta);
   if (state.readingHistory || state.trim !== null || state.writing !== null || isInstalling(state)) return;
   if (state.batchRun !== null) return;
   endShortening(state);
@@ -85,7 +86,7 @@ export function onHistoryRead(state: StoreState, chunks: readonly Row[]): void {
   const planned = planCompaction(metaNow(state), chunks, limitsOf(state), crc32);
   if (planned === null) return;
   const end = shorteningEnd(state);
-  const revision = Math.min(planned, end ?? planned);
+  const revision = end === null ? planned : Math.min(end, Math.max(planned, state.recentHistory.startRevision));
   state.compaction = { revision, time: state.expiry.now };
   propose(state, [{ kind: "compact", revision }], false);
   if (end === null) warnOfSmallDisk(state);

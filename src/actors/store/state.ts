@@ -23,6 +23,7 @@ import type { LeastSpare, StoreToRaft } from "../protocol/raft-store.ts";
 import type { BatchApplied, MetadataChanged, StoreToIngress } from "../protocol/store-ingress.ts";
 import type { Generation, StoreEffects, StoreTask } from "./input.ts";
 import type { LeaseRead, LeaseSearch } from "./lease-search.ts";
+import { RecentHistory } from "./recent-history.ts";
 
 export interface StoreOptions {
   /** Identifies the commands that this process proposed. */
@@ -140,6 +141,7 @@ export interface StoreState {
   hasWarnedOfDisk: boolean;
   /** While the history is shortened for a newcomer: the revision that must stay readable. */
   keptRevision: number | null;
+  recentHistory: RecentHistory;
   expiry: Expiry;
   keyExpiry: KeyExpiry;
   /** Raft requests one snapshot at a time. */
@@ -199,6 +201,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     smallestDisk: null,
     hasWarnedOfDisk: false,
     keptRevision: null,
+    recentHistory: new RecentHistory(meta),
     expiry: createExpiry(),
     keyExpiry: createKeyExpiry(),
     isSnapshotRequested: false,

@@ -20,6 +20,7 @@ import { onDueRead, onLeading, onProposalResult, onTime, startExpiry } from "./e
 import { onHistoryRead, onLeastSpare, startTrim } from "./history.ts";
 import type { Generation, StoreEffects, StoreInput } from "./input.ts";
 import { onExpiringRead, onKeysProposed, onWallTime, restartKeyExpiry, startKeyExpiry } from "./key-expiry.ts";
+import { RecentHistory } from "./recent-history.ts";
 import { collectEffects, fullMetadataMessage, type StoreState } from "./state.ts";
 
 /**
@@ -231,6 +232,7 @@ function onGenerationEntered(state: StoreState, entered: number): void {
   state.clusterVersion = clusterVersionOf(generation.configuration);
   state.reportedTerm = meta.appliedTerm;
   state.oldest = null;
+  state.recentHistory = new RecentHistory(meta);
   state.snapshotIndex = Math.max(state.snapshotIndex, snapshot.lastIncludedIndex);
   state.installation = null;
   state.outbox.applied = meta;

@@ -35,7 +35,10 @@ export function chooseCatchUp(state: RaftState, progress: Progress): boolean {
     progress.catchUp = "awaitsCompaction";
     return false;
   }
-  const byLog = reached < log.startIndex ? Number.POSITIVE_INFINITY : replayCost(state, reached, log.appliedIndex);
+  // The whole log also rebuilds what the state has dropped since.
+  const droppedCost = reached === 0 ? newestSnapshotCost - snapshotCost : 0;
+  const byLog =
+    reached < log.startIndex ? Number.POSITIVE_INFINITY : droppedCost + replayCost(state, reached, log.appliedIndex);
   const byNewest = newestSnapshotCost + replayCost(state, snapshot.lastIncludedIndex, log.appliedIndex);
   // A new snapshot is written, then installed.
   if (2 * snapshotCost >= Math.min(byLog, byNewest)) return isSnapshotCheaper(state, progress, newestSnapshotCost);

@@ -87,6 +87,15 @@ describe("a newcomer", () => {
     scenario.expectCaughtUp("d", { entries: 151, snapshots: 0 });
   });
 
+  it("gets a new snapshot instead of that log, if the log would rebuild what the state has dropped", () => {
+    const scenario = new Scenario(["d"]);
+    scenario.write(150);
+    scenario.cluster.node("a").step({ kind: "snapshotCost", cost: snapshotCost, newestCost: 4 * snapshotCost });
+    scenario.connect("d");
+    scenario.endSnapshot({ succeeds: true });
+    scenario.expectCaughtUp("d", { entries: 0, snapshots: 1 });
+  });
+
   it("waits for a new snapshot instead of a long log, while heartbeats and commits continue", () => {
     const scenario = new Scenario(["d"]);
     scenario.write(1000);

@@ -63,6 +63,8 @@ describe("the store's history", () => {
     await shorten(3);
     expect(store.state.meta.compactedRevision).to.equal(3);
     await shorten(25);
+    // Each change counts 2 MB, and each read has two chunks. So only a remembered revision allows this step.
+    expect(store.proposed.at(-2)).to.deep.equal({ kind: "compact", revision: 8 });
     expect(store.state.meta.historyBytes).to.be.within(0.9 * shortHistoryBytes, shortHistoryBytes);
     store.raft(applyMessage([put(store.state.receivedIndex + 1, "a", "x".repeat(2_000_000))]));
     await store.settle();
