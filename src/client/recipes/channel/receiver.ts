@@ -7,6 +7,7 @@
  */
 
 import { onAbort, unlessAborted } from "../../../base/async/abort.ts";
+import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { numberIn } from "../../api/item.ts";
 import { expectJson } from "../../call/cluster-link.ts";
@@ -24,6 +25,8 @@ import type { RelayFeed } from "./relay-feed.ts";
 /** Beyond this backlog, the receiver leaves the watch, and later reads on from the cluster's history. */
 const backlogBytesMax = 4 * 2 ** 20;
 const overheadBytes = 256;
+/** A node keeps a revision for a minute after a read of it, if it shortens the history for a newcomer. */
+const renewalMs = 20_000;
 
 export interface ReceiverListener {
   /** If true, the loss of relayed messages is a gap only on a channel that is known to have had some. */
@@ -107,7 +110,9 @@ export class Receiver {
     let bytes = 0;
     let end: { readonly cause: unknown } | undefined;
     let wake = (): void => undefined;
+    const drained = new AbortController();
     const leave = (cause?: unknown): void => {
+      if (end === undefined) void this.#keepHistory(drained.signal);
       end ??= { cause };
       unsubscribe();
       wake();
@@ -127,7 +132,10 @@ export class Receiver {
       },
       onEnd: leave,
     });
-    const release = onAbort(task.signal, () => leave(task.signal.reason));
+    const release = onAbort(task.signal, () => {
+      drained.abort();
+      leave(task.signal.reason);
+    });
     this.#inbox.onArrival = () => wake();
     while (backlog.length > 0 || end === undefined) {
       const put = backlog.shift();
@@ -139,6 +147,7 @@ export class Receiver {
       bytes -= put.values.length + overheadBytes;
     }
     release();
+    drained.abort();
     if (end.cause === undefined || isCompacted(end.cause)) return;
     throw end.cause as unknown;
   }
@@ -149,6 +158,17 @@ export class Receiver {
       const values = this.#inbox.take();
       if (values === undefined) await this.#call(task, () => this.#listener.onGap());
       else await this.#deliver(task, values);
+    }
+  }
+
+  /** Without a watch, only reads at the position show the cluster that it is still needed. Never rejects. */
+  async #keepHistory(signal: AbortSignal): Promise<void> {
+    const { clock } = this.#runtime.link;
+    for (;;) {
+      await sleep(renewalMs, signal, { clock, background: true });
+      if (signal.aborted) return;
+      // A failure that matters recurs when the receiver catches up.
+      await this.#hasHistory(signal).catch(() => undefined);
     }
   }
 

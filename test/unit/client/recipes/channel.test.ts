@@ -142,6 +142,20 @@ describe("channels", () => {
     });
   }
 
+  it("read at a slow listener's position every 20 s, until it has caught up", async () => {
+    let resume = (): void => undefined;
+    const resumed = new Promise<void>((resolve) => (resume = resolve));
+    await reader.client.channel("a").subscribe(() => resumed, { onError: () => undefined });
+    for (const _ of upTo(6)) await publish("x".repeat(1e6));
+    await advance(45_000);
+    expect(count(reader, /^GET .*keys.*revision=/)).to.equal(2);
+    resume();
+    await advance(1_000);
+    const reads = count(reader, /^GET .*keys.*revision=/);
+    await advance(45_000);
+    expect(count(reader, /^GET .*keys.*revision=/)).to.equal(reads);
+  });
+
   it("pass on a listener's errors and foreign values, and stop without waiting for a listener", async () => {
     const errors: string[] = [];
     const listener = (value: unknown): unknown => {
