@@ -20,7 +20,7 @@ export interface RunOptions {
   readonly seconds?: number;
   /** How many keys there are. */
   readonly keys?: number;
-  /** How often every instance is replaced. */
+  /** How often every instance is replaced, or every key is written. */
   readonly rounds?: number;
 }
 

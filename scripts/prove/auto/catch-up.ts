@@ -17,22 +17,24 @@ const valueBytes = 100;
 const keysPerRequest = 100;
 const writers = 8;
 const prefix = "data/";
+/** A listing of several pages. */
+const listed = { prefix: `${prefix}1`, keys: 11_111 };
 const readyMsMax = 6_000;
 
 export const catchUp: Experiment = {
   name: "catch-up",
   claim: "A newcomer does not wait for old history, and no reader loses a revision because of it.",
   does:
-    `Three instances get a million writes to ${formatCount(keys)} keys of ${valueBytes} bytes, ${keysPerRequest} per ` +
-    "request. Then a fourth starts. A fifth starts while a listing at a follower is between two pages.",
-  async run(stage) {
+    `Three instances get ten rounds of writes to ${formatCount(keys)} keys of ${valueBytes} bytes, ${keysPerRequest} ` +
+    "per request. Then a fourth starts. A fifth starts while a listing at a follower is between two pages.",
+  async run(stage, { rounds = 10 }) {
     return await withDeployment(stage, async (deployment, checks) => {
       deployment.logStep("starting three instances");
       await Promise.all([1, 2, 3].map(() => deployment.start().ready));
       const client = clientOf(deployment, deployment.instances);
       stage.defer(() => client.close());
       deployment.logStep("writing");
-      await write(client, 1_000_000);
+      await write(client, rounds * keys);
       checks.push(note("the history before", await historySizeOf(deployment, client)));
       deployment.logStep("starting a newcomer");
       checks.push(withinMs("the newcomer is ready", readyMsMax, await deployment.start().ready));
@@ -47,14 +49,14 @@ async function joinDuringListing(deployment: Deployment, client: BalsaClient): P
   // The last newcomer does not lead.
   const reader = clientOf(deployment, deployment.instances.slice(-1));
   try {
-    const listing = reader.list({ prefix })[Symbol.asyncIterator]();
+    const listing = reader.list({ prefix: listed.prefix })[Symbol.asyncIterator]();
     await listing.next();
-    await write(client, 200_000);
+    await write(client, 2 * keys);
     const readyMs = await deployment.start().ready;
     return [
       note("with a listing, the newcomer is ready", formatMs(readyMs)),
       note("the history that the listing keeps", await historySizeOf(deployment, client)),
-      same("the listing's other keys", `${keys - 1}`, await countRest(listing).then(String, messageOf)),
+      same("the listing's other keys", `${listed.keys - 1}`, await countRest(listing).then(String, messageOf)),
     ];
   } finally {
     reader.close();
