@@ -117,7 +117,15 @@ export class KvService {
 
   /** Like `range`, for a response that lasts as long as its client takes. It is aborted if its token is revoked. */
   streamRange(call: Call, options: RangeOptions, onRange: OnRange): void {
-    this.#range(call, options, this.#streams, onRange);
+    this.#range(call, options, this.#streams, async (reader) => {
+      // The view protects only this response. A broken stream resumes at its revision on another node.
+      const release = this.#needed.hold(reader.revision);
+      try {
+        await onRange(reader);
+      } finally {
+        release();
+      }
+    });
   }
 
   /** Counts the keys of a range. */

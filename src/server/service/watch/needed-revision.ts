@@ -18,6 +18,7 @@ export class NeededRevision {
   readonly #publish: (revision: number | null) => void;
   /** The oldest revision among the needs that end at each time. */
   readonly #byEnd = new Map<number, number>();
+  readonly #held = new Set<{ readonly revision: number }>();
   #oldest = Number.POSITIVE_INFINITY;
   #stopChecks: (() => void) | undefined;
 
@@ -36,6 +37,17 @@ export class NeededRevision {
     this.#stopChecks ??= this.#clock.poll(periodMs, () => this.#expire());
   }
 
+  /** Keeps the revision until the returned function is called, and for `reconnectMs` more. */
+  hold(revision: number): () => void {
+    const held = { revision };
+    this.#held.add(held);
+    this.keep(revision, reconnectMs);
+    return () => {
+      this.#held.delete(held);
+      this.keep(revision, reconnectMs);
+    };
+  }
+
   /** The last published revision stays in force. */
   stop(): void {
     this.#stopChecks?.();
@@ -43,6 +55,7 @@ export class NeededRevision {
   }
 
   #expire(): void {
+    for (const { revision } of this.#held) this.keep(revision, reconnectMs);
     const nowMs = this.#clock.monotonic();
     for (const endMs of this.#byEnd.keys()) if (endMs <= nowMs) this.#byEnd.delete(endMs);
     this.#oldest = Math.min(...this.#byEnd.values());

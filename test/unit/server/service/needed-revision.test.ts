@@ -38,6 +38,27 @@ describe("the revision that a node's readers need", () => {
     });
   }
 
+  it("is that of a streamed listing while it is open, and for a minute more", async () => {
+    const clock = useFakeClock();
+    const node = new ReportingNode();
+    let end = (): void => undefined;
+    const ended = new Promise<void>((resolve) => (end = resolve));
+    await node.run(({ kv }, call, send) =>
+      kv.streamRange(call, rangeOptions("a/"), () => {
+        send();
+        return ended;
+      }),
+    );
+    clock.tick(600_000);
+    expect(node.needed).to.equal(3);
+    end();
+    await ended;
+    clock.tick(59_999);
+    expect(node.needed).to.equal(3);
+    clock.tick(10_001);
+    expect(node.needed).to.equal(null);
+  });
+
   it("is that of a stalled watch while it is open, and for a minute more", async () => {
     const clock = useFakeClock();
     const node = new ReportingNode();
