@@ -7,7 +7,7 @@ import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { type ClusterLink, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { readEvents } from "../call/read-events.ts";
+import { readEvents, type WatchRequest } from "../call/read-events.ts";
 import type { WatchOptions } from "../check/call-options.ts";
 import { withCallName } from "../support/call-error.ts";
 import type { StreamEvent } from "../support/event-stream.ts";
@@ -29,6 +29,8 @@ const bufferedChangesMax = 1_000;
 const bufferedLengthMax = 4 * 1024 * 1024;
 /** A connection is closed when the buffer stays full this long. The feed later resumes on a new one. */
 const idleMsMax = 10_000;
+/** A node keeps a revision for a minute after a watch from it, if it shortens the history for a newcomer. */
+const renewalMs = 20_000;
 
 interface Consumer {
   resolve(change: Change | undefined): void;
@@ -51,6 +53,8 @@ export class ChangeFeed {
   readonly #buffer: { readonly change: Change; readonly length: number }[] = [];
   #bufferedLength = 0;
   #onCapacity: (() => void) | undefined;
+  #path = "";
+  #renewedAtMs: number;
   readonly #consumers: Consumer[] = [];
   /** Set when the feed ends. `cause` is thrown to the first consumer only. */
   #end: { cause?: unknown } | undefined;
@@ -61,6 +65,7 @@ export class ChangeFeed {
   constructor(link: ClusterLink, path: () => string, options: FeedOptions) {
     this.#link = link;
     this.#options = options;
+    this.#renewedAtMs = link.clock.monotonic();
     this.#position = new WatchPosition(options.since);
     this.started = new Promise((resolve, reject) => {
       this.#onStarted = resolve;
@@ -79,6 +84,7 @@ export class ChangeFeed {
     const next = this.#buffer.shift();
     if (next !== undefined) {
       this.#bufferedLength -= next.length;
+      if (this.#onCapacity !== undefined) this.#keepHistory();
       if (this.#buffer.length <= bufferedChangesMax / 2 && this.#bufferedLength <= bufferedLengthMax / 2)
         this.#onCapacity?.();
       return Promise.resolve(next.change);
@@ -110,7 +116,8 @@ export class ChangeFeed {
     // This client's writes wait until the feed has started, so it sees every write made after the call.
     if (since === undefined) this.#link.delayWritesUntil(this.started);
     else this.#bindTo(this.#link.cluster);
-    this.#run(path).catch((cause: unknown) => this.#fail(cause));
+    this.#path = path;
+    this.#run().catch((cause: unknown) => this.#fail(cause));
   }
 
   /** The feed ends with `COMPACTED` when this cluster is replaced, whichever call of the client notices that. */
@@ -126,17 +133,13 @@ export class ChangeFeed {
     this.#finish({ cause: about === undefined ? cause : withCallName(cause, about.call, about.given) });
   }
 
-  #run(path: string): Promise<void> {
+  #run(): Promise<void> {
     const { maxAgeMs, patienceMs, onConnection } = this.#options;
     return readEvents(this.#link, this.#cancellation.signal, {
       silenceMs: Math.min(silenceMsMax, maxAgeMs ?? silenceMsMax),
       pauseMsMax,
       patienceMs,
-      request: () => {
-        const { id } = this.#position;
-        const headers = id === undefined ? {} : { "last-event-id": id };
-        return { method: "GET", path, headers, cluster: this.#cluster };
-      },
+      request: () => this.#request(),
       onResponse: (response) => this.#onResponse(response),
       onConnection,
       onEvent: (event, stream) => {
@@ -144,6 +147,26 @@ export class ChangeFeed {
         return this.#isFull ? this.#waitForCapacity(stream) : undefined;
       },
     });
+  }
+
+  #request(): WatchRequest {
+    const { id } = this.#position;
+    const headers = id === undefined ? {} : { "last-event-id": id };
+    return { method: "GET", path: this.#path, headers, cluster: this.#cluster };
+  }
+
+  /** No node knows how far a slow consumer is. A brief watch from the position shows that it is still needed. */
+  #keepHistory(): void {
+    const nowMs = this.#link.clock.monotonic();
+    if (nowMs - this.#renewedAtMs < renewalMs) return;
+    this.#renewedAtMs = nowMs;
+    const request = this.#request();
+    const headers = { accept: "text/event-stream", ...request.headers };
+    this.#link
+      .openRead({ ...request, headers, signal: this.#cancellation.signal, background: true })
+      .then((stream) => stream.close())
+      // A failure that matters recurs when the feed reads on.
+      .catch(() => undefined);
   }
 
   #onResponse(response: StreamingResponse): void {

@@ -12,6 +12,7 @@ import { BalsaClient } from "../../../src/client/balsa-client.ts";
 import type { WatchOptions } from "../../../src/client/check/call-options.ts";
 import { EventStreamReader } from "../../../src/client/support/event-stream.ts";
 import { type FakeNode, problem, type Respond, startFakeNode, unusedEndpoint } from "../../support/client/fake-node.ts";
+import { SimulatedProcesses } from "../../support/client/simulated-processes.ts";
 import { untilTrue } from "../../support/until.ts";
 
 const record = { createRevision: 1, version: 1, lease: null };
@@ -197,6 +198,33 @@ describe("the client's watch", () => {
     cancellation.abort(reason);
     expect(await rest).to.equal(reason);
     await untilTrue("the end of the stream", () => closed);
+  });
+});
+
+describe("a watch with a full buffer", () => {
+  it("shows its position to a node every 20 s while it is read, and loses nothing", async () => {
+    const processes = await SimulatedProcesses.start(Date.UTC(2030, 0));
+    try {
+      const { client, requests } = processes.add();
+      const watches = (): number => requests.filter((each) => /^GET .*watch/.test(each)).length;
+      const changes = client.watch({ prefix: "p/" });
+      await changes.started;
+      const keys = Array.from({ length: 48 }, (_, at) => `p/${at}`);
+      for (const key of keys) await client.put(key, "x".repeat(100_000));
+      await processes.clock.advance(45_000);
+      expect(watches(), "while it is not read").to.equal(1);
+      const seen: unknown[] = [];
+      const take = async (): Promise<unknown> => seen.push((await changes.next()).value?.revision);
+      for (let round = 0; round < 5; round++) {
+        await take();
+        await processes.clock.advance(10_000);
+      }
+      expect(watches()).to.equal(4);
+      while (seen.length < keys.length) await Promise.all([take(), processes.clock.advance(100)]);
+      expect(seen).to.deep.equal(keys.map((_, at) => Number(seen[0]) + at));
+    } finally {
+      await processes.close();
+    }
   });
 });
 
