@@ -26,6 +26,8 @@ import {
 import { LevelStateStorage } from "./state/level-state-storage.ts";
 import { listsOwner, readClusterId, writeClusterId } from "./state/ownership.ts";
 import { RedoFile } from "./state/redo-file.ts";
+import { localValueCells, type ValueCells } from "./state/values/pins.ts";
+import { ValueStorage } from "./state/values/value-storage.ts";
 import { verifyAndRedo, verifyState } from "./state/verify/verify.ts";
 
 const tablePattern = /\.(ldb|sst)$/;
@@ -42,7 +44,7 @@ export interface OpenedGeneration {
   readonly generation: number;
   /** Real path: the only spelling under which any handle opens it. */
   readonly path: string;
-  readonly storage: LevelStateStorage;
+  readonly storage: ValueStorage;
   readonly meta: StateMeta;
 }
 
@@ -57,13 +59,17 @@ export class StateGenerations {
   readonly #handles: LevelHandles;
   readonly #jobs: SnapshotJobs;
   readonly #owner: NodeIdentity;
+  readonly #cells: ValueCells;
 
+  /** `cells` are needed if another thread reads the state. */
   constructor(
     { directory, owner }: { readonly directory: string; readonly owner: NodeIdentity },
     snapshots: SnapshotDirectory,
     handles: LevelHandles,
     jobs: SnapshotJobs,
+    cells: ValueCells = localValueCells(),
   ) {
+    this.#cells = cells;
     this.#owner = owner;
     this.#directory = directory;
     this.#snapshots = snapshots;
@@ -119,10 +125,10 @@ export class StateGenerations {
     await this.#handles.release(opened.path);
   }
 
-  async #build(fill: (storage: LevelStateStorage) => Promise<void>): Promise<OpenedGeneration> {
+  async #build(fill: (storage: ValueStorage) => Promise<void>): Promise<OpenedGeneration> {
     const { generation, path } = await makeGeneration(this.#directory);
     await this.#handles.acquire(path);
-    const storage = await LevelStateStorage.open(path);
+    const storage = await ValueStorage.open(await LevelStateStorage.open(path), path, this.#cells);
     await fill(storage);
     await writeClusterId(path, this.#owner.clusterId);
     await writeCurrentGeneration(this.#directory, generation);
@@ -169,11 +175,13 @@ export class StateGenerations {
    * a full disk.
    */
   async #tryOpen(path: string, namesCluster: boolean): Promise<Pick<OpenedGeneration, "storage" | "meta"> | string> {
-    let storage: LevelStateStorage | null = null;
+    let level: LevelStateStorage | null = null;
+    let storage: ValueStorage | null = null;
     let reason: string;
     try {
       await this.#handles.acquire(path);
-      storage = await LevelStateStorage.open(path);
+      level = await LevelStateStorage.open(path);
+      storage = await ValueStorage.open(level, path, this.#cells);
       const redo = new RedoFile(path);
       const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
       if (verification.kind === "prefix" && (namesCluster || (await this.#adopt(path, storage))))
@@ -184,30 +192,31 @@ export class StateGenerations {
           : verification.reason;
     } catch (error) {
       if (!isDamage(error)) {
-        await this.#closeHandles(path, storage);
+        await this.#closeHandles(path, storage ?? level);
         throw error;
       }
       reason = messageOf(error);
     }
-    await this.#closeHandles(path, storage);
+    await this.#closeHandles(path, storage ?? level);
     return reason;
   }
 
   /** Writes the cluster id into a generation that lacks it. False, and nothing is written, if it does not list this directory. */
-  async #adopt(path: string, storage: LevelStateStorage): Promise<boolean> {
+  async #adopt(path: string, storage: ValueStorage): Promise<boolean> {
     if (!listsOwner(configurationIn(storage) ?? emptyConfiguration, this.#owner)) return false;
     await writeClusterId(path, this.#owner.clusterId);
     return true;
   }
 
-  async #closeHandles(path: string, storage: LevelStateStorage | null): Promise<void> {
+  async #closeHandles(path: string, storage: ValueStorage | LevelStateStorage | null): Promise<void> {
     await storage?.close();
     await this.#handles.release(path);
   }
 }
 
-/** Recognizes LevelDB's messages (`Status::ToString`) for corruption and for a missing file. */
+/** Recognizes a damaged value, and LevelDB's messages (`Status::ToString`) for corruption and for a missing file. */
 function isDamage(error: unknown): boolean {
+  if (error instanceof DamageError) return true;
   if (/Corruption: |No such file or directory/.test(messageOf(error))) return true;
   return isError(error) && error.cause !== undefined && isDamage(error.cause);
 }

@@ -68,11 +68,16 @@ export const counterCells = [
   "logAllowanceBytes",
   /** The cost of writing or installing a snapshot; 0 if unknown. */
   "snapshotCost",
+  /** Advances when a value file is created or dies (src/storage/state/values/pins.ts). */
+  "valueEpoch",
   // ingress
   /** 1 while ingress waits for the state to advance. The store then notifies it of every batch. */
   "stateAwaited",
   /** The revision after the oldest one that a watch or a listing needs; 0 if there is none. */
   "changesNeededFrom",
+  /** The epochs whose value files the open read views may need. */
+  "valuesPinnedFrom",
+  "valuesPinnedTo",
   // main
   /** 1 if this node takes scheduled backups. */
   "backupsScheduled",

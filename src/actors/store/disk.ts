@@ -23,6 +23,7 @@ import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { isSameSnapshot, removeForeignSnapshots } from "../../storage/state/ownership.ts";
 import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
 import { defaultReclaimLimits, type ReclaimLimits, SpaceReclaimer } from "../../storage/state/space-reclaimer.ts";
+import { collectionLimits, ValueCollector } from "../../storage/state/values/collector.ts";
 import type { OpenedGeneration, StateGenerations } from "../../storage/state-generations.ts";
 import type { ReadSnapshotChunk, StoreSnapshotChunk } from "../protocol/raft-store.ts";
 import type { Supervisor } from "../runtime/context.ts";
@@ -53,10 +54,11 @@ const tightChangedShare = 1;
 /** The reserve counts overwritten rows four times, so while space is short, few of them are worth a compaction. */
 const shortChangedShare = 1 / 16;
 
-/** An open generation, with its row cache and redo file. */
+/** An open generation, with its row cache, redo file and collector. */
 interface Live extends OpenedGeneration {
   readonly rows: RowCache;
   readonly redo: RedoFile;
+  readonly collector: ValueCollector;
 }
 
 export class StoreDisk {
@@ -111,7 +113,8 @@ export class StoreDisk {
 
   async size(): Promise<StateSize> {
     const { from, to } = rangeOf(rowPrefixes.current);
-    const stateBytes = await this.#whileReading(this.#opened.storage.diskBytes(from, to));
+    const { storage } = this.#opened;
+    const stateBytes = (await this.#whileReading(storage.diskBytes(from, to))) + storage.currentValueBytes;
     const [newest] = await this.#dependencies.snapshots.list();
     return { stateBytes, snapshotBytes: newest === undefined ? 0 : await this.#dependencies.snapshots.bytesOf(newest) };
   }
@@ -119,6 +122,7 @@ export class StoreDisk {
   /** Without this, nothing would free space once writes are rejected. */
   onSpaceShort(): void {
     this.#reclaim.hurry();
+    this.#opened.collector.wake();
   }
 
   saveRedo(batch: RedoBatch<RowChanges>): void {
@@ -168,13 +172,22 @@ export class StoreDisk {
     await this.#dependencies.jobs.close();
     for (const live of this.#next === null ? [this.#opened] : [this.#opened, this.#next]) {
       live.redo.close();
+      await live.collector.close();
       await live.rows.close();
       await this.#dependencies.generations.close(live);
     }
   }
 
   #live(opened: OpenedGeneration): Live {
-    return { ...opened, rows: new RowCache(opened.storage, this.#dependencies.fail), redo: new RedoFile(opened.path) };
+    const { fail } = this.#dependencies;
+    const collector = new ValueCollector(opened.storage, { limits: () => collectionLimits[this.#space()], fail });
+    collector.start();
+    return { ...opened, rows: new RowCache(opened.storage, fail), redo: new RedoFile(opened.path), collector };
+  }
+
+  #space(): keyof typeof collectionLimits {
+    if (this.#dependencies.isSpaceShort()) return "short";
+    return this.#dependencies.isSpaceTight() ? "tight" : "ample";
   }
 
   async #makeSnapshot(): Promise<StoreInput> {
@@ -274,6 +287,7 @@ export class StoreDisk {
     this.#next = null;
     await Promise.allSettled(this.#reading);
     old.redo.close();
+    await old.collector.close();
     await old.rows.close();
     await this.#reclaim.close();
     this.#reclaim = this.#reclaimOf(this.#opened);
@@ -281,7 +295,7 @@ export class StoreDisk {
   }
 
   #reclaimOf({ storage, meta }: OpenedGeneration): Reclaim {
-    const space = new SpaceReclaimer(storage, meta.historyFrom, this.#spaceBounds);
+    const space = new SpaceReclaimer(storage.level, meta.historyFrom, this.#spaceBounds);
     return new Reclaim(space, this.#dependencies.fail, { isUrgent: () => this.#dependencies.isSpaceTight() });
   }
 

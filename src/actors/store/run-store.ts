@@ -40,6 +40,7 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
     snapshots,
     context.supervisor,
     jobs,
+    context.counters,
   );
   const opened = await generations.open();
   for (const warning of opened.warnings) context.supervisor.log("warn", warning, { node: config.identity.nodeId });

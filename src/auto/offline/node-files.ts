@@ -113,13 +113,14 @@ async function copyAtRest(root: string, copy: string): Promise<void> {
   throw new StorageError(`the files in ${root} keep changing`);
 }
 
-/** LevelDB's tables and the snapshots never change, so the copy shares them, and needs little time and space. */
+/** Tables and snapshots never change, and value files only grow. So the copy shares them, and needs little space. */
 async function linkOrCopy(from: string, to: string): Promise<void> {
   if (basename(from) === "lost+found") return;
   if ((await stat(from)).isDirectory()) {
     await mkdir(to);
     for (const name of await readdir(from)) await linkOrCopy(join(from, name), join(to, name));
-  } else if (/\.ldb$|[/\\]snapshots[/\\][^/\\]+$/.test(from)) await link(from, to).catch(() => copyPart(from, to));
+  } else if (/\.(ldb|values)$|[/\\]snapshots[/\\][^/\\]+$/.test(from))
+    await link(from, to).catch(() => copyPart(from, to));
   else await copyPart(from, to);
 }
 

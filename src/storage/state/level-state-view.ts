@@ -15,21 +15,26 @@ import { openStateDatabase, type StateDatabase } from "./level-state-storage.ts"
 import { RowStateView } from "./read/row-state-view.ts";
 import { type RedoBatch, RedoFile } from "./redo-file.ts";
 import type { RowCursor, RowView } from "./state-storage.ts";
+import { publishedPins, type ValueCells } from "./values/pins.ts";
+import { ValueReader } from "./values/value-reader.ts";
 import { verifiedSync } from "./verify/verified.ts";
 
-/** The shared counters that a view on LevelDB reads. */
-export interface StateCells {
+/** The shared counters that a view on LevelDB uses. */
+export type StateCells = ValueCells & {
   get(cell: "revisionApplied" | "compactedRevision" | "pendingBatch"): number;
-}
+};
 
 /** A view on the generation at the real path `path`. The main thread must hold a handle on it. */
 export class LevelStateView extends RowStateView {
   private constructor(database: StateDatabase, redo: RedoFile, cells: StateCells) {
+    const values = new ValueReader(database.location, publishedPins(cells));
+    const stored: RowReader = { get: (rowKey) => database.getSync(rowKey) };
     const rows = new PendingRows(
-      { get: (rowKey) => database.getSync(rowKey), view: () => new LevelRowView(database) },
+      { get: (rowKey) => values.get(stored, rowKey), view: () => values.view(() => new LevelRowView(database)) },
       { number: () => cells.get("pendingBatch"), load: () => redo.load() },
     );
     const close = async (): Promise<void> => {
+      values.close();
       await database.close();
       redo.close();
     };

@@ -10,6 +10,7 @@ import { batchRowsKept, decodeBatchRow, decodeMeta, emptyMeta, type StateMeta } 
 import { RecordFormatError } from "../../../kv/rows/record.ts";
 import type { RedoFile } from "../redo-file.ts";
 import type { StateStorage } from "../state-storage.ts";
+import { ownerRange } from "../values/stub.ts";
 
 export type Verification =
   /** The state is consistent. Replay continues after `meta.appliedIndex`. */
@@ -45,7 +46,8 @@ export async function verifyAndRedo(
 
 async function verify(storage: StateStorage): Promise<Verification> {
   const row = storage.get(metaKey);
-  const { from, to } = rangeOf(rowPrefixes.batch);
+  const { from } = rangeOf(rowPrefixes.batch);
+  const to = ownerRange.from;
   if (row === undefined) {
     const all = { from: new Uint8Array(0), to: Uint8Array.of(255), rowsMax: 1, bytesMax: 1 };
     const isEmpty = (await storage.read(all)).length === 0;

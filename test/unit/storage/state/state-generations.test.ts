@@ -87,7 +87,7 @@ describe("generations of the state", () => {
     const { generations, path, snapshots, keeper: handle } = await createFixture();
     const first = await generations.open();
     const { meta } = await apply(first.storage, first.meta, [put("a", "1")]);
-    await first.storage.reclaim(Uint8Array.of(0), Uint8Array.of(255));
+    await first.storage.level.reclaim(Uint8Array.of(0), Uint8Array.of(255));
     await generations.close(first);
     const table = (await readdir(first.path)).find((name) => name.endsWith(".ldb")) ?? "";
     for (let copy = 1000; copy < 1300; copy++) await copyFile(join(first.path, table), join(first.path, `${copy}.ldb`));

@@ -1,6 +1,7 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { StorageError } from "../../../../src/base/errors/balsa-error.ts";
 import { currentKey } from "../../../../src/kv/rows/keys.ts";
 import { emptyMeta, type StateMeta } from "../../../../src/kv/rows/meta.ts";
@@ -193,12 +194,12 @@ describe("the view of the state in LevelDB", () => {
     const path = await temporaryDirectory();
     const storage = await LevelStateStorage.open(path);
     cleanUp(() => storage.close());
-    const cells = new Cells();
+    const cells = new SharedCounters(createCounterMemory());
     const view = await LevelStateView.open(path, cells);
     cleanUp(() => view.close());
     expect(read(view, "a")).to.deep.equal({ revision: 0, value: undefined });
     const { meta } = await apply(storage, emptyMeta, [put("a", "1"), put("b", "2"), del("a")]);
-    cells.revisionApplied = meta.revision;
+    cells.set("revisionApplied", meta.revision);
     expect(read(view, "a")).to.deep.equal({ revision: 3, value: undefined });
     expect(read(view, "b")).to.deep.equal({ revision: 3, value: "2" });
   });

@@ -1,0 +1,111 @@
+/**
+ * @module
+ * Takes the large values out of a batch. A new value is appended to a file. A history chunk takes over the values of the
+ * current rows that its batch replaces, so these are not written again.
+ */
+
+import { changesOfChunk } from "../../../kv/rows/history.ts";
+import { compareBytes, keyName, keyOfCurrent, rowPrefixes } from "../../../kv/rows/keys.ts";
+import { RecordFormatError } from "../../../kv/rows/record.ts";
+import type { RowChange, RowChanges, RowReader } from "../../../kv/rows/row.ts";
+import { type Ledger, OwnerChanges, stubAt } from "./ledger.ts";
+import { encodeStub, mayHoldValues, type Place, type Pointer, type Stub, stubOf } from "./stub.ts";
+import type { ValueFiles } from "./value-files.ts";
+
+/** Values from this size on lie in files. */
+export const largeValueBytes = 4096;
+/** A record's header stays in LevelDB. It has the checksum and revision, and so identifies the record. */
+const recordHeaderBytes = 38;
+const largeRecordBytes = recordHeaderBytes + largeValueBytes;
+
+export interface Separation {
+  readonly level: RowReader;
+  readonly files: ValueFiles;
+  readonly ledger: Ledger;
+}
+
+/** A large record within a row. */
+interface LargeRecord {
+  /** The user's key. */
+  readonly key: Uint8Array;
+  /** A view of the row. */
+  readonly record: Uint8Array;
+}
+
+/**
+ * Appends the batch's new values, and returns the rows for LevelDB; null if the batch concerns no large value. LevelDB
+ * must have all earlier batches.
+ */
+export function separate(
+  rows: RowChanges,
+  { level, files, ledger }: Separation,
+): { readonly rows: RowChanges; readonly changes: OwnerChanges } | null {
+  const changes = new OwnerChanges();
+  /** The stubs of the current rows that the batch replaces, by the user's key. */
+  const replaced = new Map<string, Stub>();
+  const large: { position: number; key: Uint8Array; value: Uint8Array; records: readonly LargeRecord[] }[] = [];
+  let position = -1;
+  for (const { key, value } of rows) {
+    position++;
+    if (!mayHoldValues(key)) continue;
+    const old = ledger.mayOwn(key) ? stubAt(level, key) : null;
+    if (old !== null) {
+      for (const { place } of old.pointers) changes.released.push({ owner: key, place });
+      if (key[0] === rowPrefixes.current) replaced.set(keyName(keyOfCurrent(key)), old);
+    }
+    if (value === null || value.length < largeRecordBytes) continue;
+    const records =
+      key[0] === rowPrefixes.current ? [{ key: keyOfCurrent(key), record: value }] : largeOldRecords(key, value);
+    if (records.length > 0) large.push({ position, key, value, records });
+  }
+  if (large.length === 0 && changes.released.length === 0) return null;
+
+  const stubs = new Map<number, RowChange>();
+  for (const { position, key, value, records } of large) {
+    const pointers = records.map((each): Pointer => {
+      const place = takeOver(replaced, each) ?? files.append(each.record.subarray(recordHeaderBytes));
+      changes.owned.push({ owner: key, place });
+      return { at: each.record.byteOffset - value.byteOffset + recordHeaderBytes, place };
+    });
+    stubs.set(position, { key, value: encodeStub(key, stubOf(value, pointers)) });
+  }
+  return { rows: withStubs(rows, stubs, changes.rows()), changes };
+}
+
+/** The place of the record's value, if the batch replaces the current row that has owned it. */
+function takeOver(replaced: Map<string, Stub>, { key, record }: LargeRecord): Place | undefined {
+  const stub = replaced.get(keyName(key));
+  const place = stub?.pointers[0]?.place;
+  if (stub === undefined || place?.length !== record.length - recordHeaderBytes) return undefined;
+  if (compareBytes(stub.rest, record.subarray(0, recordHeaderBytes)) !== 0) return undefined;
+  replaced.delete(keyName(key));
+  return place;
+}
+
+/** None in a malformed chunk, which a snapshot may hold. It is stored as it is, and its readers report it. */
+function largeOldRecords(rowKey: Uint8Array, chunk: Uint8Array): readonly LargeRecord[] {
+  const records: LargeRecord[] = [];
+  let changes = 0;
+  try {
+    for (const { key, before } of changesOfChunk(rowKey, chunk)) {
+      if (++changes > chunk.length) return [];
+      if (before !== null && before.length >= largeRecordBytes) records.push({ key, record: before });
+    }
+  } catch (error) {
+    if (error instanceof RecordFormatError) return [];
+    throw error;
+  }
+  return records;
+}
+
+/** `stubs` replace the rows at their positions. */
+function withStubs(rows: RowChanges, stubs: ReadonlyMap<number, RowChange>, owners: readonly RowChange[]): RowChanges {
+  return {
+    length: rows.length + owners.length,
+    *[Symbol.iterator]() {
+      let position = 0;
+      for (const row of rows) yield stubs.get(position++) ?? row;
+      yield* owners;
+    },
+  };
+}
