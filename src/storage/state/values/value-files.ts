@@ -177,7 +177,11 @@ export class ValueFiles {
     for (const path of paths) {
       await orStorageError(`cannot sync ${path}`, async () => {
         const handle = await open(path, "r+");
-        await handle.datasync().finally(() => handle.close());
+        try {
+          await handle.datasync();
+        } finally {
+          await handle.close();
+        }
       });
     }
     if (hasNewName) await syncDirectory(this.directory);

@@ -208,15 +208,18 @@ describe("generations of the state", () => {
       expect(second.meta).to.deep.equal({ ...meta, batch: 1 });
     });
 
-  /** A closed generation, built from a snapshot of several blocks and followed by one batch. */
+  /** A closed generation, built from a snapshot of several blocks and followed by one batch. A group has 400 kB. */
   async function restoredFrom(
     at: Fixture,
-    values: number,
+    groups: number,
   ): Promise<{ readonly path: string; readonly keys: string[] }> {
     const first = await at.generations.open();
-    const keys = Array.from({ length: values }, (_, number) => `key ${number}`);
+    const keys = Array.from({ length: 100 * groups }, (_, number) => `key ${number}`);
     let { meta } = await apply(first.storage, first.meta, [configurationEntry()]);
-    for (const key of keys) ({ meta } = await apply(first.storage, meta, [put(key, "v".repeat(400_000))]));
+    // The values are small enough to stay in LevelDB.
+    const puts = keys.map((key) => put(key, "v".repeat(4000)));
+    for (let at = 0; at < puts.length; at += 100)
+      ({ meta } = await apply(first.storage, meta, puts.slice(at, at + 100)));
     await snapshotOf(at, first.storage, meta);
     const restored = await at.generations.buildFrom({ index: meta.appliedIndex, term: meta.appliedTerm });
     await at.generations.retire(first, restored.generation);
@@ -229,7 +232,7 @@ describe("generations of the state", () => {
     return { path: restored.path, keys };
   }
 
-  /** After each of these, LevelDB opens with the later rows but without the earlier ones. 16 values fill a memtable. */
+  /** After each of these, LevelDB opens with the later rows but without the earlier ones. 16 groups fill a memtable. */
   const silentLosses: readonly (readonly [string, number, RegExp, (path: string) => Promise<void>])[] = [
     ["its journal has a flipped bit", 4, /\.log$/, flip],
     [
@@ -240,10 +243,10 @@ describe("generations of the state", () => {
     ],
     ["the name of that list is missing", 16, /CURRENT/, (path) => rm(path)],
   ];
-  for (const [what, values, file, damage] of silentLosses)
+  for (const [what, groups, file, damage] of silentLosses)
     it(`that were made from a snapshot are rebuilt when ${what}`, async () => {
       const at = await createFixture();
-      const { path, keys } = await restoredFrom(at, values);
+      const { path, keys } = await restoredFrom(at, groups);
       await damage(join(path, (await readdir(path)).find((name) => file.test(name)) ?? ""));
       const { storage, warnings, ...second } = await at.generations.open();
       cleanUp(() => at.generations.close({ storage, ...second }));

@@ -1,0 +1,218 @@
+import { mkdir, rm, truncate } from "node:fs/promises";
+import { join } from "node:path";
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { DamageError, StorageError } from "../../../../../src/base/errors/balsa-error.ts";
+import { currentKey, historyKey, numberOfKey, rangeOf, rowPrefixes } from "../../../../../src/kv/rows/keys.ts";
+import { ReadViewClosedError } from "../../../../../src/kv/state-view.ts";
+import { isSnapshotRow } from "../../../../../src/storage/snapshot/format.ts";
+import { inlineJobs } from "../../../../../src/storage/snapshot/jobs.ts";
+import { SnapshotDirectory } from "../../../../../src/storage/snapshot/snapshot-directory.ts";
+import { writeSnapshot } from "../../../../../src/storage/snapshot/write-snapshot.ts";
+import { LevelStateView } from "../../../../../src/storage/state/level-state-view.ts";
+import { cursorBytes } from "../../../../../src/storage/state/state-storage.ts";
+import { collectionLimits, ValueCollector } from "../../../../../src/storage/state/values/collector.ts";
+import { ownerRange } from "../../../../../src/storage/state/values/stub.ts";
+import { valueFilePath } from "../../../../../src/storage/state/values/value-files.ts";
+import { StateGenerations } from "../../../../../src/storage/state-generations.ts";
+import { untilTrue } from "../../../../support/until.ts";
+import {
+  apply,
+  bytes,
+  cleansUp,
+  cleanUp,
+  del,
+  metadataOf,
+  owner,
+  put,
+  TestLevelHandles,
+  temporaryDirectory,
+} from "../support.ts";
+import { described, fileBytes, rowsIn, strictLimits, unlimited, ValueState } from "./support.ts";
+
+const whole = (letter: string): string => letter.repeat(fileBytes);
+const half = (letter: string): string => letter.repeat(fileBytes / 2);
+const caught = (error: unknown): unknown => error;
+
+/** File 1 holds the live value of `a`, and a dead one. */
+async function halfDead(): Promise<ValueState> {
+  const state = await ValueState.open();
+  await state.apply(put("a", half("a")), put("b", half("b")));
+  await state.apply(del("b"));
+  await state.dropHistory();
+  return state;
+}
+
+describe("a large value", () => {
+  cleansUp();
+
+  it("is written once, although the history takes it over", async () => {
+    const state = await ValueState.open();
+    await state.apply(put("a", whole("p")));
+    await state.apply(put("a", whole("q")), put("a", whole("r")));
+    await state.apply(del("a"));
+    expect(state.bytesInFiles()).to.equal(3 * fileBytes);
+    expect(state.storage.level.writtenBytes).to.be.below(4096);
+    await state.expectSameRows();
+  });
+
+  it("that an earlier release left in LevelDB is read, and moves to a file with the history", async () => {
+    const state = await ValueState.open();
+    const { rows, meta } = await apply(state.storage.level, state.meta, [put("a", whole("p"))]);
+    await state.model.write(rows);
+    state.meta = meta;
+    await state.reopen();
+    await state.expectSameRows();
+    await state.apply(del("a"));
+    expect(state.bytesInFiles()).to.equal(fileBytes);
+    await state.expectSameRows();
+  });
+
+  it("has an owner row that snapshots omit, and that earlier releases reject as a batch row", async () => {
+    const state = await ValueState.open();
+    await state.apply(put("a", whole("p")));
+    const [batch, extra, ...more] = await state.storage.read({ ...rangeOf(rowPrefixes.batch), ...unlimited });
+    if (batch === undefined || extra === undefined) return expect.fail("a row is missing");
+    expect([numberOfKey(batch.key), more]).to.deep.equal([1, []]);
+    expect(Number.isSafeInteger(numberOfKey(extra.key))).to.equal(false);
+    expect(isSnapshotRow(extra.key)).to.equal(false);
+  });
+
+  it("counts with its full size towards the limits of scans", async () => {
+    const state = await ValueState.open();
+    await state.apply(...Array.from({ length: 20 }, (_, at) => put(`key${at}`, whole("p"))));
+    const scan = { ...rangeOf(rowPrefixes.current), order: "asc" } as const;
+    const view = state.view();
+    cleanUp(() => view.close());
+    const cursor = view.scan(scan);
+    expect(await cursor.next(100)).to.have.length(cursorBytes / fileBytes);
+    const scans = ["key1", "key2"].map((key) => ({ scan: { ...scan, from: currentKey(bytes(key)) }, rowsMax: 1 }));
+    expect(await state.storage.readScattered(scans, fileBytes)).to.have.length(1);
+    await view.close();
+    expect(await cursor.next(100).catch(caught)).to.be.instanceOf(ReadViewClosedError);
+  });
+
+  it("in a malformed chunk is stored as it is", async () => {
+    const state = await ValueState.open();
+    const value = new Uint8Array(10_000).fill(200, 5, 9);
+    await state.write([{ key: historyKey({ revision: 1, ordinal: 0 }), value }]);
+    await state.expectSameRows();
+  });
+
+  it("is read again if it moves between the reads of its pointer and its file", async () => {
+    const state = await halfDead();
+    const key = currentKey(bytes("a"));
+    const stale = [state.storage.level.get(key)];
+    await state.collect();
+    expect(state.fileNames()).to.deep.equal(["2.values"]);
+    const row = state.reader.get({ get: () => stale.pop() ?? state.storage.level.get(key) }, key);
+    expect(row).to.deep.equal(Buffer.from(state.model.get(key) ?? []));
+  });
+
+  it("that cannot be appended fails its batch, and all later ones", async () => {
+    const state = await ValueState.open();
+    await mkdir(valueFilePath(state.path, 1));
+    expect(await state.apply(put("a", whole("p"))).catch(caught)).to.be.instanceOf(StorageError);
+    expect(await state.apply(put("b", "small")).catch(caught)).to.be.instanceOf(StorageError);
+    expect(await rowsIn(state.storage)).to.deep.equal([]);
+  });
+
+  it("whose move LevelDB has lost is noticed at the start", async () => {
+    const state = await halfDead();
+    const before = await state.storage.level.read({ ...ownerRange, ...unlimited });
+    await state.storage.evacuate(state.storage.files[0] ?? expect.fail("no file"), () => false);
+    await state.apply(del("a"));
+    await state.storage.level.write(before);
+    expect(await state.reopen().catch(caught)).to.be.instanceOf(DamageError);
+  });
+
+  for (const [what, damage] of [
+    ["missing", (path: string) => rm(path)],
+    ["cut off", (path: string) => truncate(path, 100)],
+  ] as const)
+    it(`is restored from the snapshot if its file is ${what}`, async () => {
+      const home = await temporaryDirectory();
+      const snapshots = await SnapshotDirectory.open(join(home, "snapshots"));
+      const place = { directory: join(home, "state"), owner };
+      const generations = new StateGenerations(place, snapshots, new TestLevelHandles(), inlineJobs);
+      const first = await generations.open();
+      const { meta } = await apply(first.storage, first.meta, [put("a", whole("p")), put("a", whole("q"))]);
+      const expected = (await rowsIn(first.storage)).filter(({ key }) => isSnapshotRow(key));
+      const id = { index: meta.appliedIndex, term: meta.appliedTerm };
+      const rows = first.storage.snapshot();
+      const metadata = { ...metadataOf(meta), configuration: { ...metadataOf(meta).configuration, members: {} } };
+      await writeSnapshot(snapshots.temporaryPath(id), { metadata, meta }, rows, inlineJobs, () => false);
+      await rows.close();
+      await snapshots.adopt(snapshots.temporaryPath(id), id);
+      await generations.close(first);
+
+      await damage(valueFilePath(first.path, 1));
+      const second = await generations.open();
+      cleanUp(() => generations.close(second));
+      expect(second.warnings.join()).to.match(new RegExp(`is rebuilt from snapshot and log: .*1.values is ${what}`));
+      const found = (await rowsIn(second.storage)).filter(({ key }) => isSnapshotRow(key));
+      expect(described(found)).to.deep.equal(described(expected));
+    });
+});
+
+describe("the collection of value files", () => {
+  cleansUp();
+
+  it("keeps the files that a view of ingress can see, and no younger ones", async () => {
+    const state = await ValueState.open();
+    await state.apply(put("a", whole("p")));
+    const ingress = await LevelStateView.open(state.path, state.counters);
+    cleanUp(() => ingress.close());
+    const view = ingress.readView();
+    await state.apply(put("a", whole("q")));
+    await state.apply(del("a"));
+    await state.dropHistory();
+    expect([await state.collect(), state.fileNames()]).to.deep.equal(["later", ["1.values"]]);
+    expect((await view.getAt(bytes("a"), 1, () => true))?.value).to.deep.equal(Buffer.from(whole("p")));
+    await ingress.close();
+    expect([await state.collect(), state.fileNames()]).to.deep.equal(["done", []]);
+  });
+
+  it("does not wait for a view that began after a file's death", async () => {
+    const state = await halfDead();
+    const early = state.view();
+    expect(await state.collect()).to.equal("later");
+    const late = state.view();
+    cleanUp(() => late.close());
+    await early.close();
+    expect([await state.collect(), state.fileNames()]).to.deep.equal(["done", ["2.values"]]);
+  });
+
+  it("leaves few dead bytes alone", async () => {
+    const state = await halfDead();
+    expect([await state.collect(collectionLimits.ample), state.fileNames()]).to.deep.equal(["done", ["1.values"]]);
+  });
+
+  it("moves nothing while the disk lacks the space", async () => {
+    const state = await halfDead();
+    const space = { availableBytes: fileBytes - 1, totalBytes: 1e9 };
+    const options = { limits: () => strictLimits, fail: () => undefined, spaceOf: async () => space };
+    const collector = new ValueCollector(state.storage, options);
+    expect([await collector.round(), state.fileNames()]).to.deep.equal(["later", ["1.values"]]);
+    space.availableBytes += 1;
+    expect(await collector.round()).to.equal("more");
+  });
+
+  it("frees what an earlier process left, without a write", async () => {
+    const state = await halfDead();
+    await state.reopen();
+    const failures: unknown[] = [];
+    const limits = { ...strictLimits, delayMs: 0 };
+    const collector = new ValueCollector(state.storage, {
+      limits: () => limits,
+      fail: (cause) => failures.push(cause),
+    });
+    cleanUp(() => collector.close());
+    collector.start();
+    await untilTrue("the file is gone", () => state.fileNames().join() === "2.values");
+    await state.apply(del("a"));
+    await state.dropHistory();
+    await untilTrue("a release has woken the collector", () => state.fileNames().length === 0);
+    expect(failures).to.deep.equal([]);
+  });
+});
