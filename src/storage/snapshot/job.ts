@@ -25,6 +25,12 @@ import {
 const deflateAsync = promisify(deflateRaw);
 /** The size of zlib's output buffers. */
 const deflatedChunkBytes = 128 * 1024;
+/** Room for the headers within a block that is stored without compression. */
+const storedExtraBytes = 4096;
+const samples = 4;
+const sampleBytes = 16 * 1024;
+/** A block whose samples all shrink by less is not compressed. */
+const savedShareMin = 1 / 32;
 
 export interface DeflatedBlock {
   readonly deflated: Uint8Array;
@@ -44,8 +50,27 @@ export interface Inspection {
  * Level 1: on base64 text and JSON, level 6 saved half a percent more for 10 to 30 % more time.
  */
 export async function deflateBlock(rows: Uint8Array): Promise<DeflatedBlock> {
-  const deflated = await deflateAsync(rows, { level: 1, chunkSize: deflatedChunkBytes });
+  const level = (await isCompressible(rows)) ? 1 : 0;
+  // A stored block is about as large as its rows, and each output buffer costs a round trip to the pool.
+  const chunkSize = level === 0 ? rows.length + storedExtraBytes : deflatedChunkBytes;
+  const deflated = await deflateAsync(rows, { level, chunkSize });
   return { deflated, digest: digestOf(deflated) };
+}
+
+/**
+ * Judges by evenly spaced samples. zlib is slowest on what it cannot shrink, such as images and encrypted values. Level 0
+ * only copies those, and every release can inflate it.
+ */
+async function isCompressible(rows: Uint8Array): Promise<boolean> {
+  if (rows.length < 4 * samples * sampleBytes) return true;
+  // Each is deflated alone: together, they could match over distances that zlib's window does not span.
+  for (let at = 0; at < samples; at++) {
+    const from = Math.floor(((at + 0.5) * rows.length) / samples - sampleBytes / 2);
+    const sample = rows.subarray(from, from + sampleBytes);
+    const deflated = await deflateAsync(sample, { level: 1, chunkSize: sampleBytes + storedExtraBytes });
+    if (deflated.length < sampleBytes * (1 - savedShareMin)) return true;
+  }
+  return false;
 }
 
 /** Verifies the block and returns its packed rows. Throws `SnapshotFormatError`. */

@@ -2,6 +2,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { expect } from "chai";
 import { describe, it } from "mocha";
+import { Random } from "../../../../scripts/stage/random.ts";
 import { emptyMeta } from "../../../../src/kv/rows/meta.ts";
 import { encodeHead, unpackRows } from "../../../../src/storage/snapshot/format.ts";
 import { inspectSnapshot } from "../../../../src/storage/snapshot/job.ts";
@@ -36,6 +37,25 @@ for (const [name, open] of [
       deflated[0] = (deflated[0] ?? 0) ^ 1;
       const failure = await jobs.inflateBlock(head, deflated).catch((error: unknown) => error);
       expect(failure).to.be.instanceOf(Error);
+    });
+
+    it("only copy a large block of noise, and compress one with a compressible part", async () => {
+      const jobs = open();
+      cleanUp(() => jobs.close());
+      // The noise repeats, but beyond zlib's window.
+      const rows = Buffer.alloc(1024 * 1024, new Random(1).bytes(128 * 1024));
+      // No sample sees these zeros, so a compressed block would be shorter than its rows.
+      const copied = await jobs.deflateBlock(rows.fill(0, 0, 10_000));
+      expect(copied.deflated.length).to.be.above(rows.length);
+      const head = {
+        deflatedBytes: copied.deflated.length,
+        inflatedBytes: rows.length,
+        rows: 1,
+        digest: copied.digest,
+      };
+      expect(Buffer.compare(await jobs.inflateBlock(head, copied.deflated), rows)).to.equal(0);
+      const compressed = await jobs.deflateBlock(rows.fill(0, 500_000, 700_000));
+      expect(compressed.deflated.length).to.be.below(900_000);
     });
 
     it("reject a block whose length differs from its header", async () => {
