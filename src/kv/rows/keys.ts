@@ -14,6 +14,7 @@
  * | `l` | lease id (8) | the lease (`lease.ts`) |
  * | `m` | – | the state's progress and counters (`meta.ts`) |
  * | `n` | batch number (8) | proves that the batch was written (`meta.ts`) |
+ * | `n` | 255, file (4), offset (4) | the owner of a large value (`src/storage/state/values/stub.ts`) |
  * | `o` | metadata space (1) | the names of all items in the space (`metadata.ts`) |
  * | `p` | metadata space (1), name | the metadata item |
  * | `q` | record number (8) | the expiry queue of idempotency records (`idempotency.ts`) |
