@@ -27,7 +27,7 @@ const mebibyte = 1024 * 1024;
 export const collectionLimits: Readonly<Record<"ample" | "tight" | "short", CollectionLimits>> = {
   ample: {
     deadBytesMin: 16 * mebibyte,
-    deadShare: 1,
+    deadShare: 1 / 2,
     roundBytes: 32 * mebibyte,
     movesWhilePinned: true,
     delayMs: 1000,
