@@ -7,7 +7,7 @@
  * process, whose readers may continue elsewhere. Reports go to all members, since a deploy also changes the leader.
  */
 
-import { isVoter } from "../../../raft/members/configuration.ts";
+import { clusterVersionOf, isVoter } from "../../../raft/members/configuration.ts";
 import { isCompactionAwaited, isSnapshotAwaited } from "../../../raft/replication/catch-up.ts";
 import { hasCommittedInTerm } from "../../../raft/replication/commit.ts";
 import type { Progress } from "../../../raft/replication/progress.ts";
@@ -15,7 +15,7 @@ import type { RaftState } from "../../../raft/state.ts";
 import { step } from "../../../raft/step.ts";
 import type { NodeId } from "../../../raft/types.ts";
 import { shortHistoryBytes } from "../../protocol/raft-store.ts";
-import type { ReadersReport } from "../../transport/wire/readers-report.ts";
+import { type ReadersReport, readersReportClusterVersion } from "../../transport/wire/readers-report.ts";
 import type { HistorySample, RaftActorEffects } from "../input.ts";
 import type { RaftActorState } from "../state.ts";
 
@@ -111,6 +111,7 @@ export function tickHistory(
   catchUp.ticksSinceSent += 1;
   // Members trim at their own pace, so reports start well before any of them could need one.
   if (catchUp.ticksSinceSent < repeatTicks || history.bytes < shortHistoryBytes / 2) return;
+  if (clusterVersionOf(core.configuration) < readersReportClusterVersion) return;
   catchUp.ticksSinceSent = 0;
   const message = {
     kind: "readersReport",

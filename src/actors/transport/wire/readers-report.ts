@@ -1,7 +1,7 @@
 /**
  * @module
  * Reports how much of the history a member's readers need. On the wire it is an unsolicited inspect response with the
- * id -2, which older nodes ignore.
+ * id -2.
  */
 
 import { CodecError } from "../../../base/cbor/codec-error.ts";
@@ -16,6 +16,9 @@ export interface ReadersReport {
 }
 
 export const readersReportId = -2;
+
+/** The cluster version from which a `ReadersReport` may be sent. */
+export const readersReportClusterVersion = 11;
 
 export function rowsOfReadersReport({ process, revision }: ReadersReport): readonly InspectedRow[] {
   return [{ id: process, matchIndex: revision, healthy: true }];
