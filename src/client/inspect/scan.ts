@@ -4,6 +4,7 @@
  */
 
 import type { Item, KeyHead } from "../api/item.ts";
+import type { KeyClient } from "../key-client.ts";
 import type { RecipeClient } from "../recipe-client.ts";
 import { bytesOf, type KeyLike, textOf } from "../support/bytes.ts";
 import { kindPrefixOf } from "../tasks/options.ts";
@@ -18,7 +19,7 @@ export interface ReadAccess {
 
 /** What one load works with. */
 export interface Reader {
-  readonly client: RecipeClient;
+  readonly client: KeyClient & Pick<RecipeClient, "queue">;
   readonly identity: ReadAccess;
   readonly signal: AbortSignal;
 }

@@ -5,15 +5,15 @@
 
 import { type Context, createContext } from "preact";
 import { useContext } from "preact/hooks";
-import type { BalsaClient } from "../../client/fetch-client.ts";
 import type { Api } from "./api.ts";
 import type { Connection } from "./connection.ts";
+import type { ConsoleClient } from "./console-client.ts";
 import type { Identity } from "./identity.ts";
 
 /** Views are mounted again when the token changes. */
 export interface Session {
   /** Its only endpoint is the node that served the page. */
-  readonly client: BalsaClient;
+  readonly client: ConsoleClient;
   readonly api: Api;
   readonly identity: Identity;
 }

@@ -5,9 +5,9 @@
 
 import type { VNode } from "preact";
 import { useEffect, useMemo, useRef, useState } from "preact/hooks";
-import { BalsaClient } from "../../client/fetch-client.ts";
 import { Api, codeOf } from "../api/api.ts";
 import { type Connection, loadConnection } from "../api/connection.ts";
+import { ConsoleClient } from "../api/console-client.ts";
 import { type Identity, loadIdentity } from "../api/identity.ts";
 import { ConnectionContext, SessionContext } from "../api/session.ts";
 import { usePoll } from "../api/use-poll.ts";
@@ -64,7 +64,7 @@ interface WithTokenProps {
 /** Mounted again for each token, so that nothing loaded with one token is shown with another. */
 function WithToken({ token, onToken }: WithTokenProps): VNode {
   const api = useMemo(() => new Api(location.origin, token), []);
-  const client = useMemo(() => new BalsaClient({ endpoints: [location.origin], token }), []);
+  const client = useMemo(() => new ConsoleClient({ endpoints: [location.origin], token }), []);
   useEffect(() => () => client.close(), []);
   const [isRejected, setRejected] = useState(false);
   const [wantsSignIn, setWantsSignIn] = useState(false);

@@ -4,8 +4,8 @@
  */
 
 import type { KeyHead } from "../../../../client/api/item.ts";
-import type { BalsaClient } from "../../../../client/fetch-client.ts";
 import { type Named, type Reader, readKeys } from "../../../../client/inspect/scan.ts";
+import type { KeyClient } from "../../../../client/key-client.ts";
 import { type Holder, holderOf } from "../../../../client/support/holder.ts";
 
 export interface Contender extends KeyHead {
@@ -51,7 +51,7 @@ async function loadLine({ client, signal }: Reader, named: Named): Promise<Conte
 }
 
 /** Deletes the key that the user saw, so it never releases a later holder. */
-export async function release(client: BalsaClient, { key, createRevision }: KeyHead): Promise<void> {
+export async function release(client: KeyClient, { key, createRevision }: KeyHead): Promise<void> {
   const isSame = { key, target: "createRevision", op: "=", operand: createRevision } as const;
   await client.txn({ if: [isSame], then: [{ delete: { key } }] });
 }
