@@ -76,10 +76,14 @@ export class MixedValues {
 
   /** Reads the key's replaced versions from the node's own state, back to the first that is compacted. */
   async checkPast(client: BalsaClient, key: number): Promise<void> {
-    for (const revision of (this.#revisions[key] ?? []).slice(0, -1).reverse()) {
+    const revisions = this.#revisions[key] ?? [];
+    for (let version = revisions.length - 2; version >= 0; version--) {
+      const written = revisions[version] ?? 0;
+      // A version's last revision outlasts its first, and also lies within a short history.
+      const revision = (revisions[version + 1] ?? 0) - 1;
       try {
         const found = await client.get(this.#nameOf(key), { level: "stale", revision });
-        this.#compare(key, revision, found, revision);
+        this.#compare(key, written, found, written);
         this.checked.past++;
       } catch (cause) {
         if (cause instanceof BalsaError && cause.code === "COMPACTED") return;

@@ -51,7 +51,7 @@ await orders.publish({ id: 7 });
 import { createAdapter } from "balsa/socket.io";
 import { Server } from "socket.io";
 
-const io = new Server({ adapter: createAdapter(client) });
+const io = new Server({ adapter: createAdapter(client, { durable: false }) });
 io.to("admins").emit("order", { id: 7 }); // Reaches the clients of all instances.
 
 await io.listen(createServer()).close();

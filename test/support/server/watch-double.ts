@@ -88,7 +88,7 @@ export class HistoryDouble {
         return this.#read(request, revision);
       },
       // It has only a history, so a scrape of the metrics counts no keys.
-      range: () => ({ next: async () => ({ items: [], done: true }), close: async () => undefined }),
+      count: async () => 0,
       close: async () => undefined,
     };
     return view as Partial<ReadView> as ReadView;
