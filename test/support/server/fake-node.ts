@@ -11,6 +11,7 @@ import type {
   LeadershipChanged,
   Propose,
   RaftToIngress,
+  Relayed,
 } from "../../../src/actors/protocol/ingress-raft.ts";
 import type { IngressToStore, StoreToIngress, WireResult } from "../../../src/actors/protocol/store-ingress.ts";
 import { Channel } from "../../../src/actors/runtime/channel.ts";
@@ -23,6 +24,7 @@ import type { ChangedMetadataItem, MetadataChange } from "../../../src/kv/metada
 import { resultToWire } from "../../../src/kv/result.ts";
 import type { Configuration, ConfigurationStep, Member } from "../../../src/raft/types.ts";
 import { startIngressWith } from "../../../src/server/run-ingress.ts";
+import { decodeRelayFrame } from "../../../src/server/service/relay/frame.ts";
 import { decodeCommand } from "../../../src/storage/format/command.ts";
 import { currentTls } from "./connection-modes.ts";
 import { MemoryView } from "./memory-view.ts";
@@ -82,8 +84,8 @@ const threeVoters: Configuration = {
 export class FakeNode {
   readonly view: MemoryView = new MemoryView();
   readonly counters: SharedCounters = new SharedCounters(createCounterMemory());
-  /** The messages from ingress to raft, in order. */
-  readonly sentToRaft: IngressToRaft[] = [];
+  /** The messages from ingress to raft, in order, without the empty frames that the relay sends every second. */
+  readonly sentToRaft: (IngressToRaft | Relayed)[] = [];
   readonly failures: unknown[] = [];
   /** The log lines. */
   readonly logged: { readonly level: string; readonly message: string; readonly fields: LogFields }[] = [];
@@ -186,7 +188,11 @@ export class FakeNode {
     this.counters.set("freshAtMs", Math.floor(monotonicMs() - ageMs));
   }
 
-  #onMessage(message: IngressToRaft): void {
+  #onMessage(message: IngressToRaft | Relayed): void {
+    if (message.kind === "relayed") {
+      if (decodeRelayFrame(message.bytes).batches.length > 0) this.sentToRaft.push(message);
+      return;
+    }
     this.sentToRaft.push(message);
     if (this.onMessage(message)) return;
     switch (message.kind) {
