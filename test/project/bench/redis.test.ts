@@ -14,7 +14,7 @@ describe("the benchmark's load on an app", () => {
     const ports = await Promise.all(instances.map(async (app) => Number(new URL(await apps.serve(app)).port)));
     const workload = appWorkloads.find((each) => each.name === name);
     const subject = { name: "a", nodes: [], client: { ports, cookies: [] } };
-    return workload && (await measureWorkload([subject], workload, { rounds: 1, seconds: 2 ** -40 }));
+    return workload && (await measureWorkload([subject], workload, { rounds: 1, seconds: 2 ** -40 }, workload.callers));
   }
 
   it("spreads requests over instances and keys, and ends each slice on every instance", async () => {
