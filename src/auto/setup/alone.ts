@@ -11,9 +11,9 @@ import type { Owner } from "../directory.ts";
 export const alonePrefix = "running alone: ";
 
 export function aloneLine({ name, url }: Owner, directory: string, skipsBackups = false, hasConsole = true): string {
-  const ui = hasConsole ? `its console at ${url}/ui and ` : "";
+  const ui = hasConsole ? `. Its console is at ${url}/ui` : "";
   const backups = skipsBackups ? ". It saves no backups, because BALSA_BACKUP_DIR is not set" : "";
-  return `${alonePrefix}"${name}" is at ${url}, with ${ui}its data in ${directory}${backups}. Set BALSA_PEER to form a cluster`;
+  return `${alonePrefix}"${name}" is at ${url}, with its data in ${directory}${backups}. Set BALSA_PEER to form a cluster${ui}`;
 }
 
 /** The ports of the directory's last run if they are free, else any. Throws a StartError if a given port is taken. */

@@ -95,7 +95,7 @@ describe("the package", () => {
   });
 
   it("contains only the code, the public types, the docs with what they link to, and the deployment files", () => {
-    const typed = ["actors", "adapters", "auto", "base", "client", "cluster", "testing"];
+    const typed = ["actors", "adapters", "auto", "base", "client", "cluster", "nestjs", "testing"];
     const kinds = [
       ...["dist/src/*.d.ts", ...typed.map((folder) => `dist/src/${folder}/*.d.ts`)],
       ...["dist/src/bundle/*.js", "dist/src/cli/*.js", "dist/src/cli/*.json", "dist/src/cluster/*.js"],
