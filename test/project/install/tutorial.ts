@@ -40,8 +40,8 @@ export async function followTutorial({ directory, tarball }: Source): Promise<vo
       const next = steps[at + 1];
       expect(await runStep(shell, text), text).to.match(toPattern(next?.language === "text" ? next.text : ""));
     }
-    // Steps 6 and 7 are an ordinary restart.
-    expect(await runStep(shell, "grep -hiE 'delete|balsa recover|empty directory' *.log\n")).to.equal("");
+    // Steps 6 and 7 are an ordinary restart. A slow request with the method DELETE is no such advice.
+    expect(await runStep(shell, "grep -hE '[Dd]elete|balsa recover|[Ee]mpty directory' *.log\n")).to.equal("");
     // The page's last claim: no tick ran twice.
     expect(await runStep(shell, "grep -h '^report' *.log | cut -d ' ' -f 2 | sort | uniq -d\n")).to.equal("");
   } finally {
