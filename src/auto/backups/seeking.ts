@@ -76,7 +76,7 @@ export function onFetched({ state, nowMs }: BackupsStep, name: string, failure: 
   else fetch.retryAtMs = nowMs + refetchMs;
 }
 
-/** Of two foundings that each write and then list, at least one sees the other. */
+/** Each founding writes its claim before it lists the destination. So if two run at once, at least one sees the other. */
 function claim(step: BackupsStep, { clusterId, lineage }: Founding, { history, founding }: Assessment): void {
   const { state, nowMs } = step;
   const { seeking } = state;
