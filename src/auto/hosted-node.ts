@@ -4,6 +4,7 @@
  */
 
 import type { InstanceReport } from "../actors/runtime/context.ts";
+import type { SharedCounters } from "../actors/runtime/shared-counters.ts";
 import { sleep } from "../base/async/timer.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { messageOf } from "../base/errors/caught.ts";
@@ -170,6 +171,15 @@ export async function findNode(
   const message = `${problem}. The node's files stay in ${await directory.retireNode()} until this instance votes again`;
   loggerOf(log).error(message);
   return null;
+}
+
+/**
+ * Whether a snapshot is being prepared for the node, received or installed. A leader that reaches a node with an empty log
+ * sends it entries at once, unless it first shortens its history or writes a snapshot.
+ */
+export function awaitsSnapshot(counters: Pick<SharedCounters, "get">): boolean {
+  const isBeingPrepared = counters.get("leaderKnown") === 1 && counters.get("lastLogIndex") === 0;
+  return isBeingPrepared || counters.get("receivingSnapshot") === 1 || counters.get("installingSnapshot") === 1;
 }
 
 export function failureOf(cause: unknown): Failure {

@@ -33,7 +33,7 @@ import type { Ending, LeaveLimits } from "./hand-over/ending.ts";
 import { leave, pollOthers } from "./hand-over/leave.ts";
 import { type ExitPlan } from "./hand-over/run-hand-over.ts";
 import { type Siblings } from "./hand-over/siblings.ts";
-import { failureOf, findNode, HostedNode, type NodeHost } from "./hosted-node.ts";
+import { awaitsSnapshot, failureOf, findNode, HostedNode, type NodeHost } from "./hosted-node.ts";
 import { listReadMs } from "./loop/act.ts";
 import { finalMarkers } from "./loop/backups.ts";
 import type { Announcement, Effect, FinishedTask, Input, Task } from "./loop/effects.ts";
@@ -257,7 +257,7 @@ export class Instance {
       progress: counters
         ? { appliedIndex: counters.get("appliedIndex"), revision: counters.get("revisionApplied") }
         : null,
-      isLoadingSnapshot: counters?.get("receivingSnapshot") === 1 || counters?.get("installingSnapshot") === 1,
+      awaitsSnapshot: counters !== undefined && awaitsSnapshot(counters),
     };
   }
 

@@ -68,12 +68,12 @@ export class Departure {
     return silencesIn(polls).some((poll) => this.#mayStart(poll, view, polls));
   }
 
-  /** Whether a newcomer loads a snapshot, or has applied entries since the previous call. */
+  /** Whether a newcomer's snapshot is on its way, or a newcomer has applied entries since the previous call. */
   seesProgress(polls: readonly Poll[]): boolean {
     let hasProgress = false;
     for (const { mode, copy, processId } of this.#peersIn(polls)) {
       if (mode !== "staying" || copy === undefined) continue;
-      hasProgress ||= copy.isLoadingSnapshot || copy.appliedIndex > (this.#copied.get(processId) ?? -1);
+      hasProgress ||= copy.awaitsSnapshot || copy.appliedIndex > (this.#copied.get(processId) ?? -1);
       this.#copied.set(processId, copy.appliedIndex);
     }
     return hasProgress;

@@ -201,7 +201,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
     }),
   ),
   isBackingUp: optional(flag),
-  copy: optional(objectOf<CopyProgress>({ appliedIndex: count, isLoadingSnapshot: flag })),
+  copy: optional(objectOf<CopyProgress>({ appliedIndex: count, awaitsSnapshot: flag })),
   processId: withDefault(randomId, ""),
   mode: withDefault(oneOf("staying", "closing", "clientOnly", "halted"), "staying"),
   startedAtMs: withDefault(count, 0),

@@ -235,7 +235,8 @@ export interface InstanceStatus extends InstanceRecord, ProcessView {
 
 export interface CopyProgress {
   readonly appliedIndex: number;
-  readonly isLoadingSnapshot: boolean;
+  /** Whether the leader prepares the node's snapshot, or the node receives or installs it. */
+  readonly awaitsSnapshot: boolean;
 }
 
 /** The result of the latest request for a peer's status. */

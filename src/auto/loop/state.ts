@@ -98,8 +98,8 @@ export interface Context {
   readonly unusedId: string;
   /** How far the node has applied its log; null unless it runs. */
   readonly progress: { readonly appliedIndex: number; readonly revision: number } | null;
-  /** Whether the node receives or installs a snapshot. */
-  readonly isLoadingSnapshot?: boolean;
+  /** Whether the leader prepares the node's snapshot, or the node receives or installs it. */
+  readonly awaitsSnapshot?: boolean;
 }
 
 export interface Step extends Context {

@@ -56,9 +56,9 @@ export function reportOf(state: LoopState, context: Context): Report {
   const waitsFor = state.isReady && state.node?.isRunning === true ? null : state.waitsFor;
   const { rejection } = state.recovery;
   const isBackingUp = state.backups === null ? undefined : state.backups.saving.savingSinceMs !== null;
-  const { progress, isLoadingSnapshot = false } = context;
+  const { progress, awaitsSnapshot = false } = context;
   const copy = state.node?.isNew === true &&
-    progress !== null && { appliedIndex: progress.appliedIndex, isLoadingSnapshot };
+    progress !== null && { appliedIndex: progress.appliedIndex, awaitsSnapshot };
   return {
     status: { ...statusOf(situation), ...(rejection && { rejection }), ...(copy && { copy }), isBackingUp },
     alarm: twoClustersAlarmOf(state, situation),

@@ -1,7 +1,12 @@
 import { expect } from "chai";
+import { publishCounters } from "../../../../src/actors/raft/report/publish.ts";
+import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import type { InstanceStatus } from "../../../../src/auto/decide/types.ts";
 import { leaveLimitsOf, stillWaitingPrefix } from "../../../../src/auto/hand-over/ending.ts";
+import { awaitsSnapshot } from "../../../../src/auto/hosted-node.ts";
 import { newLeaving, stepLeaving } from "../../../../src/auto/loop/leaving.ts";
+import { emptyConfiguration } from "../../../../src/raft/types.ts";
+import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
 import { addressesOf, hosting, ours } from "../fixtures.ts";
 
 const three = [1, 2, 3];
@@ -12,8 +17,8 @@ const node = { name: "app", expect: 3, nodeId: "n1", clusterId: ours, electionTi
 
 type Newcomer = (second: number) => Partial<InstanceStatus>;
 
-const applying: Newcomer = (second) => ({ copy: { appliedIndex: second, isLoadingSnapshot: false } });
-const installing: Newcomer = () => ({ copy: { appliedIndex: 0, isLoadingSnapshot: true } });
+const applying: Newcomer = (second) => ({ copy: { appliedIndex: second, awaitsSnapshot: false } });
+const installing: Newcomer = () => ({ copy: { appliedIndex: 0, awaitsSnapshot: true } });
 
 /** The voter is never removed. Returns the second at which it gives up, and those of its reminders. */
 function waitFor(
@@ -49,6 +54,20 @@ describe("a voter that waits for a newcomer", () => {
   ];
   for (const [title, newcomer, graceMs, restore, end] of cases)
     it(`waits ${title}`, () => expect(waitFor(newcomer, graceMs, restore).end).to.equal(end));
+
+  it("waits while the leader prepares the newcomer's snapshot, but not for a newcomer without a leader", async () => {
+    const raft = await SteppedRaft.start({ ...snapshotAt(0), lastIncludedTerm: 0, configuration: emptyConfiguration });
+    const counters = new SharedCounters(createCounterMemory());
+    const waitedSeconds = (): number => {
+      publishCounters(raft.state, counters, 0);
+      return waitFor(() => ({ copy: { appliedIndex: 0, awaitsSnapshot: awaitsSnapshot(counters) } }), 60_000).end;
+    };
+    expect(waitedSeconds()).to.equal(20);
+    await raft.receive({ kind: "heartbeatRequest", from: "n2", to: "n1", term: 2, leaderCommit: 0, readRound: 0 });
+    expect(waitedSeconds()).to.equal(55);
+    for (let tick = 0; tick < 50; tick++) await raft.step({ kind: "tick" });
+    expect(waitedSeconds()).to.equal(20);
+  });
 
   it("logs a reminder every 10 s beyond the usual wait", () => {
     expect(waitFor(applying, 60_000).reminders).to.eql([20, 30, 40, 50]);
