@@ -1,3 +1,4 @@
+import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { WatchHandle } from "../../../../src/server/service/watch/hub.ts";
@@ -57,6 +58,18 @@ describe("the revision that a node's readers need", () => {
     expect(node.needed).to.equal(3);
     clock.tick(10_001);
     expect(node.needed).to.equal(null);
+  });
+
+  it("follows an up-to-date watch a minute later, because its client may have lost the connection", async () => {
+    const clock = useFakeClock();
+    const node = new ReportingNode();
+    const { value: handle } = (await node.run(watch("a/", new RecordingSink(), 3))) as { value: WatchHandle };
+    node.apply(putOperation("a/4"));
+    while (handle.progress() !== 4) await setImmediate();
+    clock.tick(59_999);
+    expect(node.needed).to.equal(3);
+    clock.tick(10_001);
+    expect(node.needed).to.equal(4);
   });
 
   it("is that of a stalled watch while it is open, and for a minute more", async () => {
