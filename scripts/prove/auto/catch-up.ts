@@ -85,8 +85,9 @@ async function write(client: BalsaClient, count: number): Promise<void> {
   await Promise.all(Array.from({ length: writers }, runWriter));
 }
 
+/** At the newest instance, because older followers drop their compacted history later. */
 async function historySizeOf({ instances }: Deployment, client: BalsaClient): Promise<string> {
-  const status = await client.status(new URL(`https://${instances[0]?.http}`));
+  const status = await client.status(new URL(`https://${instances.at(-1)?.http}`));
   const { historyBytes } = status["storage"] as { readonly historyBytes: number };
   return `${Math.round(historyBytes / 2 ** 20)} MiB`;
 }

@@ -114,6 +114,12 @@ export interface ShortenHistory {
   readonly keptRevision: number;
 }
 
+/** While trimming is deferred, a follower drops compacted chunks only to keep the history within its size limit. */
+export interface DeferTrim {
+  readonly kind: "deferTrim";
+  readonly isDeferred: boolean;
+}
+
 /** The history is as short as `ShortenHistory` allows, or this node no longer leads. */
 export interface HistoryShortened {
   readonly kind: "historyShortened";
@@ -140,7 +146,8 @@ export type RaftToStore =
   | InstallSnapshot
   | KeepSnapshot
   | LeastSpare
-  | ShortenHistory;
+  | ShortenHistory
+  | DeferTrim;
 
 /** The state's position, verified to be a prefix of the log without gaps. Sent once, as the first message. */
 export interface StoreOpened {

@@ -87,6 +87,8 @@ export interface CatchUp {
   /** The learners at the last tick, and for how long the newest of them is still expected to copy. */
   learners: readonly NodeId[];
   copyMs: number;
+  /** As last sent to the store. */
+  isTrimDeferred: boolean;
   /** The revision up to which the history may be compacted; null if that is unknown. */
   keptRevision: number | null;
   shortening:
@@ -97,7 +99,7 @@ export interface CatchUp {
 
 function createCatchUp(): CatchUp {
   const costs = { cost: 0, startedCost: 0, newestCost: 0, newestIndex: 0 };
-  const history = { historyBytes: 0, keptRevision: null, shortening: null };
+  const history = { historyBytes: 0, keptRevision: null, shortening: null, isTrimDeferred: false };
   return { ...costs, ...history, reports: new Map(), ticksSinceSent: 0, learners: [], copyMs: 0 };
 }
 

@@ -61,6 +61,7 @@ export function startTrim(state: StoreState): void {
 function mayTrim(state: StoreState): boolean {
   const { meta, oldest } = state;
   if (meta.compactedRevision === 0) return false;
+  if (state.isTrimDeferred && state.expiry.term === null && meta.historyBytes <= limitsOf(state).bytesMax) return false;
   if (oldest === null) return true;
   if (oldest.lastRevision !== meta.compactedRevision) return oldest.lastRevision < meta.compactedRevision;
   return oldest.isRetained !== true || isHistoryTooLong(metaNow(state), oldest, limitsOf(state));

@@ -141,6 +141,8 @@ export interface StoreState {
   hasWarnedOfDisk: boolean;
   /** While the history is shortened for a newcomer: the revision that must stay readable. */
   keptRevision: number | null;
+  /** As last sent by raft (`DeferTrim`). */
+  isTrimDeferred: boolean;
   recentHistory: RecentHistory;
   expiry: Expiry;
   keyExpiry: KeyExpiry;
@@ -201,6 +203,7 @@ export function createStore(options: StoreOptions, generation: Generation, snaps
     smallestDisk: null,
     hasWarnedOfDisk: false,
     keptRevision: null,
+    isTrimDeferred: false,
     recentHistory: new RecentHistory(meta),
     expiry: createExpiry(),
     keyExpiry: createKeyExpiry(),

@@ -100,6 +100,9 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
     case "shortenHistory":
       state.keptRevision = message.keptRevision;
       return;
+    case "deferTrim":
+      state.isTrimDeferred = message.isDeferred;
+      return;
     case "takeSnapshot":
       state.isSnapshotRequested = true;
       if (message.replace === true) state.snapshotIndex = 0;

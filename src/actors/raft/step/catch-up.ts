@@ -74,9 +74,19 @@ export function prepareCatchUp(state: RaftActorState, core: RaftState, effects: 
  * A shorter history lowers the log's allowance. Every member would then take a snapshot in the middle of the compaction,
  * which delays the newcomer. So with plenty of disk space, the allowance falls only later.
  */
-export function logAllowanceDuringCopy({ catchUp, spare, logAllowanceBytes }: RaftActorState, bytes: number): number {
-  const isHeld = catchUp.copyMs > 0 && spare.ownBytes === Number.POSITIVE_INFINITY;
-  return isHeld ? Math.max(bytes, logAllowanceBytes) : bytes;
+export function logAllowanceDuringCopy(state: RaftActorState, bytes: number): number {
+  return defersCleanup(state) ? Math.max(bytes, state.logAllowanceBytes) : bytes;
+}
+
+/** Only the leader's chunks delay a newcomer's snapshot. Followers may share its processors, and most leave soon. */
+function deferTrimDuringCopy(state: RaftActorState, effects: RaftActorEffects): void {
+  const isDeferred = defersCleanup(state);
+  if (isDeferred !== state.catchUp.isTrimDeferred) effects.toStore.push({ kind: "deferTrim", isDeferred });
+  state.catchUp.isTrimDeferred = isDeferred;
+}
+
+function defersCleanup({ catchUp, spare }: RaftActorState): boolean {
+  return catchUp.copyMs > 0 && spare.ownBytes === Number.POSITIVE_INFINITY;
 }
 
 export function onHistoryShortened({ catchUp }: RaftActorState, historyBytes: number): void {
@@ -105,6 +115,7 @@ export function tickHistory(
   const hasNewcomer = learners.some((id) => !catchUp.learners.includes(id));
   catchUp.copyMs = hasNewcomer ? copyMs : Math.max(0, catchUp.copyMs - config.options.tickMs);
   catchUp.learners = learners;
+  deferTrimDuringCopy(state, effects);
   catchUp.historyBytes = history.bytes;
   catchUp.keptRevision = keptRevisionOf(state, core, history.neededRevision);
   reviseShortening(state, effects);

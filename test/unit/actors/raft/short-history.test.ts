@@ -114,6 +114,20 @@ describe("a long history before a newcomer's copy", () => {
     expect(raft.state.logAllowanceBytes).to.equal(shortHistoryBytes);
   });
 
+  it("has the store defer trimming for those 20 s, or until its disk is small", async () => {
+    const deferrals = ({ toStore }: SteppedRaft): boolean[] =>
+      toStore.flatMap((message) => (message.kind === "deferTrim" ? [message.isDeferred] : []));
+    const ample = await shortening();
+    await passTicks(ample, 2);
+    expect(deferrals(ample)).to.deep.equal([true]);
+    await passTicks(ample, 20_000 / ample.state.config.options.tickMs);
+    expect(deferrals(ample)).to.deep.equal([true, false]);
+    const small = await shortening();
+    await small.step({ kind: "fromStore", message: { kind: "spareChanged", spareBytes: 4 * longBytes } });
+    await passTicks(small, 1);
+    expect(deferrals(small)).to.deep.equal([true, false]);
+  });
+
   it("causes no report below cluster version 11", async () => {
     const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration: { ...configuration, level: 10 } });
     raft.history = { bytes: longBytes, neededRevision: 900 };

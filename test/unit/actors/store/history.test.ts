@@ -107,6 +107,23 @@ describe("the store's history", () => {
     }
   }
 
+  const deferralEnds: readonly (readonly [string, (store: SteppedStore) => unknown])[] = [
+    ["raft ends the deferral", (store) => store.raft({ kind: "deferTrim", isDeferred: false })],
+    ["it leads", (store) => store.lead(1)],
+    ["it exceeds its size limit", (store) => store.raft(applyMessage([put(5, "b", "x".repeat(2000))]))],
+  ];
+  for (const [title, end] of deferralEnds) {
+    it(`stays on a follower that defers trimming, until ${title}`, async () => {
+      const store = new SteppedStore(2000);
+      store.raft({ kind: "deferTrim", isDeferred: true });
+      await compactedAfter(store, "2");
+      expect(store.state.meta).to.include({ compactedRevision: 3, historyFrom: 0 });
+      end(store);
+      await store.settle();
+      expect(store.state.meta.historyFrom).to.be.at.least(2);
+    });
+  }
+
   it("keeps the changes of the compacted revision until the next compaction", async () => {
     const store = new SteppedStore(1e9);
     await compactedAfter(store, "2");
