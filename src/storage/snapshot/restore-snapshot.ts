@@ -11,6 +11,7 @@ import { addNumberedRow, encodeMeta, type StateMeta } from "../../kv/rows/meta.t
 import type { RowChange } from "../../kv/rows/row.ts";
 import { orStorageError } from "../disk/files.ts";
 import {
+  type BlockHead,
   blockHeadBytes,
   decodeBlockHead,
   decodeHeader,
@@ -36,21 +37,19 @@ export async function restoreSnapshot(
   jobs: SnapshotJobs,
 ): Promise<{ readonly meta: StateMeta; readonly header: SnapshotHeader }> {
   const file = await reading(path, () => open(path, "r"));
-  // The next block is read and inflated during each write.
+  // The next block is inflated while this thread prepares a write, and during that write.
   let writing = Promise.resolve();
   try {
     const source = new Source(path, file);
     const header = decodeHeader(await source.take(headerBytesOf(await source.take(fixedHeadBytes))));
     const { appliedIndex } = header.meta;
     let blocks = 0;
-    for (;;) {
-      const length = await source.take(4);
-      if (length.every((byte) => byte === 0)) break;
-      const headBytes = new Uint8Array(blockHeadBytes);
-      headBytes.set(length);
-      headBytes.set(await source.take(blockHeadBytes - 4), 4);
-      const head = decodeBlockHead(headBytes);
-      const rows: RowChange[] = [...unpackRows(await jobs.inflateBlock(head, await source.take(head.deflatedBytes)))];
+    let inflating = inflate(await readBlock(source), jobs);
+    while (inflating !== null) {
+      const next = await readBlock(source);
+      const packed = await inflating;
+      inflating = inflate(next, jobs);
+      const rows: RowChange[] = unpackRows(packed);
       blocks += 1;
       addNumberedRow(rows, blocks, appliedIndex, crc32);
       await writing;
@@ -71,6 +70,28 @@ export async function restoreSnapshot(
     await Promise.allSettled([writing]);
     await file.close();
   }
+}
+
+interface Block {
+  readonly head: BlockHead;
+  readonly deflated: Uint8Array;
+}
+
+/** Null after the last block. */
+async function readBlock(source: Source): Promise<Block | null> {
+  const length = await source.take(4);
+  if (length.every((byte) => byte === 0)) return null;
+  const headBytes = new Uint8Array(blockHeadBytes);
+  headBytes.set(length);
+  headBytes.set(await source.take(blockHeadBytes - 4), 4);
+  const head = decodeBlockHead(headBytes);
+  return { head, deflated: await source.take(head.deflatedBytes) };
+}
+
+function inflate(block: Block | null, jobs: SnapshotJobs): Promise<Uint8Array> | null {
+  const inflating = block === null ? null : jobs.inflateBlock(block.head, block.deflated);
+  inflating?.catch(() => undefined); // An unhandled rejection before it is awaited would stop the thread.
+  return inflating;
 }
 
 class Source {
