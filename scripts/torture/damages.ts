@@ -5,15 +5,27 @@
 
 import * as copies from "./copy-damages.ts";
 import * as disks from "./disk-damages.ts";
-import { type FileHarm, fileHarmNames, harmFile, kindOf, removeFolders, restoreOwner } from "./file-damages.ts";
+import {
+  type FileHarm,
+  fileGroups,
+  fileHarmNames,
+  harmFile,
+  kindOf,
+  removeFolders,
+  restoreOwner,
+} from "./file-damages.ts";
 import { overwrites } from "./overwrites.ts";
 import type { Damage, Scene } from "./scene.ts";
+
+const stateHarms = ["a flipped bit", "cut to half", "missing"] as const;
+const fileNouns = { all: "a file", state: "a file of the state", values: "a value file" } as const;
 
 export const damages: readonly Damage[] = [
   // The baseline: shows how long a plain restart takes, and that it is not mistaken for damage.
   { name: "none: kill -9 alone", target: "nothing", needs: [], inflict: whileStopped(() => "nothing") },
-  ...fileHarmNames.map((harm) => fileDamage(harm, "files")),
-  ...(["a flipped bit", "cut to half", "missing"] as const).map((harm) => fileDamage(harm, "state")),
+  ...fileHarmNames.map((harm) => fileDamage(harm, "all")),
+  ...stateHarms.map((harm) => fileDamage(harm, "state")),
+  ...stateHarms.map((harm) => fileDamage(harm, "values")),
   {
     name: "a file of the state that cannot be read",
     target: "state",
@@ -95,13 +107,13 @@ export const damages: readonly Damage[] = [
   { name: "crashes during a resync", target: "healing", needs: [], inflict: copies.crashWhileHealing },
 ];
 
-function fileDamage(harm: FileHarm, target: "files" | "state"): Damage {
+function fileDamage(harm: FileHarm, group: keyof typeof fileGroups): Damage {
   const isOwner = harm === "owned by somebody else";
-  const folder = target === "state" ? "state/" : "";
-  const inflict = whileStopped(({ node, random, picker }) => harmFile(harm, node.staged.data, random, picker, folder));
+  const names = fileGroups[group];
+  const inflict = whileStopped(({ node, random, picker }) => harmFile(harm, node.staged.data, random, picker, names));
   return {
-    name: `a file ${target === "state" ? "of the state " : ""}${harm === "a flipped bit" ? "with a flipped bit" : harm}`,
-    target,
+    name: `${fileNouns[group]} ${harm === "a flipped bit" ? "with a flipped bit" : harm}`,
+    target: group === "all" ? "files" : "state",
     needs: isOwner ? ["owners"] : [],
     inflict: async (scene) => {
       const inflicted = await inflict(scene);

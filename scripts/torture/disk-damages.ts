@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { sleep } from "../../src/base/async/timer.ts";
 import { runSync } from "../stage/child.ts";
 import type { Faults } from "./disk-faults.ts";
-import { kindOf, pickFile } from "./file-damages.ts";
+import { fileGroups, kindOf, pickFile } from "./file-damages.ts";
 import type { Damage, Inflicted, Scene } from "./scene.ts";
 import type { SupervisedNode } from "./supervised-node.ts";
 
@@ -72,7 +72,7 @@ export function failingDisk(faults: Faults): Damage["inflict"] {
 export function failingStateFiles(calls: "reads" | "writes and syncs"): Damage["inflict"] {
   return async (scene) => {
     const { node, random, picker } = scene;
-    const kind = kindOf(pickFile(calls, node.staged.data, random, picker, "state/"));
+    const kind = kindOf(pickFile(calls, node.staged.data, random, picker, fileGroups.state));
     const pattern = join(node.staged.data, kind.replaceAll("#", "[0-9]*"));
     node.faults?.set(calls === "reads" ? { reads: -1, pattern } : { writes: -1, syncs: -1, pattern });
     await scene.keepFor(lastsMs / 2);

@@ -42,17 +42,30 @@ const harms: Readonly<Record<FileHarm, (path: string, random: Random) => void>> 
   },
 };
 
-/** Damages a file whose name starts with `folder`, and returns its name. */
-export function harmFile(harm: FileHarm, directory: string, random: Random, picker: FairPicker, folder = ""): string {
-  const name = pickFile(harm, directory, random, picker, folder);
+/** The files that a damage may hit, by their names within the directory. */
+export const fileGroups: Readonly<Record<"all" | "state" | "values", RegExp>> = {
+  all: /^/,
+  state: /^state\//,
+  values: /^state\/\d+\/\d+\.values$/,
+};
+
+/** Damages a file of the group, and returns its name. */
+export function harmFile(
+  harm: FileHarm,
+  directory: string,
+  random: Random,
+  picker: FairPicker,
+  group: RegExp = fileGroups.all,
+): string {
+  const name = pickFile(harm, directory, random, picker, group);
   harms[harm](join(directory, name), random);
   return name;
 }
 
 /** The name of a file of the kind that has been picked least for this harm. */
-export function pickFile(harm: string, directory: string, random: Random, picker: FairPicker, folder: string): string {
+export function pickFile(harm: string, directory: string, random: Random, picker: FairPicker, group: RegExp): string {
   const files = contentsOf(directory).filter(
-    ({ name, isDirectory, bytes }) => name.startsWith(folder) && !isDirectory && (bytes > 0 || harm === "missing"),
+    ({ name, isDirectory, bytes }) => group.test(name) && !isDirectory && (bytes > 0 || harm === "missing"),
   );
   const kind = picker.next([...new Set(files.map(({ name }) => `${harm} ${kindOf(name)}`))], random);
   return random.pick(files.filter((file) => `${harm} ${kindOf(file.name)}` === kind)).name;

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { FairPicker, Random } from "../../../scripts/stage/random.ts";
-import { harmFile, removeFolders } from "../../../scripts/torture/file-damages.ts";
+import { fileGroups, harmFile, removeFolders } from "../../../scripts/torture/file-damages.ts";
 
 const names = ["identity.json", "log/1.segment", "log/2.segment", "state/CURRENT"];
 const content = Buffer.alloc(20_000, "0123456789");
@@ -43,6 +43,13 @@ describe("damages to the files of a directory", () => {
   it("hit every kind of file before any kind twice", () => {
     const kinds = names.slice(0, 3).map(() => harmFile("a flipped bit", directory, random, steps).replace(/\d/, "#"));
     expect(kinds).to.have.members(["identity.json", "log/#.segment", "state/CURRENT"]);
+  });
+
+  it("hit only value files if these are the group", () => {
+    mkdirSync(join(directory, "state/1"));
+    for (const name of ["000005.ldb", "7.values"]) writeFileSync(join(directory, "state/1", name), content);
+    const hit = names.map(() => harmFile("a flipped bit", directory, random, steps, fileGroups.values));
+    expect(new Set(hit)).to.deep.equal(new Set(["state/1/7.values"]));
   });
 
   it("remove the configured number of folders", () => {
