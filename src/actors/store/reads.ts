@@ -44,7 +44,7 @@ async function readHistory(storage: ReadableRows, fromRevision: number): Promise
   const { to } = rangeOf(rowPrefixes.history);
   // Starts at the oldest chunk that can exist, so that LevelDB need not skip the deleted rows before it one by one.
   const from = historyKey({ revision: fromRevision, ordinal: 0 });
-  const chunks = await storage.read({ from, to, rowsMax: trimRowsMax, bytesMax: trimBytesMax });
+  const chunks = await storage.read({ from, to, rowsMax: trimRowsMax, bytesMax: trimBytesMax, allowsGaps: true });
   return { kind: "historyRead", chunks };
 }
 

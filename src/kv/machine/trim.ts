@@ -71,8 +71,8 @@ export function planTrim(meta: StateMeta, chunks: readonly Row[], limits: Histor
   let deletedBytes = 0;
   let { historyFrom } = meta;
   let oldest: OldestChunk | null = null;
-  for (const { key, value } of chunks) {
-    const chunk = summarizeChunk(key, value, crc32);
+  for (const { key, value, gaps } of chunks) {
+    const chunk = summarizeChunk(key, value, crc32, gaps);
     const { time, lastRevision } = chunk;
     const startsCompacted = lastRevision === meta.compactedRevision && historyFrom < lastRevision;
     // The compacted revision is left to the next plan, whose chunks begin with it.
@@ -98,8 +98,8 @@ export function planTrim(meta: StateMeta, chunks: readonly Row[], limits: Histor
 /** `chunks` begin with the revision. */
 function isSmallRevision(revision: number, chunks: readonly Row[], crc32: Crc32): boolean {
   let bytes = 0;
-  for (const { key, value } of chunks) {
-    const chunk = summarizeChunk(key, value, crc32);
+  for (const { key, value, gaps } of chunks) {
+    const chunk = summarizeChunk(key, value, crc32, gaps);
     if (chunk.lastRevision > revision) break;
     bytes += chunk.bytes;
   }
@@ -124,8 +124,8 @@ export function planCompaction(
   const bytesKept = isTooLarge(meta, limits) ? limits.bytesMax * (1 - slackFraction) : limits.bytesMax;
   let bytes = meta.historyBytes;
   let compactTo: number | null = null;
-  for (const { key, value } of chunks) {
-    const chunk = summarizeChunk(key, value, crc32);
+  for (const { key, value, gaps } of chunks) {
+    const chunk = summarizeChunk(key, value, crc32, gaps);
     if (bytes <= bytesKept && !isTooOld(chunk, meta, limits)) break;
     bytes -= chunk.bytes;
     compactTo = chunk.lastRevision;

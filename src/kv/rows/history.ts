@@ -16,6 +16,7 @@
  */
 
 import { allocate } from "./bytes.ts";
+import { checksumOfRow } from "./gaps.ts";
 import { encodeIndexRow, indexKey, isIndexed, RecordFinder } from "./history-index.ts";
 import {
   type ChangePosition,
@@ -34,7 +35,7 @@ import {
   modRevisionOfRow,
   RecordFormatError,
 } from "./record.ts";
-import type { Row, RowReader } from "./row.ts";
+import type { Gap, Row, RowReader } from "./row.ts";
 
 /** One key's change, as encoded rows. `before` is null if the key had no row. */
 export interface Change {
@@ -135,7 +136,7 @@ export function encodeChunk(
     value.set(before, offset);
     offset += before.length;
   }
-  putUint32(value, 0, crc32(value.subarray(4), crc32(rowKey)));
+  putUint32(value, 0, checksumOfRow(rowKey, value, crc32));
   return { key: rowKey, value, bytes, indexRows };
 }
 
@@ -157,8 +158,8 @@ export function decodeChunk(
 }
 
 /** Throws `RecordFormatError` unless the chunk's checksum and format version are valid. */
-export function verifyChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): void {
-  if (row.length < chunkHeaderBytes || uint32At(row, 0) !== crc32(row.subarray(4), crc32(rowKey)))
+export function verifyChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32, gaps?: readonly Gap[]): void {
+  if (row.length < chunkHeaderBytes || uint32At(row, 0) !== checksumOfRow(rowKey, row, crc32, gaps))
     throw new RecordFormatError("the checksum of a chunk of history is wrong");
   if (row[4] !== chunkFormats.complete && row[4] !== chunkFormats.indexed)
     throw new RecordFormatError(`a chunk of format ${row[4] ?? 0}`);
@@ -172,21 +173,28 @@ export interface StoredChange extends ChangePosition {
   readonly before: Uint8Array | null;
   /** How much longer the chunk would be if it held `after`. */
   readonly omittedBytes: number;
+  /** The size of the gap at the end of `before`. */
+  readonly gapBytes: number;
 }
 
 /** The changes of a verified chunk, in order. Bytes in them are views of `row`. */
-export function* changesOfChunk(rowKey: Uint8Array, row: Uint8Array): Generator<StoredChange> {
+export function* changesOfChunk(rowKey: Uint8Array, row: Uint8Array, gaps?: readonly Gap[]): Generator<StoredChange> {
   let offset = chunkHeaderBytes;
+  let gapsPassed = 0;
   let { revision, ordinal } = positionOfHistory(rowKey);
   for (let remaining = uint32At(row, 5), isFirst = true; remaining > 0; remaining--, isFirst = false) {
-    const [keyEnd, afterEnd, end, omittedBytes] = endsOf(row, offset);
+    const [keyEnd, afterEnd, completeEnd, omittedBytes] = endsOf(row, offset);
+    const gap = gaps?.[gapsPassed];
+    const gapBytes = gap !== undefined && gap.at < completeEnd ? gap.length : 0;
+    if (gapBytes > 0) gapsPassed++;
+    const end = completeEnd - gapBytes;
     const after = omittedBytes > 0 ? null : row.subarray(keyEnd, afterEnd);
     const modRevision = after === null ? uint64At(row, keyEnd) : modRevisionOfRow(after);
     if (!isFirst) ordinal = modRevision === revision ? ordinal + 1 : 0;
     revision = modRevision;
     const key = row.subarray(offset + changeHeaderBytes, keyEnd);
     const before = end === afterEnd ? null : row.subarray(afterEnd, end);
-    yield { revision, ordinal, key, after, before, omittedBytes };
+    yield { revision, ordinal, key, after, before, omittedBytes, gapBytes };
     offset = end;
   }
   if (offset !== row.length) throw new RecordFormatError("a chunk of history has bytes left over");
@@ -210,19 +218,20 @@ export function lastRevisionOfChunk(row: Uint8Array): number {
 }
 
 /** Verifies the chunk. Throws `RecordFormatError`. */
-export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32): ChunkSummary {
-  verifyChunk(rowKey, row, crc32);
+export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32, gaps?: readonly Gap[]): ChunkSummary {
+  verifyChunk(rowKey, row, crc32, gaps);
   const deletions: { key: Uint8Array; revision: number }[] = [];
   const indexKeys: Uint8Array[] = [];
   let deletedBytes = 0;
   let bytes = row.length;
-  for (const { key, revision, after, before, omittedBytes } of changesOfChunk(rowKey, row)) {
-    bytes += omittedBytes;
-    if (before !== null && usesIndex(row[4], key.length, before.length))
+  for (const { key, revision, after, before, omittedBytes, gapBytes } of changesOfChunk(rowKey, row, gaps)) {
+    const beforeBytes = (before?.length ?? 0) + gapBytes;
+    bytes += omittedBytes + gapBytes;
+    if (before !== null && usesIndex(row[4], key.length, beforeBytes))
       indexKeys.push(indexKey(key, modRevisionOfRow(before)));
     if (after === null || !isDeletedRow(after)) continue;
     deletions.push({ key, revision });
-    deletedBytes += before?.length ?? 0;
+    deletedBytes += beforeBytes;
   }
   return { time: uint64At(row, 13), lastRevision: uint64At(row, 21), deletions, deletedBytes, bytes, indexKeys };
 }

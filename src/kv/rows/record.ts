@@ -15,11 +15,12 @@
  */
 
 import { allocate } from "./bytes.ts";
+import { type Crc32, checksumOfRow } from "./gaps.ts";
 import { leaseIdAt, putLeaseId, putUint32, putUint64, uint32At, uint64At } from "./keys.ts";
 import type { LeaseId } from "./lease-id.ts";
+import type { Gap } from "./row.ts";
 
-/** The CRC-32 of `bytes`, continuing from `before`. In Node.js, `zlib.crc32`. */
-export type Crc32 = (bytes: Uint8Array, before?: number) => number;
+export type { Crc32 } from "./gaps.ts";
 
 export interface KeyRecord {
   readonly value: Uint8Array;
@@ -100,16 +101,19 @@ export function encodeDeleted(key: Uint8Array, modRevision: number, crc32: Crc32
   return withChecksum(key, row, crc32);
 }
 
-/** Verifies the row's checksum and decodes it. The value is a view of the row. Throws `RecordFormatError`. */
-export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): CurrentRecord {
-  verifyRecord(key, row, crc32);
+/**
+ * Verifies the row's checksum and decodes it. The value is a view of the row, and so is empty if there is a gap. Throws
+ * `RecordFormatError`.
+ */
+export function decodeRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32, gaps?: readonly Gap[]): CurrentRecord {
+  verifyRecord(key, row, crc32, gaps);
   return recordOfRow(row);
 }
 
 /** Throws `RecordFormatError` unless the row's checksum, format and kind are valid. */
-export function verifyRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32): void {
+export function verifyRecord(key: Uint8Array, row: Uint8Array, crc32: Crc32, gaps?: readonly Gap[]): void {
   if (row.length < headerBytes) throw new RecordFormatError(`a record of ${row.length} bytes`);
-  if (hashOfRow(row) !== crc32(row.subarray(4), crc32(key)))
+  if (hashOfRow(row) !== checksumOfRow(key, row, crc32, gaps))
     throw new RecordFormatError("the checksum of a record is wrong");
   if (row[4] !== formatVersions.plain && row[4] !== formatVersions.expiring)
     throw new RecordFormatError(`a record of format ${row[4] ?? 0}`);
@@ -160,7 +164,7 @@ export function expiresAtOfRow(row: Uint8Array): number | undefined {
 }
 
 function withChecksum(key: Uint8Array, row: Uint8Array, crc32: Crc32): EncodedRecord {
-  const hash = crc32(row.subarray(4), crc32(key));
+  const hash = checksumOfRow(key, row, crc32);
   putUint32(row, 0, hash);
   return { row, hash };
 }

@@ -6,6 +6,17 @@
 export interface Row {
   readonly key: Uint8Array;
   readonly value: Uint8Array;
+  /** What `value` lacks, ascending. Only a read with `allowsGaps` sets it. */
+  readonly gaps?: readonly Gap[];
+}
+
+/** The value of a record, which a read has left out of a row. */
+export interface Gap {
+  /** Its offset in the rest of the row. */
+  readonly at: number;
+  readonly length: number;
+  /** Its CRC-32. */
+  readonly checksum: number;
 }
 
 /** One row of a batch: its new value, or null to delete it. No key appears twice in a batch. */
@@ -31,4 +42,6 @@ export interface Scan {
   readonly from: Uint8Array;
   readonly to: Uint8Array;
   readonly order: Order;
+  /** Whether the reader can do without the values of records. */
+  readonly allowsGaps?: boolean;
 }

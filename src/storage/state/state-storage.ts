@@ -18,6 +18,8 @@ export interface RowRange {
   readonly rowsMax: number;
   readonly bytesMax: number;
   readonly order?: Order;
+  /** Whether the reader can do without the values of records. */
+  readonly allowsGaps?: boolean;
 }
 
 /** Every method throws a StorageError when the environment fails. Nothing may be written after a failed write. */

@@ -20,7 +20,7 @@ export interface CountOptions {
   readonly pause: () => Promise<void>;
 }
 
-/** `cursor` returns current rows. Throws `RecordFormatError`. */
+/** `cursor` returns current rows, which may have gaps. Throws `RecordFormatError`. */
 export async function countKeys(cursor: RowCursor, options: CountOptions): Promise<number> {
   let count = 0;
   for (let isFirst = true; ; isFirst = false) {
@@ -28,7 +28,7 @@ export async function countKeys(cursor: RowCursor, options: CountOptions): Promi
     if (rows.length === 0) return count;
     const changed: Row[] = [];
     for (const row of rows) {
-      verifyRecord(keyOfCurrent(row.key), row.value, crc32);
+      verifyRecord(keyOfCurrent(row.key), row.value, crc32, row.gaps);
       if (modRevisionOfRow(row.value) > options.revision) changed.push(row);
       else if (!isDeletedRow(row.value)) count++;
     }

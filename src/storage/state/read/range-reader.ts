@@ -31,7 +31,8 @@ export class RangeReader implements RangeCursor {
   constructor(query: RangeQuery, rows: RowView, history: HistoryReader) {
     this.#query = query;
     this.#history = history;
-    this.#rows = isEmptyRange(query.range) ? null : rows.scan(currentScan(query.range, query.order));
+    const { range, order, values } = query;
+    this.#rows = isEmptyRange(range) ? null : rows.scan({ ...currentScan(range, order), allowsGaps: !values });
   }
 
   async next({ rowsMax, bytesMax }: StepBounds): Promise<RangeStep> {
@@ -55,7 +56,7 @@ export class RangeReader implements RangeCursor {
       rows++;
       bytes += row.key.length + row.value.length;
       const key = keyOfCurrent(row.key);
-      const record = verifiedSync(() => decodeRecord(key, row.value, crc32));
+      const record = verifiedSync(() => decodeRecord(key, row.value, crc32, row.gaps));
       if (record.modRevision <= this.#query.revision) this.#addItem(items, key, record);
       else this.#searching = { key, search: new PastSearch(this.#history, key, record, this.#query.revision) };
     }

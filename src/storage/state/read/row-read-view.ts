@@ -120,7 +120,7 @@ export class RowReadView implements ReadView {
   async count(range: KeyRange, revision: number, pause: () => Promise<void>): Promise<number> {
     assert(this.#hasHistoryFor(revision), "the history reaches the requested revision");
     if (isEmptyRange(range)) return 0;
-    const cursor = this.#rows.scan(currentScan(range, "asc"));
+    const cursor = this.#rows.scan({ ...currentScan(range, "asc"), allowsGaps: true });
     try {
       return await verified(() => countKeys(cursor, { history: this.#history, revision, pause }));
     } finally {

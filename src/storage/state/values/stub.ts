@@ -16,6 +16,7 @@ import { crc32 } from "node:zlib";
 import { DamageError } from "../../../base/errors/balsa-error.ts";
 import { allocate } from "../../../kv/rows/bytes.ts";
 import { putUint32, rowPrefixes, uint32At } from "../../../kv/rows/keys.ts";
+import type { Gap, Row } from "../../../kv/rows/row.ts";
 
 /** Where a value lies. */
 export interface Place {
@@ -78,6 +79,20 @@ export function rowOf({ pointers, rest }: Stub, read: (place: Place, target: Uin
   }
   row.set(rest.subarray(taken), filled);
   return row;
+}
+
+/** A stored row as a reader gets it who allows gaps. Reads no value. Throws `DamageError`. */
+export function withGaps(stored: Row): Row {
+  const { key, value } = stored;
+  if (!isStub(key, value)) return stored;
+  const { pointers, rest } = decodeStub(key, value);
+  const gaps: Gap[] = [];
+  let missing = 0;
+  for (const { at, place } of pointers) {
+    gaps.push({ at: at - missing, length: place.length, checksum: place.checksum });
+    missing += place.length;
+  }
+  return { key, value: rest, gaps };
 }
 
 export function encodeStub(rowKey: Uint8Array, { pointers, rest }: Stub): Uint8Array {

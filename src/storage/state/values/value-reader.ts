@@ -10,7 +10,7 @@ import type { Row, RowReader } from "../../../kv/rows/row.ts";
 import { ReadViewClosedError } from "../../../kv/state-view.ts";
 import { cursorBytes, type RowCursor, type RowView } from "../state-storage.ts";
 import type { Pin, Pins } from "./pins.ts";
-import { decodeStub, isStub, rowOf } from "./stub.ts";
+import { decodeStub, isStub, rowOf, withGaps } from "./stub.ts";
 import { readValue } from "./value-files.ts";
 
 export class ValueReader {
@@ -86,7 +86,11 @@ export class ValueReader {
       getLatest: (key) => this.get(latest, key),
       scan: (scan) => {
         const cursor = view.scan(scan);
-        return { next: this.steps(cursor, pin, cursorBytes), close: () => cursor.close() };
+        const next: RowCursor["next"] =
+          scan.allowsGaps === true
+            ? async (rowsMax) => (await cursor.next(rowsMax)).map(withGaps)
+            : this.steps(cursor, pin, cursorBytes);
+        return { next, close: () => cursor.close() };
       },
       close: () => {
         this.release(pin);

@@ -14,7 +14,7 @@ import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapsho
 import { Ledger, OwnerChanges, ownedBy, ownersIn } from "./ledger.ts";
 import { advanceEpoch, isPinnedByIngress, Pins, type ValueCells } from "./pins.ts";
 import { separate } from "./separate.ts";
-import { encodeStub, ownerKey, ownerRange, type Pointer } from "./stub.ts";
+import { encodeStub, ownerKey, ownerRange, type Pointer, withGaps } from "./stub.ts";
 import { readValue, type ValueFile, ValueFiles } from "./value-files.ts";
 import { ValueReader } from "./value-reader.ts";
 
@@ -99,6 +99,7 @@ export class ValueStorage implements StateStorage {
   }
 
   read(range: RowRange): Promise<readonly Row[]> {
+    if (range.allowsGaps === true) return this.level.read(range).then((rows) => rows.map(withGaps));
     return this.#whilePinned(async () => this.#reader.complete(await this.level.read(range), range.bytesMax));
   }
 

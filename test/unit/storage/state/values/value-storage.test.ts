@@ -1,15 +1,20 @@
 import { mkdir, rm, truncate } from "node:fs/promises";
 import { join } from "node:path";
+import { crc32 } from "node:zlib";
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { DamageError, StorageError } from "../../../../../src/base/errors/balsa-error.ts";
+import { summarizeChunk } from "../../../../../src/kv/rows/history.ts";
 import { currentKey, historyKey, numberOfKey, rangeOf, rowPrefixes } from "../../../../../src/kv/rows/keys.ts";
+import { RecordFormatError } from "../../../../../src/kv/rows/record.ts";
+import type { Row } from "../../../../../src/kv/rows/row.ts";
 import { ReadViewClosedError } from "../../../../../src/kv/state-view.ts";
 import { isSnapshotRow } from "../../../../../src/storage/snapshot/format.ts";
 import { inlineJobs } from "../../../../../src/storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../../../../src/storage/snapshot/snapshot-directory.ts";
 import { writeSnapshot } from "../../../../../src/storage/snapshot/write-snapshot.ts";
 import { LevelStateView } from "../../../../../src/storage/state/level-state-view.ts";
+import { RowReadView } from "../../../../../src/storage/state/read/row-read-view.ts";
 import { cursorBytes } from "../../../../../src/storage/state/state-storage.ts";
 import { collectionLimits, ValueCollector } from "../../../../../src/storage/state/values/collector.ts";
 import { ownerRange } from "../../../../../src/storage/state/values/stub.ts";
@@ -153,6 +158,61 @@ describe("a large value", () => {
       const found = (await rowsIn(second.storage)).filter(({ key }) => isSnapshotRow(key));
       expect(described(found)).to.deep.equal(described(expected));
     });
+});
+
+describe("a read that needs no large values", () => {
+  cleansUp();
+
+  const history = { ...rangeOf(rowPrefixes.history), ...unlimited };
+  const summaryOf = ({ key, value, gaps }: Row): unknown => {
+    const { deletions, ...rest } = summarizeChunk(key, value, crc32, gaps);
+    return { ...rest, deletions: deletions.map(({ key, revision }) => [Buffer.from(key), revision]) };
+  };
+
+  /** Its chunks have small and large old records, alone and mixed. Its value files are gone. */
+  async function withoutFiles(clusterVersion?: number): Promise<ValueState> {
+    const state = await ValueState.open();
+    state.clusterVersion = clusterVersion ?? state.clusterVersion;
+    const puts = [4096, 1, 5001, 300, 4095, 7000, 70_000].map((size, at) => put(`key${at}`, "p".repeat(size)));
+    await state.apply(...puts);
+    await state.apply(...puts);
+    await state.apply(del("key0"), put("new", "small"), del("key1"), del("key2"));
+    for (const name of state.fileNames()) await rm(join(state.path, name));
+    return state;
+  }
+
+  for (const clusterVersion of [7, 8])
+    it(`summarizes the history of cluster version ${clusterVersion} without their files`, async () => {
+      const state = await withoutFiles(clusterVersion);
+      const chunks = await state.storage.read({ ...history, allowsGaps: true });
+      expect(Math.max(...chunks.map(({ gaps }) => gaps?.length ?? 0))).to.be.above(1);
+      expect(chunks.map(summaryOf)).to.deep.equal((await state.model.read(history)).map(summaryOf));
+    });
+
+  it("counts and lists keys without their files", async () => {
+    const state = await withoutFiles();
+    const view = new RowReadView(state.view());
+    cleanUp(() => view.close());
+    const range = { from: bytes("key"), to: bytes("kez") };
+    expect(await view.count(range, view.revision, async () => undefined)).to.equal(4);
+    const list = async (values: boolean): Promise<unknown> => {
+      const cursor = view.range({ range, order: "asc", revision: view.revision, values });
+      cleanUp(() => cursor.close());
+      const { items } = await cursor.next(unlimited);
+      return items.map(({ key, value, version }) => [Buffer.from(key).toString(), value, version]);
+    };
+    expect(await list(false)).to.deep.equal([3, 4, 5, 6].map((at) => [`key${at}`, null, 2]));
+    expect(await list(true).catch(caught)).to.be.instanceOf(DamageError);
+  });
+
+  it("still rejects a chunk that was damaged before its values were stored", async () => {
+    const state = await withoutFiles();
+    const { key, value } = (await state.model.read(history)).at(-1) ?? expect.fail("no chunk");
+    await state.write([{ key, value: value.with(-1, 0) }]);
+    const chunk = (await state.storage.read({ ...history, allowsGaps: true })).at(-1) ?? expect.fail("no chunk");
+    expect(chunk.gaps).to.have.length(2);
+    expect(() => summaryOf(chunk)).to.throw(RecordFormatError);
+  });
 });
 
 describe("the collection of value files", () => {
