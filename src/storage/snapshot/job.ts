@@ -8,6 +8,7 @@ import { createHash } from "node:crypto";
 import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { promisify } from "node:util";
 import { deflateRaw, inflateRawSync } from "node:zlib";
+import { free } from "../../base/free.ts";
 import {
   type BlockHead,
   blockDigestBytes,
@@ -121,8 +122,10 @@ function inspect(file: number): SnapshotHeader {
     headBytes.set(length);
     headBytes.set(take(blockHeadBytes - 4), 4);
     const head = decodeBlockHead(headBytes);
-    if (!isSame(digestOf(take(head.deflatedBytes)), head.digest))
+    const deflated = take(head.deflatedBytes);
+    if (!isSame(digestOf(deflated), head.digest))
       throw new SnapshotFormatError(`the checksum of block ${blocks + 1} is wrong`);
+    free(deflated);
     fileHash.update(headBytes);
     blocks++;
     rows += head.rows;

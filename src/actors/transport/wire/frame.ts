@@ -6,6 +6,7 @@
  */
 
 import { encodePooled } from "../../../base/cbor/codec.ts";
+import { free } from "../../../base/free.ts";
 import { type PeerMessage, peerMessageToWire } from "./message-parser.ts";
 import { PeerProtocolError } from "./protocol-error.ts";
 
@@ -117,7 +118,10 @@ export class FrameReader {
     if (body === null || body.length < filled) {
       const reserve = Math.min(this.#length, Math.max(firstReserveBytes, filled * 2));
       const grown = new Uint8Array(reserve);
-      if (body !== null) grown.set(body.subarray(0, this.#filled));
+      if (body !== null) {
+        grown.set(body.subarray(0, this.#filled));
+        free(body);
+      }
       body = grown;
     }
     body.set(part, this.#filled);
