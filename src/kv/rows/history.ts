@@ -224,7 +224,8 @@ export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32
   const indexKeys: Uint8Array[] = [];
   let deletedBytes = 0;
   let bytes = row.length;
-  for (const { key, revision, after, before, omittedBytes, gapBytes } of changesOfChunk(rowKey, row, gaps)) {
+  const changes = gaps === undefined && hasOnlySmallPuts(row) ? [] : changesOfChunk(rowKey, row, gaps);
+  for (const { key, revision, after, before, omittedBytes, gapBytes } of changes) {
     const beforeBytes = (before?.length ?? 0) + gapBytes;
     bytes += omittedBytes + gapBytes;
     if (before !== null && usesIndex(row[4], key.length, beforeBytes))
@@ -234,6 +235,21 @@ export function summarizeChunk(rowKey: Uint8Array, row: Uint8Array, crc32: Crc32
     deletedBytes += beforeBytes;
   }
   return { time: uint64At(row, 13), lastRevision: uint64At(row, 21), deletions, deletedBytes, bytes, indexKeys };
+}
+
+/** Whether no change of a verified chunk deletes its key or uses the index. Reads only lengths, and allocates nothing. */
+function hasOnlySmallPuts(row: Uint8Array): boolean {
+  if (uint32At(row, 9) > 0) return false;
+  let offset = chunkHeaderBytes;
+  for (let remaining = uint32At(row, 5); remaining > 0; remaining--) {
+    const keyBytes = uint32At(row, offset);
+    const afterBytes = uint32At(row, offset + 4);
+    const beforeBytes = uint32At(row, offset + 8);
+    if (usesIndex(row[4], keyBytes, Math.max(afterBytes, beforeBytes))) return false;
+    offset += changeHeaderBytes + keyBytes + afterBytes + beforeBytes;
+    if (offset > row.length) return false;
+  }
+  return offset === row.length;
 }
 
 /** Whether a chunk of this format omits such a record if it is new, and has an index row for it if it is old. */

@@ -1,7 +1,7 @@
 import { crc32 } from "node:zlib";
 import { expect } from "chai";
 import { describe, it } from "mocha";
-import { decodeChunk, encodeChunk, summarizeChunk } from "../../../../src/kv/rows/history.ts";
+import { chunkFormats, decodeChunk, encodeChunk, summarizeChunk } from "../../../../src/kv/rows/history.ts";
 import {
   batchKey,
   compareBytes,
@@ -88,6 +88,17 @@ describe("history chunks", () => {
     const damaged = Uint8Array.from(chunk.value);
     damaged[40] = (damaged[40] ?? 0) ^ 1;
     expect(() => summarizeChunk(chunk.key, damaged, crc32)).to.throw(RecordFormatError);
+  });
+
+  it("have a summary with index rows only if a put replaces a large record", () => {
+    const large = encodeValue(key, { ...record, value: new Uint8Array(500), modRevision: 3 }, crc32).row;
+    for (const before of [null, after, large]) {
+      const changes = [{ key, after, before }];
+      const puts = encodeChunk({ revision: 7, ordinal: 0 }, changes, 1234, crc32, chunkFormats.indexed);
+      const summary = summarizeChunk(puts.key, puts.value, crc32);
+      expect(summary).to.include({ bytes: puts.bytes, lastRevision: 7 });
+      expect(summary.indexKeys).to.have.lengthOf(before === large ? 1 : 0);
+    }
   });
 
   it("do not verify with any byte flipped, when truncated, or at another position", () => {
