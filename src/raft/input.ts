@@ -29,8 +29,8 @@ export type Input =
   | { readonly kind: "transferLeadership"; readonly transferee: NodeId }
   /** The append with that id is durable; `term` and `lastIndex` repeat its values. Arrives in id order. */
   | { readonly kind: "persisted"; readonly writeId: WriteId; readonly term: Term; readonly lastIndex: LogIndex }
-  /** The state machine has executed everything up to `index`. */
-  | { readonly kind: "applied"; readonly index: LogIndex }
+  /** The state machine has executed everything up to `index`, with `changes` changes of keys since the last such input. */
+  | { readonly kind: "applied"; readonly index: LogIndex; readonly changes?: number }
   /** The state machine is working on a large command, and is not stalled. */
   | { readonly kind: "applying" }
   /** The response to `readEntries`: contiguous from `from`, and at least one entry. Empty if they are compacted. */

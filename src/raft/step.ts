@@ -37,7 +37,7 @@ import {
 import { acknowledgeWithheld } from "./replication/acknowledge.ts";
 import { onAppendEntriesRequest, onHeartbeatRequest } from "./replication/append-entries.ts";
 import { onAppendEntriesMatched, onAppendEntriesRejected, onHeartbeatResponse } from "./replication/append-response.ts";
-import { onSnapshotCost } from "./replication/catch-up.ts";
+import { onSnapshotCost, recordReplayCost } from "./replication/catch-up.ts";
 import { advanceCommit, progressOfMember } from "./replication/commit.ts";
 import { expectEveryCommit } from "./replication/commit-notice.ts";
 import { expediteHeartbeat } from "./replication/heartbeat-request.ts";
@@ -85,6 +85,7 @@ export function step(state: RaftState, input: Input): void {
     case "persisted":
       return onPersisted(state, input);
     case "applied":
+      recordReplayCost(state, input.index, input.changes ?? 0);
       onApplied(state, input.index);
       acknowledgeWithheld(state);
       appendAutomaticChange(state);

@@ -34,6 +34,8 @@ export interface StepSample {
   readonly appliedIndex: LogIndex;
   /** Increases while the store works on a large command. */
   readonly applySteps: number;
+  /** The changes of keys that the store has executed. It may include one batch beyond `appliedIndex`. */
+  readonly keyChanges?: number;
   /** Whether a client of this node waits for the state to advance. */
   readonly stateAwaited: boolean;
   /** The number of leases in the state. */

@@ -223,6 +223,7 @@ export class RaftRunner {
         wallMs: Date.now(),
         appliedIndex,
         applySteps: counters.get("applySteps"),
+        keyChanges: counters.get("keyChanges"),
         stateAwaited: counters.get("stateAwaited") === 1,
         leases: counters.get("leases"),
         logAllowanceBytes: counters.get("logAllowanceBytes"),

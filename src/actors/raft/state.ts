@@ -197,6 +197,8 @@ export interface RaftActorState {
   appliedIndex: number;
   /** The shared counter's value at the last step. */
   applySteps: number;
+  /** The shared counter's value when `appliedIndex` last moved. */
+  keyChanges: number;
   /** The configuration after the last configuration entry sent to the store. */
   emittedConfiguration: Configuration;
   newestSnapshot: SnapshotMetadata | null;
@@ -253,6 +255,7 @@ export function createRaftActor(config: RaftConfig): RaftActorState {
     ticksSinceOwnRead: ownReadTicks,
     appliedIndex: 0,
     applySteps: 0,
+    keyChanges: 0,
     emittedConfiguration: emptyConfiguration,
     newestSnapshot: null,
     accepted: [],

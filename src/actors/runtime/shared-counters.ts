@@ -51,6 +51,8 @@ export const counterCells = [
   "appliedAtUs",
   /** Counts up while a large command is executed, before `appliedIndex` moves. */
   "applySteps",
+  /** The changes of keys that this process has executed. */
+  "keyChanges",
   "compactedRevision",
   "stateHash",
   /** Bytes of superseded versions that this node holds. */

@@ -37,6 +37,7 @@ export function executeEffects(effects: StoreEffects, dependencies: StoreDepende
   if (effects.writeSessions !== null) publishWriteSessions(counters, effects.writeSessions);
   if (effects.metadataIndex !== null) counters.set("metadataIndex", effects.metadataIndex);
   if (effects.applied !== null) publishApplied(counters, effects.applied, dependencies.nowMs());
+  if (effects.write !== null) counters.add("keyChanges", effects.write.changes);
   if (effects.working) counters.add("applySteps", 1);
   dependencies.toRaft(effects.toRaft);
   dependencies.toIngress(effects.toIngress);

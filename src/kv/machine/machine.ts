@@ -76,6 +76,8 @@ export interface AppliedBatch {
   readonly rows: RowChanges;
   readonly meta: StateMeta;
   readonly results: readonly OwnResult[];
+  /** The number of key changes. */
+  readonly changes: number;
   /** The earliest cluster time at which a lease granted or renewed in the batch can expire; Infinity if none. */
   readonly earliestDue: number;
   /** The earliest `expiresAt` of the keys put in the batch; Infinity if none. */
@@ -179,6 +181,7 @@ export function* applyBatch(
     rows,
     meta,
     results,
+    changes: batch.changes,
     earliestDue,
     earliestExpiry: batch.earliestExpiry,
     checkpoints,

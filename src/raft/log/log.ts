@@ -36,6 +36,8 @@ export interface RaftLog extends TermRuns {
    */
   changes: ConfigurationEntry[];
   readonly weight: LogWeight;
+  /** The added cost of replaying entries that change many keys, as far as this process has applied them. */
+  readonly changeCosts: LogWeight;
 }
 
 /** The approximate size of an entry without its command. */
@@ -71,6 +73,7 @@ export function createLog(boot: RaftBoot): RaftLog {
     appliedIndex,
     changes: [],
     weight: createWeight(logStart.index, lastIndex, boot.logBytes ?? 0),
+    changeCosts: createWeight(appliedIndex, appliedIndex, 0),
   };
 }
 
@@ -193,6 +196,7 @@ export function trimTail(log: RaftLog, tailBytesMax: number, replicatedIndex: Lo
 export function compactLog(log: RaftLog, index: LogIndex): void {
   compactTerms(log, index);
   compactWeight(log.weight, index);
+  compactWeight(log.changeCosts, index);
   while (log.tailFirst <= index && log.tailFirst <= log.lastIndex) dropFirst(log);
   releaseDropped(log);
 }
@@ -218,6 +222,7 @@ export function resetLog(log: RaftLog, snapshot: SnapshotMetadata): void {
     appliedIndex: lastIncludedIndex,
     changes: [],
     weight: createWeight(lastIncludedIndex, lastIncludedIndex, 0),
+    changeCosts: createWeight(lastIncludedIndex, lastIncludedIndex, 0),
   } satisfies RaftLog);
 }
 

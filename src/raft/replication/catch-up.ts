@@ -6,7 +6,7 @@
  */
 
 import type { Input } from "../input.ts";
-import { bytesBetween } from "../log/log-weight.ts";
+import { addWeight, bytesBetween } from "../log/log-weight.ts";
 import { isVoter } from "../members/configuration.ts";
 import { note } from "../outbox.ts";
 import type { RaftState } from "../state.ts";
@@ -16,6 +16,8 @@ import { makeDue, type Progress } from "./progress.ts";
 
 /** The cost of replaying an entry, in addition to its size. */
 const entryCost = 2048;
+/** The cost of each key that an entry changes beyond its first. */
+const changeCost = 512;
 
 /** Updates `progress.catchUp`. Returns true if the newest snapshot is to be sent now. */
 export function chooseCatchUp(state: RaftState, progress: Progress): boolean {
@@ -90,7 +92,14 @@ export function tickCatchUp({ progress, options }: RaftState): void {
   }
 }
 
+/** Call it before the entries up to `index` count as applied. Their size does not show how many keys they change. */
+export function recordReplayCost({ log }: RaftState, index: LogIndex, changes: number): void {
+  const entries = index - log.appliedIndex;
+  if (entries > 0) addWeight(log.changeCosts, index, Math.max(0, changes - entries) * changeCost);
+}
+
 /** The cost of replaying the entries in (from, to]. */
 function replayCost({ log }: RaftState, from: LogIndex, to: LogIndex): number {
-  return Math.max(0, to - from) * entryCost + bytesBetween(log.weight, from, to);
+  const entries = Math.max(0, to - from);
+  return entries * entryCost + bytesBetween(log.weight, from, to) + bytesBetween(log.changeCosts, from, to);
 }

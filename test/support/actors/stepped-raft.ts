@@ -42,6 +42,7 @@ export class SteppedRaft {
   appliedIndex = 0;
   stateAwaited = false;
   applySteps = 0;
+  keyChanges = 0;
   /** The wall clock minus the monotonic one. */
   wallOffsetMs = 0;
   logAllowanceBytes = 0;
@@ -109,6 +110,7 @@ export class SteppedRaft {
         wallMs: this.#nowMs + this.wallOffsetMs,
         appliedIndex: this.appliedIndex,
         applySteps: this.applySteps,
+        keyChanges: this.keyChanges,
         logAllowanceBytes: this.logAllowanceBytes,
         snapshotCost: this.snapshotCost,
         history: this.history,

@@ -75,12 +75,13 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
  * when it is recorded. Entries that must not wait for the next step are marked as awaited (`Apply`). During a snapshot
  * installation the store may publish an index that the core does not know yet; then only `snapshotInstalled` counts.
  */
-export function onAppliedIndex(state: RaftActorState, index: LogIndex): void {
+export function onAppliedIndex(state: RaftActorState, index: LogIndex, keyChanges: number = state.keyChanges): void {
   const { core } = state;
   if (core === null || core.installing !== null || index <= state.appliedIndex) return;
   state.appliedIndex = index;
   onAppliedTo(state.freshness, index);
-  step(core, { kind: "applied", index });
+  step(core, { kind: "applied", index, changes: keyChanges - state.keyChanges });
+  state.keyChanges = keyChanges;
 }
 
 function onSnapshotTaken(

@@ -43,7 +43,7 @@ export function stepRaftActor(
 ): RaftActorEffects {
   const { nowMs, wallMs, appliedIndex, applySteps, stateAwaited, leases, logAllowanceBytes, history } = sample;
   const effects = noEffects();
-  onAppliedIndex(state, appliedIndex);
+  onAppliedIndex(state, appliedIndex, sample.keyChanges);
   if (state.core !== null && applySteps !== state.applySteps) step(state.core, { kind: "applying" });
   state.applySteps = applySteps;
   onLogAllowance(state, logAllowanceDuringCopy(state, logAllowanceBytes), effects);

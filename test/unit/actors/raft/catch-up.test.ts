@@ -8,9 +8,12 @@ const lastIndex = 106;
 const envelope = { to: "n1", term: 2 } as const;
 
 /** A leader that has applied 101 entries after its snapshot. n3 has none of them, and has just responded. */
-async function leaderWithLaggard(...fromStore: readonly StoreToRaft[]): Promise<SteppedRaft> {
+async function leaderWithLaggard(
+  fromStore: readonly StoreToRaft[] = [],
+  { snapshotCost, keyChanges } = { snapshotCost: 10_000, keyChanges: 100 },
+): Promise<SteppedRaft> {
   const raft = await SteppedRaft.start(snapshotAt(5));
-  raft.snapshotCost = 10_000;
+  raft.snapshotCost = snapshotCost;
   await raft.elect();
   for (const message of fromStore) await raft.step({ kind: "fromStore", message });
   const commands = Array.from({ length: 100 }, () => new Uint8Array(10));
@@ -19,6 +22,7 @@ async function leaderWithLaggard(...fromStore: readonly StoreToRaft[]): Promise<
   await raft.receive({ ...envelope, kind: "appendEntriesMatched", from: "n2", matchIndex: lastIndex });
   await raft.step({ kind: "tick" });
   raft.appliedIndex = lastIndex;
+  raft.keyChanges = keyChanges;
   raft.toPeers.length = 0;
   await raft.receive({ ...envelope, kind: "heartbeatResponse", from: "n3", readRound: 0 });
   return raft;
@@ -52,8 +56,14 @@ describe("a snapshot for a member that is far behind", () => {
     expect([snapshotRequests(raft), appendsToLaggard(raft)]).to.deep.equal([1, 1]);
   });
 
+  it("is requested for entries that change many keys, but not for as many single writes", async () => {
+    const batched = await leaderWithLaggard([], { snapshotCost: 1_000_000, keyChanges: 10_000 });
+    const single = await leaderWithLaggard([], { snapshotCost: 1_000_000, keyChanges: 100 });
+    expect([snapshotRequests(batched), snapshotRequests(single)]).to.deep.equal([1, 0]);
+  });
+
   it("is not requested while a disk is too small for it", async () => {
-    const raft = await leaderWithLaggard({ kind: "spareChanged", spareBytes: 15_000 });
+    const raft = await leaderWithLaggard([{ kind: "spareChanged", spareBytes: 15_000 }]);
     await raft.step({ kind: "tick" });
     expect([snapshotRequests(raft), appendsToLaggard(raft)]).to.deep.equal([0, 1]);
   });
