@@ -6,12 +6,12 @@
  * Only threads of one process see these codes, so they may change with any release.
  */
 
-import type { IngressToRaft, RaftToIngress } from "./ingress-raft.ts";
+import type { IngressToRaft, RaftToIngress, Relayed } from "./ingress-raft.ts";
 import type { LogToRaft, RaftToLog } from "./raft-log.ts";
 import type { RaftToStore } from "./raft-store.ts";
 import type { StoreToIngress } from "./store-ingress.ts";
 
-type Message = IngressToRaft | RaftToIngress | RaftToLog | LogToRaft | RaftToStore | StoreToIngress;
+type Message = Relayed | IngressToRaft | RaftToIngress | RaftToLog | LogToRaft | RaftToStore | StoreToIngress;
 type MessageOf<Kind> = Extract<Message, { readonly kind: Kind }>;
 
 interface ShortForm {
@@ -40,6 +40,11 @@ const forms: readonly ShortForm[] = [
     "proposalAccepted",
     ({ proposalId, term }, code) => [code, proposalId, term],
     (items) => ({ kind: "proposalAccepted", proposalId: items[1], term: items[2] }),
+  ),
+  shortForm(
+    "relayed",
+    ({ peer, bytes }, code) => [code, peer, bytes],
+    (items) => ({ kind: "relayed", peer: items[1], bytes: items[2] }),
   ),
   shortForm(
     "append",

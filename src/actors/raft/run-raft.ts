@@ -199,7 +199,7 @@ export class RaftRunner {
         const { message } = peerMessage;
         if (message.kind !== "relay") this.#mailbox.push({ kind: "serviceFromPeer", from, incarnation, message });
         else if (!isBarred(this.#state, from))
-          this.#ingress.send([{ kind: "relayed", peer: from, bytes: message.bytes }]);
+          this.#ingress.sendAsString([{ kind: "relayed", peer: from, bytes: message.bytes }]);
         continue;
       }
       const { message, entries } = peerMessage;

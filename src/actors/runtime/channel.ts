@@ -44,11 +44,15 @@ export class Channel<Received, Sent> {
 
   /** Sends the messages as one frame; nothing if there are none. */
   send(messages: readonly Sent[]): void {
-    if (messages.length === 0) return;
-    const frame = encodePosted(messages.map(this.#forms.pack));
-    this.#counters.add(this.#sent, 1);
-    if (typeof frame === "string") this.#port.postMessage(frame);
-    else this.#port.postMessage(frame, [frame.buffer]);
+    if (messages.length > 0) this.#post(encodePosted(messages.map(this.#forms.pack)));
+  }
+
+  /**
+   * Like `send`, for a thread that only passes the bytes on. Such a thread allocates little on its heap, so V8 would
+   * free its buffers by full collections, which delay its timers. A string costs more copies, but causes scavenges.
+   */
+  sendAsString(messages: readonly Sent[]): void {
+    if (messages.length > 0) this.#post(encodePosted(messages.map(this.#forms.pack), Number.POSITIVE_INFINITY));
   }
 
   /** Starts to receive frames. Byte strings in the messages are views of their frame. */
@@ -62,5 +66,11 @@ export class Channel<Received, Sent> {
 
   close(): void {
     this.#port.close();
+  }
+
+  #post(frame: Posted): void {
+    this.#counters.add(this.#sent, 1);
+    if (typeof frame === "string") this.#port.postMessage(frame);
+    else this.#port.postMessage(frame, [frame.buffer]);
   }
 }

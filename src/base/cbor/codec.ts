@@ -43,9 +43,9 @@ const postedAsStringBytesMax = 2048;
 /** CBOR for `postMessage`: a latin1 string if small, otherwise a transferable buffer. */
 export type Posted = string | Uint8Array<ArrayBuffer>;
 
-export function encodePosted(value: unknown): Posted {
+export function encodePosted(value: unknown, stringBytesMax: number = postedAsStringBytesMax): Posted {
   const shared = encoder.encode(value, resetBufferMode);
-  return shared.length <= postedAsStringBytesMax ? shared.toString("latin1") : new Uint8Array(shared);
+  return shared.length <= stringBytesMax ? shared.toString("latin1") : new Uint8Array(shared);
 }
 
 /** Like `decode`. Byte strings in the result may be views of a pooled buffer. */

@@ -190,7 +190,7 @@ export class FakeNode {
 
   #onMessage(message: IngressToRaft | Relayed): void {
     if (message.kind === "relayed") {
-      if (decodeRelayFrame(message.bytes).batches.length > 0) this.sentToRaft.push(message);
+      if (decodeRelayFrame(message.bytes).pieces.length > 0) this.sentToRaft.push(message);
       return;
     }
     this.sentToRaft.push(message);

@@ -6,24 +6,32 @@
  * behind, in the buffers of both kernels, and what piles up before a blocked thread.
  */
 
-import { type Batch, type Position, type RelayFrame, sizeOf } from "./frame.ts";
+import { type Batch, type Piece, type Position, piecesOf, type RelayFrame, sizeOf } from "./frame.ts";
 
-/** The last batch may exceed it. */
+/** The last piece may exceed it. */
 export const windowBytes: number = 256 * 1024;
 /** A longer queue is dropped. */
 export const queueBytesMax: number = 8 * 1024 * 1024;
 /** A peer sends a frame on every tick. */
 const silentTicksMin = 3;
 
+export interface Received {
+  /** Whether earlier batches may be lost. */
+  readonly hasGap: boolean;
+  readonly batches: readonly Batch[];
+}
+
 export class Flow {
   readonly #id: number;
-  #queue: Batch[] = [];
+  #queue: Piece[] = [];
   #queuedBytes = 0;
   #sent = 0;
   #acknowledged = 0;
   /** Flow 0 until the peer's first frame. */
   #received: Position = { flow: 0, offset: 0 };
   #reportedOffset = 0;
+  /** The values of a batch whose last piece has not arrived. */
+  #parts: Uint8Array[] = [];
   /** Whether a frame is due even without batches. */
   #isDue = true;
   #silentTicks = 0;
@@ -44,9 +52,11 @@ export class Flow {
 
   enqueue(batch: Batch): void {
     if (this.isSilent) return this.skip();
-    if (this.#queuedBytes + sizeOf(batch) > queueBytesMax) this.skip();
-    this.#queue.push(batch);
-    this.#queuedBytes += sizeOf(batch);
+    if (this.#queuedBytes + batch.values.length > queueBytesMax) this.skip();
+    for (const piece of piecesOf(batch)) {
+      this.#queue.push(piece);
+      this.#queuedBytes += sizeOf(piece);
+    }
   }
 
   /** Drops the queue. The next frame shows the peer that it has missed something. */
@@ -56,18 +66,18 @@ export class Flow {
     this.#sent += 1;
   }
 
-  /** Returns whether batches before this frame may be lost. */
-  receive({ start, received, batches }: RelayFrame): boolean {
+  receive({ start, received, pieces }: RelayFrame): Received {
     const before = this.#received;
     const isNew = start.flow !== before.flow;
     // The end of an earlier flow is unknown.
     const hasGap = start.offset !== before.offset || (isNew && before.flow !== 0);
-    const offset = batches.reduce((sum, batch) => sum + sizeOf(batch), start.offset);
+    const offset = pieces.reduce((sum, piece) => sum + sizeOf(piece), start.offset);
     this.#received = { flow: start.flow, offset };
     this.#silentTicks = 0;
     this.#isDue ||= isNew || hasGap || offset - this.#reportedOffset >= windowBytes / 4;
     if (received.flow === this.#id) this.#acknowledged = received.offset;
-    return hasGap;
+    if (hasGap) this.#parts = [];
+    return { hasGap, batches: this.#join(pieces) };
   }
 
   /** Call once a second. The empty frame that follows reveals the loss of the last batches. */
@@ -81,15 +91,28 @@ export class Flow {
   take(keys: Uint8Array): RelayFrame | undefined {
     const start = { flow: this.#id, offset: this.#sent };
     let count = 0;
-    for (const batch of this.#queue) {
+    for (const piece of this.#queue) {
       if (this.#sent - this.#acknowledged >= windowBytes) break;
-      this.#sent += sizeOf(batch);
+      this.#sent += sizeOf(piece);
       count += 1;
     }
     if (count === 0 && !this.#isDue) return undefined;
     this.#queuedBytes -= this.#sent - start.offset;
     this.#isDue = false;
     this.#reportedOffset = this.#received.offset;
-    return { start, received: this.#received, keys, batches: this.#queue.splice(0, count) };
+    return { start, received: this.#received, keys, pieces: this.#queue.splice(0, count) };
+  }
+
+  /** Returns the batches that the pieces complete. */
+  #join(pieces: readonly Piece[]): readonly Batch[] {
+    const batches: Batch[] = [];
+    for (const piece of pieces) {
+      // The start of this batch was lost.
+      if (piece.before > 0 && this.#parts.length === 0) continue;
+      if (piece.before > 0 || piece.rest > 0) this.#parts.push(piece.values);
+      if (piece.rest > 0) continue;
+      batches.push(piece.before === 0 ? piece : { ...piece, values: Buffer.concat(this.#parts.splice(0)) });
+    }
+    return batches;
   }
 }

@@ -21,33 +21,50 @@ export interface Batch {
   readonly values: Uint8Array;
 }
 
-/** A point in the batches that one node sends to another. */
+/** A batch with a part of its values. A large batch is sent in pieces, so that a window can hold it back. */
+export interface Piece extends Batch {
+  /** The bytes of values in the batch's earlier pieces, and in its later ones. */
+  readonly before: number;
+  readonly rest: number;
+}
+
+/** A point in the pieces that one node sends to another. */
 export interface Position {
   /** Random. It changes when the sender restarts, or has forgotten the receiver. */
   readonly flow: number;
-  /** The size of all earlier batches, plus 1 for each loss. */
+  /** The size of all earlier pieces, plus 1 for each loss. */
   readonly offset: number;
 }
 
 export interface RelayFrame {
-  /** The position of the first batch. */
+  /** The position of the first piece. */
   readonly start: Position;
   /** The end of what the sender has received in the other direction. */
   readonly received: Position;
   /** The sender's `KeyFilter`. */
   readonly keys: Uint8Array;
-  readonly batches: readonly Batch[];
+  readonly pieces: readonly Piece[];
 }
 
 const overheadBytes = 256;
+const pieceBytesMax = 64 * 1024;
+
+export function piecesOf({ key, publisher, number, after, values }: Batch): readonly Piece[] {
+  const pieces: Piece[] = [];
+  for (let before = 0; before < values.length; before += pieceBytesMax) {
+    const part = values.subarray(before, before + pieceBytesMax);
+    pieces.push({ key, publisher, number, after, values: part, before, rest: values.length - before - part.length });
+  }
+  return pieces;
+}
 
 /** Part of the format, since offsets count it. */
-export function sizeOf({ key, values }: Batch): number {
+export function sizeOf({ key, values }: Piece): number {
   return overheadBytes + key.length + values.length;
 }
 
-export function encodeRelayFrame({ start, received, keys, batches }: RelayFrame): Uint8Array {
-  const rows = batches.map(({ key, publisher, number, after, values }) => [key, publisher, number, after, values]);
+export function encodeRelayFrame({ start, received, keys, pieces }: RelayFrame): Uint8Array {
+  const rows = pieces.map((it) => [it.key, it.publisher, it.number, it.after, it.values, it.before, it.rest]);
   return encodePooled([start.flow, start.offset, received.flow, received.offset, keys, rows]);
 }
 
@@ -58,12 +75,12 @@ export function decodeRelayFrame(bytes: Uint8Array): RelayFrame {
     start: { flow: uintOf(items[0], "flow"), offset: uintOf(items[1], "offset") },
     received: { flow: uintOf(items[2], "flow"), offset: uintOf(items[3], "offset") },
     keys: bytesOf(items[4], "keys"),
-    batches: listOf(items[5], "batches").map(batchOf),
+    pieces: listOf(items[5], "pieces").map(pieceOf),
   };
 }
 
-function batchOf(row: unknown): Batch {
-  const [key, publisher, number, after, values] = tupleOf(row, 5, "batch");
+function pieceOf(row: unknown): Piece {
+  const [key, publisher, number, after, values, before, rest] = tupleOf(row, 7, "piece");
   if (typeof key !== "string" || typeof publisher !== "string") throw new CodecError("a name that is no text", 0);
   return {
     key,
@@ -71,5 +88,7 @@ function batchOf(row: unknown): Batch {
     number: uintOf(number, "number"),
     after: uintOf(after, "after"),
     values: bytesOf(values, "values"),
+    before: uintOf(before, "before"),
+    rest: uintOf(rest, "rest"),
   };
 }

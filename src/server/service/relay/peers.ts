@@ -4,7 +4,7 @@
  */
 
 import type { NodeId } from "../../../raft/types.ts";
-import { Flow } from "./flow.ts";
+import { Flow, type Received } from "./flow.ts";
 import type { Batch, RelayFrame } from "./frame.ts";
 import { KeyFilter } from "./key-filter.ts";
 
@@ -47,8 +47,7 @@ export class RelayPeers {
     }
   }
 
-  /** Returns whether batches before this frame may be lost. */
-  receive(peer: NodeId, frame: RelayFrame): boolean {
+  receive(peer: NodeId, frame: RelayFrame): Received {
     this.usedKeys.merge(frame.keys);
     return this.#flowOf(peer).receive(frame);
   }

@@ -91,8 +91,9 @@ export class Relay {
       if (cause instanceof CodecError) return;
       throw cause;
     }
-    if (this.#peers.receive(peer, frame)) this.#streams.reportGap();
-    this.#streams.deliver(frame.batches);
+    const { hasGap, batches } = this.#peers.receive(peer, frame);
+    if (hasGap) this.#streams.reportGap();
+    this.#streams.deliver(batches);
     this.#flush();
   }
 

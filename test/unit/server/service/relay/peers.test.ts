@@ -3,11 +3,17 @@
  * The relay between two nodes, whose frames the test delivers or loses.
  */
 
+import { randomBytes } from "node:crypto";
 import { expect } from "chai";
 import { beforeEach, describe, it } from "mocha";
 import { CodecError } from "../../../../../src/base/cbor/codec-error.ts";
 import { queueBytesMax, windowBytes } from "../../../../../src/server/service/relay/flow.ts";
-import { type Batch, decodeRelayFrame, encodeRelayFrame } from "../../../../../src/server/service/relay/frame.ts";
+import {
+  type Batch,
+  decodeRelayFrame,
+  encodeRelayFrame,
+  type RelayFrame,
+} from "../../../../../src/server/service/relay/frame.ts";
 import { RelayPeers } from "../../../../../src/server/service/relay/peers.ts";
 
 const batchOf = (number: number, bytes = 3): Batch => ({
@@ -18,10 +24,15 @@ const batchOf = (number: number, bytes = 3): Batch => ({
   values: new Uint8Array(bytes),
 });
 
+function takeFrame(peers: RelayPeers): RelayFrame {
+  return peers.take()[0]?.frame ?? expect.fail("no frame is due");
+}
+
 describe("relay: peers", () => {
   let flows = 0;
   let a: RelayPeers;
   let b: RelayPeers;
+  let received: Batch[];
 
   function start(...members: string[]): RelayPeers {
     const peers = new RelayPeers(() => ++flows);
@@ -35,9 +46,10 @@ describe("relay: peers", () => {
     for (;;) {
       const sent = a.take().find(({ peer }) => peer === "b");
       if (sent !== undefined) {
-        const frame = decodeRelayFrame(encodeRelayFrame(sent.frame));
-        if (b.receive("a", frame)) seen.push("gap");
-        seen.push(...frame.batches.map(({ number }) => number));
+        const { hasGap, batches } = b.receive("a", decodeRelayFrame(encodeRelayFrame(sent.frame)));
+        if (hasGap) seen.push("gap");
+        seen.push(...batches.map(({ number }) => number));
+        received.push(...batches);
       }
       const [response] = b.take();
       if (response !== undefined) a.receive("b", response.frame);
@@ -46,6 +58,7 @@ describe("relay: peers", () => {
   }
 
   beforeEach(() => {
+    received = [];
     a = start("b");
     b = start("a");
     expect(exchange()).to.deep.equal([]);
@@ -55,11 +68,37 @@ describe("relay: peers", () => {
     const numbers = Array.from({ length: 100 }, (_, at) => at);
     for (const number of numbers) a.publish(batchOf(number, windowBytes / 4));
     const [first] = a.take();
-    expect(first?.frame.batches).to.have.length(4);
+    expect(first?.frame.pieces).to.have.length(4);
     expect(a.take()).to.deep.equal([]);
-    expect(first !== undefined && b.receive("a", first.frame)).to.equal(false);
+    expect(first !== undefined && b.receive("a", first.frame).hasGap).to.equal(false);
     expect(exchange()).to.deep.equal(numbers.slice(4));
   });
+
+  it("holds back the part of a large batch that exceeds the window, and joins the pieces", () => {
+    const values = randomBytes(3 * windowBytes + 1);
+    a.publish({ ...batchOf(1), values });
+    a.publish(batchOf(2));
+    const frame = takeFrame(a);
+    expect(encodeRelayFrame(frame).length).to.be.lessThan(1.01 * windowBytes);
+    expect(b.receive("a", frame)).to.deep.equal({ hasGap: false, batches: [] });
+    expect(exchange()).to.deep.equal([1, 2]);
+    expect(received.map((batch) => values.equals(batch.values))).to.deep.equal([true, false]);
+  });
+
+  for (const lost of [0, 1, 2]) {
+    it(`delivers no part of a large batch if frame ${lost} of its three is lost`, () => {
+      a.publish(batchOf(1, 3 * windowBytes));
+      a.publish(batchOf(2, 2 * windowBytes));
+      for (let at = 0; at < lost; at++) {
+        b.receive("a", takeFrame(a));
+        a.receive("b", takeFrame(b));
+      }
+      a.take();
+      a.tick();
+      expect(exchange()).to.deep.equal(["gap", 2]);
+      expect(received[0]?.values).to.have.length(2 * windowBytes);
+    });
+  }
 
   it("reveals a lost frame by the next tick, also if it filled the window", () => {
     a.publish(batchOf(1, windowBytes));
