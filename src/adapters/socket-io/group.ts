@@ -35,7 +35,7 @@ const unregisteredMsMax = 1_000;
 /** The longest that a closing namespace waits for its last messages and questions. */
 const flushMsMax = 3_000;
 
-/** Asks for the sockets of a room that nobody is in. Servers of 0.4 respond too. */
+/** Requests the sockets of an empty room. Servers of 0.4 respond too. */
 const probe: QuestionOptions = {
   request: (requestId) => ({
     type: types.fetch,
@@ -264,7 +264,7 @@ export class Group implements Member {
   }
 
   async #findServers(signal: AbortSignal): Promise<void> {
-    // Of two servers that start together, at least one lists the other.
+    // If two servers start together, at least one lists the other.
     await this.#registration?.written;
     const isKnown = (uid: string): boolean => uid === this.uid || this.#peers.has(uid) || this.#closedPeers.has(uid);
     for (let isComplete = false; !isComplete; ) {

@@ -12,7 +12,7 @@ import { type Named, type Reader, readKeys } from "./scan.ts";
 export interface ValueStart {
   /** May end within a character. */
   readonly bytes: Uint8Array;
-  /** Of the whole value, in bytes. */
+  /** The size of the whole value, in bytes. */
   readonly size: number;
   readonly modRevision: number;
 }

@@ -1,6 +1,6 @@
 /**
  * @module
- * Warns of the errors that nobody handles: at a bounded rate, and with a count of those that it leaves out.
+ * Warns of unhandled errors: at a bounded rate, and with a count of those that it leaves out.
  */
 
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";

@@ -23,7 +23,7 @@ export class Pacer {
 
   /** Calls `callback` once no pause lasts, and counts the time until it returns. */
   async run<T>(callback: () => T): Promise<Awaited<T>> {
-    // Of the callers that one pause holds, the first may start the next pause.
+    // The first caller that a pause releases may start the next pause.
     while (this.#pause !== undefined) await this.#pause;
     const startedMs = this.#clock.monotonic();
     let result: T;

@@ -30,7 +30,7 @@ interface RowFormat<Row> {
   readonly jsonOf: (row: Row) => object;
 }
 
-/** Of a value in a listing. An error is cut after as many characters. */
+/** A listing cuts a value after this many bytes, and an error after as many characters. */
 export const shownBytesMax = 60;
 
 const counted = ["waiting", "running", "dead", "done", "workers"] as const;

@@ -74,7 +74,7 @@ export class Faults {
   async #restart(plan: Plan, child: NodeProcess): Promise<void> {
     this.#restarting.add(plan.id);
     await child.stop(stopMsMax);
-    // Of concurrent restarts, only the first starts a process. A kill cancels them all.
+    // Only the first of concurrent restarts starts a process. A kill cancels them all.
     if (!this.#restarting.delete(plan.id) || this.#fleet.isStopping) return;
     this.#fleet.spawn(plan, joinArgs(this.#plans.find((other) => other !== plan)));
     this.#sendCuts();
