@@ -3,10 +3,10 @@
  * Reads the events of a watch from any node, and reconnects with rising pauses. Its reader knows where to resume.
  */
 
-import type { Clock } from "../../base/async/clock.ts";
+import type { Clock, ClockTimer } from "../../base/async/clock.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { EventStreamReader, linesOf, type StreamEvent } from "../support/event-stream.ts";
+import { EventStreamReader, type StreamEvent } from "../support/event-stream.ts";
 import type { StreamingResponse } from "../transport/exchange.ts";
 import { type Call, isTransient } from "./call.ts";
 import type { ClusterLink } from "./cluster-link.ts";
@@ -50,11 +50,8 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
         reader.onResponse?.(stream);
         isOpen = true;
         reader.onConnection?.(true);
-        const events = new EventStreamReader();
-        for await (const line of linesOf(chunksOf(stream, silenceMs, clock))) {
+        for await (const event of eventsOf(stream, silenceMs, clock)) {
           if (signal.aborted) return;
-          const event = events.readLine(line);
-          if (event === undefined) continue;
           failures = 0;
           wasServed = true;
           const pause = reader.onEvent(event, stream);
@@ -78,19 +75,30 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
   }
 }
 
-/** The timer runs only while waiting for data, so a slow reader does not count as a silent node. */
-export async function* chunksOf(
+/** Closes the stream after `silenceMs` of waiting for data. The time that a slow reader takes does not count. */
+export async function* eventsOf(
   stream: StreamingResponse,
   silenceMs: number,
   clock: Clock,
-): AsyncGenerator<Uint8Array> {
+): AsyncGenerator<StreamEvent, void, void> {
+  const events = new EventStreamReader();
+  let waitsSinceMs: number | undefined = clock.monotonic();
+  let timer: ClockTimer | undefined;
+  // One timer for many chunks, since a timer costs as much as a short event.
+  const check = (): void => {
+    const silentMs = waitsSinceMs === undefined ? 0 : clock.monotonic() - waitsSinceMs;
+    if (silentMs >= silenceMs) stream.close();
+    else timer = clock.setTimer(silenceMs - silentMs, check).unref();
+  };
   // A manual clock skips idle time, and with it the node's keep-alives.
-  const limitMs = clock.isManual === true ? Number.POSITIVE_INFINITY : silenceMs;
-  const chunks = stream.chunks[Symbol.asyncIterator]();
-  for (;;) {
-    const timer = clock.setTimer(limitMs, () => stream.close()).unref();
-    const next = await chunks.next().finally(() => timer.cancel());
-    if (next.done === true) return;
-    yield next.value;
+  if (clock.isManual !== true) check();
+  try {
+    for await (const chunk of stream.chunks) {
+      waitsSinceMs = undefined;
+      for (const event of events.read(chunk)) yield event;
+      waitsSinceMs = clock.monotonic();
+    }
+  } finally {
+    timer?.cancel();
   }
 }

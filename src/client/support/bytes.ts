@@ -12,9 +12,15 @@ export type KeyLike = string | Uint8Array;
 
 /** Values up to this size are sent as text, however many escapes they need. */
 const readableBytesMax = 1_024;
+const printableAscii = /^[ -~]*$/;
 
 export function bytesOf(value: KeyLike): Uint8Array {
   return typeof value === "string" ? new TextEncoder().encode(value) : value;
+}
+
+/** The length of a text as UTF-8. */
+export function byteLengthOf(text: string): number {
+  return printableAscii.test(text) ? text.length : bytesOf(text).length;
 }
 
 /**
@@ -45,6 +51,7 @@ export function cachePath(group: string, key: KeyLike): string {
 
 /** `name=…`, or `nameBase64=…` where the bytes are not UTF-8. */
 export function queryPair(name: string, value: KeyLike): string {
+  if (typeof value === "string" && /^[\w~./-]*$/.test(value)) return `${name}=${encodeURIComponent(value)}`;
   const bytes = bytesOf(value);
   if (isUtf8(bytes)) return `${name}=${escaped(bytes, /[A-Za-z0-9_~.-]/)}`;
   return `${name}Base64=${encodeURIComponent(base64Of(bytes))}`;

@@ -16,20 +16,28 @@ export interface StreamEvent {
 }
 
 export class EventStreamReader {
+  readonly #lines = new LineSplitter();
   #id = "";
   #event = "";
   #data: string[] = [];
 
-  /** Consumes a line, and returns the block that it completes, if any. */
-  readLine(line: string): StreamEvent | undefined {
-    if (line === "") return this.#end();
+  /** Returns the blocks that the chunk completes. Throws like `LineSplitter`. */
+  read(chunk: Uint8Array): readonly StreamEvent[] {
+    const events: StreamEvent[] = [];
+    for (const line of this.#lines.split(chunk)) {
+      if (line === "") events.push(this.#end());
+      else this.#readField(line);
+    }
+    return events;
+  }
+
+  #readField(line: string): void {
     const colon = line.indexOf(":");
     const name = colon < 0 ? line : line.slice(0, colon);
-    const value = colon < 0 ? "" : line.slice(colon + 1).replace(/^ /, "");
+    const value = colon < 0 ? "" : line.slice(colon + (line[colon + 1] === " " ? 2 : 1));
     if (name === "id" && !value.includes("\0")) this.#id = value;
     else if (name === "event") this.#event = value;
     else if (name === "data") this.#data.push(value);
-    return undefined;
   }
 
   #end(): StreamEvent {
@@ -43,27 +51,44 @@ export class EventStreamReader {
 
 /** Twice the largest value as base64 in JSON (a change may include the previous value), plus a margin. */
 const lineLengthMax = 32 * 1024 * 1024;
+const lineFeed = 0x0a;
 
-/**
- * Yields the lines, including empty ones, without their terminators. Drops an unterminated last line.
- *
- * Throws a BalsaError `INTERNAL` if a line is longer than any that a node sends, and passes on errors of `chunks`.
- */
-export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, void> {
-  const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
-  let pieces: string[] = [];
-  let length = 0;
-  for await (const chunk of chunks) {
-    let text = decoder.decode(chunk, { stream: true });
-    for (let end = text.indexOf("\n"); end >= 0; end = text.indexOf("\n")) {
-      const line = pieces.length === 0 ? text.slice(0, end) : pieces.join("") + text.slice(0, end);
-      text = text.slice(end + 1);
-      pieces = [];
-      length = 0;
-      yield line.endsWith("\r") ? line.slice(0, -1) : line;
-    }
-    length += text.length;
-    if (length > lineLengthMax) throw new BalsaError("INTERNAL", "the node sends a line that is too long");
-    if (text !== "") pieces.push(text);
+/** Splits a stream into lines. An unterminated last line is never returned. */
+export class LineSplitter {
+  readonly #decoder = new TextDecoder("utf-8", { ignoreBOM: true });
+  /** The start of the next line. Only whole lines are decoded, since a streaming decoder is several times slower. */
+  #pieces: Uint8Array[] = [];
+  #length = 0;
+
+  /**
+   * Returns the lines that the chunk completes, including empty ones, without their terminators. Throws a BalsaError
+   * `INTERNAL` if a line is longer than any that a node sends.
+   */
+  split(chunk: Uint8Array): readonly string[] {
+    const end = chunk.lastIndexOf(lineFeed);
+    const lines = end < 0 ? [] : this.#decoder.decode(this.#complete(chunk.subarray(0, end))).split("\n");
+    if (end + 1 < chunk.length) this.#pieces.push(chunk.subarray(end + 1));
+    this.#length += chunk.length - end - 1;
+    if (this.#length > lineLengthMax) throw new BalsaError("INTERNAL", "the node sends a line that is too long");
+    return lines.map((line) => (line.endsWith("\r") ? line.slice(0, -1) : line));
   }
+
+  #complete(last: Uint8Array): Uint8Array {
+    if (this.#length === 0) return last;
+    const bytes = new Uint8Array(this.#length + last.length);
+    let at = 0;
+    for (const piece of [...this.#pieces, last]) {
+      bytes.set(piece, at);
+      at += piece.length;
+    }
+    this.#pieces = [];
+    this.#length = 0;
+    return bytes;
+  }
+}
+
+/** Yields the lines as `LineSplitter` returns them, and passes on errors of `chunks`. */
+export async function* linesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<string, void, void> {
+  const lines = new LineSplitter();
+  for await (const chunk of chunks) yield* lines.split(chunk);
 }

@@ -24,9 +24,9 @@ export function encodeJson(value: unknown): string {
 }
 
 /** Throws BAD_REQUEST. The message does not quote the value, which may be a secret. */
-export function decodeJson<T>(bytes: Uint8Array): T {
+export function decodeJson<T>(json: Uint8Array | string): T {
   try {
-    return JSON.parse(textOf(bytes)) as T;
+    return JSON.parse(typeof json === "string" ? json : textOf(json)) as T;
   } catch {
     throw badRequest("the stored value is not JSON");
   }

@@ -232,11 +232,21 @@ describe("the reader of event streams", () => {
   it("joins data, keeps the last id and ignores comments and fields that it does not know", () => {
     const reader = new EventStreamReader();
     const lines = [": hello", "id:4", "data: a", "data:b", "event: put", "retry: 5", "", "data", "", ""];
-    const events = lines.map((line) => reader.readLine(line)).filter((event) => event !== undefined);
+    const events = reader.read(Buffer.from(`${lines.join("\n")}\n`));
     expect(events).to.deep.equal([
       { id: "4", event: "put", data: "a\nb" },
       { id: "4", event: "", data: "" },
       { id: "4", event: "", data: undefined },
     ]);
+  });
+
+  it("reads the same events wherever the chunks end, also within a character or a CRLF", () => {
+    const bytes = Buffer.from("data: ä€😀\r\n\r\ndata: \ufeffb\n\ndata: unterminated");
+    for (let size = 1; size <= bytes.length; size++) {
+      const reader = new EventStreamReader();
+      const events = [];
+      for (let at = 0; at < bytes.length; at += size) events.push(...reader.read(bytes.subarray(at, at + size)));
+      expect(events.map(({ data }) => data)).to.deep.equal(["ä€😀", "\ufeffb"]);
+    }
   });
 });

@@ -9,10 +9,10 @@ export interface RelayedBatch {
   /** The durable messages up to this revision come first. */
   readonly after: number;
   /** A JSON array. */
-  readonly values: Uint8Array;
+  readonly values: string;
 }
 
-/** A slower listener loses its backlog. */
+/** A slower listener loses its backlog. A character counts as a byte. */
 export const inboxBytesMax: number = 4 * 2 ** 20;
 const overheadBytes = 256;
 /** The publishers that were heard last. A retry comes long before its publisher is forgotten. */
@@ -64,7 +64,7 @@ export class Inbox {
   }
 
   /** Removes the next entry. Returns its values, or undefined for a gap. */
-  take(): Uint8Array | undefined {
+  take(): string | undefined {
     const values = this.#entries.shift()?.values;
     if (values !== undefined) this.#bytes -= values.length + overheadBytes;
     return values;

@@ -8,7 +8,7 @@ import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { isTransient } from "../../call/call.ts";
 import type { ClusterLink } from "../../call/cluster-link.ts";
 import type { KeyClient } from "../../key-client.ts";
-import { bytesOf } from "../../support/bytes.ts";
+import { byteLengthOf } from "../../support/bytes.ts";
 import { RelaySender } from "./relay-sender.ts";
 
 /** The default limit of a value, less the array's brackets. */
@@ -46,7 +46,7 @@ export class Publisher {
 
   /** `text` is JSON. Resolves when it is committed, or else when a node has relayed it. */
   async publish(key: string, text: string, isDurable: boolean): Promise<void> {
-    const bytes = bytesOf(text).length;
+    const bytes = byteLengthOf(text);
     if (bytes > messageBytesMax) {
       const detail = `the message has ${bytes} bytes as JSON, at most ${messageBytesMax} are allowed`;
       throw new BalsaError("VALUE_TOO_LARGE", detail);

@@ -173,7 +173,7 @@ export class Receiver {
   }
 
   /** Never rejects. */
-  async #deliver(task: TaskContext, batch: Uint8Array): Promise<void> {
+  async #deliver(task: TaskContext, batch: Uint8Array | string): Promise<void> {
     try {
       const values = decodeJson<unknown>(batch);
       if (!Array.isArray(values)) throw badRequest("the stored value is not an array of messages");

@@ -5,9 +5,7 @@
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { type ClusterLink, jsonBody } from "../../call/cluster-link.ts";
-import { chunksOf } from "../../call/read-events.ts";
-import { bytesOf } from "../../support/bytes.ts";
-import { EventStreamReader, linesOf } from "../../support/event-stream.ts";
+import { eventsOf } from "../../call/read-events.ts";
 import type { RelayedBatch } from "./inbox.ts";
 
 export interface StreamRequest {
@@ -52,10 +50,8 @@ export async function readStream(
     onPause: () => listener.onPause(),
   });
   try {
-    const events = new EventStreamReader();
-    for await (const line of linesOf(chunksOf(stream, silenceMs, link.clock))) {
+    for await (const { event, data } of eventsOf(stream, silenceMs, link.clock)) {
       signal.throwIfAborted();
-      const { event, data } = events.readLine(line) ?? {};
       if (data === undefined) continue;
       if (event === "messages") deliver(data, listener);
       else if (event === "open") await listener.onOpen(JSON.parse(data) as Opened);
@@ -70,6 +66,6 @@ export async function readStream(
 
 function deliver(data: string, listener: StreamListener): void {
   const headerEnd = data.indexOf("\n");
-  const { key, ...header } = JSON.parse(data.slice(0, headerEnd)) as Omit<RelayedBatch, "values"> & { key: string };
-  listener.onBatch(key, { ...header, values: bytesOf(data.slice(headerEnd + 1)) });
+  const { key, publisher, number, after } = JSON.parse(data.slice(0, headerEnd)) as RelayedBatch & { key: string };
+  listener.onBatch(key, { publisher, number, after, values: data.slice(headerEnd + 1) });
 }

@@ -8,7 +8,7 @@ import { parseJsonObject } from "../../parse/json-text.ts";
 import type { SubscribeRequest } from "../../service/relay/streams.ts";
 import type { Context, ExchangeCall, Target } from "../context.ts";
 import { conditionHeaders, rejectHeaders } from "../exchange/header.ts";
-import { parseQuery, parseRevision } from "../exchange/query.ts";
+import { parseQuery, parseRevision, parseWholeNumber } from "../exchange/query.ts";
 import { RelayEventStream } from "./event.ts";
 
 const publishParameters: readonly string[] = ["key", "publisher", "number", "after"];
@@ -24,7 +24,7 @@ export function publishMessages(context: Context, call: ExchangeCall, { query }:
   const key = keyOf(parameters.get("key"), context.options.keyBytesMax);
   const publisher = parameters.get("publisher") ?? "";
   if (!publisherPattern.test(publisher)) throw badRequest("publisher takes 1 to 64 letters, digits, - or _");
-  const number = parseRevision(parameters, "number");
+  const number = parseWholeNumber(parameters, "number");
   if (number === undefined) throw badRequest("the query has no number");
   const after = parseRevision(parameters, "after") ?? 0;
   context.receive(call, context.options.valueBytesMax, (body) => {

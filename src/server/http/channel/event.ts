@@ -55,8 +55,9 @@ function encode(event: RelayEvent): readonly Uint8Array[] {
   if (event.kind === "keepAlive") return [Buffer.from(":"), eventEnd];
   if (event.kind === "messages") {
     // The node never parses the values, so they have a line of their own.
-    const { values, ...header } = event.batch;
-    return [Buffer.from(`event: messages\ndata: ${JSON.stringify(header)}\ndata: `), values, eventEnd];
+    const { key, publisher, number, after, values } = event.batch;
+    const header = JSON.stringify({ key, publisher, number, after });
+    return [Buffer.from(`event: messages\ndata: ${header}\ndata: `), values, eventEnd];
   }
   const { kind, ...data } = event;
   return [Buffer.from(`event: ${kind}\ndata: ${JSON.stringify(data)}`), eventEnd];

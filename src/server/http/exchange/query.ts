@@ -97,11 +97,20 @@ export function parseLevel(parameters: QueryParameters): ReadLevel {
 
 /** Parses a revision parameter. Returns undefined if it is absent. */
 export function parseRevision(parameters: QueryParameters, name = "revision"): number | undefined {
+  return parseWholeNumber(parameters, name, "a revision, a whole number");
+}
+
+/** Returns undefined if the parameter is absent. */
+export function parseWholeNumber(
+  parameters: QueryParameters,
+  name: string,
+  what = "a whole number",
+): number | undefined {
   const text = parameters.get(name);
   if (text === undefined) return undefined;
-  const revision = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
-  if (Number.isSafeInteger(revision)) return revision;
-  throw new BalsaError("BAD_REQUEST", `${name} takes a revision, a whole number`);
+  const number = /^\d{1,16}$/.test(text) ? Number(text) : Number.NaN;
+  if (Number.isSafeInteger(number)) return number;
+  throw new BalsaError("BAD_REQUEST", `${name} takes ${what}`);
 }
 
 function parseMaxAge(text: string | undefined, stale: boolean): number {
