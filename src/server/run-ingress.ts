@@ -123,8 +123,8 @@ class IngressThread implements RunningActor, Backend {
     const local = this.#ports.http.connectLocal((messages) => this.#main.send(messages));
     this.#main.onMessages((messages) => {
       for (const message of messages) {
-        if (message.kind === "request" || message.kind === "cancel") local.onMessage(message);
-        else this.#loads.onMessage(message);
+        if (message.kind === "valueLoaded" || message.kind === "valueFailed") this.#loads.onMessage(message);
+        else local.onMessage(message);
       }
     });
   }
@@ -341,7 +341,7 @@ class IngressThread implements RunningActor, Backend {
   }
 
   relay(frames: readonly Relayed[]): void {
-    this.#raft.send(frames);
+    this.#raft.sendAsString(frames);
   }
 
   isStarted(): boolean {

@@ -16,12 +16,26 @@ export interface LocalRequest {
   /** Names are in lower case. */
   readonly headers: Readonly<Record<string, string>>;
   readonly body: Uint8Array;
+  /** Whether the client reads a response of open length while it arrives. It then gets a `head`, and sends `read`. */
+  readonly isStream: boolean;
+}
+
+/** The client has read more bytes of a stream. The unread ones are the response's backlog. */
+export interface StreamRead {
+  readonly kind: "read";
+  readonly id: number;
+  readonly bytes: number;
 }
 
 /** The client no longer waits for the response. */
 export interface CancelRequest {
   readonly kind: "cancel";
   readonly id: number;
+}
+
+/** The start of a stream. */
+export interface ResponseHead extends Pick<LocalResponse, "id" | "status" | "headers"> {
+  readonly kind: "head";
 }
 
 /** A piece of a long body. The `response` follows the last piece. */
@@ -67,8 +81,8 @@ export interface ValueFailed {
   readonly loadId: number;
 }
 
-export type RequestMessage = LocalRequest | CancelRequest;
-export type ResponseMessage = ResponsePiece | LocalResponse | RequestReset;
+export type RequestMessage = LocalRequest | StreamRead | CancelRequest;
+export type ResponseMessage = ResponseHead | ResponsePiece | LocalResponse | RequestReset;
 export type LoadResult = ValueLoaded | ValueFailed;
 
 export type MainToIngress = RequestMessage | LoadResult;

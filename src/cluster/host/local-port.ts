@@ -9,6 +9,7 @@ import { localBodyBytesMax, type RequestMessage, type ResponseMessage } from "..
 import { messageOf } from "../../base/errors/caught.ts";
 import { CompleteResponse, parseHeaderLines } from "../../client/transport/complete-response.ts";
 import { TransportError, type TransportRequest, type TransportResponse } from "../../client/transport/transport.ts";
+import { LocalStream } from "./local-stream.ts";
 
 export interface RequestChannel {
   send(messages: readonly RequestMessage[]): void;
@@ -18,7 +19,10 @@ interface Pending {
   readonly request: TransportRequest;
   readonly resolve: (response: TransportResponse) => void;
   readonly reject: (error: TransportError) => void;
+  readonly onEnd: () => void;
   readonly pieces: Uint8Array[];
+  /** Takes the pieces, once a stream has started. */
+  stream: LocalStream | undefined;
 }
 
 const noBody = new Uint8Array(0);
@@ -34,7 +38,8 @@ export class LocalPort {
   #lastId = 0;
   /** The requests up to this id were sent. */
   #sentId = 0;
-  #unsentCancellations: number[] = [];
+  /** About requests that were sent. */
+  #unsentNotices: RequestMessage[] = [];
   #isFlushDue = false;
 
   /** `connect` is called for the first request. */
@@ -42,28 +47,37 @@ export class LocalPort {
     this.#connect = connect;
   }
 
-  request(request: TransportRequest): Promise<TransportResponse> {
+  /** `onEnd` is called when the response is complete, or has failed. */
+  request(request: TransportRequest, onEnd: () => void): Promise<TransportResponse> {
     return new Promise((resolve, reject) => {
       const id = ++this.#lastId;
-      this.#pending.set(id, { request, resolve, reject, pieces: [] });
+      this.#pending.set(id, { request, resolve, reject, onEnd, pieces: [], stream: undefined });
       this.#flushSoon();
       request.cancellation.onEnd(() => {
         if (!this.#fail(id, messageOf(request.cancellation.reason)) || id > this.#sentId) return;
-        this.#unsentCancellations.push(id);
-        this.#flushSoon();
+        this.#notify({ kind: "cancel", id });
       });
     });
   }
 
   onMessage(message: ResponseMessage): void {
     if (message.kind === "reset") return void this.#fail(message.id, "the node reset the request");
-    const pending = this.#pending.get(message.id);
-    pending?.pieces.push(message.body);
-    if (pending === undefined || message.kind === "piece") return;
-    this.#pending.delete(message.id);
-    const headers = parseHeaderLines(message.headers.split("\n"));
+    const { id } = message;
+    const pending = this.#pending.get(id);
+    if (pending === undefined) return;
+    if (message.kind === "head") {
+      const onRead = (bytes: number): void => this.#notify({ kind: "read", id, bytes });
+      pending.stream = new LocalStream(message.status, headersOf(message), onRead);
+      return pending.resolve(pending.stream);
+    }
+    if (pending.stream === undefined) pending.pieces.push(message.body);
+    else pending.stream.add(message.body);
+    if (message.kind === "piece") return;
+    this.#pending.delete(id);
+    pending.onEnd();
+    if (pending.stream !== undefined) return pending.stream.end();
     // A copy, so that the body does not retain its frame.
-    pending.resolve(new CompleteResponse(message.status, headers, Buffer.concat(pending.pieces)));
+    pending.resolve(new CompleteResponse(message.status, headersOf(message), Buffer.concat(pending.pieces)));
   }
 
   /** Fails the pending requests. Call it once ingress has stopped. */
@@ -74,8 +88,18 @@ export class LocalPort {
 
   /** Returns whether the request was pending. */
   #fail(id: number, why: string): boolean {
-    this.#pending.get(id)?.reject(new TransportError(why, id <= this.#sentId));
+    const pending = this.#pending.get(id);
+    if (pending === undefined) return false;
+    const error = new TransportError(why, id <= this.#sentId);
+    pending.reject(error);
+    pending.stream?.end(error);
+    pending.onEnd();
     return this.#pending.delete(id);
+  }
+
+  #notify(notice: RequestMessage): void {
+    this.#unsentNotices.push(notice);
+    this.#flushSoon();
   }
 
   /** The requests of one event-loop iteration share a frame. */
@@ -91,15 +115,16 @@ export class LocalPort {
 
   #flush(channel: RequestChannel): void {
     this.#isFlushDue = false;
-    let frame: RequestMessage[] = this.#unsentCancellations.splice(0).map((id) => ({ kind: "cancel", id }));
+    let frame: RequestMessage[] = this.#unsentNotices.splice(0);
     let frameBytes = 0;
     while (this.#sentId < this.#lastId) {
       const id = ++this.#sentId;
       const request = this.#pending.get(id)?.request;
       if (request === undefined) continue;
-      const { method, path, headers, body: { buffer, byteOffset, length } = noBody } = request;
+      const { method, path, headers, isStream = false, body: { buffer, byteOffset, length } = noBody } = request;
       // The encoder recognizes only the byte arrays of its own realm, and test runners have several.
-      frame.push({ kind: "request", id, method, path, headers, body: new Uint8Array(buffer, byteOffset, length) });
+      const body = new Uint8Array(buffer, byteOffset, length);
+      frame.push({ kind: "request", id, method, path, headers, body, isStream });
       frameBytes += length;
       if (frameBytes < localBodyBytesMax) continue;
       channel.send(frame);
@@ -108,4 +133,8 @@ export class LocalPort {
     }
     channel.send(frame);
   }
+}
+
+function headersOf({ headers }: { readonly headers: string }): ReadonlyMap<string, string> {
+  return parseHeaderLines(headers.split("\n"));
 }

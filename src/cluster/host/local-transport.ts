@@ -47,22 +47,19 @@ export class LocalTransport implements Transport {
 
   async #send(port: LocalPort, request: TransportRequest): Promise<TransportResponse> {
     this.#cancellations.add(request.cancellation);
-    try {
-      const response = await port.request(request);
-      // The scheme in a redirect depends on the connection. Nothing was applied.
-      return response.status === 307 ? await this.#network.request(request) : response;
-    } finally {
-      this.#cancellations.delete(request.cancellation);
-    }
+    const response = await port.request(request, () => this.#cancellations.delete(request.cancellation));
+    // The scheme in a redirect depends on the connection. Nothing was applied.
+    return response.status === 307 ? await this.#network.request(request) : response;
   }
 }
 
 /**
- * Streams and large bodies need the flow control of TCP. An unusual head is left to HTTP, which decides whether it is
- * valid.
+ * Large bodies and streams need the flow control of TCP, except for relayed messages, for which a node never waits. An
+ * unusual head is left to HTTP, which decides whether it is valid.
  */
 function fitsPort({ path, headers, body, isStream }: TransportRequest): boolean {
-  if (isStream === true || (body?.length ?? 0) > localBodyBytesMax || !plainPath.test(path)) return false;
+  if (isStream === true && path !== "/channel") return false;
+  if ((body?.length ?? 0) > localBodyBytesMax || !plainPath.test(path)) return false;
   let length = path.length;
   for (const [name, value] of Object.entries(headers)) {
     if (!plainHeaderName.test(name) || !plainHeaderValue.test(value)) return false;

@@ -138,9 +138,20 @@ describe("instances of auto", () => {
       (await staying.client.members.list()).flatMap(({ role, httpAddr }) => (role === wanted ? [httpAddr] : []));
 
     slots.push(5);
-    expect((await instances.start(5, options)).role).to.equal("client");
+    const standby = await instances.start(5, options);
+    expect(standby.role).to.equal("client");
     const copy = await fetch(`http://${instances.address(5)}/key/greeting?level=stale`);
     expect(await copy.text()).to.equal("hello");
+    // Relayed messages reach a standby, and come from it.
+    const heard: string[] = [];
+    const channels = [standby, staying].map(({ client }) => client.channel<string>("news", { durable: false }));
+    const subscriptions = await Promise.all(
+      channels.map((channel, at) => channel.subscribe((text) => void heard.push(`${text} to ${at}`))),
+    );
+    await Promise.all(channels.map((channel, at) => channel.publish(`from ${at}`)));
+    await untilTrue("both have both messages", () => heard.length >= 4);
+    expect(heard).to.have.members(["from 0 to 0", "from 0 to 1", "from 1 to 0", "from 1 to 1"]);
+    for (const subscription of subscriptions) await subscription.stop();
 
     slots.push(6);
     const newest = await instances.start(6, options);

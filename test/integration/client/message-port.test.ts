@@ -3,6 +3,7 @@
  * The clients of a program call the node in its process over a message port, and go on over the network without it.
  */
 
+import { execFileSync } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
@@ -12,6 +13,7 @@ import { BalsaClient } from "../../../src/client/index.ts";
 import type { NodeOptions } from "../../../src/cluster/options/options.ts";
 import type { RunningNode } from "../../../src/cluster/running-node.ts";
 import { BalsaError, startCluster, startNode } from "../../../src/index.ts";
+import { backlogBytesMax } from "../../../src/server/service/relay/streams.ts";
 import { everyCall, writeKeys } from "../../support/client/every-call.ts";
 import { Instances } from "../../support/cluster/instances.ts";
 import { failureOf, until } from "../../support/until.ts";
@@ -20,7 +22,8 @@ import { failureOf, until } from "../../support/until.ts";
 async function httpRequestsDuring(work: () => Promise<unknown>): Promise<number> {
   let requests = 0;
   const count = (message: unknown): void => {
-    if (/^\/(?:key|batch|increment|txn)/.test((message as { request: { path: string } }).request.path)) requests++;
+    if (/^\/(?:key|batch|channel|increment|txn)/.test((message as { request: { path: string } }).request.path))
+      requests++;
   };
   subscribe("http.client.request.start", count);
   try {
@@ -75,6 +78,39 @@ describe("the message port to a node in this process", () => {
     ];
     const expected = await read(overHttp);
     expect(await httpRequestsDuring(async () => expect(await read(node.client)).to.eql(expected))).to.equal(0);
+  });
+
+  describe("with relayed messages", () => {
+    const text = "x".repeat(200_000);
+    /** Twice the backlog at which a node drops a subscriber. */
+    const count = Math.ceil((2 * backlogBytesMax) / text.length);
+
+    it("carries any amount to a subscriber that reads", async () => {
+      await using client = node.makeClient();
+      const seen: unknown[] = [];
+      const channel = client.channel<string>("read", { durable: false });
+      const requests = await httpRequestsDuring(async () => {
+        await channel.subscribe((value) => void seen.push(value.length), { onGap: () => void seen.push("gap") });
+        for (let sent = 0; sent < count; sent++) await channel.publish(text);
+      });
+      await eventually("all have arrived", async () => seen.length >= count);
+      expect(seen).to.eql(Array(count).fill(text.length));
+      expect(requests).to.equal(0);
+    });
+
+    it("holds a bounded amount for a blocked thread, which then gets a gap", async () => {
+      await using client = node.makeClient();
+      const seen: unknown[] = [];
+      const channel = client.channel<string>("blocked", { durable: false });
+      await channel.subscribe(() => void seen.push("message"), { onGap: () => void seen.push("gap") });
+      const publishAll = `
+        const body = JSON.stringify(["x".repeat(${text.length})]);
+        const url = "${node.httpUrl}/channel?key=balsa/channel/blocked/messages&publisher=p&number=";
+        for (let number = 1; number <= ${count}; number++) await fetch(url + number, { method: "PUT", body });`;
+      execFileSync(process.execPath, ["--input-type=module", "--eval", publishAll]);
+      await eventually("the gap is reported", async () => seen.includes("gap"));
+      expect(seen.indexOf("gap")).to.be.within(0, count / 2 + 1);
+    });
   });
 
   it("fails as HTTP does", async () => {

@@ -47,6 +47,7 @@ export class LocalConnection {
 
   onMessage(message: RequestMessage): void {
     if (message.kind === "request") this.#start(message);
+    else if (message.kind === "read") this.#pending.get(message.id)?.response.onRead(message.bytes);
     else this.#abandon(message.id);
   }
 
@@ -59,7 +60,7 @@ export class LocalConnection {
     this.#flush();
   }
 
-  #start({ id, method, path, headers, body }: LocalRequest): void {
+  #start({ id, method, path, headers, body, isStream }: LocalRequest): void {
     const socket = this.#socket;
     const request: BufferedRequest = {
       method,
@@ -72,7 +73,7 @@ export class LocalConnection {
       complete: true,
       body,
     };
-    const response = new LocalResponseWriter(id, socket, this.#send);
+    const response = new LocalResponseWriter({ id, isStream }, socket, this.#send);
     const exchange = new Exchange(request, response, performance.now(), this.#recorders);
     this.#pending.set(id, { exchange, response });
     this.#router.onRequest(exchange);
@@ -92,9 +93,9 @@ export class LocalConnection {
 
   /** The responses of one step share a frame. */
   readonly #send = (message: ResponseMessage): void => {
-    if (message.kind !== "piece") this.#pending.delete(message.id);
+    if (message.kind === "response" || message.kind === "reset") this.#pending.delete(message.id);
     if (this.#unsent.push(message) === 1) queueMicrotask(() => this.#flush());
-    if (message.kind !== "reset") this.#unsentBytes += message.body.length;
+    if ("body" in message) this.#unsentBytes += message.body.length;
     if (this.#unsentBytes >= localBodyBytesMax) this.#flush();
   };
 
@@ -117,24 +118,32 @@ export class LocalConnection {
 const noBody = new Uint8Array(0);
 
 /**
- * A response to the embedding program, in the shape that handlers expect. It has no backpressure, because the program's
- * clients send only requests whose whole response they collect.
+ * A response to the embedding program, in the shape that handlers expect. It never asks its writer to wait: the
+ * program's clients collect a whole response, or read a stream whose writer limits `writableLength`.
  * Emits `close` once, when the response is complete or abandoned.
  */
 class LocalResponseWriter extends EventEmitter implements StreamableResponse {
   readonly socket: Socket;
   readonly shouldKeepAlive = true;
-  readonly writableLength = 0;
+  /** The bytes of a stream that the client has not read. */
+  writableLength = 0;
   statusCode = 0;
   destroyed = false;
   readonly #id: number;
+  readonly #isStream: boolean;
   readonly #send: (message: ResponseMessage) => void;
   #headers = "";
+  #hasSentHead = false;
 
-  constructor(id: number, socket: Socket, send: (message: ResponseMessage) => void) {
+  constructor(
+    { id, isStream }: Pick<LocalRequest, "id" | "isStream">,
+    socket: Socket,
+    send: (message: ResponseMessage) => void,
+  ) {
     super();
     this.socket = socket;
     this.#id = id;
+    this.#isStream = isStream;
     this.#send = send;
   }
 
@@ -143,8 +152,18 @@ class LocalResponseWriter extends EventEmitter implements StreamableResponse {
     this.#headers = `${headers.join("\n")}\nDate\n${httpDate()}`;
   }
 
+  onRead(bytes: number): void {
+    this.writableLength -= bytes;
+  }
+
   write(content: string | Uint8Array, onFlushed?: (error?: Error | null) => void): boolean {
     const bytes = typeof content === "string" ? Buffer.from(content) : content;
+    if (this.#isStream && !this.destroyed) {
+      if (!this.#hasSentHead)
+        this.#send({ kind: "head", id: this.#id, status: this.statusCode, headers: this.#headers });
+      this.#hasSentHead = true;
+      this.writableLength += bytes.length;
+    }
     for (let at = 0; at < bytes.length && !this.destroyed; at += localBodyBytesMax)
       this.#send({ kind: "piece", id: this.#id, body: bytes.subarray(at, at + localBodyBytesMax) });
     if (onFlushed !== undefined) queueMicrotask(onFlushed);
