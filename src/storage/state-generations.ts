@@ -4,15 +4,14 @@
  * is replaced while it is read (docs/architecture/storage.md).
  */
 
-import { readdir, realpath, stat } from "node:fs/promises";
-import { join } from "node:path";
+import { realpath } from "node:fs/promises";
 import { DamageError, StartError } from "../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../base/errors/caught.ts";
 import type { StateMeta } from "../kv/rows/meta.ts";
 import { type EntryId, emptyConfiguration } from "../raft/types.ts";
 import type { NodeIdentity } from "./directory/data-directory.ts";
 import { makeDirectoryDurably } from "./disk/files.ts";
-import { inlineJobs, type SnapshotJobs } from "./snapshot/jobs.ts";
+import { type SnapshotJobs } from "./snapshot/jobs.ts";
 import { restoreSnapshot } from "./snapshot/restore-snapshot.ts";
 import type { SnapshotDirectory } from "./snapshot/snapshot-directory.ts";
 import { configurationIn } from "./state/configuration-in.ts";
@@ -28,11 +27,8 @@ import { listsOwner, readClusterId, writeClusterId } from "./state/ownership.ts"
 import { RedoFile } from "./state/redo-file.ts";
 import { localValueCells, type ValueCells } from "./state/values/pins.ts";
 import { ValueStorage } from "./state/values/value-storage.ts";
+import { type InspectedTables, inspectTables } from "./state/verify/tables.ts";
 import { verifyAndRedo, verifyState } from "./state/verify/verify.ts";
-
-const tablePattern = /\.(ldb|sst)$/;
-/** A state within both limits is verified in milliseconds. A pool thread takes longer to start, and 10 MiB of memory. */
-const smallState = { tablesMax: 32, bytesMax: 4 * 1024 * 1024 };
 
 /** The main thread's handle on a LevelDB directory. It is opened before this thread's handle, and closed after it. */
 export interface LevelHandles {
@@ -150,37 +146,29 @@ export class StateGenerations {
     }
     await removeOtherGenerations(this.#directory, generation);
     const path = await realpath(directory);
-    const opened = (await this.#damageOf(path)) ?? (await this.#tryOpen(path, clusterId !== null));
+    const tables = await inspectTables(path, this.#jobs);
+    const opened = tables.damage ?? (await this.#tryOpen(path, clusterId !== null, tables));
     if (typeof opened !== "string") return { generation, path, ...opened };
     warnings.push(`the state in ${path} is rebuilt from snapshot and log: ${opened}`);
     return null;
-  }
-
-  /** Checks the tables before LevelDB opens them, because it may then merge a damaged table into others. */
-  async #damageOf(path: string): Promise<string | null> {
-    const names = await readdir(path);
-    const tables = names.filter((name) => tablePattern.test(name));
-    // LevelDB would create a new database there, delete the tables, and keep only its journal.
-    if (tables.length > 0 && !names.includes("CURRENT")) return "it has tables, and LevelDB's file CURRENT is missing";
-    const jobs = (await isSmallState(path, tables)) ? inlineJobs : this.#jobs;
-    const results = await Promise.all(
-      tables.map(async (name) => ({ name, reason: await jobs.inspectTable(join(path, name)) })),
-    );
-    const damaged = results.find(({ reason }) => reason !== null);
-    return damaged === undefined ? null : `${damaged.name} is damaged, ${damaged.reason}`;
   }
 
   /**
    * Opens the generation, or returns why it is invalid. Throws errors that would also affect a new generation, such as
    * a full disk.
    */
-  async #tryOpen(path: string, namesCluster: boolean): Promise<Pick<OpenedGeneration, "storage" | "meta"> | string> {
+  async #tryOpen(
+    path: string,
+    namesCluster: boolean,
+    tables: InspectedTables,
+  ): Promise<Pick<OpenedGeneration, "storage" | "meta"> | string> {
     let level: LevelStateStorage | null = null;
     let storage: ValueStorage | null = null;
     let reason: string;
     try {
       await this.#handles.acquire(path);
       level = await LevelStateStorage.open(path);
+      tables.checkAfterOpen();
       storage = await ValueStorage.open(level, path, this.#cells);
       const redo = new RedoFile(path);
       const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
@@ -219,10 +207,4 @@ function isDamage(error: unknown): boolean {
   if (error instanceof DamageError) return true;
   if (/Corruption: |No such file or directory/.test(messageOf(error))) return true;
   return isError(error) && error.cause !== undefined && isDamage(error.cause);
-}
-
-async function isSmallState(path: string, tables: readonly string[]): Promise<boolean> {
-  if (tables.length > smallState.tablesMax) return false;
-  const files = await Promise.all(tables.map((name) => stat(join(path, name))));
-  return files.reduce((bytes, { size }) => bytes + size, 0) <= smallState.bytesMax;
 }

@@ -28,6 +28,9 @@ interface BlockHandle {
 
 class TableDamageError extends Error {}
 
+/** The damage of a file without a footer. LevelDB writes the footer last, and reads no row of such a file. */
+export const lacksFooter = "it does not end as a table does";
+
 /** Describes the file's damage; null if all of its blocks are intact. Throws if it cannot be read. */
 export function inspectTable(path: string): string | null {
   const file = openSync(path, "r");
@@ -43,9 +46,9 @@ export function inspectTable(path: string): string | null {
 }
 
 function inspect(file: number, size: number): void {
-  if (size < footerBytes) throw new TableDamageError("it is cut off");
+  if (size < footerBytes) throw new TableDamageError(lacksFooter);
   const footer = read(file, { offset: size - footerBytes, bytes: footerBytes });
-  if (footer.readBigUInt64LE(footerBytes - 8) !== magic) throw new TableDamageError("it does not end as a table does");
+  if (footer.readBigUInt64LE(footerBytes - 8) !== magic) throw new TableDamageError(lacksFooter);
   const handles = new VarintReader(footer);
   const metaIndex = handles.handle();
   const index = handles.handle();

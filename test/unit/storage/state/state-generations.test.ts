@@ -106,13 +106,26 @@ describe("generations of the state", () => {
       const { generations, path, snapshots, keeper: handle } = await createFixture();
       const first = await generations.open();
       await generations.close(first);
-      await writeFile(join(first.path, "1000.ldb"), new Uint8Array(mebibytes * 1024 * 1024));
+      const magic = Buffer.from("57fb808b247547db", "hex");
+      await writeFile(join(first.path, "1000.ldb"), Buffer.concat([new Uint8Array(mebibytes * 1024 * 1024), magic]));
       const jobs = { ...inlineJobs, inspectTable: async () => "says the pool" };
       const second = await new StateGenerations({ directory: path, owner }, snapshots, handle, jobs).open();
       cleanUp(() => generations.close(second));
-      const reason = thread === "the pool" ? "says the pool" : "it does not end as a table does";
+      const reason = thread === "the pool" ? "says the pool" : "the checksum of the block at 0 is wrong";
       expect(second.warnings.join()).to.contain(`1000.ldb is damaged, ${reason}`);
     });
+
+  it("are kept when a kill has left unfinished tables, also under the names of LevelDB's next files", async () => {
+    const { generations } = await createFixture();
+    const first = await generations.open();
+    const { meta } = await apply(first.storage, first.meta, [configurationEntry(), put("a", "1")]);
+    await generations.close(first);
+    for (let number = 1; number < 10; number++)
+      await writeFile(join(first.path, `00000${number}.ldb`), new Uint8Array(20 * (number - 1)), { flag: "wx" });
+    const second = await generations.open();
+    cleanUp(() => generations.close(second));
+    expect(second).to.deep.include({ meta, warnings: [], generation: first.generation });
+  });
 
   it("are rebuilt empty when a batch is missing, and report that", async () => {
     const { generations, path } = await createFixture();
@@ -205,6 +218,8 @@ describe("generations of the state", () => {
       cleanUp(() => at.generations.close(second));
       expect(second.warnings).to.have.length(1);
       expect(second.warnings[0]).to.match(/is rebuilt from snapshot and log: /);
+      if (what === "a table is cut off")
+        expect(second.warnings[0]).to.contain(`${damaged} is damaged, it does not end`);
       expect(second.meta).to.deep.equal({ ...meta, batch: 1 });
     });
 
