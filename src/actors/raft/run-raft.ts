@@ -6,7 +6,6 @@
 import { parseAddress, parseDialledAddress } from "../../base/address/address.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
-import { free } from "../../base/free.ts";
 import type { Credentials } from "../../base/tls/credentials.ts";
 import { ownCertificateFault } from "../../base/tls/node-identity.ts";
 import { clusterVersionOf } from "../../raft/members/configuration.ts";
@@ -247,8 +246,6 @@ export class RaftRunner {
     this.#sendToPeers(effects);
     this.#log.send(effects.toLog);
     this.#store.send(effects.toStore);
-    // The store is the last user of a run that was packed here. One that has arrived is part of a frame, and stays.
-    for (const message of effects.toStore) if (message.kind === "apply") free(message.entries);
     if (effects.toStore.some(({ kind }) => kind === "apply")) {
       this.#applyLag.onSent(startedCore(this.#state).log.emittedIndex, this.#now());
     }

@@ -6,10 +6,9 @@
 import { crc32 } from "node:zlib";
 import { DamageError, LostDataError, StorageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
-import { free } from "../../base/free.ts";
 import { metaKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
-import type { Row, RowChanges } from "../../kv/rows/row.ts";
+import type { RowChanges } from "../../kv/rows/row.ts";
 import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../../raft/types.ts";
 import type { NodeIdentity } from "../../storage/directory/data-directory.ts";
 import { isDiskFull, type StateSize } from "../../storage/disk/disk-space.ts";
@@ -18,7 +17,7 @@ import type { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.
 import type { SnapshotJobs } from "../../storage/snapshot/jobs.ts";
 import { OutgoingSnapshots } from "../../storage/snapshot/outgoing-snapshots.ts";
 import type { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
-import { type SnapshotRows, SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
+import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
 import { RowCache } from "../../storage/state/cache/row-cache.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
 import { isSameSnapshot, removeForeignSnapshots } from "../../storage/state/ownership.ts";
@@ -207,7 +206,7 @@ export class StoreDisk {
       };
       const id = { index: meta.appliedIndex, term: meta.appliedTerm };
       path = snapshots.temporaryPath(id);
-      const bytes = await writeSnapshot(path, { metadata, meta }, freeing(rows), jobs, () => this.#isStopped);
+      const bytes = await writeSnapshot(path, { metadata, meta }, rows, jobs, () => this.#isStopped);
       await snapshots.adopt(path, id);
       this.#outgoing.reset();
       return { kind: "snapshotMade", snapshot: metadata, bytes };
@@ -311,18 +310,6 @@ export class StoreDisk {
 }
 
 const noSnapshot: StoreInput = { kind: "snapshotMade", snapshot: null, bytes: 0 };
-
-/** Frees the rows of each step at the next, by when the snapshot has copied them. */
-function freeing(rows: SnapshotRows): SnapshotRows {
-  let copied: readonly Row[] = [];
-  return {
-    async next() {
-      for (const { value } of copied) free(value);
-      copied = await rows.next();
-      return copied;
-    },
-  };
-}
 
 function idOf({ lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): EntryId {
   return { index: lastIncludedIndex, term: lastIncludedTerm };

@@ -3,7 +3,6 @@
  * Starts the store actor on its thread: connects its step function to the channels, the shared counters and the disk.
  */
 
-import { free } from "../../base/free.ts";
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
 import { historyAgeMax, historyRevisionsMin } from "../../kv/machine/trim.ts";
 import { itemsPerStep } from "../../kv/rows/steps.ts";
@@ -136,11 +135,8 @@ class RunningStore implements RunningActor {
 
   #step(inputs: readonly StoreInput[]): void {
     this.#stepStartedMs = performance.now();
-    const { writing } = this.#state;
     const effects = stepStore(this.#state, inputs, this.#context.counters.get("stateAwaited") === 1);
     executeEffects(effects, this.#dependencies);
-    // LevelDB has copied the rows of a written batch, and its results have been sent.
-    if (writing !== null && writing !== this.#state.writing) for (const row of writing.largeRows) free(row);
     for (const warning of effects.warnings) this.#context.supervisor.log("warn", warning);
   }
 

@@ -5,7 +5,6 @@
 
 import type { Socket } from "node:net";
 import { decodeUntrusted } from "../../base/cbor/codec.ts";
-import { free } from "../../base/free.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { listOf } from "../../storage/format/field.ts";
 import type { LinkContext, Sender } from "./link-context.ts";
@@ -104,7 +103,6 @@ export class IncomingLink {
     let hasPing = false;
     const messages = orProtocolError("messageMalformed", () => {
       const frames = this.#reader.push(chunk);
-      if (frames.every(({ buffer }) => buffer !== chunk.buffer)) free(chunk);
       if (isDropped) return [];
       const parsed: PeerMessage[] = [];
       for (const frame of frames) {

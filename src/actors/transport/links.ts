@@ -138,7 +138,7 @@ export class Links {
   }
 
   /**
-   * Sends an encoded frame, which is freed once it is written. Returns false if it is dropped (no connection, or a full
+   * Sends an encoded frame, which must not change afterwards. Returns false if it is dropped (no connection, or a full
    * queue): the core should then get `peerUnreachable`. True does not guarantee delivery.
    */
   send(peer: NodeId, frame: Uint8Array): boolean {

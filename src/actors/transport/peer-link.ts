@@ -6,7 +6,6 @@
 
 import type { Socket } from "node:net";
 import { type Address, formatAddress } from "../../base/address/address.ts";
-import { free, freedBytesMin } from "../../base/free.ts";
 import type { NodeId } from "../../raft/types.ts";
 import { type DialOutcome, dial } from "./dial.ts";
 import type { LinkContext } from "./link-context.ts";
@@ -92,7 +91,7 @@ export class PeerLink {
 
   /**
    * Writes the frames together, synchronously as far as the kernel accepts them. Returns false if one frame and all
-   * after it are dropped: there is no connection, or the queue is full. The frames are freed once they are written.
+   * after it are dropped: there is no connection, or the queue is full. The bytes must not change afterwards.
    */
   send(frames: readonly Uint8Array[]): boolean {
     const socket = this.#state.kind === "established" && frames.length > 1 ? this.#state.socket : null;
@@ -112,7 +111,7 @@ export class PeerLink {
     }
     this.#context.counters.framesSent += 1;
     if (state.kind === "established") {
-      writeAndFree(state.socket, frame);
+      state.socket.write(frame);
     } else {
       state.queue.push(frame);
       state.queuedBytes += frame.length;
@@ -312,9 +311,4 @@ export class PeerLink {
     if (state.kind === "waiting") clearTimeout(state.timer);
     if (state.kind === "established") state.socket.destroy();
   }
-}
-
-function writeAndFree(socket: Socket, frame: Uint8Array): void {
-  if (frame.length < freedBytesMin) socket.write(frame);
-  else socket.write(frame, (error) => error ?? free(frame));
 }

@@ -88,8 +88,6 @@ export interface AppliedBatch {
   readonly writeSessions: Readonly<WriteSessionCounters> | null;
   /** The metadata changes, in order. */
   readonly metadata: readonly ChangedMetadataItem[];
-  /** The large records and chunks that the batch has read or made. Only its rows and results refer to them. */
-  readonly largeRows: readonly Uint8Array[];
 }
 
 export interface BatchOptions {
@@ -187,7 +185,6 @@ export function* applyBatch(
     checkpoints,
     writeSessions: writeSessionCounters,
     metadata: execution.metadata.changes,
-    largeRows: batch.largeRows,
   };
 }
 

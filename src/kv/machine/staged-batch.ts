@@ -4,7 +4,6 @@
  */
 
 import type { QueueHeads } from "../queue/heads.ts";
-import { pieceBytesMax } from "../rows/bytes.ts";
 import { encodeExpiryRow, expiryKey } from "../rows/expiry-row.ts";
 import {
   type Change,
@@ -68,8 +67,6 @@ export class StagedBatch {
   readonly queueHeads: QueueHeads;
   /** The batch's changes to rows other than user keys. */
   readonly rows: StagedRows;
-  /** The records and chunks of the changes so far that have buffers of their own. */
-  readonly largeRows: Uint8Array[] = [];
   /** The earliest `expiresAt` that the batch has put. */
   earliestExpiry: number = Number.POSITIVE_INFINITY;
   /** The size of the rows that the key changes so far have made. */
@@ -308,8 +305,6 @@ export class StagedBatch {
     this.changedBytes += change.after.length;
     if (this.#chunk.length === 0) this.#chunkFirst = position;
     this.#chunk.push(change);
-    this.#noteIfLarge(change.after);
-    this.#noteIfLarge(change.before);
     this.#chunkBytes += changeBytes(change);
     this.#stateHash = exchangeHash(this.#stateHash, hashes.removed, hashes.added);
     if (this.#chunkBytes >= chunkBytesTarget) this.#closeChunk(time);
@@ -325,7 +320,6 @@ export class StagedBatch {
       this.chunkFormat,
     );
     this.#rows.push({ key, value });
-    this.#noteIfLarge(value);
     for (const row of indexRows) {
       if (this.#isLast) this.#packed.add(row.key, row.value);
       else this.#rows.push(row);
@@ -333,10 +327,6 @@ export class StagedBatch {
     this.#historyBytes += bytes;
     this.#chunk = [];
     this.#chunkBytes = 0;
-  }
-
-  #noteIfLarge(row: Uint8Array | null): void {
-    if (row !== null && row.length > pieceBytesMax) this.largeRows.push(row);
   }
 }
 

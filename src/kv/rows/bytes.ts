@@ -13,7 +13,7 @@ export function isBytes(value: unknown): value is Uint8Array {
 
 const blockBytes = 65_536;
 /** A larger allocation gets its own buffer, so that it keeps no block alive. */
-export const pieceBytesMax = 8_192;
+const pieceBytesMax = 8_192;
 
 let block = new ArrayBuffer(blockBytes);
 let used = 0;

@@ -8,7 +8,6 @@ import { createHash } from "node:crypto";
 import { closeSync, existsSync, openSync, readSync } from "node:fs";
 import { promisify } from "node:util";
 import { deflateRaw, inflateRawSync } from "node:zlib";
-import { free } from "../../base/free.ts";
 import {
   type BlockHead,
   blockDigestBytes,
@@ -122,10 +121,8 @@ function inspect(file: number): SnapshotHeader {
     headBytes.set(length);
     headBytes.set(take(blockHeadBytes - 4), 4);
     const head = decodeBlockHead(headBytes);
-    const deflated = take(head.deflatedBytes);
-    if (!isSame(digestOf(deflated), head.digest))
+    if (!isSame(digestOf(take(head.deflatedBytes)), head.digest))
       throw new SnapshotFormatError(`the checksum of block ${blocks + 1} is wrong`);
-    free(deflated);
     fileHash.update(headBytes);
     blocks++;
     rows += head.rows;

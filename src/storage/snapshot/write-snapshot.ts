@@ -20,7 +20,7 @@ import {
 import type { DeflatedBlock } from "./job.ts";
 import { blocksInFlightMax, type SnapshotJobs } from "./jobs.ts";
 
-/** The source of the rows, in any order. The rows of one call are not used after the next. */
+/** The source of the rows, in any order. */
 export type SnapshotRows = Pick<StateSnapshot, "next">;
 
 /** A block that is being deflated. */

@@ -6,7 +6,6 @@
  */
 
 import { encodePooled } from "../../../base/cbor/codec.ts";
-import { free } from "../../../base/free.ts";
 import { type PeerMessage, peerMessageToWire } from "./message-parser.ts";
 import { PeerProtocolError } from "./protocol-error.ts";
 
@@ -118,10 +117,7 @@ export class FrameReader {
     if (body === null || body.length < filled) {
       const reserve = Math.min(this.#length, Math.max(firstReserveBytes, filled * 2));
       const grown = new Uint8Array(reserve);
-      if (body !== null) {
-        grown.set(body.subarray(0, this.#filled));
-        free(body);
-      }
+      if (body !== null) grown.set(body.subarray(0, this.#filled));
       body = grown;
     }
     body.set(part, this.#filled);

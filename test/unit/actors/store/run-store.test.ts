@@ -10,12 +10,11 @@ import { Channel } from "../../../../src/actors/runtime/channel.ts";
 import type { ActorContext, ActorName, RunningActor } from "../../../../src/actors/runtime/context.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { startStore } from "../../../../src/actors/store/run-store.ts";
-import { resultFromWire } from "../../../../src/kv/result.ts";
 import type { SnapshotMetadata } from "../../../../src/raft/types.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { cleansUp, cleanUp, TestLevelHandles, temporaryDirectory } from "../../storage/state/support.ts";
-import { applyMessage, bytes, command, configuration, configurationAt, origin, put } from "./support.ts";
+import { applyMessage, bytes, configuration, configurationAt, origin, put } from "./support.ts";
 
 /** The other end of a channel: records messages, and waits for new ones. */
 class Peer<Received extends { readonly kind: string }, Sent> {
@@ -164,27 +163,6 @@ async function flipBit(file: string): Promise<void> {
 
 describe("the store on its thread", () => {
   cleansUp();
-
-  it("sends a large replaced value before it frees it", async () => {
-    const store = await start(await temporaryDirectory());
-    const key = bytes("a");
-    const values = ["p", "q", "r"].map((letter) => new Uint8Array(bytes(letter.repeat(200_000))));
-    store.raft.edge.send([applyMessage([configurationAt(1)], [configuration])]);
-    const replaced: unknown[] = [];
-    for (const [at, value] of values.entries()) {
-      const success = [
-        { kind: "get", key },
-        { kind: "put", key, value, leaseId: 0, ttlMs: 0 },
-      ] as const;
-      const transaction = { compares: [], success, failure: [] };
-      store.raft.edge.send([applyMessage([command({ kind: "txn", transaction }, at + 2)])]);
-      const { results } = await store.ingress.next("batchApplied", ({ appliedIndex }) => appliedIndex === at + 2);
-      const result = resultFromWire(results[0]?.[2] ?? []);
-      const got = result.kind === "txn" ? result.results?.[0] : undefined;
-      replaced.push(got?.kind === "get" ? got.item?.value : result);
-    }
-    expect(replaced).to.deep.equal([undefined, values[0], values[1]]);
-  });
 
   it("applies, responds, publishes its counters, and continues after a restart", async () => {
     const directory = await temporaryDirectory();

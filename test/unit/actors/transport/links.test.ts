@@ -231,7 +231,7 @@ for (const way of connectionModes) {
       let taken = 0;
       // The kernel accepts a few MiB in each event-loop iteration.
       for (let rejectedInRow = 0; rejectedInRow < 50; ) {
-        if (n1.links.send("n2", new Uint8Array(frame))) {
+        if (n1.links.send("n2", frame)) {
           taken += 1;
           rejectedInRow = 0;
         } else {
