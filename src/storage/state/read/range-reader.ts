@@ -55,6 +55,8 @@ export class RangeReader implements RangeCursor {
       if (row === undefined) return { items, done: true };
       rows++;
       bytes += row.key.length + row.value.length;
+      // Callers also learn from a step how much a reader of whole rows would read.
+      for (const gap of row.gaps ?? []) bytes += gap.length;
       const key = keyOfCurrent(row.key);
       const record = verifiedSync(() => decodeRecord(key, row.value, crc32, row.gaps));
       if (record.modRevision <= this.#query.revision) this.#addItem(items, key, record);

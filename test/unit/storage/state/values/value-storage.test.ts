@@ -205,6 +205,16 @@ describe("a read that needs no large values", () => {
     expect(await list(true).catch(caught)).to.be.instanceOf(DamageError);
   });
 
+  it("ends a step after as many bytes as a read of whole rows would", async () => {
+    const view = new RowReadView((await withoutFiles()).view());
+    cleanUp(() => view.close());
+    const range = { from: bytes("key4"), to: bytes("kez") };
+    const cursor = view.range({ range, order: "asc", revision: view.revision, values: false });
+    cleanUp(() => cursor.close());
+    const { items, done } = await cursor.next({ rowsMax: 10, bytesMax: 10_000 });
+    expect([items.length, done]).to.deep.equal([2, false]);
+  });
+
   it("still rejects a chunk that was damaged before its values were stored", async () => {
     const state = await withoutFiles();
     const { key, value } = (await state.model.read(history)).at(-1) ?? expect.fail("no chunk");
