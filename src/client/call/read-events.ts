@@ -82,21 +82,22 @@ export async function* eventsOf(
   clock: Clock,
 ): AsyncGenerator<StreamEvent, void, void> {
   const events = new EventStreamReader();
-  let waitsSinceMs: number | undefined = clock.monotonic();
+  let wait: { readonly untilMs: number } | undefined = { untilMs: clock.monotonic() + silenceMs };
   let timer: ClockTimer | undefined;
   // One timer for many chunks, since a timer costs as much as a short event.
-  const check = (): void => {
-    const silentMs = waitsSinceMs === undefined ? 0 : clock.monotonic() - waitsSinceMs;
-    if (silentMs >= silenceMs) stream.close();
-    else timer = clock.setTimer(silenceMs - silentMs, check).unref();
+  const watch = (): void => {
+    const watched = wait;
+    const leftMs = watched === undefined ? silenceMs : watched.untilMs - clock.monotonic();
+    const onTimeout = (): void => (watched !== undefined && watched === wait ? stream.close() : watch());
+    timer = clock.setTimer(Math.max(0, leftMs), onTimeout).unref();
   };
   // A manual clock skips idle time, and with it the node's keep-alives.
-  if (clock.isManual !== true) check();
+  if (clock.isManual !== true) watch();
   try {
     for await (const chunk of stream.chunks) {
-      waitsSinceMs = undefined;
+      wait = undefined;
       for (const event of events.read(chunk)) yield event;
-      waitsSinceMs = clock.monotonic();
+      wait = { untilMs: clock.monotonic() + silenceMs };
     }
   } finally {
     timer?.cancel();

@@ -109,7 +109,7 @@ describe("the message port to a node in this process", () => {
         for (let number = 1; number <= ${count}; number++) await fetch(url + number, { method: "PUT", body });`;
       execFileSync(process.execPath, ["--input-type=module", "--eval", publishAll]);
       await eventually("the gap is reported", async () => seen.includes("gap"));
-      expect(seen.indexOf("gap")).to.be.within(0, count / 2 + 1);
+      expect(seen.indexOf("gap")).to.be.within(0, count / 2 + 3);
     });
   });
 

@@ -125,8 +125,6 @@ const noBody = new Uint8Array(0);
 class LocalResponseWriter extends EventEmitter implements StreamableResponse {
   readonly socket: Socket;
   readonly shouldKeepAlive = true;
-  /** The bytes of a stream that the client has not read. */
-  writableLength = 0;
   statusCode = 0;
   destroyed = false;
   readonly #id: number;
@@ -134,6 +132,7 @@ class LocalResponseWriter extends EventEmitter implements StreamableResponse {
   readonly #send: (message: ResponseMessage) => void;
   #headers = "";
   #hasSentHead = false;
+  #unreadBytes = 0;
 
   constructor(
     { id, isStream }: Pick<LocalRequest, "id" | "isStream">,
@@ -147,13 +146,18 @@ class LocalResponseWriter extends EventEmitter implements StreamableResponse {
     this.#send = send;
   }
 
+  /** What a stream's client has not read, beyond a socket's worth. A client that keeps up has no backlog. */
+  get writableLength(): number {
+    return Math.max(0, this.#unreadBytes - localBodyBytesMax);
+  }
+
   writeHead(status: number, headers: string[]): void {
     this.statusCode = status;
     this.#headers = `${headers.join("\n")}\nDate\n${httpDate()}`;
   }
 
   onRead(bytes: number): void {
-    this.writableLength -= bytes;
+    this.#unreadBytes -= bytes;
   }
 
   write(content: string | Uint8Array, onFlushed?: (error?: Error | null) => void): boolean {
@@ -162,7 +166,7 @@ class LocalResponseWriter extends EventEmitter implements StreamableResponse {
       if (!this.#hasSentHead)
         this.#send({ kind: "head", id: this.#id, status: this.statusCode, headers: this.#headers });
       this.#hasSentHead = true;
-      this.writableLength += bytes.length;
+      this.#unreadBytes += bytes.length;
     }
     for (let at = 0; at < bytes.length && !this.destroyed; at += localBodyBytesMax)
       this.#send({ kind: "piece", id: this.#id, body: bytes.subarray(at, at + localBodyBytesMax) });
