@@ -16,7 +16,8 @@ export type Part =
   | "sustained"
   | "sustained-128k"
   | "redis"
-  | "socket.io";
+  | "socket.io"
+  | "queues";
 
 const parts: readonly Part[] = [
   "open",
@@ -28,6 +29,7 @@ const parts: readonly Part[] = [
   "sustained-128k",
   "redis",
   "socket.io",
+  "queues",
 ];
 const workloadNames = workloads.map(({ name }) => name);
 const appWorkloadNames = appWorkloads.map(({ name }) => name);

@@ -14,7 +14,7 @@ import { benchHeavyRequests } from "./heavy.ts";
 import { measureListings } from "./listing.ts";
 import { measureRounds, measureSlice, measureWorkload, type Run, startRun } from "./measure.ts";
 import type { Part, StoresOptions } from "./options.ts";
-import { benchRedis, benchSocketIo } from "./redis/part.ts";
+import { benchQueues, benchRedis, benchSocketIo } from "./redis/part.ts";
 import { type Measured, renderListings, renderSustained, renderWorkloads } from "./report.ts";
 import type { Store } from "./store.ts";
 import { measureSteady, measureSustained, sustainedSliceSeconds } from "./sustained.ts";
@@ -41,7 +41,9 @@ const titles: Readonly<Record<Part, string>> = {
   "sustained-128k": "Sustained puts of 128 KiB while Balsa drops history, without TLS",
   redis: "One Express app as three instances, on `auto` with a secret and on Redis",
   "socket.io": "Three Socket.IO servers, on `auto` with a secret and on `@socket.io/redis-adapter`",
+  queues: "A queue with items of 200 bytes and three instances, on `auto` with a secret and on BullMQ",
 };
+const besideRedis: readonly Part[] = ["redis", "socket.io", "queues"];
 
 /** Writes each part as soon as it is measured. Returns false if a leader changed, or snapshots are lacking. */
 export async function benchStores(
@@ -52,7 +54,7 @@ export async function benchStores(
   const etcd = await findEtcd();
   const compared = "version" in etcd ? `Balsa and etcd ${etcd.version}. ` : `Balsa alone, because ${etcd.problem}. `;
   write(
-    (options.parts.some((part) => part !== "redis" && part !== "socket.io") ? compared : "") +
+    (options.parts.some((part) => !besideRedis.includes(part)) ? compared : "") +
       `${availableParallelism()} cores, Node.js ${process.version}. ` +
       `Rounds per workload: ${options.rounds}, in slices of ${options.seconds} s.\n`,
   );
@@ -80,8 +82,8 @@ export async function benchStores(
 }
 
 function lacksWorkloads(part: Part, { workloads, appWorkloads }: StoresOptions): boolean {
-  if (part === "listing" || part === "heavy" || part.startsWith("sustained") || part === "socket.io") return false;
-  return (part === "redis" ? appWorkloads : workloads).length === 0;
+  if (part === "redis") return appWorkloads.length === 0;
+  return (part === "open" || part === "tls" || part === "etcd3") && workloads.length === 0;
 }
 
 /** etcd comes last among the stores, as the baseline. */
@@ -93,6 +95,7 @@ async function runPart(
 ): Promise<Comparison & { readonly stores: readonly Store[] }> {
   if (part === "redis") return { stores: [], text: await benchRedis(stage, options), holds: true };
   if (part === "socket.io") return { stores: [], text: await benchSocketIo(stage, options), holds: true };
+  if (part === "queues") return { stores: [], text: await benchQueues(stage, options), holds: true };
   const startBaseline = async () => (hasEtcd ? [await startEtcd(stage, part === "tls")] : []);
   if (part === "listing") {
     const stores = [await startBalsaForEtcd3(stage), ...(await startBaseline())];

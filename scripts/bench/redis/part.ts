@@ -1,6 +1,6 @@
 /**
  * @module
- * The parts `redis` and `socket.io`: one app on Balsa and on Redis, under alternating slices of the same load.
+ * The parts `redis`, `socket.io` and `queues`: one app on Balsa and on Redis, under alternating slices of the same load.
  */
 
 import type { Stage } from "../../stage/stage.ts";
@@ -11,6 +11,7 @@ import { type Measured, markdown, renderWorkloads } from "../report.ts";
 import { procField } from "../sustained.ts";
 import type { Workload } from "../workloads.ts";
 import { broadcastWorkloads } from "./broadcasts.ts";
+import { measureQueue, queueWorkloads } from "./queues.ts";
 import { findRedis, type Program, type Setup, startOnBalsa, startOnRedis } from "./setups.ts";
 import type { App } from "./workloads.ts";
 
@@ -48,7 +49,33 @@ export async function benchSocketIo(stage: Stage, options: StoresOptions): Promi
   return `${table}\nRedis ${redis.version} has two replicas, and stores no published message.\n${cpuNote}`;
 }
 
+/** Like `benchRedis`. Throws if a call to a queue fails. */
+export async function benchQueues(stage: Stage, timing: Timing): Promise<string> {
+  const redis = await findRedis();
+  if ("problem" in redis) return `Skipped, because ${redis.problem}.\n`;
+  const setups = await startSetups(stage, "queue-server.js", [true]);
+  const measured: Measured[] = [];
+  for (const workload of queueWorkloads) {
+    stage.log(workload.name);
+    measured.push({ workload, slices: await measureQueue(setups, workload, timing) });
+  }
+  return [
+    renderWorkloads(["Balsa", "BullMQ"], measured),
+    `Redis ${redis.version} syncs every write, and has two replicas for which it does not wait.`,
+    "Node CPU is that of the instances, which generate the load, and the Redis servers.\n",
+  ].join("\n");
+}
+
 /** Starts Balsa once for each value of `durable` in `settings`, and then Redis. */
+async function startSetups(stage: Stage, program: Program, settings: readonly boolean[]): Promise<readonly Setup[]> {
+  // Each child process adds a listener for `exit`.
+  process.setMaxListeners(2 * process.getMaxListeners());
+  const setups: Setup[] = [];
+  for (const durable of settings) setups.push(await startOnBalsa(stage, program, durable));
+  setups.push(await startOnRedis(stage, program));
+  return setups;
+}
+
 async function measure(
   stage: Stage,
   program: Program,
@@ -56,11 +83,7 @@ async function measure(
   workloads: readonly Workload<App>[],
   timing: Timing,
 ) {
-  // Each child process adds a listener for `exit`.
-  process.setMaxListeners(2 * process.getMaxListeners());
-  const setups: Setup[] = [];
-  for (const durable of settings) setups.push(await startOnBalsa(stage, program, durable));
-  setups.push(await startOnRedis(stage, program));
+  const setups = await startSetups(stage, program, settings);
   const measured: Measured[] = [];
   for (const workload of workloads) {
     stage.log(workload.name);

@@ -27,7 +27,7 @@ const startMsMax = 120_000;
 const pollMs = 200;
 
 /** The program of an instance. */
-export type Program = "app.js" | "socket-server.js";
+export type Program = "app.js" | "socket-server.js" | "queue-server.js";
 
 export async function findRedis(): Promise<{ readonly version: string } | { readonly problem: string }> {
   try {

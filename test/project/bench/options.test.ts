@@ -8,7 +8,18 @@ const overHttp = { valueBytes: undefined, sustainedSeconds: undefined };
 
 describe("the bench's command line", () => {
   it("runs every part and workload by default", () => {
-    const parts = ["open", "tls", "etcd3", "listing", "heavy", "sustained", "sustained-128k", "redis", "socket.io"];
+    const parts = [
+      "open",
+      "tls",
+      "etcd3",
+      "listing",
+      "heavy",
+      "sustained",
+      "sustained-128k",
+      "redis",
+      "socket.io",
+      "queues",
+    ];
     expect(parseOptions([])).to.deep.equal({
       parts,
       workloads,
@@ -67,7 +78,7 @@ describe("the bench's command line", () => {
     [["--against", "a", "--rounds", "2"], /--rounds does not belong to --against/],
     [
       ["--parts", "open,closed"],
-      /some of open, tls, etcd3, listing, heavy, sustained, sustained-128k, redis, socket.io, not "closed"/,
+      /some of open, tls, etcd3, listing, heavy, sustained, sustained-128k, redis, socket.io, queues, not "closed"/,
     ],
     [["--workloads", ""], /some of get, /],
     [["--rounds", "0"], /--rounds wants a whole number/],

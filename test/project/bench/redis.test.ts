@@ -2,6 +2,7 @@ import { expect } from "chai";
 import express from "express";
 import { afterEach, describe, it } from "mocha";
 import { measureWorkload } from "../../../scripts/bench/measure.ts";
+import { measureQueue } from "../../../scripts/bench/redis/queues.ts";
 import { appWorkloads } from "../../../scripts/bench/redis/workloads.ts";
 import { Apps } from "../../support/client/adapters.ts";
 
@@ -33,5 +34,22 @@ describe("the benchmark's load on an app", () => {
   it("fails if the app rejects a request", async () => {
     const rejecting = express().use((_, response) => response.status(429).json(0));
     expect(await measure("rate-limit", [rejecting]).catch(String)).to.match(/rate-limit failed on a: .* 429/);
+  });
+
+  it("repeats a slice of work with a longer queue if the workers have emptied the queue", async () => {
+    const paths: string[] = [];
+    const waiting = [0, 100];
+    const instance = express().use(({ path }, response) => {
+      paths.push(path);
+      response.json(path === "/stop" ? [{ endedAt: 0, latencyMs: 1 }] : path === "/waiting/q" && waiting.shift());
+    });
+    const ports = [Number(new URL(await apps.serve(instance)).port)];
+    const setup = { name: "a", nodes: [], client: { ports, cookies: [] } };
+    const workload = { name: "q", title: "", action: "work", callers: 2, warmUp: 0 } as const;
+    const [slices] = await measureQueue([setup], workload, { rounds: 1, seconds: 0.001 });
+    const afterFill = ["/start/q/work/2", "/stop", "/waiting/q"];
+    expect(paths).to.deep.equal(["/fill/q/4000", ...afterFill, "/fill/q/8000", ...afterFill]);
+    // The operation ended before the slice.
+    expect(slices?.map(({ latenciesMs }) => latenciesMs)).to.deep.equal([[]]);
   });
 });

@@ -1,0 +1,147 @@
+/**
+ * @module
+ * One instance of the queue benchmark, on Balsa or on BullMQ. It adds or works items from one request until the next,
+ * because a request for each item would cost as much as the item. It prints a line when it is ready.
+ */
+
+import { once } from "node:events";
+import express from "express";
+import type * as library from "../../../src/index.ts";
+import type { AppSettings } from "./app.ts";
+
+/** One operation. `endedAt` is from `Date.now()`, which all processes share. */
+export interface Sample {
+  readonly endedAt: number;
+  readonly latencyMs: number;
+}
+
+/** Resolves when no operation is in progress. */
+type Stop = () => Promise<unknown>;
+
+interface Queue {
+  add(): Promise<unknown>;
+  addMany(count: number): Promise<unknown>;
+  countWaiting(): Promise<number>;
+  work(concurrency: number, run: () => void): Stop;
+}
+
+interface Backend {
+  readonly open: (name: string) => Queue;
+  /** The servers that hold the data. */
+  readonly countCopies: () => Promise<number>;
+}
+
+const value = { text: "x".repeat(200) };
+const fillBatch = 500;
+
+async function onBalsa(options: library.AutoOptions): Promise<Backend> {
+  // From the bundle, as in an app.
+  const { auto } = (await import(import.meta.resolve("balsa"))) as typeof library;
+  const { client } = await auto(options);
+  const open = (name: string): Queue => {
+    const queue = client.queue(name);
+    return {
+      add: () => queue.add(value),
+      addMany: (length) => queue.addMany(Array.from({ length }, () => ({ value }))),
+      countWaiting: async () => (await queue.counts()).waiting,
+      work(concurrency, run) {
+        const task = queue.work(run, { concurrency });
+        return () => task.stop();
+      },
+    };
+  };
+  return { open, countCopies: async () => (await client.members.list()).filter(({ role }) => role === "voter").length };
+}
+
+async function onRedis(port: number): Promise<Backend> {
+  const bullmq = await import("bullmq");
+  const { Redis } = await import("ioredis");
+  const connection = { host: "127.0.0.1", port };
+  const client = new Redis(connection);
+  const open = (name: string): Queue => {
+    // Balsa keeps no completed item either.
+    const queue = new bullmq.Queue(name, { connection, defaultJobOptions: { removeOnComplete: true } });
+    return {
+      add: () => queue.add("item", value),
+      addMany: (length) => queue.addBulk(Array.from({ length }, () => ({ name: "item", data: value }))),
+      countWaiting: () => queue.getWaitingCount(),
+      work(concurrency, run) {
+        const worker = new bullmq.Worker(name, async () => run(), { connection, concurrency });
+        return () => worker.close();
+      },
+    };
+  };
+  return { open, countCopies: async () => (await client.info("replication")).split("state=online").length };
+}
+
+/** `record` takes the time at which an operation began. */
+function startAdding(queue: Queue, callers: number, record: (since: number) => void): Stop {
+  let isStopped = false;
+  const call = async (): Promise<void> => {
+    while (!isStopped) {
+      const since = performance.now();
+      await queue.add();
+      record(since);
+    }
+  };
+  // A failure ends the calls, and `stop` reports it.
+  const ended = Promise.all(Array.from({ length: callers }, call));
+  ended.catch(() => (isStopped = true));
+  return () => {
+    isStopped = true;
+    return ended;
+  };
+}
+
+/** An operation lasts from one item of a worker's slot until its next. */
+function startWorking(queue: Queue, concurrency: number, record: (since: number) => void): Stop {
+  const freeSince = Array.from({ length: concurrency }, () => performance.now());
+  return queue.work(concurrency, () => {
+    record(freeSince.shift() ?? Number.NaN);
+    freeSince.push(performance.now());
+  });
+}
+
+function appOn({ open, countCopies }: Backend): express.Express {
+  const queues = new Map<string, Queue>();
+  const queueOf = (name: string): Queue => {
+    const queue = queues.get(name) ?? open(name);
+    queues.set(name, queue);
+    return queue;
+  };
+  const samples: Sample[] = [];
+  const record = (since: number): void =>
+    void samples.push({ endedAt: Date.now(), latencyMs: performance.now() - since });
+  let stop: Stop | undefined;
+  return express()
+    .get("/fill/:queue/:length", async ({ params }, response) => {
+      const queue = queueOf(params.queue);
+      for (let missing = Number(params.length) - (await queue.countWaiting()); missing > 0; missing -= fillBatch) {
+        await queue.addMany(Math.min(missing, fillBatch));
+      }
+      response.json(1);
+    })
+    .get("/start/:queue/:action/:callers", ({ params }, response) => {
+      const start = params.action === "add" ? startAdding : startWorking;
+      stop = start(queueOf(params.queue), Number(params.callers), record);
+      response.json(1);
+    })
+    .get("/stop", async (_, response) => {
+      await stop?.();
+      response.json(samples.splice(0));
+    })
+    .get(
+      "/waiting/:queue",
+      async ({ params }, response) => void response.json(await queueOf(params.queue).countWaiting()),
+    )
+    .get("/copies", async (_, response) => void response.json(await countCopies()))
+    .set("env", "development"); // The response to a failed request then includes the error.
+}
+
+const { port, backend } = JSON.parse(process.env["APP_SETTINGS"] ?? "") as AppSettings;
+const app = appOn("balsa" in backend ? await onBalsa(backend.balsa) : await onRedis(backend.redisPort));
+// Connections are idle during the slices of the other setup.
+const server = Object.assign(app.listen(port, "127.0.0.1"), { keepAliveTimeout: 0 });
+await once(server, "listening");
+const { user, system } = process.cpuUsage();
+process.stdout.write(`ready after ${Math.round((user + system) / 1_000)} ms of CPU time\n`);
