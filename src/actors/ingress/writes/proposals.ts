@@ -34,7 +34,7 @@ import {
   removedBefore,
   removedMeanwhile,
 } from "./outcome.ts";
-import { addsData, storageFullDetail } from "./storage-full.ts";
+import { lacksSpace, storageFullDetail } from "./storage-full.ts";
 
 type WriteRequest = Pick<Command, "operation" | "principal" | "idempotency">;
 
@@ -80,7 +80,7 @@ export class Proposals implements Holder {
     const { space, leadership } = this.#context.node;
     const tooNew = clusterVersionRejection(request, leadership.configuration);
     if (tooNew !== null) return this.#context.out.respond(ticket, tooNew);
-    if (space.refusing && addsData(request.operation)) {
+    if (lacksSpace(request.operation, space, leadership)) {
       return this.#context.out.reject(ticket, "STORAGE_FULL", storageFullDetail(space));
     }
     const queued = this.#enqueue(ticket, request, deadlineMs, null);

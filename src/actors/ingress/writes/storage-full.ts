@@ -7,8 +7,26 @@ import { unreachable } from "../../../base/errors/assert.ts";
 import type { Operation } from "../../../kv/command.ts";
 import { operationsIn } from "../../../kv/ranges/transaction.ts";
 import type { TransactionOperation } from "../../../kv/transaction.ts";
-import type { SpaceChanged } from "../../protocol/ingress-raft.ts";
+import { quorumReached } from "../../../raft/members/quorum.ts";
+import type { NodeId } from "../../../raft/types.ts";
+import type { LeadershipChanged, SpaceChanged } from "../../protocol/ingress-raft.ts";
 import type { Alarm } from "../../protocol/status.ts";
+import { onlyCoordinates } from "./coordination.ts";
+
+type Leadership = Pick<LeadershipChanged, "leaderId" | "configuration">;
+
+/** Whether the operation gets `STORAGE_FULL`. */
+export function lacksSpace(operation: Operation, space: SpaceChanged, leadership: Leadership): boolean {
+  if (!space.refusing || !addsData(operation)) return false;
+  return isBelowFloor(space, leadership) || !onlyCoordinates(operation);
+}
+
+/** Whether the leader is below its floor of free space, or the voters above theirs are no quorum. */
+function isBelowFloor({ short }: SpaceChanged, { leaderId, configuration }: Leadership): boolean {
+  const isFull = (node: NodeId | null): boolean =>
+    short.some(({ id, freeSpace }) => id === node && freeSpace === "none");
+  return isFull(leaderId) || quorumReached(configuration, (voter) => (isFull(voter) ? 0 : 1)) === 0;
+}
 
 /** Whether the operation may increase the stored data. Deletions, compactions and keep-alives stay allowed. */
 export function addsData(operation: Operation | TransactionOperation): boolean {

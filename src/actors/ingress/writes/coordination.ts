@@ -1,0 +1,64 @@
+/**
+ * @module
+ * Recognizes the small writes by which recipes coordinate. They stay allowed on a nearly full disk, since an app needs
+ * its workers, schedules and locks to free space. The keys decide (docs/reference/formats.md), so clients of every
+ * release benefit.
+ */
+
+import type { Operation } from "../../../kv/command.ts";
+import { keyName } from "../../../kv/rows/keys.ts";
+import type { Transaction, TransactionOperation } from "../../../kv/transaction.ts";
+
+type Put = Extract<Operation | TransactionOperation, { kind: "put" }>;
+
+/** A queue's record fits, with the longest id and a short error. */
+const valueBytesMax = 8 * 1024;
+
+/** Everything of a queue except its values and results: `item/`, `next/`, `done/` and `kept/`. */
+const queueRecord = /^balsa\/queue\/[^/]+\/(?:index\/|running\/|held\/|at\/|timer\/|dead\/|cancelled\/|gate$)/;
+const queueItem = /^(balsa\/queue\/[^/]+\/)item\//;
+const scheduleRecord = /^balsa\/schedule\//;
+const holder = /^balsa\/(?:lock|election|singleton|service)\//;
+/** Socket.IO's adapter takes any prefix. */
+const socketServer = /servers\/[^/]+$/;
+const tick = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
+/** Inside a JSON string, the quotes would be escaped. */
+const stack = /"stack":"[^"]/;
+
+/** Whether all that the operation may add serves to coordinate. */
+export function onlyCoordinates(operation: Operation): boolean {
+  if (operation.kind === "put") return isRecord(operation);
+  if (operation.kind === "txn") return hasOnlyRecords(operation.transaction);
+  return operation.kind === "leaseGrant" || operation.kind === "sessionOpen";
+}
+
+function hasOnlyRecords(transaction: Transaction): boolean {
+  return [transaction.success, transaction.failure].every((branch) =>
+    branch.every((operation) => {
+      if (operation.kind === "txn") return hasOnlyRecords(operation.transaction);
+      if (operation.kind !== "put") return true;
+      return isRecord(operation) || isTickClaim(operation, transaction) || isMovedChange(operation, branch);
+    }),
+  );
+}
+
+function isRecord({ key, value, leaseId }: Put): boolean {
+  if (value.length > valueBytesMax) return false;
+  const name = keyName(key);
+  if (queueRecord.test(name) || scheduleRecord.test(name)) return !stack.test(keyName(value));
+  return leaseId !== 0 && (holder.test(name) || (value.length === 0 && socketServer.test(name)));
+}
+
+/** node-cron and `@Cron` store the last tick by compare-and-set, below any prefix. */
+function isTickClaim({ key, value }: Put, { compares: [compare], success }: Transaction): boolean {
+  if (success.length !== 1 || compare?.target !== "modRevision" || value.length > valueBytesMax) return false;
+  return keyName(compare.key) === keyName(key) && tick.test(keyName(value));
+}
+
+/** The change of a running item moves from `next/` to `item/` after the attempt, so the data does not grow. */
+function isMovedChange({ key }: Put, branch: readonly TransactionOperation[]): boolean {
+  const name = keyName(key);
+  if (!queueItem.test(name)) return false;
+  const source = name.replace(queueItem, "$1next/");
+  return branch.some((operation) => operation.kind === "delete" && keyName(operation.key) === source);
+}
