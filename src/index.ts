@@ -28,6 +28,7 @@ export type {
   AddedItem,
   DeadItem,
   ManagedQueue,
+  Queue,
   QueueCounts,
   QueueItem,
   WorkQueue,

@@ -26,7 +26,7 @@ export interface ConditionalSessionStore extends SessionStore {
   compareAndSet(id: string, generation: string, data: SessionData, callback?: Callback): void;
 }
 
-type Result<Call> = Widened<Call, SessionStore, ConditionalSessionStore>;
+type Result<Call> = Widened<Call, ConditionalSessionStore>;
 
 /**
  * Returns a store for express-session and `@fastify/session`. A session expires with its cookie, or after a day if that

@@ -57,6 +57,7 @@ export type {
   AddedItem,
   DeadItem,
   ManagedQueue,
+  Queue,
   QueueCounts,
   QueueItem,
   WorkQueue,

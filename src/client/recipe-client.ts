@@ -15,13 +15,13 @@ import { Deletions } from "./recipes/deletions.ts";
 import { elect, type Leader, type Leadership, leaderOf } from "./recipes/election.ts";
 import { type Followed, follow } from "./recipes/follow.ts";
 import { type Lock, type LockedRun, lock, runLocked } from "./recipes/lock.ts";
-import { type ManagedQueue, type WorkQueue, workQueue } from "./recipes/queue/work-queue.ts";
+import { type Queue, workQueue } from "./recipes/queue/work-queue.ts";
 import { discover, register } from "./recipes/registry.ts";
 import { type ScheduledTurn, type ScheduleOptions, schedule } from "./recipes/schedule/schedule.ts";
 import { singleton } from "./recipes/singleton.ts";
 import type { QueueContext } from "./recipes/wait-queue.ts";
 import { formatValue, runCall } from "./support/call-error.ts";
-import type { Widened } from "./support/widened.ts";
+import type { AddedOptions, Widened } from "./support/widened.ts";
 import { TaskRuntime } from "./tasks/runtime.ts";
 import type { Task, TaskOptions, Turn } from "./tasks/task.ts";
 
@@ -103,9 +103,9 @@ export class RecipeClient extends KeyClient {
    * @example
    * await client.queue<string>("mails").add("ada@example.com");
    */
-  queue<T = unknown, Call extends true = true>(name: string): Widened<Call, WorkQueue<T>, ManagedQueue<T>>;
-  queue<T = unknown, Call extends true = true>(name: string): Widened<Call, WorkQueue<T>, ManagedQueue<T>>;
-  queue<T>(name: string): ManagedQueue<T> {
+  queue<T = unknown, Call extends true = true>(name: string): Widened<Call, Queue<T>>;
+  queue<T = unknown, Call extends true = true>(name: string): Widened<Call, Queue<T>>;
+  queue<T>(name: string): Queue<T> {
     checkArguments(arguments, 1, "queue(name), and pass options to add or work");
     return workQueue<T>(this, this.#tasks, name);
   }
@@ -116,7 +116,7 @@ export class RecipeClient extends KeyClient {
    * @example
    * await client.channel<string>("news").subscribe((text) => console.log(text));
    */
-  channel<T = unknown>(name: string, options?: ChannelOptions): Channel<T> {
+  channel<T = unknown>(name: string, options?: AddedOptions<ChannelOptions>): Channel<T> {
     checkArguments(arguments, 2, "channel(name, options)");
     return channel<T>(this.#channels, name, options);
   }

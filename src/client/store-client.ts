@@ -20,7 +20,7 @@ import { checkCallOptions, checkSnapshotOptions } from "./check/call-options.ts"
 import { type ClientOptions, checkClientOptions } from "./check/client-options.ts";
 import { checkName } from "./check/value.ts";
 import { RecipeClient } from "./recipe-client.ts";
-import { runCall } from "./support/call-error.ts";
+import { isPlain, runCall } from "./support/call-error.ts";
 import type { Transport } from "./transport/transport.ts";
 
 /**
@@ -48,11 +48,13 @@ export class StoreClient extends RecipeClient implements AsyncDisposable {
     this.#caller = caller;
     this.#link = link;
     this.caches = new Caches(this.#link);
-    const sendRequest: SendRequest = async (callOptions, method, path, body) => {
+    const sendRequest: SendRequest = async (given, method, path, body) => {
+      const isRead = method === "GET";
+      // A read that is used as a callback gets any first argument.
+      const callOptions = isRead && !isPlain(given) ? {} : given;
       checkCallOptions("the call", callOptions);
       const { signal, timeoutMs } = callOptions;
       const bytes = body === undefined ? {} : { body: jsonBody(body) };
-      const isRead = method === "GET";
       // A membership change waits until a node has caught up.
       const policy = { retryPolicy: isRead ? read : once, waits: !isRead };
       return successOf(await link.call({ method, path, ...bytes, ...policy, signal, timeoutMs }));

@@ -63,9 +63,22 @@ const failures: (FailedAttempt | undefined)[] = [{} as Parameters<NonNullable<Wo
 mails.work(() => {}, { onError: (_, failed) => failures.push(failed) });
 mails.work(() => {}, { onError: (_, failed) => failed?.attempt.toFixed() });
 options[0]?.onError?.(new Error(), { id: "a", attempt: 1, dead: false });
+const jobs: { queue<T>(name: string): ManagedQueue<T> } = client;
+const open: (name: string) => ManagedQueue<string> = client.queue.bind(client);
+const paused = ["a"].map(client.queue, client).map((queue) => queue.pause());
+const makeStore: (client: BalsaClient) => ConditionalSessionStore = sessionStore;
+const mapped = [["a"].map(client.channel, client), ["a"].map(client.tokens.revoke), ["a"].map(client.members.remove)];
+const listed = Promise.resolve("a").then(client.members.list);
+mails.work(() => {}, { onError: (_, failed = { id: "-", attempt: 0, dead: false }) => failed.id });
 
-// @ts-expect-error: a double still has to be a queue.
-client.queue = () => store;
+// Release 0.5.
+const channels: Pick<BalsaClient, "channel"> = { channel: (name, options) => client.channel(name, { durable: options?.durable }) };
+
+// Release 0.6.
+const cancelled: Promise<boolean> = client.queue("q").cancel("a");
+
+// @ts-expect-error: the names of the options still count.
+client.channel("a", { durabel: false });
 // @ts-expect-error: the type of the items still counts.
 client.queue<string>("q").add(1);
 // @ts-expect-error: the second parameter still has a type.
@@ -95,6 +108,6 @@ describe("the types of the client", function () {
 
   it("compile in a program for browsers", () => expectToCompile(page, forBrowsers));
 
-  it("accept the overrides, doubles and callbacks of releases 0.3 and 0.4", () =>
+  it("accept the overrides, doubles and callbacks of earlier releases", () =>
     expectToCompile(doubles, { module: "nodenext", target: "es2023", skipLibCheck: true }));
 });

@@ -136,7 +136,7 @@ function shapePairs({ order, limit }: ListOptions, values: boolean): string[] {
 export const keyBytesMax = 4096;
 
 /** The part of the range that follows `key` in this order. */
-function rangeAfter(key: Uint8Array, range: KeyRange, order: Order): KeyRange {
+export function rangeAfter(key: Uint8Array, range: KeyRange, order: Order): KeyRange {
   const { start, end } = boundsOf(range);
   if (order === "desc") return start === undefined ? { end: key } : { start, end: key };
   // A bound may be no longer than a key.

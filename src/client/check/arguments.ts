@@ -1,16 +1,37 @@
 /**
  * @module
- * Rejects arguments beyond a function's parameters, which JavaScript would drop without a word.
+ * Rejects arguments beyond a function's parameters, which JavaScript would drop without a word. A function that is
+ * used as a callback gets such arguments in a correct program, so it only warns.
  */
 
 import { badRequest, isPlain } from "../support/call-error.ts";
 import { warnOnce } from "../support/warn.ts";
 
+/** The arguments of the listener that `callListener` is running. */
+let listenerArguments: readonly unknown[] = [];
+
+/** Calls a listener of the user, which may be a method of Balsa with fewer parameters. */
+export function callListener<Given extends unknown[]>(listener: (...given: Given) => void, ...given: Given): void {
+  const outer = listenerArguments;
+  listenerArguments = given;
+  try {
+    return listener(...given);
+  } finally {
+    listenerArguments = outer;
+  }
+}
+
 /**
  * Throws `BAD_REQUEST` if an argument after the first `count` carries data, options or a callback. `given` is the
- * caller's `arguments`, and `usage` shows the right call.
+ * caller's `arguments`, and `usage` shows the right call. With `mayBeCallback`, it only warns: by default for a function
+ * without parameters, which has no data to lose.
  */
-export function checkArguments(given: ArrayLike<unknown>, count: number, usage: string): void {
+export function checkArguments(
+  given: ArrayLike<unknown>,
+  count: number,
+  usage: string,
+  mayBeCallback: boolean = count === 0,
+): void {
   if (given.length <= count) return;
   const all = Array.from(given);
   const at = all.findIndex((value, index) => index >= count && !isEmpty(value));
@@ -18,7 +39,7 @@ export function checkArguments(given: ArrayLike<unknown>, count: number, usage: 
   if (at === all.length - 1 && isFromBalsa(all[at], count)) return;
   const problem = typeof all[at] === "function" ? "a callback, which would never be called" : "one too many";
   const message = `argument ${at + 1} is ${problem}; use ${usage}`;
-  const isTolerated = mayBeIncidental(all, count) || (at === all.length - 1 && hasOnlyCallOptions(all[at]));
+  const isTolerated = mayBeCallback || mayBeIncidental(all) || (at === all.length - 1 && hasOnlyCallOptions(all[at]));
   if (!isTolerated) throw badRequest(message);
   warnOnce(message);
 }
@@ -64,14 +85,13 @@ function isFromBalsa(value: unknown, count: number): boolean {
 }
 
 /**
- * Whether a correct program may pass these arguments without meaning to. `then` passes a result to a function without
- * parameters. `Array.from` and an iterator's `map` add an index to the element.
+ * Whether a correct program may pass these arguments without meaning to. `Array.from` and an iterator's `map` add an
+ * index to the element.
  */
-function mayBeIncidental(all: readonly unknown[], count: number): boolean {
-  const [first, second] = all;
-  if (all.length === 1) return typeof first !== "function" && !isPlain(first);
-  if (all.length > 2 || (count === 0 && first !== undefined)) return false;
-  return Number.isSafeInteger(second) && Number(second) >= 0;
+function mayBeIncidental(all: readonly unknown[]): boolean {
+  if (all.length === listenerArguments.length && all.every((each, at) => Object.is(each, listenerArguments[at])))
+    return true;
+  return all.length === 2 && Number.isSafeInteger(all[1]) && Number(all[1]) >= 0;
 }
 
 /** The manual of 0.4 offers `signal` and `timeoutMs` for every call, and a stream's `map` adds `{ signal }`. */

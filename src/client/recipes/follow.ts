@@ -8,7 +8,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { isTransient } from "../call/call.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
-import { checkArguments, warnOfCallback } from "../check/arguments.ts";
+import { callListener, checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkBytes } from "../check/value.ts";
 import { bindContext } from "../support/async-context.ts";
 import { badRequest, formatValue } from "../support/call-error.ts";
@@ -150,7 +150,7 @@ export class FollowedMap<T> implements Followed<T> {
     checkArguments(arguments, 1, "onChange(listener)");
     checkFunction("the listener", listener);
     if (this.#successor !== undefined) return this.#current.onChange(listener);
-    const unsubscribe = this.onChangeInBackground(listener);
+    const unsubscribe = this.onChangeInBackground((key, value) => callListener(listener, key, value));
     const hold = this.#link.clock.setTimer(Number.POSITIVE_INFINITY, () => undefined);
     const removed = new AbortController();
     const remove = (): void => removed.abort();

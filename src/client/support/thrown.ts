@@ -33,6 +33,11 @@ export function describeStack(thrown: unknown): string {
   return (texts.join("\n") || cut(messageOf(thrown), stackLengthMax)).replace(unprintable, " ");
 }
 
+/** Whether the error, or one of its causes, has this code. */
+export function hasCode(thrown: unknown, code: string): boolean {
+  return describeEach(thrown, (cause) => isObject(cause) && cause["code"] === code).includes(true);
+}
+
 function describeEach<T>(thrown: unknown, describe: (cause: unknown) => T): T[] {
   const descriptions: T[] = [];
   const pending = [thrown];

@@ -7,10 +7,10 @@ import { expect } from "chai";
 import { warningsDuring } from "../warnings.ts";
 
 /**
- * A method's number of parameters. `ends`: it ends something, whatever it is given. `standard`: it takes any number, or
+ * A method's number of parameters. `warns`: it has no data to lose, and works. `ends`: it ends something, whatever it is given. `standard`: it takes any number, or
  * JavaScript or another package defines its parameters.
  */
-type Arity = number | "ends" | "standard";
+type Arity = number | "warns" | "ends" | "standard";
 
 /** The compiler rejects a table that lacks a method. */
 export type MethodTable<Subject> = {
@@ -39,11 +39,21 @@ export async function expectGuards<Subject extends object>(
   for (const [name, arity] of Object.entries<Arity>(table)) {
     const call = (given: unknown[]): unknown => Reflect.apply(Reflect.get(subject, name) as () => void, subject, given);
     if (typeof arity === "number") await expectGuard(name, arity, call);
+    if (arity === "warns") await expectWarning(name, call);
     if (arity !== "ends") continue;
     expect(await warningsDuring(() => call(["SIGTERM", 15, { force: true }])), name).to.deep.equal([]);
     const warnings = await warningsDuring(() => call([callback]));
     expect(warnings.join(), name).to.contain("the callback will never be called");
   }
+}
+
+async function expectWarning(name: string, call: (given: unknown[]) => unknown): Promise<void> {
+  let outcome: unknown;
+  const warnings = await warningsDuring(
+    async () => (outcome = await outcomeOf(() => call([undefined, undefined, undefined, { applied: 2 }]))),
+  );
+  expect(outcome, name).not.to.be.instanceOf(Error);
+  expect(warnings.join(), name).to.match(new RegExp(`one too many; use .*\\b${name}\\(`));
 }
 
 /** What the call returns or throws. An iterator is asked for its first item. */

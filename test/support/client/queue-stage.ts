@@ -4,10 +4,12 @@
  */
 
 import { afterEach, beforeEach } from "mocha";
-import type { BalsaClient, DeadItem, Job, ManagedQueue, Task, WorkOptions } from "../../../src/client/index.ts";
+import type { BalsaClient, DeadItem, Job, Queue, Task, WorkOptions } from "../../../src/client/index.ts";
 import { CompleteResponse } from "../../../src/client/transport/complete-response.ts";
 import { TransportError } from "../../../src/client/transport/transport.ts";
+import type { FreeSpace } from "../../../src/raft/types.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
+import { MemoryActors } from "../../../src/testing/memory-actors.ts";
 import { MemoryTransport } from "../../../src/testing/memory-transport.ts";
 
 /** A call of `run`, which the test ends. */
@@ -20,13 +22,17 @@ export interface HeldRun {
 
 export interface QueueStage {
   cluster: MemoryCluster;
-  queue: ManagedQueue<unknown>;
+  queue: Queue<unknown>;
   /** Each request as `METHOD path body`. */
   requests: string[];
   /** What the workers passed to `onError`. */
   errors: unknown[];
   /** Called after the node has executed a request. True loses the response. */
   losesResponse: (request: string) => boolean;
+  /** Called before a request is sent. True loses the request, and the client cannot know that. */
+  losesRequest: (request: string) => boolean;
+  /** Sets the free space of the node's disk. */
+  setFreeSpace(freeSpace: FreeSpace): void;
   /** True makes the node lack the routes that came with cluster version 10. */
   isOldCluster: boolean;
   /** The response of a proxy that does not pass those routes. */
@@ -60,13 +66,24 @@ export function queueStage(): QueueStage {
   } as QueueStage;
 
   beforeEach(async () => {
+    const start = Reflect.get(MemoryActors.prototype, "start");
+    MemoryActors.prototype.start = function () {
+      MemoryActors.prototype.start = start;
+      stage.setFreeSpace = (freeSpace) => {
+        const short = freeSpace === "ample" ? [] : [{ id: "memory", freeSpace }];
+        this.submit({ kind: "raft", messages: [{ kind: "spaceChanged", refusing: short.length > 0, short }] });
+      };
+      return start.call(this);
+    };
     const cluster = await memoryCluster({ now: new Date("2030-01-01") });
     Object.assign(stage, { cluster, queue: cluster.client.queue("q"), requests: [], errors: [], isOldCluster: false });
     stage.losesResponse = () => false;
+    stage.losesRequest = () => false;
     stage.proxyResponse = undefined;
     MemoryTransport.prototype.request = async function (request) {
       const text = `${request.method} ${request.path} ${new TextDecoder().decode(request.body?.subarray(0, 4_096))}`;
       stage.requests.push(text);
+      if (stage.losesRequest(text)) throw new TransportError("the test lost the request", true);
       const isNewRoute = /^\/(?:queue\/take|count)\b/.test(request.path);
       if (isNewRoute && stage.proxyResponse !== undefined) {
         const { status, body } = stage.proxyResponse;

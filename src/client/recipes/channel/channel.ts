@@ -68,15 +68,17 @@ export function isDurableIn({ durable = true }: ChannelOptions = {}): boolean {
   throw badRequest(`durable is ${formatValue(durable)}, and has to be true or false`);
 }
 
-export function channel<T>(context: ChannelContext, name: string, channelOptions?: ChannelOptions): Channel<T> {
+export function channel<T>(context: ChannelContext, name: string, given?: ChannelOptions | number): Channel<T> {
   const { runtime, publisher } = context;
+  // `names.map(client.channel, client)` passes an index.
+  const channelOptions = typeof given === "number" || given === null ? undefined : given;
   checkOptions("channel", channelOptions, { known: ["durable"], critical: ["durable"] });
   const isDurable = isDurableIn(channelOptions);
   const key = channelKeyOf(prefixOf("channel", name));
   const label = `channel(${formatValue(name)})`;
-  return {
+  const methods: Channel<T> = {
     async publish(value) {
-      checkArguments(arguments, 1, "channel(name).publish(value)");
+      checkArguments(arguments, 1, "channel(name).publish(value)", this !== methods);
       await runCall(`${label}.publish`, undefined, () => publisher.publish(key, encodeJson(value), isDurable));
     },
     async subscribe(listener, options = {}) {
@@ -95,6 +97,7 @@ export function channel<T>(context: ChannelContext, name: string, channelOptions
       });
     },
   };
+  return methods;
 }
 
 export function warnOfGap(label: string): void {

@@ -12,13 +12,14 @@ import { checkArguments } from "../../check/arguments.ts";
 import { checkTransaction } from "../../check/transaction.ts";
 import { badRequest, formatValue, runCall } from "../../support/call-error.ts";
 import { decodeJson, encodeJson } from "../../support/json-value.ts";
-import { describeFailure, describeStack } from "../../support/thrown.ts";
-import { isAbortOf } from "../../tasks/abort-error.ts";
-import type { Turn } from "../../tasks/task.ts";
+import { describeFailure, describeStack, hasCode } from "../../support/thrown.ts";
+import { abortError, isAbortOf } from "../../tasks/abort-error.ts";
+import type { Turn, TurnControl } from "../../tasks/task.ts";
 import { isPermanent } from "./failure.ts";
-import { exists, isLastAttempt, writtenAt } from "./layout.ts";
+import { cancelledTtlMs, exists, isLastAttempt, shortReasonOf, writtenAt } from "./layout.ts";
 import type { FailedAttempt, WorkSettings } from "./options.ts";
 import type { Decision, Session } from "./session.ts";
+import type { SlotCheck } from "./slot-check.ts";
 import type { Taken } from "./take.ts";
 
 export interface Job extends Turn {
@@ -40,14 +41,27 @@ export type Run<T> = (value: T, job: Job) => unknown;
 /** `finished`: the slot still holds the item, and the worker's next take acknowledges it. */
 export type SlotState = "finished" | "empty";
 
+/** What an attempt needs of its worker's dispatcher. */
+export interface Slots {
+  readonly check: SlotCheck;
+  /** Takes no items for a while, because the disks are full. Returns the time until it does again, in milliseconds. */
+  pauseForSpace(): number;
+}
+
 type Failure = { readonly cause: unknown } | undefined;
+
+const overtakingMs = 1_000;
 
 export class Attempt {
   readonly #session: Session;
   readonly #taken: Taken;
   readonly #held: Compare;
   readonly #settings: WorkSettings;
+  readonly #slots: Slots;
   readonly #deadline: number;
+  /** The monotonic time at which the slot was last known to hold the item. */
+  #heldAtMs: number;
+  #isCancelled = false;
   /** The latest call of `done`. Calls run one after another, and the end of the attempt waits for them. */
   #lastDone: Promise<Failure> = Promise.resolve(undefined);
   #donesInFlight = 0;
@@ -58,12 +72,14 @@ export class Attempt {
   /** What `run` returned. */
   #result: unknown;
 
-  constructor(session: Session, taken: Taken, settings: WorkSettings) {
+  constructor(session: Session, taken: Taken, settings: WorkSettings, slots: Slots) {
     this.#session = session;
+    this.#slots = slots;
     this.#taken = taken;
     this.#held = { key: session.heldKey(taken.slot), target: "createRevision", op: "=", operand: taken.fence };
     this.#settings = settings;
-    this.#deadline = session.context.clock.monotonic() + settings.timeoutMs;
+    this.#heldAtMs = session.context.clock.monotonic();
+    this.#deadline = this.#heldAtMs + settings.timeoutMs;
   }
 
   get #isLate(): boolean {
@@ -93,17 +109,21 @@ export class Attempt {
     const { task, lease, lost, interrupt } = session;
     const turn = task.turn(lease, interrupt);
     const detach = onAbort(lost, () => turn.abort(lost.reason));
+    const { slot, fence } = this.#taken;
+    const endCheck = this.#slots.check.add({ slot, fence, onChecked: (...result) => this.#onChecked(turn, ...result) });
     let failure = await this.#call(run, turn.signal);
     this.#isOver = true;
     detach();
+    endCheck();
     const isAborted = failure !== undefined && isAbortOf(turn.signal, failure.cause);
     if (failure !== undefined) turn.abort(failure.cause);
     else turn.release();
 
     // A `done` that `run` did not await must not be lost silently.
     const unawaited = this.#donesInFlight > 0 ? await this.#lastDone : undefined;
-    if (this.#isAcknowledged || session.isLost) {
-      if (failure !== undefined && !isAborted) this.#report(failure.cause, isLastAttempt(this.#taken.running));
+    if (this.#isAcknowledged || this.#isCancelled || session.isLost) {
+      const dead = !this.#isCancelled && isLastAttempt(this.#taken.running);
+      if (failure !== undefined && !isAborted) this.#report(failure.cause, dead);
       return "empty";
     }
     if (failure === undefined) failure = unawaited ?? this.#undecided;
@@ -114,6 +134,15 @@ export class Attempt {
     else if (this.#settings.keepMs === 0) return "finished";
     else await this.#finishAndKeep();
     return "empty";
+  }
+
+  /** A `done` empties the slot too. */
+  #onChecked(turn: TurnControl, isInSlot: boolean, sentAtMs: number): void {
+    if (isInSlot) this.#heldAtMs = sentAtMs;
+    else if (!this.#isAcknowledged && this.#donesInFlight === 0 && this.#undecided === undefined) {
+      this.#isCancelled = true;
+      turn.abort(abortError(`item ${JSON.stringify(this.#taken.running.id)} was cancelled`));
+    }
   }
 
   /** Resolves when `run` has ended or timed out. */
@@ -178,10 +207,11 @@ export class Attempt {
   async #commit(operations: readonly Operation[]): Promise<void> {
     const session = this.#session;
     if (this.#undecided !== undefined) throw this.#undecided.cause;
-    if (this.#isAcknowledged || session.isLost) throw notHeld();
+    if (this.#isAcknowledged || this.#isCancelled || session.isLost) throw notHeld();
     try {
-      const then = [...operations, ...this.#vacate(), ...this.#finish()];
-      const { succeeded, isRepeat } = await session.decide({ if: [this.#held], then });
+      const plain = { if: [this.#held], then: [...operations, ...this.#vacate(), this.#deleteItem()] };
+      const kept = this.#settings.keepMs === 0 ? undefined : { ...plain, then: [...plain.then, ...this.#keep()] };
+      const { succeeded, isRepeat } = await session.decide(kept ?? plain, { smaller: kept && plain });
       if (!succeeded && !(isRepeat && (await this.#wasCommitted()))) throw notHeld();
       this.#isAcknowledged = true;
     } catch (cause) {
@@ -191,41 +221,52 @@ export class Attempt {
     }
   }
 
-  /** Whether the request whose response was lost committed. While the worker lives, only it empties its slots. */
+  /**
+   * Whether the request whose response was lost committed. While the worker lives, a slot is emptied only by the worker,
+   * or by `cancel`, which leaves a marker.
+   */
   async #wasCommitted(): Promise<boolean> {
     const session = this.#session;
+    const { layout, clock } = session.context;
+    const { slot, fence } = this.#taken;
+    const marker = layout.cancelled + layout.slotOf(session.runningKey(slot));
     const holds = async (compare: Compare): Promise<boolean> => (await session.decide({ if: [compare] })).succeeded;
     try {
       if (await holds(this.#isInSlot())) return false;
-      if (await holds(exists(session.key))) return true;
+      if (await holds({ key: marker, target: "modRevision", op: ">", operand: fence })) return false;
+      const wouldHaveMarker = clock.monotonic() - this.#heldAtMs < cancelledTtlMs / 2;
+      if (wouldHaveMarker && (await holds(exists(session.key)))) return true;
     } catch (cause) {
       throw new BalsaError("CONNECTION_LOST", `the response was lost: ${messageOf(cause)}`);
     }
-    throw new BalsaError("CONNECTION_LOST", "the response was lost, and the worker's lease has ended since");
+    throw new BalsaError("CONNECTION_LOST", "the response was lost, and the item may have left this worker since");
   }
 
   /** A result that cannot be stored is reported and left out: the work is done, and must not run again. */
   async #finishAndKeep(): Promise<void> {
+    const plain = [this.#deleteItem()];
     try {
-      await this.#end(this.#finish(this.#result === undefined ? undefined : encodeJson(this.#result)));
+      const result = this.#result === undefined ? undefined : encodeJson(this.#result);
+      await this.#end([...plain, ...this.#keep(result)], plain);
     } catch (cause) {
       if (!(cause instanceof BalsaError) || cause.outcome !== "not-applied" || isTransient(cause)) throw cause;
       const message = `the result of ${formatValue(this.#taken.running.id)} is not kept: ${cause.message}`;
       this.#session.task.report(new BalsaError(cause.code, message));
-      await this.#end(this.#finish());
+      await this.#end([...plain, ...this.#keep()], plain);
     }
   }
 
-  /** Deletes the item, or with `keep` moves it to the done ones. `result` is JSON. */
-  #finish(result?: string): Operation[] {
+  #deleteItem(): Operation {
+    return { delete: { key: this.#session.context.layout.items + this.#taken.running.id } };
+  }
+
+  /** Adds the item to the done ones. `result` is JSON. */
+  #keep(result?: string): Operation[] {
     const { layout, clock } = this.#session.context;
     const { running, value = "null" } = this.#taken;
-    const deletion = { delete: { key: layout.items + running.id } };
-    if (this.#settings.keepMs === 0) return [deletion];
     const expires = new Date(clock.now() + this.#settings.keepMs);
     const done = `{"attempts":${running.attempt}${result === undefined ? "" : `,"result":${result}`}}`;
     return [
-      deletion,
       { put: { key: layout.done + running.id, value: done, expires } },
       { put: { key: layout.kept + running.id, value, expires } },
     ];
@@ -242,19 +283,32 @@ export class Attempt {
     const { layout, clock } = this.#session.context;
     const { running } = this.#taken;
     const kind = isPermanent(cause) ? "permanent" : undefined;
+    if (kind === undefined && hasCode(cause, "STORAGE_FULL")) {
+      const pauseMs = this.#slots.pauseForSpace();
+      // With one attempt, an item must not run twice.
+      if (running.attemptsMax > 1) return await this.#postpone(cause, pauseMs);
+    }
     const reason = { error: describeFailure(cause), stack: describeStack(cause) };
     const operations = layout.fail(running, reason, clock.now(), kind);
+    const smaller = layout.fail(running, shortReasonOf(reason), clock.now(), kind);
     if (kind === undefined && !isLastAttempt(running)) {
       this.#report(cause, false);
-      await this.#endUnfinished(operations);
+      await this.#endUnfinished(operations, smaller);
       return;
     }
     let dead = isLastAttempt(running);
     try {
-      dead = await this.#hasDied(await this.#endUnfinished(operations));
+      dead = await this.#hasDied(await this.#endUnfinished(operations, smaller));
     } finally {
       this.#report(cause, dead);
     }
+  }
+
+  /** The item is due later than the pause ends, so that items which need no space get their turn, and free some. */
+  async #postpone(cause: unknown, pauseMs: number): Promise<void> {
+    const { layout, clock } = this.#session.context;
+    this.#report(cause, false);
+    await this.#endUnfinished(layout.postpone(this.#taken.running, clock.now() + pauseMs + overtakingMs));
   }
 
   async #hasDied({ succeeded, results }: Decision): Promise<boolean> {
@@ -265,13 +319,17 @@ export class Attempt {
     return (await this.#session.decide({ if: [exists(key)] })).succeeded;
   }
 
-  #endUnfinished(operations: readonly Operation[]): Promise<Decision> {
+  #endUnfinished(operations: readonly Operation[], smaller?: readonly Operation[]): Promise<Decision> {
     const { running, fence } = this.#taken;
-    return this.#end([this.#session.context.layout.unlessChanged(running.id, fence, operations)]);
+    const { layout } = this.#session.context;
+    const unlessChanged = (each: readonly Operation[]) => [layout.unlessChanged(running.id, fence, each)];
+    return this.#end(unlessChanged(operations), smaller && unlessChanged(smaller));
   }
 
-  #end(operations: readonly Operation[]): Promise<Decision> {
-    return this.#session.decide({ if: [this.#isInSlot()], then: [...operations, ...this.#vacate()] });
+  /** `smaller` replaces the operations on a nearly full disk. */
+  #end(operations: readonly Operation[], smaller?: readonly Operation[]): Promise<Decision> {
+    const ending = (each: readonly Operation[]) => ({ if: [this.#isInSlot()], then: [...each, ...this.#vacate()] });
+    return this.#session.decide(ending(operations), { smaller: smaller && ending(smaller), awaitsSpace: true });
   }
 
   #isInSlot(): Compare {
@@ -289,5 +347,8 @@ function itemValueOf<T>(bytes: Uint8Array | undefined): T {
 }
 
 function notHeld(): BalsaError {
-  return new BalsaError("PRECONDITION_FAILED", "this attempt no longer holds the item: it is done, or has failed");
+  return new BalsaError(
+    "PRECONDITION_FAILED",
+    "this attempt no longer holds the item: it is done, has failed, or was cancelled",
+  );
 }

@@ -8,7 +8,7 @@ import type { ReadOptions } from "../../call/range.ts";
 import { textOf } from "../../support/bytes.ts";
 import { findSettled } from "./find.ts";
 import { runningOf } from "./layout.ts";
-import type { QueueContext } from "./orphans.ts";
+import type { Orphan, QueueContext } from "./orphans.ts";
 
 /** The changes that a worker applies at a time. */
 const changesInFlightMax = 16;
@@ -22,6 +22,17 @@ export async function listChanges(
   for await (const { key, modRevision } of client.list({ prefix: layout.plans }, options))
     changes.set(textOf(key).slice(layout.plans.length), modRevision);
   return changes;
+}
+
+/** The recovery of an orphan that has a change leaves only the change. */
+export async function withoutChange(
+  context: QueueContext,
+  orphans: readonly Orphan[],
+  revision: number,
+): Promise<Orphan[]> {
+  if (orphans.length === 0) return [];
+  const changes = await listChanges(context, { revision });
+  return orphans.filter(({ running }) => !changes.has(running.id));
 }
 
 /** Applies the changes whose attempt has ended. Returns the ids of the others. Any number of processes may try. */

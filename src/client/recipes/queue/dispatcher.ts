@@ -8,7 +8,7 @@ import { onAbort } from "../../../base/async/abort.ts";
 import type { ClockTimer } from "../../../base/async/clock.ts";
 import { sleep } from "../../../base/async/timer.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
-import type { SlotState } from "./attempt.ts";
+import type { SlotState, Slots } from "./attempt.ts";
 import { applyChanges } from "./changes.ts";
 import { isUnsupported } from "./count-keys.ts";
 import { IdleWatch } from "./idle-watch.ts";
@@ -16,6 +16,7 @@ import { isSuspect } from "./layout.ts";
 import type { WorkSettings } from "./options.ts";
 import { listRunning, recover, silenceError } from "./orphans.ts";
 import type { Session } from "./session.ts";
+import { SlotCheck } from "./slot-check.ts";
 import { type FreeSlot, slotsMax, type Taken, type TakeRequest, type TakeResponse, takeByCommand } from "./take.ts";
 import { takeByTransaction } from "./take-by-transaction.ts";
 
@@ -30,11 +31,17 @@ const fallbackMs = 10_000;
 /** After starting items for this long, a worker pauses, so that its lease is renewed and finished items are sent. */
 const startingMsMax = 50;
 const startingPauseMs = 5;
+/** The pause after an attempt that has found the disks full. It doubles while all attempts do. */
+const spacePauseMsMin = 1_000;
+const spacePauseMsMax = 8_000;
 
-export class Dispatcher {
+type Perform = (taken: Taken, slots: Slots) => Promise<SlotState>;
+
+export class Dispatcher implements Slots {
+  readonly check: SlotCheck;
   readonly #session: Session;
   readonly #settings: WorkSettings;
-  readonly #perform: (taken: Taken) => Promise<SlotState>;
+  readonly #perform: Perform;
   readonly #watch: IdleWatch;
   /** The empty slots, the next one last. They are reused, so that running items leave few deleted keys. */
   readonly #empty: number[];
@@ -54,9 +61,13 @@ export class Dispatcher {
   /** The slots in which such an item has finished, until it is acknowledged. */
   readonly #changedSlots = new Set<number>();
   #changeTimer: ClockTimer | undefined;
+  /** Set during a pause for lack of space. */
+  #spacePause: { readonly timer: ClockTimer; readonly endMs: number } | undefined;
+  #nextSpacePauseMs = spacePauseMsMin;
   #resume: (() => void) | undefined;
 
-  constructor(session: Session, settings: WorkSettings, perform: (taken: Taken) => Promise<SlotState>) {
+  constructor(session: Session, settings: WorkSettings, perform: Perform) {
+    this.check = new SlotCheck(session);
     this.#session = session;
     this.#settings = settings;
     this.#perform = perform;
@@ -75,7 +86,7 @@ export class Dispatcher {
     try {
       while (!session.isLost) {
         if (this.#ready.length > 0) await this.#startItems();
-        const mayFill = !stopped.aborted && this.#empty.length > 0 && this.#watch.mayTake;
+        const mayFill = this.#fills && this.#empty.length > 0 && this.#watch.mayTake;
         if (session.isLost) break;
         if (this.#unsettled.length > 0 || mayFill) await this.#take();
         else if (stopped.aborted && this.#busy === 0) break;
@@ -87,8 +98,28 @@ export class Dispatcher {
     } finally {
       for (const unsubscribe of unsubscribers) unsubscribe();
       this.#watch.close();
+      this.check.close();
       this.#changeTimer?.cancel();
+      this.#spacePause?.timer.cancel();
     }
+  }
+
+  pauseForSpace(): number {
+    const { clock } = this.#session.context;
+    if (this.#spacePause === undefined) {
+      const pauseMs = this.#nextSpacePauseMs;
+      this.#nextSpacePauseMs = Math.min(2 * pauseMs, spacePauseMsMax);
+      const timer = clock.setTimer(pauseMs, () => {
+        this.#spacePause = undefined;
+        this.#watch.wake();
+      });
+      this.#spacePause = { timer: timer.unref(), endMs: clock.monotonic() + pauseMs };
+    }
+    return Math.max(0, this.#spacePause.endMs - clock.monotonic());
+  }
+
+  get #fills(): boolean {
+    return !this.#session.task.signal.aborted && this.#spacePause === undefined;
   }
 
   /** Starts each item in its own event-loop iteration. Together, short blocking items would outlast the lease. */
@@ -106,7 +137,9 @@ export class Dispatcher {
 
   async #start(taken: Taken): Promise<void> {
     const { slot, fence, running } = taken;
-    if ((await this.#perform(taken)) === "finished") {
+    const state = await this.#perform(taken, this);
+    if (this.#spacePause === undefined) this.#nextSpacePauseMs = spacePauseMsMin;
+    if (state === "finished") {
       this.#unsettled.push({ slot, finished: fence });
       if (this.#changed.has(running.id)) this.#changedSlots.add(slot);
     } else {
@@ -124,7 +157,7 @@ export class Dispatcher {
   async #take(): Promise<void> {
     const session = this.#session;
     const { globalConcurrency: runningMax, attemptsMax, backoffMs } = this.#settings;
-    const fills = !session.task.signal.aborted;
+    const fills = this.#fills;
     const slots = this.#unsettled.splice(0, slotsMax);
     const offered = fills ? Math.min(slotsMax, slots.length + Math.max(emptySlotsMin, 2 * this.#lastTaken)) : 0;
     while (slots.length < offered && this.#empty.length > 0) slots.push({ slot: this.#empty.pop() ?? 0 });

@@ -11,7 +11,6 @@ import { decodeJson } from "../../support/json-value.ts";
 import {
   deadOf,
   exists,
-  isAbsent,
   isLastAttempt,
   type Plan,
   planOf,
@@ -21,7 +20,7 @@ import {
   waitingOf,
   writtenAt,
 } from "./layout.ts";
-import { type Orphan, type QueueContext, recover, silenceError } from "./orphans.ts";
+import { despiteCompaction, type Orphan, type QueueContext, recover, silenceError } from "./orphans.ts";
 
 export interface QueueItem<T> {
   readonly state: "waiting" | "running" | "dead" | "done";
@@ -55,7 +54,7 @@ interface Change {
 /** The keys of one id. */
 type Keys = Readonly<Record<"item" | "dead" | "done" | "kept" | "pointer" | "plan" | "next", Item | undefined>>;
 
-interface Reading {
+export interface Reading {
   readonly found: Found | undefined;
   readonly change: Change | undefined;
   /** The `modRevision` of the change's plan; 0 without a plan. */
@@ -63,7 +62,11 @@ interface Reading {
 }
 
 /** Reads at one revision. */
-async function find(context: QueueContext, id: string): Promise<Reading> {
+export function find(context: QueueContext, id: string): Promise<Reading> {
+  return despiteCompaction(() => read(context, id));
+}
+
+async function read(context: QueueContext, id: string): Promise<Reading> {
   const { client, layout } = context;
   const prefixes = [layout.items, layout.dead, layout.done, layout.kept, layout.pointers, layout.plans, layout.next];
   const { results, revision } = await client.txn({ then: prefixes.map((prefix) => ({ get: { key: prefix + id } })) });
@@ -127,23 +130,23 @@ export async function findSettled(context: QueueContext, id: string): Promise<Se
     if (found?.state === "orphan") await recover(context, [found.slot]);
     else if (plannedAt === 0 || (change !== undefined && found?.state === "running")) return found;
     else {
-      const deletions = [layout.plans + id, layout.next + id, layout.changed].map((key) => ({ delete: { key } }));
       const put =
         change === undefined ? [] : [...clear(layout, id, found), ...layout.put(id, change.value, change.plan)];
       const compares = [writtenAt(layout.plans + id, plannedAt), ...unchanged(layout, id, found)];
-      await client.txn({ if: compares, then: [...deletions, ...put] });
+      await client.txn({ if: compares, then: [...layout.dropChange(id), ...put] });
     }
   }
 }
 
 /** The compares that hold while an item stays as it was found. */
-export function unchanged(layout: QueueLayout, id: string, found: Settled | undefined): Compare[] {
+export function unchanged(layout: QueueLayout, id: string, found: Found | undefined): Compare[] {
   if (found === undefined) return [writtenAt(layout.items + id, 0)];
   const item = writtenAt(layout.items + id, found.state === "done" ? 0 : found.item.modRevision);
   switch (found.state) {
     case "waiting":
       return [item, exists(found.key)];
     case "running":
+    case "orphan":
       return [item, writtenAt(found.slot.key, found.slot.modRevision)];
     case "dead":
     case "done":
@@ -154,9 +157,16 @@ export function unchanged(layout: QueueLayout, id: string, found: Settled | unde
 }
 
 /** Deletes the keys that make an item waiting, dead or done. Its value and its pointer stay. */
-export function clear(layout: QueueLayout, id: string, found: Settled | undefined): Operation[] {
+export function clear(layout: QueueLayout, id: string, found: Found | undefined): Operation[] {
   const dequeue = found?.state === "waiting" ? layout.dequeue(found.key) : [];
   return [{ delete: { key: layout.dead + id } }, ...layout.forget(id), ...dequeue];
+}
+
+/** The state that users see. An orphan has the state that its recovery gives it, and a change waits. */
+export function stateOf({ found, change }: Reading): QueueItem<unknown>["state"] | undefined {
+  if (change !== undefined && found?.state !== "running") return "waiting";
+  if (found?.state === "orphan") return isLastAttempt(found.slot.running) ? "dead" : "waiting";
+  return found?.state === "stray" ? undefined : found?.state;
 }
 
 export async function getItem<T>(context: QueueContext, id: string): Promise<QueueItem<T> | undefined> {
@@ -186,17 +196,5 @@ export async function getItem<T>(context: QueueContext, id: string): Promise<Que
       const fields = parseJson(found.record.value);
       return { state: "done", value, attempts: 1, ...(isObject(fields) ? fields : null) };
     }
-  }
-}
-
-export async function removeItem(context: QueueContext, id: string): Promise<boolean> {
-  const { client, layout } = context;
-  const deletions = [layout.items, layout.pointers].map((prefix) => ({ delete: { key: prefix + id } }));
-  for (;;) {
-    const found = await findSettled(context, id);
-    if (found === undefined || found.state === "running") return false;
-    const compares = [...unchanged(layout, id, found), isAbsent(layout.plans + id)];
-    const then = [...deletions, ...clear(layout, id, found)];
-    if ((await client.txn({ if: compares, then })).succeeded) return found.state !== "stray";
   }
 }

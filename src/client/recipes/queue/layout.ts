@@ -37,6 +37,8 @@ export interface Dead {
   readonly stack?: string | undefined;
   readonly attempts?: number | undefined;
   readonly priority?: number | undefined;
+  /** When `keepDead` starts to count, in milliseconds since 1970. Releases before 0.6 write none. */
+  readonly diedAt?: number | undefined;
 }
 
 /** Where an item goes among the waiting ones. */
@@ -55,6 +57,8 @@ export interface Plan extends Position {
 }
 
 export const priorityMax = 100;
+/** The time to live of the marker that `cancel` leaves for an attempt. */
+export const cancelledTtlMs = 600_000;
 
 const timeDigits = 15;
 const delayedSuffix = "-delayed";
@@ -62,6 +66,7 @@ const suspectMark = "-suspect";
 /** Doubling stops at a day. A longer `backoff` is kept as it is. */
 const doubledMsMax = 86_400_000;
 const errorLengthMax = 4_096;
+const shortErrorLengthMax = 512;
 
 export class QueueLayout {
   readonly prefix: string;
@@ -93,6 +98,8 @@ export class QueueLayout {
   readonly next: string;
   /** The key that is written with a new plan, so that idle workers notice the plan. */
   readonly changed: string;
+  /** The prefix of the markers that `cancel` leaves for an attempt, by `<worker>/<slot>`. */
+  readonly cancelled: string;
 
   constructor(prefix: string) {
     this.prefix = prefix;
@@ -111,6 +118,7 @@ export class QueueLayout {
     this.plans = `${prefix}plan/`;
     this.next = `${prefix}next/`;
     this.changed = `${this.index}changed`;
+    this.cancelled = `${prefix}cancelled/`;
   }
 
   /** Stores a value, and puts it in line for its first attempt. */
@@ -158,7 +166,7 @@ export class QueueLayout {
     const { id, attempt: attempts, backoffMs, priority } = running;
     const failed = { error: reason.error.slice(0, errorLengthMax), attempts, priority, stack: reason.stack };
     if (cause === "permanent" || isLastAttempt(running))
-      return [{ put: { key: this.dead + id, value: JSON.stringify(failed satisfies Dead) } }];
+      return [{ put: { key: this.dead + id, value: JSON.stringify({ ...failed, diedAt: now } satisfies Dead) } }];
     const delayMs = Math.max(backoffMs, Math.min(backoffMs * 2 ** Math.min(attempts - 1, 32), doubledMsMax));
     const position = { name: uniqueName(now + delayMs), isDelayed: delayMs > 0, isSuspect: cause === "crash" };
     return this.enqueue({ id, ...failed }, position);
@@ -171,16 +179,37 @@ export class QueueLayout {
     return this.enqueue({ id, attempts: attempt - 1, priority }, { name, isSuspect: isSuspect(from) });
   }
 
+  /** Returns a running item behind the waiting ones, without counting the attempt. */
+  postpone({ id, attempt, priority, from }: Running, time: number): Operation[] {
+    const position = { name: uniqueName(time), isDelayed: true, isSuspect: isSuspect(from) };
+    return this.enqueue({ id, attempts: attempt - 1, priority }, position);
+  }
+
   /** Ends an unsuccessful attempt with `operations`. If a change has come since the take at `fence`, drops the item. */
   unlessChanged(id: string, fence: number, operations: readonly Operation[]): Operation {
     const isChanged: Compare = { key: this.plans + id, target: "modRevision", op: ">", operand: fence };
     return { txn: { if: [isChanged], then: [{ delete: { key: this.items + id } }], else: operations } };
   }
 
+  /** Deletes the pending change of an item. */
+  dropChange(id: string): Operation[] {
+    return [this.plans + id, this.next + id, this.changed].map((key) => ({ delete: { key } }));
+  }
+
+  /** The `<worker>/<slot>` of a running key. */
+  slotOf(runningKey: string): string {
+    return runningKey.slice(this.running.length);
+  }
+
   /** The key of the worker that owns a running key. */
   workerOf(runningKey: string): string {
     return this.workers + runningKey.slice(this.running.length, runningKey.lastIndexOf("/"));
   }
+}
+
+/** What a nearly full disk still takes: the start of the error, and no stack. */
+export function shortReasonOf({ error }: Pick<Dead, "error">): Pick<Dead, "error" | "stack"> {
+  return { error: error.slice(0, shortErrorLengthMax), stack: undefined };
 }
 
 /** Sorts higher priorities first: "+" precedes the digits of a time, and "~" follows them. */
@@ -190,7 +219,7 @@ function laneOf(priority: number): string {
 }
 
 /** The time by which a waiting key's name is ordered. */
-function timeOf(name: string): number {
+export function timeOf(name: string): number {
   return Number(name.replace(/^[+~]\d{3}-/, "").slice(0, timeDigits)) || 0;
 }
 

@@ -7,7 +7,8 @@ import { timeMsMax } from "../../../base/json/time.ts";
 import { isObject } from "../../call/response.ts";
 import { checkOptions } from "../../check/options.ts";
 import { checkBytes, durationMsOf } from "../../check/value.ts";
-import { badRequest, classOf, formatValue } from "../../support/call-error.ts";
+import { badRequest, classOf, formatValue, isPlain } from "../../support/call-error.ts";
+import type { Widened } from "../../support/widened.ts";
 import { checkTask } from "../../tasks/options.ts";
 import type { TaskOptions } from "../../tasks/task.ts";
 import { priorityMax } from "./layout.ts";
@@ -49,12 +50,14 @@ export interface WorkOptions extends TaskOptions {
   readonly backoff?: string | undefined;
   /** How long a finished item stays `done`, with the JSON that `run` returned. Default: not at all. */
   readonly keep?: string | undefined;
+  /** How long a dead item stays before this worker deletes it, as `"30d"`. Default: for ever. */
+  readonly keepDead?: string | undefined;
   /** How long `stop()` lets items run before it fires their signals. Default `"0s"`. */
   readonly drain?: string | undefined;
   /** Receives the errors of attempts with `failed`, and those that the worker outlasts. Default: a process warning. */
-  onError?<Failed extends FailedAttempt>(this: void, error: unknown, failed?: Failed): unknown;
+  onError?<Call extends true = true>(this: void, error: unknown, failed?: Widened<Call, FailedAttempt>): unknown;
   // As an overload, it also accepts a function of release 0.3 that has another second parameter.
-  onError?<Failed extends FailedAttempt>(this: void, error: unknown, failed?: Failed): unknown;
+  onError?<Call extends true = true>(this: void, error: unknown, failed?: Widened<Call, FailedAttempt>): unknown;
 }
 
 export interface AddSettings {
@@ -79,6 +82,7 @@ export interface WorkSettings {
   readonly attemptsMax: number;
   readonly backoffMs: number;
   readonly keepMs: number;
+  readonly keepDeadMs: number | undefined;
   readonly drainMs: number;
 }
 
@@ -100,7 +104,8 @@ export function isNameAndData(value: unknown, options: unknown): boolean {
 }
 
 export function addSettingsOf(call: string, options: AddOptions, now: number): AddSettings {
-  const own = isObject(options) ? Object.entries(options).filter(([name]) => !otherNames.has(name)) : undefined;
+  if (classOf(options) === "Date") throw badRequest(`the options of ${call} are a Date; use { at: date }`);
+  const own = isPlain(options) ? Object.entries(options).filter(([name]) => !otherNames.has(name)) : undefined;
   checkOptions(call, own === undefined ? options : Object.fromEntries(own), {
     known: addNames,
     critical: ["id", "delay"],
@@ -199,10 +204,10 @@ export function checkId(id: unknown): string {
 export function workSettingsOf(run: unknown, options: WorkOptions): WorkSettings {
   const ttlMs = checkTask("work", run, options, {
     ttl: "30s",
-    more: ["concurrency", "globalConcurrency", "timeout", "attempts", "backoff", "keep", "drain"],
+    more: ["concurrency", "globalConcurrency", "timeout", "attempts", "backoff", "keep", "keepDead", "drain"],
   });
   const { concurrency = 1, timeout = "15m", attempts = 5, backoff = "1s", keep = "0s", drain = "0s" } = options;
-  const { globalConcurrency: limit } = options;
+  const { globalConcurrency: limit, keepDead } = options;
   return {
     ttlMs,
     concurrency: countOf("concurrency", concurrency, concurrencyMax),
@@ -211,6 +216,7 @@ export function workSettingsOf(run: unknown, options: WorkOptions): WorkSettings
     attemptsMax: countOf("attempts", attempts, Number.MAX_SAFE_INTEGER),
     backoffMs: durationMsOf("backoff", backoff, 0),
     keepMs: durationMsOf("keep", keep, 0),
+    keepDeadMs: keepDead === undefined ? undefined : durationMsOf("keepDead", keepDead, 0),
     drainMs: durationMsOf("drain", drain, 0),
   };
 }

@@ -4,6 +4,7 @@
  */
 
 import type { Clock } from "../../../base/async/clock.ts";
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Item } from "../../api/item.ts";
 import type { OperationResult } from "../../api/transaction.ts";
 import type { KeyClient } from "../../key-client.ts";
@@ -46,8 +47,25 @@ export const silenceError = "the worker's process ended, or was silent for its t
 /** A recovery is up to seven operations, and a transaction has 128 at most. */
 const recoveriesMax = 18;
 
+const compactedReadsMax = 5;
+
+/** Repeats reads that share a revision if it is compacted between them. A nearly full disk keeps little history. */
+export async function despiteCompaction<T>(read: () => Promise<T>): Promise<T> {
+  for (let reads = 1; ; reads++) {
+    try {
+      return await read();
+    } catch (cause) {
+      if (!(cause instanceof BalsaError && cause.code === "COMPACTED") || reads === compactedReadsMax) throw cause;
+    }
+  }
+}
+
 /** Lists the running items only if some are orphans: each of the others has a leased key below `held/`. */
-export async function listRunning(context: QueueContext, signal?: AbortSignal): Promise<RunningItems> {
+export function listRunning(context: QueueContext, signal?: AbortSignal): Promise<RunningItems> {
+  return despiteCompaction(() => readRunning(context, signal));
+}
+
+async function readRunning(context: QueueContext, signal: AbortSignal | undefined): Promise<RunningItems> {
   const { client, layout } = context;
   const { revision, count: held } = await countKeys(context, layout.running, { signal });
   const options = { revision, signal };
@@ -145,7 +163,7 @@ export async function giveBackItems(context: QueueContext, workerKey: string): P
       if: [writtenAt(textOf(key), modRevision)],
       then: [
         { delete: { key } },
-        { delete: { key: layout.held + textOf(key).slice(layout.running.length) } },
+        { delete: { key: layout.held + layout.slotOf(textOf(key)) } },
         layout.unlessChanged(running.id, modRevision, layout.giveBack(running, clock.now())),
       ],
     });

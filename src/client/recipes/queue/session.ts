@@ -22,6 +22,12 @@ export interface Decision extends TransactionResult {
   readonly isRepeat: boolean;
 }
 
+interface OnFullDisk {
+  readonly smaller?: Transaction | undefined;
+  /** Whether a disk that takes no write at all counts as an outage. Default: the call fails. */
+  readonly awaitsSpace?: boolean;
+}
+
 export class Session {
   /** The worker's leased key. Its running items are orphans once it is gone. */
   readonly key: string;
@@ -87,9 +93,17 @@ export class Session {
     await this.lease.release(cleanup, { isInDoubt: !this.#isRegistered });
   }
 
-  /** Sends a transaction until the cluster responds. Its compares must make a second execution harmless. */
-  async decide(transaction: Transaction): Promise<Decision> {
-    const { response, isRepeat } = await this.repeat(() => this.txn(transaction));
+  /**
+   * Sends a transaction until the cluster responds. Its compares must make a second execution harmless. If the disks
+   * are nearly full, it sends the `smaller` transaction instead.
+   */
+  async decide(transaction: Transaction, { smaller, awaitsSpace = false }: OnFullDisk = {}): Promise<Decision> {
+    const send = (): Promise<TransactionResult> =>
+      this.txn(transaction).catch((cause: unknown) => {
+        if (smaller === undefined || !isFullDisk(cause) || cause.outcome !== "not-applied") throw cause;
+        return this.txn(smaller);
+      });
+    const { response, isRepeat } = await this.repeat(send, awaitsSpace);
     return { ...response, isRepeat };
   }
 
@@ -97,7 +111,10 @@ export class Session {
    * Calls `send` until the cluster responds. Gives up when the session is lost, or when a request that began after
    * `stop()` fails, unless only its response was lost. The error's outcome covers all requests.
    */
-  async repeat<R>(send: () => Promise<R>): Promise<{ readonly response: R; readonly isRepeat: boolean }> {
+  async repeat<R>(
+    send: () => Promise<R>,
+    awaitsSpace = false,
+  ): Promise<{ readonly response: R; readonly isRepeat: boolean }> {
     let isRepeat = false;
     for (let requestsAfterStop = 0; ; ) {
       if (this.interrupt.aborted) requestsAfterStop += 1;
@@ -108,7 +125,8 @@ export class Session {
         isRepeat ||= cause.outcome === "unknown";
         const error = isRepeat ? new BalsaError(cause.code, cause.message, "unknown") : cause;
         const isLast = requestsAfterStop >= (cause.code === "CONNECTION_LOST" ? requestsAfterStopMax : 1);
-        if (isLast || this.isLost || !(cause.outcome === "unknown" || isTransient(cause))) throw error;
+        const mayPass = cause.outcome === "unknown" || isTransient(cause) || (awaitsSpace && isFullDisk(cause));
+        if (isLast || this.isLost || !mayPass) throw error;
         this.task.report(cause);
         await this.#pause();
         if (this.isLost) throw error;
@@ -125,6 +143,10 @@ export class Session {
     await sleep(retryPauseMs, ended.signal, { clock: this.context.clock });
     ended.release();
   }
+}
+
+function isFullDisk(cause: unknown): cause is BalsaError {
+  return cause instanceof BalsaError && cause.code === "STORAGE_FULL";
 }
 
 export function unregistered(): BalsaError {

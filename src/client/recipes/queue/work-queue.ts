@@ -1,45 +1,30 @@
 /**
  * @module
- * The work queue as its users see it: its methods, its counts, and its dead items.
+ * The work queue as its users see it: its methods and its counts.
  */
 
-import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { isObject } from "../../call/response.ts";
 import { checkArguments } from "../../check/arguments.ts";
 import type { KeyClient } from "../../key-client.ts";
-import { textOf } from "../../support/bytes.ts";
 import { badRequest, formatValue, runCall, runCallSync, withCallName } from "../../support/call-error.ts";
-import { decodeJson } from "../../support/json-value.ts";
 import { warnOnce } from "../../support/warn.ts";
 import { prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { Task } from "../../tasks/task.ts";
 import { type AddedItem, Adder } from "./adder.ts";
 import type { Job } from "./attempt.ts";
-import { listChanges } from "./changes.ts";
+import { withoutChange } from "./changes.ts";
 import { countKeys } from "./count-keys.ts";
-import { getItem, type QueueItem, removeItem } from "./find.ts";
-import { deadOf, errorOf, isLastAttempt, QueueLayout, uniqueName, writtenAt } from "./layout.ts";
+import { type DeadItem, listDead, retryItem } from "./dead-items.ts";
+import { getItem, type QueueItem } from "./find.ts";
+import { QueueLayout } from "./layout.ts";
 import { type AddOptions, checkId, isNameAndData, type WorkOptions, workSettingsOf } from "./options.ts";
-import {
-  countsOf,
-  listRunning,
-  type Orphan,
-  type QueueContext,
-  type QueueCounts,
-  recover,
-  silenceError,
-} from "./orphans.ts";
+import { countsOf, despiteCompaction, listRunning, type QueueContext, type QueueCounts } from "./orphans.ts";
+import { type ClearedState, cancelItem, clearItems, removeItem } from "./removal.ts";
+import { oldestWaitMs } from "./wait-time.ts";
 import { Worker } from "./worker.ts";
 
-export type { AddedItem, QueueCounts, QueueItem };
-
-export interface DeadItem<T> {
-  readonly id: string;
-  readonly value: T;
-  /** The message of the last attempt's error, followed by those of its causes. */
-  readonly error: string;
-}
+export type { AddedItem, DeadItem, QueueCounts, QueueItem };
 
 /** Items run at least once: by priority, and then oldest first. */
 export interface WorkQueue<T> {
@@ -68,7 +53,7 @@ export interface WorkQueue<T> {
   counts(): Promise<QueueCounts>;
 
   /**
-   * Lists the items whose last attempt has failed.
+   * Lists the items whose last attempt has failed. The loop may remove or retry them.
    *
    * @example
    * for await (const { id, error } of mails.dead()) console.log(id, error);
@@ -84,7 +69,7 @@ export interface WorkQueue<T> {
   retry(id: string): Promise<void>;
 }
 
-/** What `client.queue` returns. It is a type of its own, so that implementations of `WorkQueue` stay valid. */
+/** A `WorkQueue` with its controls. It is a type of its own, so that implementations of `WorkQueue` stay valid. */
 export interface ManagedQueue<T> extends WorkQueue<T> {
   /**
    * Adds any number of items, in several transactions. It checks all of them before it writes the first.
@@ -127,37 +112,78 @@ export interface ManagedQueue<T> extends WorkQueue<T> {
   resume(): Promise<void>;
 }
 
+/** What `client.queue` returns. It is a type of its own, so that implementations of `ManagedQueue` stay valid. */
+export interface Queue<T> extends ManagedQueue<T> {
+  /**
+   * Removes an item in any state, with its pending change, and returns whether there was one. A running attempt is not
+   * retried, its `done` commits nothing, and its signal fires within ten seconds.
+   *
+   * @example
+   * await mails.cancel("welcome/ada");
+   */
+  cancel(id: string): Promise<boolean>;
+
+  /**
+   * Removes the items that are in this state at the call, and returns their number. It is not atomic.
+   *
+   * @example
+   * const removed = await mails.clear("dead");
+   */
+  clear(state: ClearedState): Promise<number>;
+
+  /**
+   * Returns how long the item that has been due longest has waited, or 0 if none is due.
+   *
+   * @example
+   * if ((await mails.oldestWaitMs()) > 60_000) console.warn("the workers are behind");
+   */
+  oldestWaitMs(): Promise<number>;
+}
+
 /** For each asynchronous method, the number of its parameters, and the call that an error suggests. */
 const usages = {
   add: { count: 2, hasId: false, usage: "client.queue(name).add(value, options)" },
   addMany: { count: 1, hasId: false, usage: "addMany([{ value, ...options }]), with the options in each item" },
   get: { count: 1, hasId: true, usage: "get(id)" },
   remove: { count: 1, hasId: true, usage: "remove(id)" },
+  cancel: { count: 1, hasId: true, usage: "cancel(id)" },
+  clear: { count: 1, hasId: true, usage: "clear(state)" },
   retry: { count: 1, hasId: true, usage: "retry(id)" },
   pause: { count: 0, hasId: false, usage: "pause(), which pauses all workers" },
   resume: { count: 0, hasId: false, usage: "resume()" },
   counts: { count: 0, hasId: false, usage: "counts()" },
+  oldestWaitMs: { count: 0, hasId: false, usage: "oldestWaitMs()" },
 };
 
-export function workQueue<T>(client: KeyClient, runtime: TaskRuntime, name: string): ManagedQueue<T> {
+export function workQueue<T>(client: KeyClient, runtime: TaskRuntime, name: string): Queue<T> {
   const layout = runCallSync("queue", name, () => new QueueLayout(prefixOf("queue", name)));
   const context = { client, runtime, clock: runtime.link.clock, layout };
   const label = `queue(${formatValue(name)})`;
   const adder = new Adder(context);
-  const call = <R>(method: keyof typeof usages, given: readonly unknown[], run: () => Promise<R>): Promise<R> =>
-    runCall(`${label}.${method}`, usages[method].hasId ? given[0] : undefined, () => {
-      checkArguments(given, usages[method].count, usages[method].usage);
-      return run();
-    });
-  return {
-    add: (...given) => call("add", given, () => add(adder, given)),
-    addMany: (...given) => call("addMany", given, () => adder.addMany(given[0])),
-    get: (...given) => call("get", given, () => getItem<T>(context, checkId(given[0]))),
-    remove: (...given) => call("remove", given, () => removeItem(context, checkId(given[0]))),
-    retry: (...given) => call("retry", given, () => retry(context, given[0])),
-    pause: (...given) => call("pause", given, async () => void (await client.put(layout.paused, ""))),
-    resume: (...given) => call("resume", given, async () => void (await client.delete(layout.paused))),
-    counts: (...given) => call("counts", given, () => counts(context)),
+  /** A method that is called without its queue has been passed as a callback. Only an addition could lose data there. */
+  const method = <Name extends keyof typeof usages>(
+    name: Name,
+    run: (...given: Parameters<Queue<T>[Name]>) => ReturnType<Queue<T>[Name]>,
+  ) =>
+    function (this: unknown, ...given: Parameters<Queue<T>[Name]>) {
+      const { count, hasId, usage } = usages[name];
+      return runCall(`${label}.${name}`, hasId ? given[0] : undefined, async () => {
+        checkArguments(given, count, usage, count === 0 || (!name.startsWith("add") && this !== queue));
+        return await run(...given);
+      }) as ReturnType<Queue<T>[Name]>;
+    };
+  const queue: Queue<T> = {
+    add: method("add", (...given) => add(adder, given)),
+    addMany: method("addMany", (items) => adder.addMany(items)),
+    get: method("get", (id) => getItem<T>(context, checkId(id))),
+    remove: method("remove", (id) => removeItem(context, checkId(id))),
+    cancel: method("cancel", (id) => cancelItem(context, checkId(id))),
+    clear: method("clear", (state) => clearItems(context, state)),
+    retry: method("retry", (id) => retryItem(context, checkId(id))),
+    pause: method("pause", async () => void (await client.put(layout.paused, ""))),
+    resume: method("resume", async () => void (await client.delete(layout.paused))),
+    counts: method("counts", () => despiteCompaction(() => counts(context))),
+    oldestWaitMs: method("oldestWaitMs", () => despiteCompaction(() => oldestWaitMs(context))),
     dead: (...given) => deadItems<T>(context, `${label}.dead`, given),
     work: (...given) => {
       const [run, options = {}] = given;
@@ -168,6 +194,7 @@ export function workQueue<T>(client: KeyClient, runtime: TaskRuntime, name: stri
       return runtime.start(`${label}.work`, options, (task) => new Worker(context, settings, run).work(task));
     },
   };
+  return queue;
 }
 
 function add(adder: Adder, given: Parameters<WorkQueue<unknown>["add"]>): Promise<string> {
@@ -202,49 +229,15 @@ async function counts(context: QueueContext): Promise<QueueCounts> {
   );
 }
 
-/** The recovery of an orphan that has a change leaves only the change. */
-async function withoutChange(context: QueueContext, orphans: readonly Orphan[], revision: number): Promise<Orphan[]> {
-  if (orphans.length === 0) return [];
-  const changes = await listChanges(context, { revision });
-  return orphans.filter(({ running }) => !changes.has(running.id));
-}
-
 async function* deadItems<T>(
   context: QueueContext,
   call: string,
   given: readonly unknown[],
 ): AsyncGenerator<DeadItem<T>, void, void> {
-  const { client, layout } = context;
   try {
     checkArguments(given, 0, "dead()");
-    const { revision, orphans } = await listRunning(context);
-    const withValue = async (id: string, error: string): Promise<DeadItem<T>[]> => {
-      const item = await client.get(layout.items + id, { revision });
-      return item === undefined ? [] : [{ id, value: decodeJson<T>(item.value), error }];
-    };
-    for await (const { key, value } of client.list({ prefix: layout.dead }, { revision }))
-      yield* await withValue(textOf(key).slice(layout.dead.length), errorOf(value));
-    for (const { running } of await withoutChange(context, orphans, revision))
-      if (isLastAttempt(running)) yield* await withValue(running.id, silenceError);
+    yield* listDead<T>(context);
   } catch (cause) {
     throw withCallName(cause, call);
   }
-}
-
-async function retry(context: QueueContext, id: string): Promise<void> {
-  checkId(id);
-  const { client, clock, layout } = context;
-  const key = layout.dead + id;
-  const revive = async (): Promise<boolean> => {
-    for (let dead = await client.getItem(key); dead !== undefined; dead = await client.getItem(key)) {
-      const waiting = { id, attempts: 0, priority: deadOf(dead.value).priority };
-      const then = [{ delete: { key } }, ...layout.enqueue(waiting, { name: uniqueName(clock.now()) })];
-      if ((await client.txn({ if: [writtenAt(key, dead.modRevision)], then })).succeeded) return true;
-    }
-    return false;
-  };
-  if (await revive()) return;
-  // The item may have died with its worker while no other worker was there to record it.
-  await recover(context, (await listRunning(context)).orphans);
-  if (!(await revive())) throw new BalsaError("KEY_NOT_FOUND", "the queue has no dead item with this id");
 }

@@ -8,6 +8,7 @@ import { sleep } from "../../../base/async/timer.ts";
 import { retryPauseMs } from "../../tasks/requests.ts";
 import type { TaskContext } from "../../tasks/task.ts";
 import { Attempt, type Run } from "./attempt.ts";
+import { expireDead } from "./dead-items.ts";
 import { Dispatcher } from "./dispatcher.ts";
 import type { WorkSettings } from "./options.ts";
 import type { QueueContext } from "./orphans.ts";
@@ -30,6 +31,8 @@ export class Worker<T> {
   async work(task: TaskContext): Promise<void> {
     const interrupt = new AbortController();
     const detach = onAbort(task.signal, () => void this.#drain(task, interrupt));
+    const { keepDeadMs } = this.#settings;
+    if (keepDeadMs !== undefined) void expireDead(this.#context, task, keepDeadMs);
     while (!task.signal.aborted) {
       try {
         await this.#serve(task, interrupt.signal);
@@ -57,8 +60,8 @@ export class Worker<T> {
     const session = new Session(this.#context, task, lease, interrupt);
     try {
       await session.register();
-      await new Dispatcher(session, this.#settings, (taken) => {
-        const attempt = new Attempt(session, taken, this.#settings).perform(this.#run);
+      await new Dispatcher(session, this.#settings, (taken, slots) => {
+        const attempt = new Attempt(session, taken, this.#settings, slots).perform(this.#run);
         this.#attempts.add(attempt);
         void attempt.then(() => this.#attempts.delete(attempt));
         return attempt;

@@ -6,17 +6,19 @@
 import { expect } from "chai";
 import fc from "fast-check";
 import { describe, it } from "mocha";
-import { type BalsaClient, type ManagedQueue, PermanentError, type Task } from "../../../../src/client/index.ts";
+import { type BalsaClient, PermanentError, type Queue, type Task } from "../../../../src/client/index.ts";
 import { type MemoryCluster, memoryCluster } from "../../../../src/testing/index.ts";
 import { type HeldRun, queueStage } from "../../../support/client/queue-stage.ts";
+import { failureOf } from "../../../support/until.ts";
 import { type Addition, ReferenceQueue, type Rules } from "./queue-reference.ts";
 
 type Step =
   | ({ readonly kind: "add" } & Addition)
   /** Replaces a running item. */
   | { readonly kind: "change"; readonly run: number; readonly addition: Addition }
-  | { readonly kind: "remove" | "retry"; readonly id: string }
-  | { readonly kind: "finish" | "done" | "error" | "permanent" | "stop" | "crash"; readonly choice: number }
+  | { readonly kind: "remove" | "retry" | "cancel"; readonly id: string }
+  | { readonly kind: "clear"; readonly state: "waiting" | "dead" | "done" }
+  | { readonly kind: "finish" | "done" | "error" | "permanent" | "stop" | "crash" | "abort"; readonly choice: number }
   | { readonly kind: "advance"; readonly ms: number }
   | { readonly kind: "pause" | "resume" | "work" };
 
@@ -43,12 +45,18 @@ const step = fc.oneof(
   },
   { weight: 4, arbitrary: fc.record({ kind: fc.constantFrom("work", "work", "work", "pause", "resume", "resume") }) },
   { weight: 2, arbitrary: choosing("stop", "crash", "crash") },
-  { weight: 2, arbitrary: fc.record({ kind: fc.constantFrom("remove", "retry"), id }) },
+  { weight: 2, arbitrary: fc.record({ kind: fc.constantFrom("remove", "retry", "cancel"), id }) },
+  { weight: 1, arbitrary: choosing("abort") },
+  {
+    weight: 1,
+    arbitrary: fc.record({ kind: fc.constant("clear" as const), state: fc.constantFrom("waiting", "dead", "done") }),
+  },
 );
 const rules = fc.record({
   attempts: fc.constantFrom(2, 3),
   backoffMs: fc.constant(500),
   keepMs: fc.constantFrom(0, 1_500),
+  keepDeadMs: fc.constantFrom(Number.POSITIVE_INFINITY, 1_500),
   concurrency: fc.constantFrom(1, 2, 3),
   globalConcurrency: fc.constantFrom(Number.POSITIVE_INFINITY, 2, 3),
 });
@@ -67,7 +75,7 @@ interface Run extends HeldRun {
 /** Applies each step to the reference first, because a run may start before the real call has returned. */
 class Comparison {
   readonly #cluster: MemoryCluster;
-  readonly #queue: ManagedQueue<number>;
+  readonly #queue: Queue<number>;
   readonly #reference: ReferenceQueue;
   readonly #rules: Rules;
   #workers: Worker[] = [];
@@ -105,6 +113,12 @@ class Comparison {
       }
       case "remove":
         return void expect(await queue.remove(step.id)).to.equal(reference.remove(step.id));
+      case "cancel":
+        return await this.#cancel(step.id, step.id.length);
+      case "abort":
+        return await this.#cancel(this.#runs[step.choice % this.#runs.length]?.job.id ?? "a", step.choice);
+      case "clear":
+        return void expect(await queue.clear(step.state)).to.equal(reference.clear(step.state));
       case "retry":
         return void expect(await this.#retry(step.id)).to.equal(reference.retry(step.id));
       case "pause":
@@ -135,6 +149,18 @@ class Comparison {
     expect(results).to.deep.equal([{ id, added }]);
   }
 
+  /** A cancelled run ends in any way, which must change nothing. */
+  async #cancel(id: string, choice: number): Promise<void> {
+    const expected = this.#reference.cancel(id);
+    expect(await this.#queue.cancel(id)).to.equal(expected);
+    const run = this.#runs.find(({ job }) => job.id === id);
+    this.#runs = this.#runs.filter((each) => each !== run);
+    if (run === undefined) return;
+    if (choice % 3 === 0) expect(await failureOf(run.job.done())).to.include({ code: "PRECONDITION_FAILED" });
+    if (choice % 2 === 0) run.finish();
+    else run.fail(new Error("after the cancellation"));
+  }
+
   async #compare(): Promise<void> {
     const reference = this.#reference;
     for (const run of this.#started.splice(0).sort((one, other) => one.job.fence - other.job.fence)) {
@@ -146,13 +172,15 @@ class Comparison {
     reference.endStep(this.#workers.map(({ number }) => number));
     const items = await Promise.all(ids.map((id) => this.#queue.get(id)));
     const found = items.map((item) => item && { state: item.state, value: item.value, attempts: item.attempts });
+    reference.expireDead((id) => found[ids.indexOf(id)] === undefined, this.#workers.length > 0);
     expect(found).to.deep.equal(ids.map((id) => reference.get(id)));
     expect(await this.#queue.counts()).to.deep.equal(reference.counts());
+    expect(await this.#queue.oldestWaitMs()).to.equal(reference.oldestWaitMs());
   }
 
   #addWorker(): void {
     if (this.#workers.length === workersMax) return;
-    const { attempts, backoffMs, keepMs, concurrency, globalConcurrency } = this.#rules;
+    const { attempts, backoffMs, keepMs, keepDeadMs, concurrency, globalConcurrency } = this.#rules;
     const [number, client] = [++this.#serial, this.#cluster.connect()];
     const task = client.queue("q").work(
       (value, job) =>
@@ -165,6 +193,7 @@ class Comparison {
         concurrency,
         backoff: `${backoffMs}ms`,
         keep: `${keepMs}ms`,
+        keepDead: Number.isFinite(keepDeadMs) ? `${keepDeadMs}ms` : undefined,
         globalConcurrency: Number.isFinite(globalConcurrency) ? globalConcurrency : undefined,
         onError: () => undefined,
       },

@@ -10,6 +10,7 @@ export interface Rules {
   readonly attempts: number;
   readonly backoffMs: number;
   readonly keepMs: number;
+  readonly keepDeadMs: number;
   readonly concurrency: number;
   readonly globalConcurrency: number;
   /** Below cluster version 10, a delayed item has no priority. */
@@ -29,7 +30,7 @@ interface Item {
   value: number;
   attempts: number;
   priority: number;
-  /** When a waiting item is due, or a done one expires. */
+  /** When a waiting item is due, or a dead or done one expires. */
   time: number;
   /** Orders items of the same time. Those of one step may come in any order. */
   step: number;
@@ -71,6 +72,30 @@ export class ReferenceQueue {
     return state !== undefined && state !== "running" && this.#items.delete(id);
   }
 
+  cancel(id: string): boolean {
+    return this.get(id) !== undefined && this.#items.delete(id);
+  }
+
+  /** The change of a running item counts as waiting. */
+  clear(state: Item["state"]): number {
+    const ids = [...this.#items.keys()].filter((id) => this.get(id)?.state === state);
+    const changed = state === "waiting" ? this.#inState("running").filter(({ change }) => change !== undefined) : [];
+    for (const id of ids) this.#items.delete(id);
+    for (const item of changed) delete item.change;
+    return ids.length + changed.length;
+  }
+
+  /** A dead item may go once its time has come, and must go within a second while a worker runs. */
+  expireDead(isGone: (id: string) => boolean, hasWorker: boolean): void {
+    for (const [id, { state, time }] of this.#items)
+      if (state === "dead" && time <= this.now && (isGone(id) || (hasWorker && time + 1_000 <= this.now)))
+        this.#items.delete(id);
+  }
+
+  oldestWaitMs(): number {
+    return Math.max(0, ...this.#inState("waiting").map(({ time }) => this.now - time));
+  }
+
   retry(id: string): boolean {
     const item = this.#items.get(id);
     if (item?.state !== "dead") return false;
@@ -87,7 +112,8 @@ export class ReferenceQueue {
     if (this.#applyChange(id)) return;
     const item = this.#itemOf(id);
     const delayMs = this.#rules.backoffMs * 2 ** (item.attempts - 1);
-    if (cause === "permanent" || item.attempts === this.#rules.attempts) item.state = "dead";
+    if (cause === "permanent" || item.attempts === this.#rules.attempts)
+      Object.assign(item, { state: "dead", time: this.now + this.#rules.keepDeadMs });
     else Object.assign(item, this.#waiting(delayMs), { isSuspect: cause === "crash" });
   }
 

@@ -26,7 +26,12 @@ describe("extra arguments", () => {
     expect(() => call("name", {}, undefined, callback)).to.throw("argument 4 is a callback, which would never be");
     expect(() => call("name", 0, ["other"])).to.throw("argument 3");
     expect(() => withParameters(1)("topic", "text")).to.throw("argument 2");
-    for (const extra of [callback, { force: true }]) expect(() => withParameters(0)(extra)).to.throw("argument 1");
+  });
+
+  it("only warns a function without parameters, which has no data to lose", async () => {
+    const call = withParameters(0, "fifth()");
+    const warnings = await warningsDuring(() => [call(callback), call({ applied: 2 }, null)]);
+    expect(warnings.join()).to.match(/argument 1 is a callback.*argument 1 is one too many/s);
   });
 
   it("accepts what carries nothing", async () => {

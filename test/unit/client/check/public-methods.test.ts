@@ -3,6 +3,7 @@
  * No public method drops an argument. A new method does not compile until its table here lists it.
  */
 
+import { EventEmitter } from "node:events";
 import { expect } from "chai";
 import { afterEach, beforeEach, describe, it } from "mocha";
 import { StoreCache } from "../../../../src/adapters/cache/index.ts";
@@ -26,15 +27,15 @@ describe("public methods", () => {
   it("of the client reject extra arguments", async () => {
     await expectGuards(client.leases, { grant: 2, keepAlive: 2, get: 2, list: 1, revoke: 2, hold: 2 });
     await expectGuards(client.members, {
-      list: 1,
-      endpoints: 1,
+      list: "warns",
+      endpoints: "warns",
       add: 2,
       remove: 2,
       promote: 2,
       update: 3,
       transfer: 2,
     });
-    await expectGuards(client.tokens, { create: 3, list: 1, whoami: 1, revoke: 2 });
+    await expectGuards(client.tokens, { create: 3, list: "warns", whoami: "warns", revoke: 2 });
     await expectGuards(client.caches, { list: 1, get: 2, put: 3, delete: 2 });
     await expectGuards(client, {
       ...{ get: 2, getText: 2, getJson: 2, getItem: 2, list: 2, keys: 2, listPage: 2, keysPage: 2, watch: 2 },
@@ -50,8 +51,8 @@ describe("public methods", () => {
     await expectGuards(client.cache("a"), { get: 2, getWithType: 2, getText: 2, forget: 2 });
     await expectGuards(client.channel("a"), { publish: 1, subscribe: 2 });
     await expectGuards(client.queue("a"), {
-      ...{ add: 2, addMany: 1, work: 2, get: 1, remove: 1, retry: 1 },
-      ...{ counts: 0, dead: 0, pause: 0, resume: 0 },
+      ...{ add: 2, addMany: 1, work: 2, get: 1, remove: 1, cancel: 1, clear: 1, retry: 1 },
+      ...({ counts: "warns", dead: "warns", pause: "warns", resume: "warns", oldestWaitMs: "warns" } as const),
     });
     await expectGuards(await client.lock("a"), { release: "ends" });
     await expectGuards(await client.elect("a"), { proclaim: 1, resign: "ends" });
@@ -115,11 +116,12 @@ describe("public methods", () => {
 
   it("without options warn of signal and timeoutMs, and do their work", async () => {
     const queue = client.queue("a");
-    await queue.add(1);
     const warnings = await warningsDuring(async () => {
-      expect(await Reflect.apply(queue.counts.bind(queue), queue, [{ timeoutMs: 1_000 }])).to.include({ waiting: 1 });
+      expect(
+        await Reflect.apply(queue.addMany.bind(queue), queue, [[{ value: 1 }], { timeoutMs: 1_000 }]),
+      ).to.have.length(1);
     });
-    expect(warnings.join()).to.contain("argument 1 is one too many; use counts()");
+    expect(warnings.join()).to.contain("argument 2 is one too many; use addMany(");
   });
 
   it("reject a flag of a watch that would be ignored", async () => {
@@ -150,6 +152,32 @@ describe("public methods", () => {
     expect(seen).to.deep.equal(["welcome"]);
     expect(await client.put("a", "1").then(queue.counts.bind(queue))).to.include({ waiting: 0 });
     await queue.counts().then(queue.resume.bind(queue));
+  });
+
+  it("may be the listeners of events and changes, whose arguments they ignore", async () => {
+    const [queue, channel] = [client.queue("a"), client.channel("a")];
+    const seen: unknown[] = [];
+    await channel.subscribe((key) => seen.push(key));
+    await queue.add(1, { id: "b" });
+    await warningsDuring(async () => {
+      const publish: (key: string) => unknown = channel.publish.bind(channel);
+      (await client.follow("flags/")).onChange(publish);
+      await client.putJson("flags/a", { isOn: true });
+      await cluster.advance("1s");
+      const events = new EventEmitter();
+      const listeners: unknown[] = [
+        Reflect.get(queue, "remove"),
+        Reflect.get(queue, "pause"),
+        Reflect.get(channel, "publish"),
+      ];
+      for (const listener of listeners) events.on("removed", listener as () => void);
+      events.emit("removed", "b", { by: "ada" });
+      await cluster.advance("1s");
+      expect(await Promise.resolve("text").then(client.tokens.list.bind(client.tokens))).to.deep.equal([]);
+    });
+    expect([seen, await queue.get("b")]).to.deep.equal([["a", "b"], undefined]);
+    expect(await client.getText("balsa/queue/a/index/paused")).to.equal("");
+    expect(["a", "b"].map(client.channel.bind(client))).to.have.length(2);
   });
 
   it("may be passed to map and forEach", async () => {

@@ -202,16 +202,13 @@ describe("the options and arguments of a work queue", () => {
       ["get", "a", { revision: 1 }],
       ["remove", "a", { removeChildren: true }],
       ["retry", "a", { delay: "1h" }],
-      ["pause", { local: true }],
-      ["resume", { local: true }],
-      ["counts", "waiting", "dead"],
+      ["cancel", "a", "b"],
+      ["clear", "waiting", "dead"],
     ];
     for (const [method, ...given] of calls) {
-      const call = async (): Promise<unknown> => await Reflect.apply(stage.queue[method], undefined, given);
+      const call = async (): Promise<unknown> => await Reflect.apply(stage.queue[method], stage.queue, given);
       expect(await failureOf(call()), method).to.include({ code: "BAD_REQUEST" });
     }
-    const dead: AsyncIterable<unknown> = Reflect.apply(stage.queue.dead.bind(stage.queue), undefined, [{ limit: 1 }]);
-    expect(await failureOf(dead[Symbol.asyncIterator]().next())).to.include({ code: "BAD_REQUEST" });
     expect(stage.requests).to.deep.equal([]);
   });
 

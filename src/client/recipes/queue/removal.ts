@@ -1,0 +1,200 @@
+/**
+ * @module
+ * Removes items: one by its id, or all in one state. Only the cancellation of a running attempt writes anything, so the
+ * rest works on any full disk.
+ */
+
+import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import type { Item, KeyHead } from "../../api/item.ts";
+import { rangeAfter } from "../../api/listing.ts";
+import type { Compare, Operation } from "../../api/transaction.ts";
+import type { KeyRange } from "../../call/range.ts";
+import { textOf } from "../../support/bytes.ts";
+import { badRequest, formatValue } from "../../support/call-error.ts";
+import { listChanges } from "./changes.ts";
+import { clear, find, type Reading, stateOf, unchanged } from "./find.ts";
+import { cancelledTtlMs, isAbsent, type QueueLayout, waitingOf, writtenAt } from "./layout.ts";
+import { listRunning, type QueueContext } from "./orphans.ts";
+
+export type ClearedState = "waiting" | "dead" | "done";
+
+/** The deletions that remove one item, if its compares hold. */
+export interface Removal {
+  readonly if: readonly Compare[];
+  readonly then: readonly Operation[];
+}
+
+const pageSize = 256;
+/** A removal is up to four operations, and a transaction has 128 at most. */
+const removalsMax = 32;
+
+export function removeItem(context: QueueContext, id: string): Promise<boolean> {
+  return removeBy(context, id, (reading) =>
+    stateOf(reading) === "running" ? undefined : deletionsOf(context.layout, id, reading),
+  );
+}
+
+export function cancelItem(context: QueueContext, id: string): Promise<boolean> {
+  return removeBy(context, id, (reading) => deletionsOf(context.layout, id, reading));
+}
+
+/** Applies the operations that `choose` returns for the item as it is. Returns whether they have removed an item. */
+async function removeBy(
+  context: QueueContext,
+  id: string,
+  choose: (reading: Reading) => readonly Operation[] | undefined,
+): Promise<boolean> {
+  const { client, layout } = context;
+  for (;;) {
+    const reading = await find(context, id);
+    const then = reading.found === undefined && reading.plannedAt === 0 ? undefined : choose(reading);
+    if (then === undefined) return false;
+    const compares = [...unchanged(layout, id, reading.found), writtenAt(layout.plans + id, reading.plannedAt)];
+    if ((await client.txn({ if: compares, then })).succeeded) return stateOf(reading) !== undefined;
+  }
+}
+
+/**
+ * A worker of any release ends an attempt only if its slot still holds the item, so emptying the slot cancels it. The
+ * marker distinguishes that from a `done` whose response was lost.
+ */
+function deletionsOf(layout: QueueLayout, id: string, { found, plannedAt }: Reading): Operation[] {
+  const keys = [layout.items + id, layout.pointers + id];
+  const operations = [...clear(layout, id, found), ...(plannedAt === 0 ? [] : layout.dropChange(id))];
+  if (found?.state === "running" || found?.state === "orphan") {
+    const slot = layout.slotOf(found.slot.key);
+    keys.push(found.slot.key, layout.held + slot);
+    if (found.state === "running")
+      operations.push({ put: { key: layout.cancelled + slot, value: "", ttl: `${cancelledTtlMs}ms` } });
+  }
+  return [...keys.map((key) => ({ delete: { key } })), ...operations];
+}
+
+export async function clearItems(context: QueueContext, state: ClearedState): Promise<number> {
+  if (state !== "waiting" && state !== "dead" && state !== "done")
+    throw badRequest(`the state is ${formatValue(state)}, and has to be "waiting", "dead" or "done"`);
+  let count = 0;
+  try {
+    const { revision, orphans } = await listRunning(context);
+    const ids = new Set([...(await listChanges(context, {})).keys(), ...orphans.map(({ running }) => running.id)]);
+    for (const id of ids) if (await clearUnsettled(context, id, state, revision)) count += 1;
+    for await (const removals of removalsOf(context, state, revision))
+      await removeAll(context, removals, (removed) => (count += removed));
+    return count;
+  } catch (cause) {
+    if (count === 0 || !(cause instanceof BalsaError)) throw cause;
+    throw new BalsaError(cause.code, `${cause.message}; at least ${count} items are removed`, "unknown");
+  }
+}
+
+/** For an orphan or an item with a change, whose keys do not show its state. The change of a running item waits. */
+function clearUnsettled(context: QueueContext, id: string, state: ClearedState, revision: number): Promise<boolean> {
+  const { layout } = context;
+  return removeBy(context, id, (reading) => {
+    const { found, change, plannedAt } = reading;
+    if (Math.max(plannedAt, found?.item.modRevision ?? 0) > revision) return undefined;
+    if (stateOf(reading) === state) return deletionsOf(layout, id, reading);
+    return state === "waiting" && change !== undefined ? layout.dropChange(id) : undefined;
+  });
+}
+
+/** The removals of the items that have had this state since `revision`, a page at a time. */
+async function* removalsOf(context: QueueContext, state: ClearedState, revision: number): AsyncGenerator<Removal[]> {
+  const { client, clock, layout } = context;
+  const isOld = ({ createRevision }: KeyHead): boolean => createRevision <= revision;
+  if (state !== "waiting") {
+    const isKept = ({ expires }: KeyHead): boolean => expires === undefined || expires.getTime() > clock.now();
+    for await (const page of pagesOf(context, layout[state], false))
+      yield page.filter((head) => isOld(head) && isKept(head)).map((head) => removalOfEnded(layout, state, head));
+    return;
+  }
+  // A take gives a delayed item with a priority a new key when it is due, so these items go first.
+  for await (const page of pagesOf(context, layout.timers, false)) {
+    const keys = page.filter(isOld).map(({ key }) => layout.waiting + textOf(key).slice(layout.timers.length));
+    const items = await Promise.all(keys.map((key) => client.getItem(key)));
+    yield items.flatMap((item) => removalOfWaiting(layout, item));
+  }
+  for await (const page of pagesOf(context, layout.waiting, true))
+    yield page.filter(isOld).flatMap((item) => removalOfWaiting(layout, item));
+}
+
+function removalOfWaiting(layout: QueueLayout, item: Item | undefined): Removal[] {
+  const id = item && waitingOf(item.value)?.id;
+  if (item === undefined || id === undefined) return [];
+  const key = textOf(item.key);
+  const deletions = [layout.items + id, layout.pointers + id].map((each) => ({ delete: { key: each } }));
+  return [
+    {
+      if: [writtenAt(key, item.modRevision), isAbsent(layout.plans + id)],
+      then: [...layout.dequeue(key), ...deletions],
+    },
+  ];
+}
+
+/** Holds while the key that makes the item dead or done exists, even if a worker adds a time to it. */
+export function removalOfEnded(layout: QueueLayout, state: "dead" | "done", head: KeyHead): Removal {
+  const key = textOf(head.key);
+  const id = key.slice(layout[state].length);
+  const keys = state === "dead" ? [key, layout.items + id, layout.pointers + id] : [key, layout.kept + id];
+  return {
+    if: [{ key, target: "createRevision", op: "=", operand: head.createRevision }, isAbsent(layout.plans + id)],
+    then: keys.map((each) => ({ delete: { key: each } })),
+  };
+}
+
+/** Applies those removals whose compares hold. If a request fails, it throws once the others have ended. */
+export async function removeAll(
+  context: QueueContext,
+  removals: readonly Removal[],
+  onRemoved: (count: number) => unknown = () => undefined,
+): Promise<void> {
+  // The results of nested transactions are lost with a response, so a failed batch is halved instead.
+  const remove = async (batch: readonly Removal[]): Promise<void> => {
+    if (batch.length <= removalsMax && (await tryRemove(context, batch))) return void onRemoved(batch.length);
+    if (batch.length === 1) return;
+    const half = Math.ceil(batch.length / 2);
+    const outcomes = await Promise.allSettled([batch.slice(0, half), batch.slice(half)].map(remove));
+    const causes = outcomes.flatMap((outcome): unknown[] => (outcome.status === "rejected" ? [outcome.reason] : []));
+    if (causes.length > 0) throw causes.find((cause) => !isNotApplied(cause)) ?? causes[0];
+  };
+  if (removals.length > 0) await remove(removals);
+}
+
+/** False if a compare fails, or if the values are more than one command may delete. */
+async function tryRemove({ runtime }: QueueContext, batch: readonly Removal[]): Promise<boolean> {
+  try {
+    const transaction = { if: batch.flatMap((each) => each.if), then: batch.flatMap((each) => each.then) };
+    return (await runtime.txn(transaction)).succeeded;
+  } catch (cause) {
+    if (batch.length > 1 && isNotApplied(cause) && cause.code === "BAD_REQUEST") return false;
+    throw cause;
+  }
+}
+
+function isNotApplied(cause: unknown): cause is BalsaError {
+  return cause instanceof BalsaError && cause.outcome === "not-applied";
+}
+
+/** The keys below a prefix. Each page is read when it is needed, at the newest revision, so no compaction ends them. */
+export function pagesOf(
+  context: QueueContext,
+  prefix: string,
+  values: true,
+  signal?: AbortSignal,
+): AsyncGenerator<readonly Item[]>;
+export function pagesOf(context: QueueContext, prefix: string, values: false): AsyncGenerator<readonly KeyHead[]>;
+export async function* pagesOf(
+  { client }: QueueContext,
+  prefix: string,
+  values: boolean,
+  signal?: AbortSignal,
+): AsyncGenerator<readonly KeyHead[]> {
+  for (let range: KeyRange = { prefix }; ; ) {
+    const options = { limit: pageSize, signal };
+    const { items, cursor } = await (values ? client.listPage(range, options) : client.keysPage(range, options));
+    yield items;
+    const last = items.at(-1);
+    if (cursor === undefined || last === undefined) return;
+    range = rangeAfter(last.key, { prefix }, "asc");
+  }
+}

@@ -1,0 +1,68 @@
+/**
+ * @module
+ * Finds the attempts of a worker whose item was cancelled. A busy worker has no watch, so it reads its slots
+ * periodically. An idle worker sends nothing.
+ */
+
+import type { ClockTimer } from "../../../base/async/clock.ts";
+import { textOf } from "../../support/bytes.ts";
+import { exists } from "./layout.ts";
+import type { Session } from "./session.ts";
+
+/** Half of the ten seconds within which a cancelled attempt's signal fires. */
+const periodMs = 5_000;
+/** A worker has at most this many slots. */
+const slotsMax = 1_000;
+
+export interface CheckedAttempt {
+  readonly slot: number;
+  readonly fence: number;
+  /** `sentAtMs`: the monotonic time before the read. */
+  onChecked(isInSlot: boolean, sentAtMs: number): void;
+}
+
+export class SlotCheck {
+  readonly #session: Session;
+  readonly #attempts = new Set<CheckedAttempt>();
+  #timer: ClockTimer | undefined;
+
+  constructor(session: Session) {
+    this.#session = session;
+  }
+
+  /** Checks the attempt until the returned function is called. */
+  add(attempt: CheckedAttempt): () => void {
+    this.#attempts.add(attempt);
+    this.#timer ??= this.#startTimer();
+    return () => void this.#attempts.delete(attempt);
+  }
+
+  close(): void {
+    this.#attempts.clear();
+    this.#timer?.cancel();
+  }
+
+  #startTimer(): ClockTimer {
+    return this.#session.context.clock.setTimer(periodMs, () => this.#onTimer()).unref();
+  }
+
+  #onTimer(): void {
+    this.#timer = this.#attempts.size === 0 ? undefined : this.#startTimer();
+    // An outage is reported by the requests that it delays, and by the loss of the lease.
+    if (this.#attempts.size > 0) this.#check([...this.#attempts]).catch(() => undefined);
+  }
+
+  async #check(attempts: readonly CheckedAttempt[]): Promise<void> {
+    const session = this.#session;
+    const { layout, clock } = session.context;
+    const sentAtMs = clock.monotonic();
+    const range = { prefix: `${layout.running}${session.id}/`, values: false, limit: slotsMax };
+    const { results } = await session.txn({ if: [exists(session.key)], then: [{ range }] }, session.lost);
+    const [result] = results ?? [];
+    if (result === undefined || !("range" in result)) return;
+    const fences = new Map(result.range.items.map(({ key, modRevision }) => [textOf(key), modRevision]));
+    for (const attempt of attempts)
+      if (this.#attempts.has(attempt))
+        attempt.onChecked(fences.get(session.runningKey(attempt.slot)) === attempt.fence, sentAtMs);
+  }
+}

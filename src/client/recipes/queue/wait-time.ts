@@ -1,0 +1,59 @@
+/**
+ * @module
+ * How long the item that has been due longest has waited. The keys of each priority are ordered by time, so only the
+ * first key of each is read.
+ */
+
+import type { Item } from "../../api/item.ts";
+import { textOf } from "../../support/bytes.ts";
+import { isLastAttempt, planOf, type QueueLayout, runningOf, timeOf } from "./layout.ts";
+import { listRunning, type Orphan, type QueueContext } from "./orphans.ts";
+
+/** Reads the first key of a range. */
+type ReadFirst = (range: { readonly start: string; readonly end: string }) => Promise<Uint8Array | undefined>;
+
+export async function oldestWaitMs(context: QueueContext): Promise<number> {
+  const { client, clock, layout } = context;
+  const { revision, orphans } = await listRunning(context);
+  const readFirst: ReadFirst = async (range) => (await client.keysPage(range, { limit: 1, revision })).items[0]?.key;
+  const list = async (prefix: string): Promise<Item[]> => {
+    const items: Item[] = [];
+    for await (const item of client.list({ prefix }, { revision })) items.push(item);
+    return items;
+  };
+  const plans = await list(layout.plans);
+  const orphaned = new Set(orphans.map(({ key }) => key));
+  const held = plans.length === 0 ? [] : (await list(layout.running)).filter(({ key }) => !orphaned.has(textOf(key)));
+  const dueTime = await oldestDueTime(layout, { orphans, plans, held }, readFirst);
+  return Math.max(0, Math.floor(clock.now() - dueTime));
+}
+
+/** Orphans, and the changes whose attempt has ended, wait without a waiting key until a worker runs. */
+interface Unsettled {
+  readonly orphans: readonly Orphan[];
+  readonly plans: readonly Item[];
+  /** The running keys whose worker is alive. */
+  readonly held: readonly Item[];
+}
+
+/** The earliest time from which a waiting item is due; Infinity if none waits. */
+export async function oldestDueTime(layout: QueueLayout, unsettled: Unsettled, readFirst: ReadFirst): Promise<number> {
+  const { orphans, plans, held } = unsettled;
+  const changes = new Map(plans.map(({ key, value }) => [textOf(key).slice(layout.plans.length), planOf(value)?.name]));
+  const names = orphans.flatMap(({ running }) =>
+    isLastAttempt(running) || changes.has(running.id) ? [] : running.from,
+  );
+  for (const { value } of held) changes.delete(runningOf(value)?.id ?? "");
+  names.push(...changes.values());
+  // "0" follows "/", "." follows "-", and ":" follows the digits.
+  const end = `${layout.waiting.slice(0, -1)}0`;
+  for (let key = await readFirst({ start: layout.waiting, end }); key !== undefined; ) {
+    const name = textOf(key).slice(layout.waiting.length);
+    names.push(name);
+    const lane = /^[+~]\d{3}(?=-)/.exec(name)?.[0];
+    const next = lane === undefined ? (/^\d/.test(name) ? ":" : `${name}\0`) : `${lane}.`;
+    key = await readFirst({ start: layout.waiting + next, end });
+  }
+  // A key that no queue wrote has no time.
+  return names.reduce((time, name) => Math.min(time, timeOf(name ?? "") || time), Number.POSITIVE_INFINITY);
+}

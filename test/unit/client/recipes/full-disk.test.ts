@@ -1,0 +1,141 @@
+/**
+ * @module
+ * Recipes on a nearly full disk: they keep coordinating, so that the app can free space, and add no data.
+ */
+
+import { expect } from "chai";
+import { describe, it } from "mocha";
+import { runCoordinator } from "../../../../src/adapters/node-cron.ts";
+import { queueStage } from "../../../support/client/queue-stage.ts";
+import { failureOf } from "../../../support/until.ts";
+
+const empty = { waiting: 0, running: 0, dead: 0 };
+const full = { code: "STORAGE_FULL", outcome: "not-applied" };
+const items = (count: number) => Array.from({ length: count }, (_, at) => ({ value: at, id: `item/${at}` }));
+
+describe("recipes on a full disk", () => {
+  const stage = queueStage();
+
+  for (const isOldCluster of [false, true]) {
+    it(`start a worker that drains its queue, ${isOldCluster ? "by transactions" : "by takes"}`, async () => {
+      stage.isOldCluster = isOldCluster;
+      await stage.queue.addMany(items(4));
+      stage.setFreeSpace("scarce");
+      stage.work(
+        async (value, job) => {
+          if (value === 0) throw new Error("é".repeat(5_000));
+          if (value === 1) await job.done([{ delete: { key: "other" } }]);
+          return "result";
+        },
+        { keep: "1h", attempts: 2, globalConcurrency: 1 },
+      );
+      await stage.cluster.advance("5s");
+      expect([await stage.queue.counts(), await stage.queue.clear("done")]).to.deep.equal([{ ...empty, dead: 1 }, 0]);
+      const record = await stage.cluster.client.getJson("balsa/queue/q/dead/item/0");
+      expect(record)
+        .to.include({ error: "é".repeat(512), attempts: 2 })
+        .and.not.have.property("stack");
+      expect(stage.errors).to.have.length(2);
+    });
+  }
+
+  it("reject new data, however it is sent", async () => {
+    const { client } = stage.cluster;
+    await stage.queue.addMany(items(2));
+    stage.hold();
+    await stage.settle();
+    stage.setFreeSpace("scarce");
+    const { id: lease } = await client.leases.grant("10s");
+    const calls = [
+      stage.queue.add(1),
+      ...items(2).map(({ id }) => stage.queue.add(1, { id, replace: true })),
+      client.put("a", "1", { lease }),
+      client.put("a", new Date(0).toISOString()),
+      client.put("balsa/lock/a/1", "unleased"),
+      client.elect("a", { value: "x".repeat(10_000) }),
+      client.channel("a").publish(1),
+    ];
+    for (const failure of await Promise.all(calls.map((call) => failureOf(call)))) expect(failure).to.include(full);
+  });
+
+  it("pause, remove, cancel and clear, and run a change that was pending", async () => {
+    await stage.queue.addMany(items(5));
+    const { runs } = stage.hold({ concurrency: 2 });
+    await stage.settle();
+    await stage.queue.add("x".repeat(20_000), { id: "item/0", replace: true, priority: 1 });
+    stage.setFreeSpace("scarce");
+    await stage.queue.pause();
+    const removed = [stage.queue.remove("item/2"), stage.queue.cancel("item/1"), stage.queue.cancel("item/3")];
+    expect(await Promise.all(removed)).to.deep.equal([true, true, true]);
+    runs[0]?.finish();
+    await stage.cluster.advance("11s");
+    await stage.queue.resume();
+    await stage.settle();
+    expect([runs[2]?.job.id, await stage.queue.clear("waiting")]).to.deep.equal(["item/0", 1]);
+  });
+
+  it("count no attempt that fails for lack of space, and let the other items pass", async () => {
+    await stage.queue.add("writes", { id: "a", priority: 1 });
+    await stage.queue.addMany(items(3));
+    stage.setFreeSpace("scarce");
+    const attempts: number[] = [];
+    stage.work(
+      async (value, job) => {
+        if (value !== "writes") return;
+        attempts.push(job.attempt);
+        await job.done([{ put: { key: "receipt", value: "1" } }]).catch((cause: unknown) => {
+          throw new Error("wrapped", { cause });
+        });
+      },
+      { attempts: 2 },
+    );
+    await stage.cluster.advance("1m");
+    expect(await stage.queue.counts()).to.deep.equal({ ...empty, waiting: 1 });
+    expect([new Set(attempts).size, attempts.length < 15, stage.errors.length]).to.deep.equal([
+      1,
+      true,
+      attempts.length,
+    ]);
+    stage.setFreeSpace("ample");
+    await stage.cluster.advance("10s");
+    expect([await stage.queue.counts(), await stage.cluster.client.getText("receipt")]).to.deep.equal([empty, "1"]);
+  });
+
+  it("count it with one attempt, and pause too", async () => {
+    await stage.queue.addMany(items(3));
+    stage.setFreeSpace("scarce");
+    stage.work(() => stage.cluster.client.put("a", "1"), { attempts: 1 });
+    await stage.cluster.advance(999);
+    expect(await stage.queue.counts()).to.deep.equal({ ...empty, waiting: 2, dead: 1 });
+  });
+
+  it("run locks, singletons, schedules and node-cron's ticks", async () => {
+    const { client } = stage.cluster;
+    stage.setFreeSpace("scarce");
+    const seen: string[] = [];
+    await client.lock("a", () => seen.push("lock"));
+    client.singleton("a", () => seen.push("singleton"));
+    client.schedule("a", "* * * * *", () => Promise.reject(new Error("tick")), { onError: () => seen.push("tick") });
+    await stage.cluster.advance("1m");
+    expect(seen).to.deep.equal(["lock", "singleton", "tick"]);
+    expect(await client.getJson("balsa/schedule/a/error")).to.include({ error: "tick", stack: "" });
+    const coordinator = runCoordinator(client, { prefix: "ticks/" });
+    expect(await coordinator.shouldRun(`a:${stage.cluster.now.toISOString()}`)).to.equal(true);
+  });
+
+  it("only delete below the floor, and keep their running items until there is space", async () => {
+    await stage.queue.addMany(items(3));
+    const { runs } = stage.hold({ concurrency: 2, backoff: "1h" });
+    await stage.settle();
+    stage.setFreeSpace("none");
+    expect(await failureOf(stage.cluster.client.lock("a"))).to.include(full);
+    expect(await stage.queue.clear("waiting")).to.equal(1);
+    runs[0]?.fail(new Error("bounced"));
+    await stage.cluster.advance("1m");
+    expect(stage.errors.at(-1)).to.include(full);
+    stage.setFreeSpace("scarce");
+    await stage.cluster.advance("2s");
+    expect(await stage.queue.get("item/0")).to.include({ state: "waiting", attempts: 1, error: "bounced" });
+    expect(runs[1]?.job.signal.aborted).to.equal(false);
+  });
+});
