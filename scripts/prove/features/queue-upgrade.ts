@@ -13,6 +13,7 @@ import { clusterVersionMax } from "../../../src/storage/format/cluster-version.t
 import type { Build } from "../../stage/build.ts";
 import { eventually, leaderOf, type Stage, type StagedNode, startAll } from "../../stage/stage.ts";
 import { type Check, check, noneOf, same } from "../experiment.ts";
+import { removalChecks } from "./queue-removal.ts";
 
 interface Value {
   /** The item must not run before this time. */
@@ -46,6 +47,7 @@ export async function queueUpgradeChecks(stage: Stage, old: Build, directory: st
     await Promise.all([during, replaceNodes(nodes)]);
     checks.push(await during, await shared.round(`at cluster version ${clusterVersionMax}`));
     checks.push(await changeCheck(oldClient, newClient, `at cluster version ${clusterVersionMax}`));
+    checks.push(...(await removalChecks(oldClient, newClient)));
     return [...checks, ...(await shared.end()), ...(await storedChecks(newClient.queue("stored")))];
   } finally {
     await Promise.all(nodes.map((node) => node.stop()));

@@ -18,6 +18,7 @@ import {
   waitingOf,
 } from "../recipes/queue/layout.ts";
 import { countsOf, findOrphans, type Orphan, type QueueCounts, silenceError } from "../recipes/queue/orphans.ts";
+import { oldestDueTime } from "../recipes/queue/wait-time.ts";
 import { bytesOf, textOf } from "../support/bytes.ts";
 import { type Holder, holderOf } from "../support/holder.ts";
 import { afterPrefix, utf8Of } from "./key-bytes.ts";
@@ -32,6 +33,8 @@ export interface Count {
 
 export interface Queue extends Named, Record<keyof QueueCounts | "done" | "workers", Count> {
   readonly isPaused: boolean;
+  /** How long the item that has been due longest has waited, by the reader's clock; 0 if none is due. */
+  readonly oldestWaitMs: number;
   /** The items whose worker is alive. */
   readonly held: readonly RunningRow[];
   /** The items whose worker died in their last attempt. They have no dead key until another worker notices. */
@@ -110,8 +113,17 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
     { waiting: Math.min(waiting.length, countMax) + changes.length, dead: Math.min(dead.length, countMax) },
     { held: found.held, orphans },
   );
+  const unsettled = {
+    orphans,
+    plans: recipeItems(plans),
+    held: items.filter(({ key }) => isAlive(layout.workerOf(textOf(key)))),
+  };
+  const dueTime = await oldestDueTime(layout, unsettled, (range) =>
+    firstWaitingKey(reader, waiting, range.start, range.end),
+  );
   return {
     ...named,
+    oldestWaitMs: Math.max(0, Date.now() - dueTime),
     isPaused: paused.some(({ key }) => utf8Of(key) === layout.paused),
     waiting: { count: counts.waiting, isCut: isCut(waiting) || isCut(plans) },
     running: { count: counts.running, isCut: isCut(running) },
@@ -130,6 +142,13 @@ export async function loadQueue(reader: Reader, named: Named): Promise<Queue> {
       .map((orphan) => ({ id: orphan.running.id, error: silenceError })),
     unqueued: [...changes, ...orphans.filter((orphan) => !isLastAttempt(orphan.running)).map(rowOfOrphan)],
   };
+}
+
+/** Reads only beyond the keys that are `listed`. */
+async function firstWaitingKey(reader: Reader, listed: readonly KeyHead[], start: string, end: string) {
+  const found = listed.find(({ key }) => (utf8Of(key) ?? "") >= start);
+  if (found !== undefined || listed.length <= countMax) return found?.key;
+  return (await readRanges(reader, [{ start, end, limit: 1, values: false }]))[0]?.[0]?.key;
 }
 
 function rowOfOrphan({ key, running: { id, attempt, priority } }: Orphan): WaitingRow {

@@ -65,8 +65,9 @@ describe("balsa queue", () => {
   it("lists and shows queues and items in every state", async () => {
     await queueInEveryState("all");
     const counts = "waiting=1 running=1 dead=3 done=1 workers=1 paused=true";
-    expect(await run("ls", "--prefix", "all")).to.deep.equal(success(`all ${counts}\n`));
-    expect(linesOf(await run("show", "all"))).to.deep.equal(["queue=all", ...counts.split(" ")]);
+    expect((await run("ls", "--prefix", "all")).out).to.match(new RegExp(`^all ${counts} oldestWait=\\d+s\n$`));
+    expect(linesOf(await run("show", "all")).slice(0, -1)).to.deep.equal(["queue=all", ...counts.split(" ")]);
+    expect((await jsonOf("ls", "--prefix", "all"))[0]?.["oldestWaitMs"]).to.be.above(0);
     expect(linesOf(await run("ls", "all")).map((line) => line.replace(/expires=\S+Z/, "expires"))).to.deep.equal([
       ...["bad/1", "bad/2", "worse"].map((id) => `${id} state=dead error="no route" value="${id}"`),
       `slow state=running attempts=1 host=${hostname()} pid=${process.pid} value="slow"`,
@@ -107,10 +108,23 @@ describe("balsa queue", () => {
     expect(await run("remove", "change", "slow", "x", "good", "next", "--json")).to.deep.equal({
       code: 1,
       out: '{"queue":"change","removed":2}\n',
-      err: 'balsa: the item "slow" was not removed: it is running\nbalsa: the item "x" was not removed: it does not exist\n',
+      err: 'balsa: the item "slow" was not removed: it is running; balsa queue cancel ends it\nbalsa: the item "x" was not removed: it does not exist\n',
     });
     expect(await queue.get("good")).to.equal(undefined);
     expect(await queue.counts()).to.deep.equal({ waiting: 3, running: 1, dead: 0 });
+  });
+
+  it("cancels items in any state, and clears a state", async () => {
+    const queue = await queueInEveryState("emptied");
+    expect(await run("cancel", "emptied", "slow", "x", "worse")).to.deep.equal({
+      code: 1,
+      out: "2\n",
+      err: 'balsa: the item "x" was not cancelled: it does not exist\n',
+    });
+    expect(await run("clear", "emptied", "running")).to.include({ code: 2 });
+    expect(await run("clear", "emptied", "dead")).to.deep.equal(success("2\n"));
+    expect(await jsonOf("clear", "emptied", "done", "--yes")).to.deep.equal([{ queue: "emptied", removed: 1 }]);
+    expect(await queue.counts()).to.deep.equal({ waiting: 1, running: 0, dead: 0 });
   });
 
   it("adds items with their options, fails for an id that is taken, and pauses", async () => {

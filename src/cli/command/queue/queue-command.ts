@@ -1,6 +1,6 @@
 /**
  * @module
- * `balsa queue ls|show|add|retry|remove|pause|resume`.
+ * `balsa queue ls|show|add|retry|remove|cancel|clear|pause|resume`.
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
@@ -8,22 +8,26 @@ import { nearest } from "../../../base/errors/nearest.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 import { loadQueue, loadStack, retryAll } from "../../../client/inspect/queues.ts";
 import { loadNamed, type Named, namedOf, nameRoots, type Reader } from "../../../client/inspect/scan.ts";
-import type { ManagedQueue } from "../../../client/recipes/queue/work-queue.ts";
+import type { ClearedState } from "../../../client/recipes/queue/removal.ts";
+import type { Queue } from "../../../client/recipes/queue/work-queue.ts";
 import { bytesOf } from "../../../client/support/bytes.ts";
 import { type Flags, UsageError } from "../args/resolve.ts";
+import { confirmAtPrompt } from "../io/confirm.ts";
 import { numberFlag, outputOf, type Progress, printNotice, textFlag, withClient } from "../io/open-client.ts";
 import { printDone, printResult } from "../io/print.ts";
 import { listItems, listQueues } from "./queue-listing.ts";
 import { printItem, printQueue } from "./queue-print.ts";
 import { readValue } from "./queue-value.ts";
 
-export type QueueCommandName = "ls" | "show" | "add" | "retry" | "remove" | "pause" | "resume";
+export type QueueCommandName = "ls" | "show" | "add" | "retry" | "remove" | "cancel" | "clear" | "pause" | "resume";
+
+type Verb = "retried" | "removed" | "cancelled";
 
 /** What a command on one queue works with. */
 interface Target {
   readonly reader: Reader;
   readonly named: Named;
-  readonly queue: ManagedQueue<unknown>;
+  readonly queue: Queue<unknown>;
   readonly flags: Flags;
   readonly progress: Progress;
 }
@@ -53,6 +57,10 @@ export async function runQueueCommand(
         return flags["all"] === true ? await retryDead(target) : await changeEach(target, "retried", rest, retry);
       case "remove":
         return await changeEach(target, "removed", rest, remove);
+      case "cancel":
+        return await changeEach(target, "cancelled", rest, cancel);
+      case "clear":
+        return await clear(target, clearedStateOf(rest[0]));
       case "pause":
       case "resume":
         await target.queue[command]();
@@ -65,6 +73,7 @@ export async function runQueueCommand(
 function checkUsage(command: QueueCommandName, [name, ...rest]: readonly string[], flags: Flags): void {
   // An unset variable in a script must not pass for a missing argument.
   if (name === "") throw new UsageError("the name of the queue is empty");
+  if (command === "clear") clearedStateOf(rest[0]);
   if (command === "add" ? flags["id"] === "" : rest.includes("")) throw new UsageError("the id is empty");
   if (name === undefined && flags["state"] !== undefined)
     throw new UsageError("--state needs a queue: balsa queue ls <queue> --state <state>");
@@ -130,15 +139,10 @@ async function add({ named, queue, flags, progress }: Target, argument: string |
 }
 
 /** Returns undefined if it has changed the item, and else the reason why not. */
-type Change = (queue: ManagedQueue<unknown>, id: string) => Promise<string | undefined>;
+type Change = (queue: Queue<unknown>, id: string) => Promise<string | undefined>;
 
 /** Goes on after an item that cannot be changed. Prints the count also after an error. */
-async function changeEach(
-  target: Target,
-  verb: "retried" | "removed",
-  ids: readonly string[],
-  change: Change,
-): Promise<number> {
+async function changeEach(target: Target, verb: Verb, ids: readonly string[], change: Change): Promise<number> {
   const distinct = new Set(ids);
   let count = 0;
   try {
@@ -153,7 +157,7 @@ async function changeEach(
   return count === distinct.size ? 0 : 1;
 }
 
-async function retry(queue: ManagedQueue<unknown>, id: string): Promise<string | undefined> {
+async function retry(queue: Queue<unknown>, id: string): Promise<string | undefined> {
   try {
     await queue.retry(id);
     return undefined;
@@ -165,9 +169,28 @@ async function retry(queue: ManagedQueue<unknown>, id: string): Promise<string |
   return item === undefined ? "it does not exist" : `it is ${item.state}, not dead`;
 }
 
-async function remove(queue: ManagedQueue<unknown>, id: string): Promise<string | undefined> {
+async function remove(queue: Queue<unknown>, id: string): Promise<string | undefined> {
   if (await queue.remove(id)) return undefined;
-  return (await queue.get(id)) === undefined ? "it does not exist" : "it is running";
+  return (await queue.get(id)) === undefined ? "it does not exist" : "it is running; balsa queue cancel ends it";
+}
+
+async function cancel(queue: Queue<unknown>, id: string): Promise<string | undefined> {
+  return (await queue.cancel(id)) ? undefined : "it does not exist";
+}
+
+function clearedStateOf(text: string | undefined): ClearedState {
+  if (text === "waiting" || text === "dead" || text === "done") return text;
+  throw new UsageError(`the state is ${JSON.stringify(text)}, and has to be waiting, dead or done`);
+}
+
+async function clear(target: Target, state: ClearedState): Promise<number> {
+  const { reader, named, queue, flags } = target;
+  const { count, isCut } = (await loadQueue(reader, named))[state];
+  const items = `${isCut ? "more than " : ""}${count} ${state} ${count === 1 ? "item" : "items"}`;
+  const question = `This deletes ${items} of the queue ${JSON.stringify(named.name)}. Go on?`;
+  if (count > 0 && !(await confirmAtPrompt(question, flags))) return 1;
+  printCount(target, "removed", await queue.clear(state));
+  return 0;
 }
 
 async function retryDead(target: Target): Promise<number> {
@@ -185,7 +208,7 @@ async function retryDead(target: Target): Promise<number> {
   return 0;
 }
 
-function printCount({ named, flags }: Target, verb: "retried" | "removed", count: number): void {
+function printCount({ named, flags }: Target, verb: Verb, count: number): void {
   printResult<Record<string, unknown>>(outputOf(flags), String(count), { queue: named.name, [verb]: count }, [
     "queue",
     verb,

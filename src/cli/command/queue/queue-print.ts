@@ -36,13 +36,14 @@ export const shownBytesMax = 60;
 const counted = ["waiting", "running", "dead", "done", "workers"] as const;
 
 export const queueFormat: RowFormat<Queue> = {
-  head: ["queue", ...counted, "paused"],
+  head: ["queue", ...counted, "paused", "oldestWait"],
   cellsOf: (queue) => [queue.name, ...Object.values(fieldsOfQueue(queue))],
   lineOf: (queue) => [queue.name, ...pairsOf(fieldsOfQueue(queue))].join(" "),
   jsonOf: (queue) => ({
     queue: queue.name,
     ...Object.fromEntries(counted.map((name) => [name, queue[name].count])),
     paused: queue.isPaused,
+    oldestWaitMs: queue.oldestWaitMs,
     capped: counted.filter((name) => queue[name].isCut),
   }),
 };
@@ -110,7 +111,11 @@ function printFields(flags: Flags, json: object, fields: Readonly<Record<string,
 
 function fieldsOfQueue(queue: Queue): Readonly<Record<string, string>> {
   const cellOf = ({ count, isCut }: Count): string => `${count}${isCut ? "+" : ""}`;
-  return { ...Object.fromEntries(counted.map((name) => [name, cellOf(queue[name])])), paused: String(queue.isPaused) };
+  return {
+    ...Object.fromEntries(counted.map((name) => [name, cellOf(queue[name])])),
+    paused: String(queue.isPaused),
+    oldestWait: `${Math.floor(queue.oldestWaitMs / 1000)}s`,
+  };
 }
 
 function pairsOf(fields: Readonly<Record<string, string>>): string[] {

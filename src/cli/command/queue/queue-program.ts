@@ -5,7 +5,7 @@
 
 import { type Command, InvalidArgumentError, Option } from "commander";
 import { priorityMax } from "../../../client/recipes/queue/layout.ts";
-import { durationOrZeroOf, jsonOption, limitOf } from "../args/option.ts";
+import { durationOrZeroOf, jsonOption, limitOf, yesOption } from "../args/option.ts";
 import { addCommand, type CommandSpec } from "../data/data-program.ts";
 import type { Run } from "../data/run-program.ts";
 import type { QueueCommandName } from "./queue-command.ts";
@@ -13,7 +13,7 @@ import type { QueueCommandName } from "./queue-command.ts";
 const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
   ls: {
     usage: "ls [queue]",
-    description: "list the queues with their counts, or the items of a queue",
+    description: "list the queues with their counts and oldest wait, or the items of a queue",
     options: [
       new Option("--state <state>", "only the items in this state").choices(["dead", "running", "waiting", "done"]),
       new Option("--prefix <text>", "only the names or ids that start with this"),
@@ -51,6 +51,17 @@ const commandSpecs: Readonly<Record<QueueCommandName, CommandSpec>> = {
     usage: "remove <queue> <id...>",
     description: "delete waiting, dead or done items, and print how many",
     example: "balsa queue remove mails welcome/ada",
+  },
+  cancel: {
+    usage: "cancel <queue> <id...>",
+    description: "delete items in any state, end their running attempts, and print how many",
+    example: "balsa queue cancel mails welcome/ada",
+  },
+  clear: {
+    usage: "clear <queue> <state>",
+    description: "delete all items that are waiting, dead or done, and print how many",
+    options: [yesOption()],
+    example: "balsa queue clear mails dead",
   },
   pause: {
     usage: "pause <queue>",

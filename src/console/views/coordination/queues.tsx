@@ -16,6 +16,7 @@ import {
   type Column,
   Facts,
   formatCount,
+  formatDuration,
   formatTime,
   Loaded,
   Notice,
@@ -37,6 +38,7 @@ const columns: readonly Column<Queue>[] = [
   },
   { header: "Workers", kind: "number", optional: true, cell: ({ workers }) => textOfCount(workers) },
   { header: "Waiting", kind: "number", cell: ({ waiting }) => textOfCount(waiting) },
+  { header: "Oldest wait", kind: "number", optional: true, cell: textOfWait },
   { header: "Running", kind: "number", cell: ({ running }) => textOfCount(running) },
   {
     header: "Dead",
@@ -54,6 +56,10 @@ const columns: readonly Column<Queue>[] = [
 
 function textOfCount({ count, isCut }: Count): string {
   return `${formatCount(count)}${isCut ? "+" : ""}`;
+}
+
+function textOfWait({ oldestWaitMs }: Queue): string {
+  return oldestWaitMs === 0 ? "–" : formatDuration(oldestWaitMs);
 }
 
 export function QueueList({ isPreview }: ListProps): VNode {
@@ -129,7 +135,8 @@ export function QueuePage({ name }: { readonly name: string }): VNode {
 }
 
 /** For exact counts a node scans every key, so they are taken only on request. */
-function Counts({ queue: { name, waiting, running, dead, done, workers } }: { readonly queue: Queue }): VNode {
+function Counts({ queue }: { readonly queue: Queue }): VNode {
+  const { name, waiting, running, dead, done, workers } = queue;
   const { client } = useSession();
   const { run, isBusy, error } = useAction();
   const [exact, setExact] = useState<QueueCounts & { readonly atMs: number }>();
@@ -138,7 +145,12 @@ function Counts({ queue: { name, waiting, running, dead, done, workers } }: { re
   return (
     <div class="card">
       <div class="section-head">
-        <Facts facts={counts.map(([label, count]) => [label, textOfCount(count)])} />
+        <Facts
+          facts={[
+            ...counts.map(([label, count]) => [label, textOfCount(count)] as const),
+            ["Oldest wait", textOfWait(queue)],
+          ]}
+        />
         {[waiting, running, dead].some(({ isCut }) => isCut) && (
           <Button busy={isBusy} onClick={() => run(countAll)}>
             Count all

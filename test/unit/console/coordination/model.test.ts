@@ -397,11 +397,11 @@ describe("the console's Coordination view", () => {
       assert.deepEqual(gets, ["b", "gone"]);
     });
 
-    it("counts a long queue in one request, up to a limit", async () => {
+    it("counts a long queue in two requests, up to a limit", async () => {
       await putMany(`${named.prefix}index/waiting/`, countMax + 5);
       stage.requests.length = 0;
       assert.deepEqual((await loadQueue(reader(), named)).waiting, { count: countMax, isCut: true });
-      assert.equal(stage.requests.length, 1);
+      assert.equal(stage.requests.length, 2);
     });
   });
 
