@@ -32,6 +32,7 @@ import { quickstart } from "./features/quickstart.ts";
 import { watch } from "./features/watch.ts";
 import { watchers } from "./features/watchers.ts";
 import { clients } from "./http-clients/clients.ts";
+import { limits } from "./limits/limits.ts";
 import { isolation } from "./load/isolation.ts";
 import { overload } from "./load/overload.ts";
 import { ranges } from "./load/ranges.ts";
@@ -65,6 +66,7 @@ export const experiments: readonly Experiment[] = [
   catchUp,
   largeBackups,
   apps,
+  limits,
   soak,
 ];
 

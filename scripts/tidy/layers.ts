@@ -66,7 +66,7 @@ const layers: Readonly<Record<string, Layer>> = {
   "index.ts": { code: ["base", "client", "cluster", "auto"], types: ["actors/runtime"] },
   workers: { code: ["storage", "actors", "server", "etcd", "auto"], types: [] },
   scripts: {
-    code: ["base", "kv", "client", "storage", "actors/transport", "cluster", "auto", "adapters", "index.ts"],
+    code: ["base", "kv", "client", "storage", "actors/transport", "cluster", "auto", "adapters", "nestjs", "index.ts"],
     types: ["raft"],
   },
 };

@@ -1,10 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
+import { SmallDisk, whyNoSmallDisk } from "../../../scripts/prove/limits/small-disk.ts";
 import { leaderOf, Stage, type StagedNode, startAll } from "../../../scripts/stage/stage.ts";
 import { eventually, fetchJson } from "../../support/cluster/poll.ts";
 import { runCli } from "../../support/cluster/run-cli.ts";
-import { SmallDisk, whyNoSmallDisk } from "../../support/cluster/small-disk.ts";
 
 const diskMebibytes = 128;
 
