@@ -5,6 +5,7 @@
 
 import { randomBytes } from "node:crypto";
 import { type ClockTimer, systemClock } from "../../base/async/clock.ts";
+import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { anonymous, type Request, type Response, type Sender, types } from "./message.ts";
 
 const defaultTimeoutMs = 5_000;
@@ -95,7 +96,7 @@ export class Question {
   /** Uses the system's clock, like the timeouts of Socket.IO itself. */
   #startTimer(): ClockTimer {
     const { timeoutMs = this.#isOpen ? discoveryTimeoutMs : defaultTimeoutMs } = this.#options;
-    return systemClock.setTimer(timeoutMs, () => {
+    return setResponseTimer(systemClock, timeoutMs, () => {
       const reason = this.#isOpen ? "not all servers are found yet" : `missing ${this.#missing.size} responses`;
       this.fail(new Error(`timeout reached: ${reason}`));
     });

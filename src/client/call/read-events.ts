@@ -4,6 +4,7 @@
  */
 
 import type { Clock, ClockTimer } from "../../base/async/clock.ts";
+import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { EventStreamReader, type StreamEvent } from "../support/event-stream.ts";
@@ -89,7 +90,7 @@ export async function* eventsOf(
     const watched = wait;
     const leftMs = watched === undefined ? silenceMs : watched.untilMs - clock.monotonic();
     const onTimeout = (): void => (watched !== undefined && watched === wait ? stream.close() : watch());
-    timer = clock.setTimer(Math.max(0, leftMs), onTimeout).unref();
+    timer = setResponseTimer(clock, Math.max(0, leftMs), onTimeout).unref();
   };
   // A manual clock skips idle time, and with it the node's keep-alives.
   if (clock.isManual !== true) watch();

@@ -6,6 +6,7 @@
 
 import { joinSignals } from "../../base/async/abort.ts";
 import type { Clock } from "../../base/async/clock.ts";
+import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { holdProcess, sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
@@ -73,7 +74,7 @@ export async function waitInQueue(
   const timeout = new AbortController();
   const onTimeout = (): void =>
     timeout.abort(new BalsaError("TIMEOUT", `still waiting after ${callMs} ms`, "not-applied"));
-  const timer = callMs === undefined ? undefined : clock.setTimer(callMs, onTimeout);
+  const timer = callMs === undefined ? undefined : setResponseTimer(clock, callMs, onTimeout);
   const call = joinSignals([options.signal, timeout.signal]);
   let lease: HeldLease | undefined;
   let cancellation = call;

@@ -4,6 +4,9 @@
  * stop together neither take a socket each nor delay the program's own calls.
  */
 
+import { unlessAborted } from "../../base/async/abort.ts";
+import type { ClockTimer } from "../../base/async/clock.ts";
+import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { Semaphore } from "../../base/async/semaphore.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
@@ -126,7 +129,10 @@ export class TaskRequests {
     let responses: number;
     do {
       responses = this.#responses;
-      await sleep(queuedMsMax, signal, { clock: this.link.clock, until: slot });
+      let timer: ClockTimer | undefined;
+      const timeout = new Promise<void>((resolve) => (timer = setResponseTimer(this.link.clock, queuedMsMax, resolve)));
+      await unlessAborted(Promise.race([slot, timeout]), signal).catch(() => undefined);
+      timer?.cancel();
       if (hasSlot) return;
     } while (signal?.aborted !== true && this.#responses > responses);
     void slot.then(() => this.#semaphore.release());

@@ -5,6 +5,7 @@
 
 import { onAbort } from "../../base/async/abort.ts";
 import { type ClockTimer, systemClock } from "../../base/async/clock.ts";
+import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import { baseOf } from "./endpoints.ts";
@@ -89,7 +90,7 @@ class Attempt {
   }
 
   cancelAfter(timeoutMs: number): ClockTimer {
-    const timer = (this.#transport.clock ?? systemClock).setTimer(timeoutMs, () => {
+    const timer = setResponseTimer(this.#transport.clock ?? systemClock, timeoutMs, () => {
       this.#timedOut = true;
       this.#cancel(`no response within ${timeoutMs} ms`);
     });

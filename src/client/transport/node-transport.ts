@@ -6,6 +6,8 @@
 import { Agent, type ClientRequest, type IncomingMessage, request as startRequest } from "node:http";
 import type { AgentOptions, Agent as SecureAgent } from "node:https";
 import type { SecureContext } from "node:tls";
+import { systemClock } from "../../base/async/clock.ts";
+import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { fileErrorReason, pathForMessage } from "../../base/errors/secret.ts";
@@ -144,21 +146,21 @@ export function send(options: TransportRequest, agent: Agent, usesSecret = false
       response = incoming;
       resolve(new NodeResponse(incoming));
     });
-    const connecting = setTimeout(() => {
+    const connecting = setResponseTimer(systemClock, connectMsMax, () => {
       if (!sent) request.destroy(new Error(`no connection within ${connectMsMax} ms`));
-    }, connectMsMax);
+    });
     if (options.background) connecting.unref();
-    request.on("close", () => clearTimeout(connecting));
+    request.on("close", () => connecting.cancel());
     request.on("socket", (socket) => {
       if (options.background) socket.unref();
       const connected = (): void => {
         sent = true;
-        clearTimeout(connecting);
+        connecting.cancel();
       };
       if (socket.connecting) {
         // The machine is up, so the connect timeout ends: a handshake takes several round trips, and the node may be
         // busy.
-        socket.once("connect", () => clearTimeout(connecting));
+        socket.once("connect", () => connecting.cancel());
         // With TLS, no part of the request is sent before the node's certificate is verified.
         socket.once(isSecure ? "secureConnect" : "connect", connected);
       }
