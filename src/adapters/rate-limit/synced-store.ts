@@ -129,7 +129,9 @@ export class BalsaSyncedRateLimitStore implements Store {
 
   /** Never rejects. The feed outlasts outages, and ends with the client. */
   async #follow(): Promise<void> {
-    const feed = new ChangeFeed(this.#link, () => queryOf("/watch", rangePairs({ prefix: this.prefix })), {});
+    const feed = new ChangeFeed(this.#link, () => queryOf("/watch", rangePairs({ prefix: this.prefix })), {
+      onShortage: (cause) => this.#warn("there is no watch, so the counts of other instances arrive late", cause),
+    });
     this.#feed = feed;
     try {
       for (let change = await feed.take(); change !== undefined; change = await feed.take()) this.#observe(change);

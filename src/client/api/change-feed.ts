@@ -19,6 +19,8 @@ import { WatchPosition } from "./watch-position.ts";
 export interface FeedOptions extends Omit<WatchOptions, "previous" | "background"> {
   /** The client call that error messages name. */
   readonly about?: { readonly call: string; readonly given: unknown };
+  /** Called each time that no node has accepted the watch within the client's timeout. The feed keeps trying. */
+  readonly onShortage?: (cause: unknown) => void;
 }
 
 /** A node sends something at least every 15 s. */
@@ -134,7 +136,7 @@ export class ChangeFeed {
   }
 
   #run(): Promise<void> {
-    const { maxAgeMs, patienceMs, onConnection } = this.#options;
+    const { maxAgeMs, patienceMs, onConnection, onShortage } = this.#options;
     return readEvents(this.#link, this.#cancellation.signal, {
       silenceMs: Math.min(silenceMsMax, maxAgeMs ?? silenceMsMax),
       pauseMsMax,
@@ -142,6 +144,7 @@ export class ChangeFeed {
       request: () => this.#request(),
       onResponse: (response) => this.#onResponse(response),
       onConnection,
+      onShortage,
       onEvent: (event, stream) => {
         this.#onEvent(event);
         return this.#isFull ? this.#waitForCapacity(stream) : undefined;

@@ -39,7 +39,7 @@ export interface Call extends CallOptions {
   /** Whether the node holds the request until something else has happened, as with `minRevision`. Default false. */
   readonly waits?: boolean | undefined;
   /** Called when every endpoint has failed, before the pause that precedes the next round. */
-  readonly onPause?: (() => void) | undefined;
+  readonly onPause?: ((cause: BalsaError) => void) | undefined;
   readonly retryPolicy: RetryPolicy;
   /** Assigns the write a request id just before it is sent, which replaces `retryPolicy`. */
   readonly requestIds?: RequestIds | undefined;

@@ -214,7 +214,7 @@ export class Caller {
       const remainingMs = Math.ceil(deadline - this.clock.monotonic() - pauseMs);
       if (remainingMs <= 0 || this.closed) break;
       if (pauseMs > 0) {
-        call.onPause?.();
+        call.onPause?.(failures.finalError("every endpoint has failed"));
         await sleep(pauseMs, call.signal, { background: call.background, clock: this.clock });
         call.signal?.throwIfAborted();
       }

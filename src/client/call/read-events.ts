@@ -25,6 +25,10 @@ export interface EventReader {
   request(): WatchRequest;
   onResponse?(response: StreamingResponse): void;
   readonly onConnection: ((isOpen: boolean) => void) | undefined;
+  /** Every endpoint has failed, or the connection broke. The reading goes on. */
+  readonly onFailure?: ((cause: unknown) => void) | undefined;
+  /** No node has accepted the watch within the client's timeout. The reading goes on. */
+  readonly onShortage?: ((cause: unknown) => void) | undefined;
   /** The next event waits for a returned promise. */
   onEvent(event: StreamEvent, stream: StreamingResponse): Promise<void> | undefined;
 }
@@ -42,11 +46,11 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
   let servedMs = clock.monotonic();
   while (!signal.aborted) {
     let wasServed = false;
+    let isOpen = false;
     try {
       const request = reader.request();
       const headers = { accept: "text/event-stream", ...request.headers };
-      const stream = await link.openRead({ ...request, headers, signal, background: true });
-      let isOpen = false;
+      const stream = await link.openRead({ ...request, headers, signal, background: true, onPause: reader.onFailure });
       try {
         reader.onResponse?.(stream);
         isOpen = true;
@@ -69,6 +73,8 @@ export async function readEvents(link: ClusterLink, signal: AbortSignal, reader:
       if (link.closed) throw new BalsaError("CONNECTION_LOST", "this client is closed");
       // A node cuts the stream of a revoked token without a reason. Only the next request gets the 401.
       if (!wasServed && clock.monotonic() - servedMs > patienceMs) throw interruptedError("the watch", cause);
+      reader.onFailure?.(cause);
+      if (!isOpen) reader.onShortage?.(cause);
     }
     const pauseMs = Math.min(pauseMsMin * 2 ** failures, pauseMsMax) * (1 - Math.random() / 2);
     failures += 1;

@@ -1,19 +1,21 @@
 /**
  * @module
- * Watches the keys of wait queues for their deletion. A new connection costs more than a lock's writes, so the waiters
- * and holders of one client share a watch, and it stays open briefly for the next.
+ * Watches the keys of wait queues for their deletion. All queues of one client share few connections. A new target
+ * reopens one, which costs more than a lock's writes, so a queue's watch stays open briefly for its next waiter.
  */
 
 import { onAbort } from "../../base/async/abort.ts";
 import type { ClockTimer } from "../../base/async/clock.ts";
+import { sleep } from "../../base/async/timer.ts";
+import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
-import { ChangeFeed } from "../api/change-feed.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
-import { queryOf } from "../call/range.ts";
-import { type KeyLike, queryPair } from "../support/bytes.ts";
-
-export type DeletionTarget = { readonly prefix: string } | { readonly key: KeyLike };
+import { FailureLog } from "../support/failure-log.ts";
+import { retryPauseMs } from "../tasks/requests.ts";
+import { SharedWatch } from "../tasks/shared-watch.ts";
+import { shortageError } from "../tasks/watch-shortage.ts";
+import { idOf, type Target } from "../tasks/watch-stream.ts";
 
 export interface DeletionQuery {
   /** Only deletions after this revision count. */
@@ -21,9 +23,11 @@ export interface DeletionQuery {
   readonly signal: AbortSignal;
   /** Receives each deletion once, in order, until it returns true. */
   matches(deletion: Change): boolean;
+  /** Reads whether the wait is over. Called while there is no watch. */
+  poll(): Promise<boolean>;
 }
 
-/** A watch takes new queries only this long, so that they do not keep joining one whose node is cut off. */
+/** A watch takes new queries this long, and stays open for them. */
 const sharedMsMax = 1_000;
 const sharedWatchesMax = 16;
 /** The deletions that a watch remembers for queries that start behind it. */
@@ -33,44 +37,74 @@ const unusedChangesMax = 8;
 
 export class Deletions {
   readonly #link: ClusterLink;
-  /** The watches that take new queries, by their paths, oldest first. */
+  /** Not that of the tasks, whose connection each short lock would reopen. */
+  readonly #watch: SharedWatch;
+  readonly #failures: FailureLog;
+  /** The watches that take new queries, by the ids of their targets, oldest first. */
   readonly #shared = new Map<string, DeletionWatch>();
 
   constructor(link: ClusterLink) {
     this.#link = link;
+    this.#watch = new SharedWatch(link);
+    this.#failures = new FailureLog("locks and elections", link.clock);
   }
 
   /**
-   * Resolves with the first deletion that matches. Rejects with the signal's reason, or with the error of the watch,
-   * such as `COMPACTED`. Does not keep the process alive.
+   * Resolves with the first deletion that matches, or with undefined if the caller has to read the keys: a poll has
+   * succeeded, or the watch has ended. Rejects with the signal's reason, with `UNAUTHENTICATED`, and when the client
+   * closes. Does not keep the process alive.
    */
-  async find(target: DeletionTarget, query: DeletionQuery): Promise<Change> {
-    query.signal.throwIfAborted();
-    const pair = "key" in target ? queryPair("key", target.key) : queryPair("prefix", target.prefix);
-    return await this.#watchOf(queryOf("/watch", [pair]), query.since).find(query);
+  async find(target: Target, query: DeletionQuery): Promise<Change | undefined> {
+    const { signal } = query;
+    signal.throwIfAborted();
+    try {
+      return await this.#watchOf(target, query.since).find(query);
+    } catch (cause) {
+      signal.throwIfAborted();
+      if (this.#link.closed) throw new BalsaError("CONNECTION_LOST", "this client is closed");
+      const code = cause instanceof BalsaError ? cause.code : undefined;
+      if (code === "UNAUTHENTICATED") throw cause;
+      if (code === "COMPACTED") return undefined;
+      this.#failures.add(shortageError(cause));
+      await sleep(retryPauseMs, signal, { clock: this.#link.clock, background: true });
+      return undefined;
+    }
   }
 
-  #watchOf(path: string, since: number): DeletionWatch {
-    const shared = this.#shared.get(path);
+  #watchOf(target: Target, since: number): DeletionWatch {
+    const id = idOf(target);
+    const shared = this.#shared.get(id);
     if (shared !== undefined && shared.since <= since && shared.cluster === this.#link.cluster) return shared;
     shared?.retire();
     const [oldest] = this.#shared.values();
     if (this.#shared.size >= sharedWatchesMax) oldest?.retire();
-    const watch = new DeletionWatch(this.#link, path, since, () => this.#shared.delete(path));
-    this.#shared.set(path, watch);
+    const watch = new DeletionWatch(target, since, {
+      link: this.#link,
+      watch: this.#watch,
+      failures: this.#failures,
+      onRetired: () => this.#shared.delete(id),
+    });
+    this.#shared.set(id, watch);
     return watch;
   }
 }
 
 interface Pending extends DeletionQuery {
-  resolve(deletion: Change): void;
+  resolve(deletion: Change | undefined): void;
   reject(cause: unknown): void;
+}
+
+interface Dependencies {
+  readonly link: ClusterLink;
+  readonly watch: SharedWatch;
+  readonly failures: FailureLog;
+  readonly onRetired: () => void;
 }
 
 class DeletionWatch {
   readonly since: number;
   readonly cluster: KnownCluster;
-  readonly #feed: ChangeFeed;
+  readonly #unsubscribe: () => void;
   readonly #timer: ClockTimer;
   readonly #onRetired: () => void;
   readonly #pending = new Set<Pending>();
@@ -78,19 +112,28 @@ class DeletionWatch {
   #past: Change[] | undefined = [];
   #unusedChanges = 0;
 
-  constructor(link: ClusterLink, path: string, since: number, onRetired: () => void) {
+  constructor(target: Target, since: number, { link, watch, failures, onRetired }: Dependencies) {
     this.since = since;
     this.cluster = link.cluster;
     this.#onRetired = onRetired;
-    this.#feed = new ChangeFeed(link, () => path, { since });
     this.#timer = link.clock.setTimer(sharedMsMax, () => this.retire()).unref();
-    this.#read().catch((cause: unknown) => {
-      this.retire();
-      for (const pending of this.#pending) pending.reject(cause);
+    this.#unsubscribe = watch.subscribe(target, since, {
+      onRevision: (_, changes) => {
+        for (const change of changes) this.#onChange(change);
+      },
+      onShortage: (error) => failures.add(error),
+      poll: async () => {
+        for (const pending of [...this.#pending])
+          if (await pending.poll().catch(() => false)) pending.resolve(undefined);
+      },
+      onEnd: (cause) => {
+        this.retire();
+        for (const pending of this.#pending) pending.reject(cause);
+      },
     });
   }
 
-  async find(query: DeletionQuery): Promise<Change> {
+  async find(query: DeletionQuery): Promise<Change | undefined> {
     this.#unusedChanges = 0;
     const past = this.#past?.find((deletion) => isMatch(query, deletion));
     if (past !== undefined) return past;
@@ -120,11 +163,9 @@ class DeletionWatch {
     this.#closeIfDone();
   }
 
-  async #read(): Promise<void> {
-    for (let change = await this.#feed.take(); change !== undefined; change = await this.#feed.take()) {
-      if (this.#pending.size === 0 && ++this.#unusedChanges > unusedChangesMax) this.retire();
-      if (change.kind === "delete") this.#onDeletion(change);
-    }
+  #onChange(change: Change): void {
+    if (this.#pending.size === 0 && ++this.#unusedChanges > unusedChangesMax) this.retire();
+    if (change.kind === "delete") this.#onDeletion(change);
   }
 
   #onDeletion(deletion: Change): void {
@@ -137,7 +178,7 @@ class DeletionWatch {
   }
 
   #closeIfDone(): void {
-    if (this.#past === undefined && this.#pending.size === 0) this.#feed.close();
+    if (this.#past === undefined && this.#pending.size === 0) this.#unsubscribe();
   }
 }
 

@@ -5,8 +5,6 @@
 
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
-import { messageOf } from "../../base/errors/caught.ts";
-import { isTransient } from "../call/call.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { callListener, checkArguments, warnOfCallback } from "../check/arguments.ts";
 import { checkBytes } from "../check/value.ts";
@@ -15,7 +13,7 @@ import { badRequest, formatValue } from "../support/call-error.ts";
 import { claimOn, untilReplaced } from "../support/claims.ts";
 import { FailureLog } from "../support/failure-log.ts";
 import { decodeJson } from "../support/json-value.ts";
-import { warn, warnOnce } from "../support/warn.ts";
+import { warn } from "../support/warn.ts";
 import type { Mirror } from "../tasks/mirror.ts";
 import { checkFunction } from "../tasks/options.ts";
 import type { TaskRuntime } from "../tasks/runtime.ts";
@@ -24,7 +22,7 @@ import type { TaskRuntime } from "../tasks/runtime.ts";
 export interface Followed<T> extends ReadonlyMap<string, T> {
   /** The store revision that the map shows. */
   readonly revision: number;
-  /** False during an outage, and after `close`. The map then keeps its content. */
+  /** False while the map has no watch, and after `close`. It keeps its content, and polls until it has a watch again. */
   readonly connected: boolean;
   /**
    * Calls `listener` for each key that a revision changed, once the map shows all of that revision. `value` is
@@ -76,9 +74,7 @@ export class FollowedMap<T> implements Followed<T> {
     this.#mirror = runtime.createMirror({ prefix }, this.#closing.signal, {
       onUpdate: (keys) => this.#onUpdate(keys),
       onConnection: (isConnected) => this.#notify(this.#connectionListeners, isConnected),
-      onError: (cause) => {
-        if (!(cause instanceof BalsaError && isTransient(cause))) warnOnce(`${this.#label}: ${messageOf(cause)}`);
-      },
+      onError: (cause) => this.#failures.add(cause),
     });
     // Makes `console.log` show the content.
     Object.defineProperty(this, Symbol.for("nodejs.util.inspect.custom"), { value: () => new Map(this) });

@@ -4,18 +4,21 @@
  */
 
 import { onAbort } from "../../base/async/abort.ts";
+import { sleep } from "../../base/async/timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
 import type { HeldLease } from "../api/held-lease.ts";
 import { itemOf } from "../api/item.ts";
 import { type PutOptions, putCall } from "../api/put.ts";
 import type { Compare } from "../api/transaction.ts";
+import { type Call, isTransient } from "../call/call.ts";
 import { type ClusterLink, expectJson, expectStatus, storeRevisionOf } from "../call/cluster-link.ts";
 import type { KnownCluster } from "../call/known-cluster.ts";
 import { revisionIn } from "../call/response.ts";
 import { checkBytes, checkKey } from "../check/value.ts";
 import { AwaitedSignal } from "../support/awaited-signal.ts";
 import { type KeyLike, keyPath } from "../support/bytes.ts";
+import { retryPauseMs } from "../tasks/requests.ts";
 import type { Deletions } from "./deletions.ts";
 
 /** A key in a wait queue, with its lease. */
@@ -88,36 +91,62 @@ export class HeldKey {
     await this.queueKey.lease.release();
   }
 
+  /**
+   * Like `release`, and returns the reason if the key is certain to have been lost before. It reads the key first: the
+   * end of a lease does not show whether its key existed, and a repeated request would meet its own effect.
+   */
+  async verifyAndRelease(): Promise<BalsaError | undefined> {
+    if (this.lost.aborted) return this.lost.reason;
+    if (this.#cancellation.signal.aborted) return undefined;
+    this.#end();
+    this.#lost.retire();
+    let loss: BalsaError | undefined;
+    try {
+      if ((await this.#revisionIfHeld({})) === undefined) loss = this.#deletedError();
+    } catch (cause) {
+      if (cause instanceof BalsaError && cause.code === "COMPACTED")
+        loss = new BalsaError("LEASE_NOT_FOUND", cause.message);
+      if (cause instanceof BalsaError && isTransient(cause)) {
+        // An outage is waited out only once.
+        this.queueKey.lease.release().catch(() => undefined);
+        return undefined;
+      }
+    }
+    await this.release();
+    return loss;
+  }
+
   async #watchKey(deletions: Deletions, from: number): Promise<void> {
     const { prefix, key } = this.queueKey;
     const { signal } = this.#cancellation;
     const ownPath = keyPath(key);
     const matches = (deletion: Change): boolean => keyPath(deletion.key) === ownPath;
+    const read = (): Promise<number | undefined> => this.#revisionIfHeld({ signal, background: true });
+    const poll = async (): Promise<boolean> => (await read()) === undefined;
     for (let since: number | undefined = from; since !== undefined; ) {
+      if ((await deletions.find({ prefix }, { since, signal, matches, poll })) !== undefined) break;
       try {
-        await deletions.find({ prefix }, { since, signal, matches });
-        break;
+        since = await read();
       } catch (cause) {
-        if (!(cause instanceof BalsaError) || cause.code !== "COMPACTED") throw cause;
-        since = await this.#revisionIfHeld();
+        if (!(cause instanceof BalsaError && isTransient(cause))) throw cause;
+        await sleep(retryPauseMs, signal, { clock: this.#link.clock, background: true });
       }
     }
-    this.#onDeleted();
+    this.#giveUp(this.#deletedError());
   }
 
   /** A revision at which this key still exists; undefined if it was deleted or recreated. */
-  async #revisionIfHeld(): Promise<number | undefined> {
-    const { key, fence } = this.queueKey;
-    const { signal } = this.#cancellation;
-    const response = await this.#link.read(keyPath(key), [], { signal }, { headers: { accept: "application/json" } });
+  async #revisionIfHeld(options: Pick<Call, "signal" | "background">): Promise<number | undefined> {
+    const { key, fence, cluster } = this.queueKey;
+    const headers = { accept: "application/json" };
+    const response = await this.#link.sendRead({ method: "GET", path: keyPath(key), headers, cluster, ...options });
     if (response.status === 404) return undefined;
     return itemOf(expectJson(response)).createRevision === fence ? storeRevisionOf(response) : undefined;
   }
 
-  #onDeleted(): void {
-    this.#giveUp(
-      new BalsaError("LEASE_NOT_FOUND", `the key ${this.queueKey.key} was deleted: another client may have taken over`),
-    );
+  #deletedError(): BalsaError {
+    const { key } = this.queueKey;
+    return new BalsaError("LEASE_NOT_FOUND", `the key ${key} was deleted: another client may have taken over`);
   }
 
   #giveUp(reason: BalsaError): void {

@@ -73,10 +73,14 @@ export class Lock implements AsyncDisposable {
 
 /** Resolves when the lock is held. Waiters acquire it in order of arrival. */
 export async function lock(context: QueueContext, name: string, options: QueueOptions): Promise<Lock> {
-  return await runCall("lock", name, async () => {
+  return new Lock(name, await acquire(context, name, options));
+}
+
+function acquire(context: QueueContext, name: string, options: QueueOptions): Promise<HeldKey> {
+  return runCall("lock", name, async () => {
     const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
-    return new Lock(name, await waitInQueue(context, { prefix, value: context.link.holderTag }, options));
+    return await waitInQueue(context, { prefix, value: context.link.holderTag }, options);
   });
 }
 
@@ -93,11 +97,11 @@ export async function runLocked(
     const why = "run takes one parameter, and is no callback; use await lock(name, async (lock) => { … })";
     throw withCallName(badRequest(why), "lock", name);
   }
-  const held = await lock(context, name, options);
+  const held = await acquire(context, name, options);
   try {
-    const result = await run(held);
-    if (!held.lost.aborted) return result;
-    const reason: BalsaError = held.lost.reason;
+    const result = await run(new Lock(name, held));
+    const reason = await held.verifyAndRelease();
+    if (reason === undefined) return result;
     const why = `run has returned, but the lock was lost before: ${withoutCall(reason)}`;
     throw withCallName(new BalsaError(reason.code, why, "unknown"), "lock", name);
   } finally {

@@ -72,7 +72,7 @@ async function stayListed(runtime: TaskRuntime, task: TaskContext, registration:
           throw cause;
         });
         registration.onListed();
-        await untilUnlisted(runtime, registration.key, lease, signal);
+        await untilUnlisted(runtime, task, registration.key, lease, signal);
       } catch (cause) {
         if (cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND") lease.markLost();
         if (signal.aborted || registration.onFailure(cause)) throw cause;
@@ -92,9 +92,15 @@ async function put(runtime: TaskRuntime, { key, value }: Registration, lease: Le
 }
 
 /** Ends when the key is deleted or has lost this lease, or when the signal fires. */
-async function untilUnlisted(runtime: TaskRuntime, key: string, lease: LeaseShare, signal: AbortSignal): Promise<void> {
+async function untilUnlisted(
+  runtime: TaskRuntime,
+  task: TaskContext,
+  key: string,
+  lease: LeaseShare,
+  signal: AbortSignal,
+): Promise<void> {
   try {
-    await runtime.untilKey(key, (item) => item?.lease !== lease.id, signal);
+    await runtime.untilKey(task, key, (item) => item?.lease !== lease.id, signal);
   } catch (cause) {
     if (!(cause instanceof BalsaError && cause.code === "FORBIDDEN")) throw cause;
     // A token that may only write cannot see the key, and relies on the lease alone.

@@ -49,7 +49,7 @@ async function compete(
       throw cause;
     });
     isInDoubt = false;
-    await takeTurn(task, turn, await runtime.mirror({ prefix }, signal), { key, run });
+    await takeTurn(task, turn, await runtime.mirror(task, { prefix }, signal), { key, run });
   } finally {
     turn.abort(abortError("the turn has ended"));
     await lease.release({ then: [{ delete: { key } }] }, { isInDoubt });

@@ -24,7 +24,8 @@ import { checkBytes, checkName, ttlMsOfOptions } from "../check/value.ts";
 import { type KeyLike, keyPath, textOf } from "../support/bytes.ts";
 import { OptionError } from "../support/call-error.ts";
 import { kindPrefixOf } from "../tasks/options.ts";
-import type { Deletions, DeletionTarget } from "./deletions.ts";
+import type { Target } from "../tasks/watch-stream.ts";
+import type { Deletions } from "./deletions.ts";
 import { HeldKey, putQueueKey, type QueueKey } from "./held-key.ts";
 
 /** The part of the client that locks and elections are built on. */
@@ -167,19 +168,20 @@ interface WaitLimits {
 
 /** Waits for the keys ahead. Returns the revision at which this key is first; undefined if the caller must list again. */
 async function advance(
-  { link: { clock }, deletions }: QueueContext,
-  { prefix, key }: QueueKey,
+  { client, link: { clock }, deletions }: QueueContext,
+  queueKey: QueueKey,
   { revision: since, ahead }: Place,
   { deadlineMs, signal }: WaitLimits,
 ): Promise<number | undefined> {
+  const { prefix, key } = queueKey;
   const remainingMs = deadlineMs - clock.monotonic();
   const [predecessor] = ahead;
   if (predecessor === undefined) return since;
   if (remainingMs <= 0)
     throw new BalsaError("TIMEOUT", `${textOf(predecessor)} is still ahead in the queue`, "not-applied");
   // A waiter that is far from the front watches a single key, whose deletion usually brings it near.
-  const distant = ahead[watchersMax];
-  const target: DeletionTarget = distant === undefined ? { prefix } : { key: distant };
+  const distant = textIfValid(ahead[watchersMax]);
+  const target: Target = distant === undefined ? { prefix } : { key: distant };
   const ownPath = keyPath(key);
   const remaining = new Set(distant === undefined ? ahead.map((each) => keyPath(each)) : []);
   const matches = (deletion: Change): boolean => {
@@ -194,17 +196,37 @@ async function advance(
   const ended = joinSignals([signal, timeout.signal]);
   const releaseProcess = holdProcess();
   try {
-    const last = await deletions.find(target, { since, signal: ended.signal, matches });
-    if (distant !== undefined || remaining.size > 0) return undefined;
+    const poll = (): Promise<boolean> => isWaitOver(client, queueKey, ended.signal);
+    const last = await deletions.find(target, { since, signal: ended.signal, matches, poll });
+    if (last === undefined || distant !== undefined || remaining.size > 0) return undefined;
     // If the revision has further changes, one of them may delete this key.
     return Number.isFinite(positionOf(last.id)?.ordinal) ? undefined : last.revision;
   } catch (cause) {
     signal.throwIfAborted();
-    if (timeout.signal.aborted || (cause instanceof BalsaError && cause.code === "COMPACTED")) return undefined;
+    if (timeout.signal.aborted) return undefined;
     throw cause;
   } finally {
     releaseProcess();
-    ended.release();
+    // Also cancels a poll.
+    timeout.abort();
     timer?.cancel();
+  }
+}
+
+/** Whether the key is first, or gone. */
+async function isWaitOver(client: RecipeClient, queueKey: QueueKey, signal: AbortSignal): Promise<boolean> {
+  try {
+    return (await findPlace(client, queueKey, { signal })).ahead.length === 0;
+  } catch (cause) {
+    return cause instanceof BalsaError && cause.code === "LEASE_NOT_FOUND";
+  }
+}
+
+/** Another program may have put any bytes below the prefix. */
+function textIfValid(key: Uint8Array | undefined): string | undefined {
+  try {
+    return key && textOf(key);
+  } catch {
+    return undefined;
   }
 }

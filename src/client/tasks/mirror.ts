@@ -1,6 +1,7 @@
 /**
  * @module
  * A local copy of a key or prefix: listed once, then kept current by the shared watch, one whole revision at a time.
+ * While it has no watch, it is listed again and again.
  */
 
 import { joinSignals, onAbort } from "../../base/async/abort.ts";
@@ -16,14 +17,15 @@ import { formatValue } from "../support/call-error.ts";
 import { warnOnce } from "../support/warn.ts";
 import { retryPauseMs, type TaskRequests } from "./requests.ts";
 import type { SharedWatch } from "./shared-watch.ts";
+import { shortageError } from "./watch-shortage.ts";
 import type { Target } from "./watch-stream.ts";
 
 export interface MirrorListener {
   /** Called after each listing and each revision with changes, with the keys whose value differs from before. */
   readonly onUpdate?: ((keys: readonly string[]) => void) | undefined;
   readonly onConnection?: (isConnected: boolean) => void;
-  /** A later listing has failed. It is repeated. */
-  readonly onError?: (cause: unknown) => void;
+  /** The mirror has no watch, or a later listing has failed. It keeps trying. */
+  readonly onError: (cause: unknown) => void;
 }
 
 interface Listing {
@@ -42,6 +44,8 @@ export class Mirror {
   readonly #listener: MirrorListener;
   readonly #waiters = new Set<() => void>();
   readonly #items = new Map<string, Item>();
+  /** The cluster that `revision` refers to. */
+  #cluster: KnownCluster | undefined;
   #unsubscribe: () => void = () => undefined;
 
   /** The mirror ends when `signal` fires, or the client closes. */
@@ -86,7 +90,7 @@ export class Mirror {
     }
   }
 
-  /** The listing is linearizable, so it is never older than what the mirror shows. */
+  /** The listing is linearizable, so it is not older than what the mirror showed at its start. */
   async #list(isBackground: boolean): Promise<Listing> {
     const requests = this.#requests;
     const signal = this.#signal;
@@ -111,14 +115,29 @@ export class Mirror {
     }
   }
 
-  #resumeFrom({ revision, cluster, items }: Listing): void {
+  #resumeFrom(first: Listing): void {
+    const { revision, cluster } = first;
     this.#signal.throwIfAborted();
     cluster.replaced.throwIfAborted();
     this.#unsubscribe = this.#watch.subscribe(this.#target, revision, {
-      onRevision: (next, changes) => this.#apply(next, updatesOf(changes)),
+      onRevision: (next, changes) => {
+        // A poll may have been faster.
+        if (next > this.revision) this.#apply(next, updatesOf(changes));
+      },
       onConnection: (isConnected) => this.#setConnected(isConnected),
+      onShortage: this.#listener.onError,
+      poll: async () => {
+        const listing = await this.#list(true);
+        if (!this.#signal.aborted && listing.cluster === this.#cluster && listing.revision > this.revision)
+          this.#show(listing);
+      },
       onEnd: (cause) => void this.#recover(cause),
     });
+    if (cluster !== this.#cluster || revision >= this.revision) this.#show(first);
+    this.#cluster = cluster;
+  }
+
+  #show({ revision, items }: Listing): void {
     const deleted = [...this.#items.keys()].filter((key) => !items.has(key)).map((key): Update => [key, undefined]);
     this.#apply(revision, [...deleted, ...items], true);
   }
@@ -127,12 +146,13 @@ export class Mirror {
     this.#setConnected(false);
     const signal = this.#signal;
     let isAtOnce = cause instanceof BalsaError && cause.code === "COMPACTED";
+    if (!isAtOnce && !signal.aborted) this.#listener.onError(shortageError(cause));
     for (; !signal.aborted; isAtOnce = false) {
       if (!isAtOnce) await sleep(retryPauseMs, signal, { clock: this.#requests.link.clock, background: true });
       try {
         return this.#resumeFrom(await this.#list(true));
       } catch (error) {
-        if (!signal.aborted) this.#listener.onError?.(error);
+        if (!signal.aborted) this.#listener.onError(error);
       }
     }
   }

@@ -18,6 +18,8 @@ export interface FeedListener {
   /** `changes` is empty for mere progress. */
   onRevision(revision: number, changes: readonly Change[]): void;
   onConnection(isOpen: boolean): void;
+  /** A connection has failed. Another one is tried. */
+  onFailure(cause: unknown): void;
 }
 
 /** A node that is cut off from its cluster, or is silent for this long, counts as disconnected. */
@@ -44,6 +46,7 @@ export function readRevisions(
       changes = [];
       listener.onConnection(isOpen);
     },
+    onFailure: (cause) => listener.onFailure(cause),
     onEvent: (event) => {
       const position = positionOf(event.id);
       if (position === undefined || position.revision <= revision) return undefined;

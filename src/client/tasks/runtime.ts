@@ -116,18 +116,26 @@ export class TaskRuntime {
     return this.#watch.subscribe(target, since, subscriber);
   }
 
-  /** Resolves when the target is listed. The mirror then stays current until `signal` fires, as it must in the end. */
-  async mirror(target: Target, signal: AbortSignal): Promise<Mirror> {
-    const mirror = this.createMirror(target, signal, {});
+  /**
+   * Resolves when the target is listed. The mirror then stays current until `signal` fires, as it must in the end. It
+   * reports its errors to `task`.
+   */
+  async mirror(task: TaskContext, target: Target, signal: AbortSignal): Promise<Mirror> {
+    const mirror = this.createMirror(target, signal, { onError: (cause) => task.report(cause) });
     await mirror.load();
     return mirror;
   }
 
   /** Resolves once `test` is true of the key's item, which is undefined while the key is absent. */
-  async untilKey(key: string, test: (item: Item | undefined) => boolean, signal: AbortSignal): Promise<void> {
+  async untilKey(
+    task: TaskContext,
+    key: string,
+    test: (item: Item | undefined) => boolean,
+    signal: AbortSignal,
+  ): Promise<void> {
     const done = new AbortController();
     try {
-      const mirror = await this.mirror({ key }, joinSignals([signal, done.signal]).signal);
+      const mirror = await this.mirror(task, { key }, joinSignals([signal, done.signal]).signal);
       await mirror.until(() => test(mirror.items.get(key)), signal);
     } finally {
       done.abort();

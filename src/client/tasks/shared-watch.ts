@@ -7,6 +7,7 @@
 import { onAbort } from "../../base/async/abort.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
+import { WatchShortage } from "./watch-shortage.ts";
 import { idOf, type Subscriber, type Subscription, type Target, WatchStream } from "./watch-stream.ts";
 
 /** The limits of one connection: its targets, and their bytes. */
@@ -25,6 +26,7 @@ interface Opening {
 
 export class SharedWatch {
   readonly #link: ClusterLink;
+  readonly #shortage: WatchShortage;
   readonly #streams = new Set<WatchStream>();
   /** The subscriptions that no stream serves. */
   readonly #waiting = new Set<Subscription>();
@@ -37,15 +39,20 @@ export class SharedWatch {
 
   constructor(link: ClusterLink) {
     this.#link = link;
+    this.#shortage = new WatchShortage(link.clock);
   }
 
-  /** Delivers the target's changes after `since`, never synchronously, until the returned function is called. */
+  /**
+   * Delivers the target's changes after `since`, never synchronously, until the returned function is called. Each
+   * subscription needs its own `subscriber`.
+   */
   subscribe(target: Target, since: number, subscriber: Subscriber): () => void {
     let isActive = true;
     let wasConnected = false;
     const unsubscribers: (() => void)[] = [];
     const cancel = (): void => {
       isActive = false;
+      this.#shortage.delete(subscriber);
       for (const unsubscribe of unsubscribers) unsubscribe();
       this.#remove(subscription);
     };
@@ -66,6 +73,8 @@ export class SharedWatch {
       setConnected: (isConnected) => {
         if (!isActive || isConnected === wasConnected) return;
         wasConnected = isConnected;
+        if (isConnected) this.#shortage.delete(subscriber);
+        else this.#shortage.add(subscriber);
         subscriber.onConnection?.(isConnected);
       },
       end: (cause) => {
@@ -75,6 +84,7 @@ export class SharedWatch {
       },
     };
     this.#waiting.add(subscription);
+    this.#shortage.add(subscriber);
     for (const signal of [this.#link.closing, this.#link.cluster.replaced])
       unsubscribers.push(onAbort(signal, () => subscription.end(signal.reason)));
     this.#schedule();
@@ -130,6 +140,7 @@ export class SharedWatch {
     const stream = new WatchStream(this.#link, plan.targets, plan.since, {
       onOpen: (opened) => this.#onOpen(opened),
       onWaste: () => this.#schedule(),
+      onFailure: (cause) => this.#shortage.setCause(cause),
       onEnd: (ended, cause) => this.#onEnd(ended, cause),
     });
     this.#opening = { stream, planned: plan.subscriptions, replaced };

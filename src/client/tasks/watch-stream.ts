@@ -3,6 +3,7 @@
  * One connection that watches several keys and prefixes, and hands whole revisions to their subscriptions.
  */
 
+import type { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Change } from "../api/change.ts";
 import type { ClusterLink } from "../call/cluster-link.ts";
 import { bytesOf } from "../support/bytes.ts";
@@ -15,6 +16,10 @@ export interface Subscriber {
   onRevision(revision: number, changes: readonly Change[]): void;
   /** Called when the connection opens or breaks; it starts as closed. The watch resumes by itself. */
   onConnection?(isConnected: boolean): void;
+  /** The subscription has had no connection for seconds. Called again each minute while that lasts. */
+  onShortage(error: BalsaError): void;
+  /** Called about once a second while there is no connection, to read instead. A rejection is ignored. */
+  poll?(): unknown;
   /** The subscription has ended, as with `COMPACTED` or `FORBIDDEN`. Read again, then subscribe again. */
   onEnd(cause: unknown): void;
 }
@@ -35,6 +40,8 @@ export interface StreamListener {
   onOpen(stream: WatchStream): void;
   /** A change arrived that no subscription wants. */
   onWaste(): void;
+  /** A connection has failed. The stream tries another one. */
+  onFailure(cause: unknown): void;
   onEnd(stream: WatchStream, cause: unknown): void;
 }
 
@@ -66,6 +73,7 @@ export class WatchStream {
     }
     const reading = readRevisions(link, { targets: [...targets.values()], since }, this.#closing.signal, {
       onConnection: (isOpen) => this.#onConnection(isOpen),
+      onFailure: (cause) => listener.onFailure(cause),
       onRevision: (revision, changes) => {
         if (changes.length > 0) this.#deliver(revision, changes);
         else this.#reportProgress(revision);

@@ -5,6 +5,7 @@
 
 import type { Clock, ClockTimer } from "../../../src/base/async/clock.ts";
 import { BalsaClient, type ClientOptions } from "../../../src/client/index.ts";
+import { CompleteResponse } from "../../../src/client/transport/complete-response.ts";
 import {
   Cancellation,
   type Transport,
@@ -19,7 +20,7 @@ import { MemoryTransport } from "../../../src/testing/memory-transport.ts";
 
 /** `delay` breaks the connection, and holds the request until `deliverDelayed`. `outage` disconnects the process. */
 type Fault = "lose response" | "delay" | "outage";
-type Options = Pick<ClientOptions, "timeoutMs" | "repeatWrites">;
+type Options = Pick<ClientOptions, "timeoutMs" | "repeatWrites" | "token">;
 
 export class SimulatedProcess implements Transport {
   readonly protocols: readonly string[] = ["http:"];
@@ -27,7 +28,11 @@ export class SimulatedProcess implements Transport {
   readonly client: BalsaClient;
   /** The method and path of each request. */
   readonly requests: string[] = [];
+  /** The keys and prefixes of each watch. */
+  readonly watched: string[] = [];
   requestsInFlightMax = 0;
+  /** Whether new watches fail as at a node's limit. */
+  rejectsWatches = false;
   /** How far this process's wall clock is ahead of the cluster's. */
   skewMs = 0;
   readonly #transport: MemoryTransport;
@@ -71,6 +76,10 @@ export class SimulatedProcess implements Transport {
 
   async request(request: TransportRequest): Promise<TransportResponse> {
     this.requests.push(`${request.method} ${request.path}`);
+    if (request.path.startsWith("/watch")) {
+      this.watched.push(...targetsOf(request));
+      if (this.rejectsWatches) return watchLimitResponse();
+    }
     const fault = this.#next?.matches(new TextDecoder().decode(request.body)) === true ? this.#next.fault : undefined;
     if (fault !== undefined) this.#next = undefined;
     if (fault === "outage") this.disconnect();
@@ -123,6 +132,20 @@ export class SimulatedProcess implements Transport {
     const response = await this.#transport.request({ ...request, cancellation: new Cancellation() });
     await response.whole(Number.POSITIVE_INFINITY);
   }
+}
+
+function targetsOf({ path, body }: TransportRequest): string[] {
+  const query = new URLSearchParams(path.split("?")[1]);
+  const { ranges = [Object.fromEntries(query)] } = JSON.parse(new TextDecoder().decode(body) || "{}") as {
+    readonly ranges?: readonly Readonly<Record<string, string>>[];
+  };
+  return ranges.map(({ key, prefix }) => key ?? prefix ?? "");
+}
+
+function watchLimitResponse(): TransportResponse {
+  const problem = { status: 503, code: "OVERLOADED", detail: "this node has no watch left", outcome: "not-applied" };
+  const headers = new Map([["content-type", "application/problem+json"]]);
+  return new CompleteResponse(503, headers, new TextEncoder().encode(JSON.stringify(problem)));
 }
 
 export class SimulatedProcesses {

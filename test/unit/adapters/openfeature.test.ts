@@ -4,6 +4,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { flagProvider } from "../../../src/adapters/openfeature.ts";
 import { type MemoryCluster, memoryCluster } from "../../../src/testing/index.ts";
 import { failureOf, untilTrue } from "../../support/until.ts";
+import { warningsDuring } from "../../support/warnings.ts";
 
 describe("flagProvider", () => {
   let cluster: MemoryCluster;
@@ -64,7 +65,7 @@ describe("flagProvider", () => {
     await cluster.advance("1s");
     cluster.disconnect(client);
     await cluster.client.putJson("flags/on", false);
-    await cluster.advance("30s");
+    expect((await warningsDuring(() => cluster.advance("30s"))).join()).to.include("there is no watch");
     expect(flags.providerStatus).to.equal("STALE");
     expect(await flags.getBooleanDetails("on", false)).to.include({ value: true, reason: "STALE" });
     cluster.reconnect(client);

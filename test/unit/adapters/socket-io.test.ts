@@ -207,8 +207,9 @@ describe("the Socket.IO adapter", () => {
       ["/", "held"],
       ["/", "after"],
     ]);
-    expect(warnings).to.have.length(1);
+    expect(warnings).to.have.length(2);
     expect(warnings[0]).to.include("messages may not have reached the other servers");
+    expect(warnings[1]).to.include("there is no watch");
   });
 
   it("warns of an oversized broadcast and of a listener that throws, and goes on", async () => {

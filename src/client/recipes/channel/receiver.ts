@@ -130,6 +130,8 @@ export class Receiver {
         if (bytes > backlogBytesMax || revision >= lastRevision) leave();
         else wake();
       },
+      // A poll would show only the last put.
+      onShortage: (error) => task.report(error),
       onEnd: leave,
     });
     const release = onAbort(task.signal, () => {

@@ -1,6 +1,7 @@
 /**
  * @module
  * Tells a worker with free slots when a take may succeed. It holds a watch only while takes leave slots empty.
+ * If it gets none, the worker polls.
  */
 
 import type { ClockTimer } from "../../../base/async/clock.ts";
@@ -96,6 +97,8 @@ export class IdleWatch {
         for (const change of changes) if (this.#mayUnblock(change)) this.#changedAt = revision;
         if (this.#changedAt === revision) this.#listener.onChange();
       },
+      onShortage: (error) => this.#session.task.report(error),
+      poll: () => this.wake(),
       onEnd: (cause) => {
         if (this.#subscriptions.get(prefix) !== unsubscribe) return;
         this.#subscriptions.delete(prefix);

@@ -136,7 +136,7 @@ class Runner {
         await this.#sleepUntilTick(task, now);
       } else if (running !== undefined) {
         this.#awaited = 0;
-        await this.#untilDeleted(running.createRevision, task.signal);
+        await this.#untilDeleted(task, running.createRevision, task.signal);
       } else if (await this.#claimAndRun(task, view, record)) {
         await this.#sleepUnlessDue(task, record);
       }
@@ -211,8 +211,8 @@ class Runner {
   }
 
   /** Resolves when the key `running` that was created at `fence` no longer exists. */
-  #untilDeleted(fence: number, signal: AbortSignal): Promise<void> {
-    return this.#runtime.untilKey(this.#runningKey, (item) => item?.createRevision !== fence, signal);
+  #untilDeleted(task: TaskContext, fence: number, signal: AbortSignal): Promise<void> {
+    return this.#runtime.untilKey(task, this.#runningKey, (item) => item?.createRevision !== fence, signal);
   }
 
   /** Returns whether a tick ran. If the claim's outcome is unknown, it throws, and the tick does not run here. */
@@ -275,7 +275,10 @@ class Runner {
     const onDeleted = (): void =>
       turn.abort(new BalsaError("LEASE_NOT_FOUND", `the key ${key} was deleted: another process may have taken over`));
     // If the watch fails, the lease still counts.
-    const watch = (): void => void this.#untilDeleted(fence, ended.signal).then(onDeleted, () => undefined);
+    const onFailure = (cause: unknown): void => {
+      if (!ended.signal.aborted && !task.signal.aborted) task.report(cause);
+    };
+    const watch = (): void => void this.#untilDeleted(task, fence, ended.signal).then(onDeleted, onFailure);
     const timer = this.#clock.setTimer(unwatchedMs, watch);
     const { run, ticks, timeoutMs } = this.#config;
     const given = { signal: turn.signal, fence, held: heldCompare({ key, fence }), tick: new Date(tick) };

@@ -58,7 +58,8 @@ describe("channels", () => {
     const seen = await record();
     reader.disconnect();
     sender.onNext((body) => body === "[1]", "lose response");
-    await Promise.all([publish(1).then(() => publish(2)), advance(120_000)]);
+    const warnings = await warningsDuring(() => Promise.all([publish(1).then(() => publish(2)), advance(120_000)]));
+    expect(warnings.join()).to.include('channel("a"): there is no watch');
     reader.reconnect();
     await advance(5_000);
     expect(seen).to.deep.equal([1, 2]);

@@ -78,7 +78,9 @@ describe("followed maps", () => {
     await client.putAll({ "f/changed": "2", "f/again": "2", "g/new": "1" });
     await client.putAll({ "f/again": "1" });
     await client.compact((await client.delete("f/gone")).revision);
-    await cluster.advance("1m");
+    const warnings = await warningsDuring(() => cluster.advance("1m"));
+    expect(warnings).to.have.length(2);
+    expect(warnings[0]).to.match(/follow\("[fg]\/"\): there is no watch.*disconnected/);
     expect([map.connected, map.size, seen]).to.deep.equal([false, 4, []]);
     cluster.reconnect(other);
     await cluster.advance("3s");

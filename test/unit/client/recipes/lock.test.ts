@@ -46,11 +46,6 @@ function count(request: RegExp): number {
   return own.requests.filter((line) => request.test(line)).length;
 }
 
-/** The watched keys and prefixes, in order. */
-function watched(): string[] {
-  return own.requests.flatMap((line) => /^GET \/watch\?\w+=(.*)/.exec(decodeURIComponent(line))?.[1] ?? []);
-}
-
 /** Starts a waiter, and returns once it waits. A failure becomes the result. */
 async function enqueue(options: QueueOptions = {}): Promise<{ readonly result: Promise<Lock> }> {
   const result = client.lock("a", options).catch((cause: Lock) => cause);
@@ -203,7 +198,7 @@ describe("the wait queue of a lock", () => {
     await first.release();
     for (const { result } of waiters) await (await result).release();
     expect(count(/^GET \/keys/)).to.equal(3);
-    expect(watched()).to.deep.equal([prefix]);
+    expect(own.watched).to.deep.equal([prefix]);
     expect(own.openStreams).to.equal(1);
     await world.clock.advance(1_000);
     expect(own.openStreams).to.equal(0);
@@ -213,7 +208,7 @@ describe("the wait queue of a lock", () => {
     const first = await client.lock("a");
     const waiters = [];
     for (let at = 0; at < 10; at++) waiters.push(await enqueue());
-    expect(watched().filter((target) => target !== prefix)).to.have.members((await keys()).slice(0, 2));
+    expect([...new Set(own.watched)].filter((target) => target !== prefix)).to.have.members((await keys()).slice(0, 2));
     await first.release();
     for (const { result } of waiters) {
       await using lock = await result;
@@ -300,6 +295,44 @@ describe("a lock with a function", () => {
     const error = await client.lock("a", run).catch((cause: unknown) => cause);
     expect(error).to.include({ code: "LEASE_NOT_FOUND", outcome: "unknown" });
     expect(hasReturned).to.equal(true);
+  });
+
+  for (const [what, remove] of [
+    ["key", (key: string) => operator.delete(key)],
+    ["lease", revokeLeaseOf],
+  ] as const) {
+    it(`fails if its ${what} is gone at the release, although the client has not heard of that`, async () => {
+      own.rejectsWatches = true;
+      const run = async ({ key, lost }: Lock): Promise<void> => {
+        await remove(key);
+        expect(lost.aborted).to.equal(false);
+      };
+      const error = await client.lock("a", run).catch((cause: unknown) => cause);
+      expect(error).to.include({ code: "LEASE_NOT_FOUND", outcome: "unknown" });
+      expect(await leases()).to.deep.equal([]);
+    });
+  }
+
+  it("succeeds if its release is applied, and then repeated", async () => {
+    const run = (): string => {
+      // The read, and then the release.
+      let requests = 0;
+      own.onNext(() => ++requests === 2, "lose response");
+      return "done";
+    };
+    const result = client.lock("a", run);
+    await world.clock.advance(1_000);
+    expect([await result, count(/^DELETE \/lease/), await keys()]).to.deep.equal(["done", 2, []]);
+  });
+
+  it("succeeds after one timeout if the outcome of its release is unknown", async () => {
+    let result: unknown = "running";
+    void client.lock("a", () => own.disconnect()).then((value) => (result = value));
+    await world.clock.advance(5_000);
+    expect(result).to.equal(undefined);
+    own.reconnect();
+    await world.clock.advance(2_000);
+    expect(await keys()).to.deep.equal([]);
   });
 
   it("lets the function release it early", async () => {

@@ -16,6 +16,7 @@ import { memoryAddress } from "../../../../src/testing/config.ts";
 import { ManualClock } from "../../../../src/testing/manual-clock.ts";
 import { MemoryNode } from "../../../../src/testing/memory-node.ts";
 import { MemoryTransport } from "../../../../src/testing/memory-transport.ts";
+import { warningsDuring } from "../../../support/warnings.ts";
 
 class ObservedTransport extends MemoryTransport {
   /** Like a node of an earlier release. */
@@ -98,7 +99,7 @@ describe("the tasks of one client", () => {
     transport.listingDelayMs = 0;
     transport.disconnect();
     const failing = followMany();
-    await clock.advance(45_000);
+    await warningsDuring(() => clock.advance(45_000));
     expect((await failing).filter(({ status }) => status === "fulfilled")).to.deep.equal([]);
   });
 
