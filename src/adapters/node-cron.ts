@@ -3,16 +3,27 @@
  * The entry point of `balsa/node-cron`: lets one process run each tick of node-cron's distributed tasks.
  */
 
+import { onAbort } from "../base/async/abort.ts";
+import type { ClockTimer } from "../base/async/clock.ts";
 import type { Compare } from "../client/api/transaction.ts";
+import type { ClusterLink } from "../client/call/cluster-link.ts";
 import { checkArguments } from "../client/check/arguments.ts";
 import { checkBytes } from "../client/check/value.ts";
 import { internalsOf } from "../client/internals.ts";
-import { isTooFarAhead, readWithTime, tooFarAhead } from "../client/recipes/schedule/cluster-time.ts";
+import {
+  describeStoredTick,
+  isTooFarAhead,
+  readWithTime,
+  tooFarAhead,
+} from "../client/recipes/schedule/cluster-time.ts";
 import type { StoreClient } from "../client/store-client.ts";
 import { textOf } from "../client/support/bytes.ts";
 import { badRequest, formatValue, runCall } from "../client/support/call-error.ts";
-import { warnOnce } from "../client/support/warn.ts";
+import { warn, warnOnce } from "../client/support/warn.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
+
+const clockCheckMs = 5_000;
+const watchedLinks = new WeakSet<ClusterLink>();
 
 /** Fits node-cron's interface of the same name. */
 export interface RunCoordinator {
@@ -44,7 +55,12 @@ export function runCoordinator(client: StoreClient, options?: AdapterOptions): R
     for (;;) {
       const { items, clusterMs } = await readWithTime([key], (request) => link.sendRead(request));
       const [last] = items;
-      if (last !== undefined && Date.parse(textOf(last.value)) >= Date.parse(tick)) return false;
+      const lastMs = last === undefined ? Number.NaN : Date.parse(textOf(last.value));
+      if (lastMs >= Date.parse(tick)) {
+        if (isTooFarAhead(lastMs, Math.max(link.clock.now(), Date.parse(tick))))
+          warn(`the cron task ${formatValue(name)}: ${describeStoredTick(key, lastMs, clusterMs)}`);
+        return false;
+      }
       if (isTooFarAhead(Date.parse(tick), clusterMs)) {
         warnOnce(`the cron task ${formatValue(name)}: ${tooFarAhead}`);
         return false;
@@ -55,7 +71,33 @@ export function runCoordinator(client: StoreClient, options?: AdapterOptions): R
     }
   }
 
-  return { shouldRun: (key) => runCall("shouldRun", key, () => claim(...parseKey(key))) };
+  return {
+    shouldRun: (key, ttlMs) =>
+      runCall("shouldRun", key, () => {
+        // Only node-cron passes `ttlMs`. The jobs of NestJS follow a clock that is set back.
+        if (ttlMs !== undefined) watchClock(link);
+        return claim(...parseKey(key));
+      }),
+  };
+}
+
+/** Warns whenever the clock is set back. node-cron then waits for the tick that it has planned, and calls nothing. */
+function watchClock(link: ClusterLink): void {
+  const { clock } = link;
+  if (clock.isManual === true || watchedLinks.has(link)) return;
+  watchedLinks.add(link);
+  let timer: ClockTimer;
+  const check = (beforeMs: number): void => {
+    const nowMs = clock.now();
+    if (isTooFarAhead(beforeMs, nowMs))
+      warn(
+        `the clock was set back from ${new Date(beforeMs).toISOString()}. ` +
+          "node-cron may run no task in this process until that time, unless the process is restarted",
+      );
+    timer = clock.setTimer(clockCheckMs, () => check(nowMs)).unref();
+  };
+  check(clock.now());
+  onAbort(link.closing, () => timer.cancel());
 }
 
 /** A task's name may contain colons. */

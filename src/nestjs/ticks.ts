@@ -6,7 +6,7 @@
 
 /** The public members of `CronJob` that Balsa uses. */
 export interface CronJob {
-  readonly cronTime: { readonly realDate: boolean; readonly source: unknown };
+  readonly cronTime: { readonly realDate: boolean; readonly source: unknown; getTimeout(): number };
   readonly isActive: boolean;
   readonly waitForCompletion: boolean;
   start(): void;
@@ -36,6 +36,22 @@ export function interceptTicks(job: CronJob, onTick: (tickMs: number, fire: () =
   /** One for each firing whose `fireOnTick` is still to come. Undefined for a tick from before the interception. */
   const due: (number | undefined)[] = [];
 
+  /** `setTime` replaces the job's `cronTime`. */
+  let observedTime: CronJob["cronTime"] | undefined;
+
+  /** If the clock was set back, the job sets its timer again without `start`, for the next tick by the new time. */
+  function observeTimeouts(): void {
+    const { cronTime } = job;
+    if (cronTime === observedTime) return;
+    observedTime = cronTime;
+    const getTimeout = cronTime.getTimeout.bind(cronTime);
+    cronTime.getTimeout = () => {
+      const tickMs = nextTickOf(job);
+      if (candidates.every((candidate) => tickMs < candidate)) candidates = [tickMs];
+      return getTimeout();
+    };
+  }
+
   function noteFiring(): void {
     const firing = job.lastDate();
     if (firing === null || firing === lastFiring) return;
@@ -43,9 +59,11 @@ export function interceptTicks(job: CronJob, onTick: (tickMs: number, fire: () =
     due.push(candidates.findLast((tickMs) => tickMs <= firing.getTime()));
   }
 
+  observeTimeouts();
   job.start = () => {
     if (job.isActive) return;
     noteFiring();
+    observeTimeouts();
     candidates = [nextTickOf(job)];
     start();
     candidates.push(nextTickOf(job));

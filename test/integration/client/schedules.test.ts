@@ -4,7 +4,9 @@
  * for their prefixes only.
  */
 
+import { execFile } from "node:child_process";
 import { once } from "node:events";
+import { promisify } from "node:util";
 import { expect } from "chai";
 import { after, before, describe, it } from "mocha";
 import cron from "node-cron";
@@ -12,6 +14,7 @@ import { runCoordinator } from "../../../src/adapters/node-cron.ts";
 import { BalsaClient as FetchClient } from "../../../src/client/fetch-client.ts";
 import { BalsaClient, type Turn } from "../../../src/client/index.ts";
 import type { BalsaNode } from "../../../src/cluster/options/options.ts";
+import { binaryPath } from "../../../src/cluster/package-files.ts";
 import { startNode } from "../../../src/index.ts";
 import { failureOf, untilTrue } from "../../support/until.ts";
 import { warningsDuring } from "../../support/warnings.ts";
@@ -98,6 +101,35 @@ describe("schedules on a node", () => {
     expect(warnings.join()).to.include("over a minute ahead");
     expect(await inMs(0)).to.equal(true);
     expect(await inMs(50_000)).to.equal(true);
+  });
+
+  it("goes on after the reported command has run in a shell, whatever the name", async () => {
+    const name = "it's (50% *done*)! ~/$HOME";
+    const ahead = new Date(Date.now() + 8 * 3_600_000).toISOString();
+    const { token } = await node.client.tokens.create("operator", { read: [""], write: [""] });
+    const runCommandOf = async (report = ""): Promise<void> => {
+      const script = `balsa() { "$NODE" "$MAIN" "$@"; }; ${report.split("run: ").at(-1)}`;
+      const env = { NODE: process.execPath, MAIN: binaryPath(), BALSA_ENDPOINTS: node.httpUrl, BALSA_TOKEN: token };
+      await promisify(execFile)("sh", ["-c", script], { env });
+    };
+
+    const record = { cron: "* * * * * *", timezone: "UTC", since: ahead, last: ahead };
+    await node.client.putJson(`balsa/schedule/${encodeURIComponent(name)}/state`, record);
+    const reports: string[] = [];
+    let runs = 0;
+    const task = node.client.schedule(name, record.cron, () => runs++, {
+      onError: (error) => reports.push(String(error)),
+    });
+    await untilTrue("a tick is reported", () => reports.length > 0);
+    await runCommandOf(reports[0]);
+    await untilTrue("a tick runs", () => runs > 0);
+    await task.stop();
+
+    await node.client.put(`-cron /${encodeURIComponent(name)}`, ahead);
+    const claim = () =>
+      runCoordinator(node.client, { prefix: "-cron /" }).shouldRun(`${name}:${new Date().toISOString()}`);
+    await runCommandOf((await warningsDuring(claim))[0]);
+    expect(await claim()).to.equal(true);
   });
 
   it("rejects a key without a tick, and fails without permission", async () => {

@@ -35,6 +35,8 @@ export class SimulatedProcess implements Transport {
   rejectsWatches = false;
   /** How far this process's wall clock is ahead of the cluster's. */
   skewMs = 0;
+  /** Shifts the `Date` header of responses, as if the node's wall clock were ahead too. */
+  nodeSkewMs = 0;
   readonly #transport: MemoryTransport;
   /** Each function sets a pending timer again. */
   readonly #timers = new Set<() => void>();
@@ -90,7 +92,11 @@ export class SimulatedProcess implements Transport {
     this.#inFlight += 1;
     this.requestsInFlightMax = Math.max(this.requestsInFlightMax, this.#inFlight);
     try {
-      return await this.#transport.request(request);
+      const response = await this.#transport.request(request);
+      if (this.nodeSkewMs === 0 || request.isStream === true) return response;
+      const date = new Date(Date.parse(response.headers.get("date") ?? "") + this.nodeSkewMs).toUTCString();
+      const body = await response.whole(Number.POSITIVE_INFINITY);
+      return new CompleteResponse(response.status, new Map([...response.headers, ["date", date]]), body);
     } finally {
       this.#inFlight -= 1;
     }

@@ -111,6 +111,25 @@ describe("a @Cron method under BalsaModule", () => {
     expect(runs).to.deep.equal([1, 2, 3]);
   });
 
+  it("runs the first tick after its clock was set back", async () => {
+    clock.setSystemTime(startMs + 8 * 3_600_000);
+    await instance([jobs("*/5 * * * * *")]);
+    clock.setSystemTime(startMs + 2_000);
+    await cluster.advance(2_000);
+    await pass(13);
+    expect(runs).to.deep.equal([10, 15]);
+  });
+
+  it("warns at each tick while the stored one is ahead, and goes on after the reset", async () => {
+    await cluster.client.put("cron/Jobs.run", "2030-01-01T08:00:00.000Z");
+    await instance([jobs()]);
+    const warnings = await warningsDuring(() => pass(2));
+    expect(warnings.map((text) => text.split("run: ").at(-1))).to.deep.equal(Array(2).fill("balsa del cron/Jobs.run"));
+    await cluster.client.delete("cron/Jobs.run");
+    await pass(1);
+    expect(runs).to.deep.equal([3]);
+  });
+
   it("claims the tick that a late timer was set for", async () => {
     for (const _ of [1, 2]) await instance([jobs("*/5 * * * * *")]);
     clock.jump(8_000);

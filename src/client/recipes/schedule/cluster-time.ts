@@ -5,6 +5,7 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
+import { shellWord } from "../../../base/errors/shell-word.ts";
 import type { Item } from "../../api/item.ts";
 import { transactionRequest, transactionResultOf } from "../../api/transaction.ts";
 import type { Call } from "../../call/call.ts";
@@ -39,3 +40,14 @@ export function isTooFarAhead(ms: number, clusterMs: number): boolean {
 
 /** The cause to report when a tick is too far ahead. It names no time, so that a warning appears only once. */
 export const tooFarAhead = "a tick cannot be claimed: this process's clock is over a minute ahead of the cluster's";
+
+/**
+ * Why a tick is missed while the one that `key` stores is too far ahead of this process's clock. Balsa never lowers the
+ * stored tick: a process whose clock is behind would then repeat ticks.
+ */
+export function describeStoredTick(key: string, storedMs: number, clusterMs: number): string {
+  const what = `a tick was skipped, as are all until ${new Date(storedMs).toISOString()}`;
+  if (!isTooFarAhead(storedMs, clusterMs)) return `${what}: this process's clock is behind the cluster's`;
+  const command = `balsa del ${key.startsWith("-") ? "-- " : ""}${shellWord(key)}`;
+  return `${what}: a clock was ahead when that time was stored. If all clocks are right now, run: ${command}`;
+}

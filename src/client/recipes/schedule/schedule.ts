@@ -19,7 +19,7 @@ import type { TaskRuntime } from "../../tasks/runtime.ts";
 import type { LeaseShare } from "../../tasks/shared-lease.ts";
 import type { Failure, Task, TaskContext, Turn } from "../../tasks/task.ts";
 import { heldCompare } from "../held-key.ts";
-import { isTooFarAhead, readWithTime, tooFarAhead } from "./cluster-time.ts";
+import { describeStoredTick, isTooFarAhead, readWithTime, tooFarAhead } from "./cluster-time.ts";
 import { parseScheduleOptions, type ScheduleOptions, type ScheduleSettings } from "./options.ts";
 import {
   decodeRecord,
@@ -74,8 +74,8 @@ interface Claim {
 const onTimeMs = 1_000;
 /** A run watches its key only after this time. Most are shorter, and each new key reopens the shared watch. */
 const unwatchedMs = 1_000;
-const sleepMsMin = 30_000;
-const sleepMsMax = 3_600_000;
+/** How soon a jump of the wall clock is noticed: within the default of `catchUp`. */
+const sleepMsMax = 30_000;
 /** The last error expires, so that a removed schedule leaves none behind. */
 const errorKeptMs = 90 * 86_400_000;
 
@@ -104,10 +104,15 @@ class Runner {
   readonly #runningKey: string;
   /** When `schedule` was called; undefined once the cluster has had this expression. */
   #startedAt: number | undefined;
-  /** The last tick that ran here. It does not run again even if `state` is deleted, or restored from a backup. */
+  /**
+   * The last tick that ran here. It does not run again even if `state` is deleted, or restored from a backup. One that
+   * is too far ahead is forgotten, so that a reset of `state` needs no restart.
+   */
   #lastRun = 0;
   /** The tick that the timer waited for. It is not missed if it is slightly late, whatever `catchUp` is. */
   #awaited = 0;
+  /** Whether the stored tick was too far ahead at the last read. */
+  #awaitsReset = false;
 
   constructor(runtime: TaskRuntime, config: Config) {
     this.#runtime = runtime;
@@ -129,6 +134,7 @@ class Runner {
       }
       this.#startedAt = undefined;
       const now = this.#clock.now();
+      this.#checkStoredTick(task, floorOf(record), now, clusterMs);
       const tick = this.#dueTick(record, now);
       if (tick === undefined) await this.#sleepUntilTick(task, now);
       else if (isTooFarAhead(tick, clusterMs)) {
@@ -154,13 +160,27 @@ class Runner {
     return { record: state && decodeRecord(state), unchanged, state, running, clusterMs };
   }
 
+  /** Reports the awaited tick as missed if the stored one is too far ahead. */
+  #checkStoredTick(task: TaskContext, storedMs: number, now: number, clusterMs: number): void {
+    if (isTooFarAhead(this.#lastRun, now)) this.#lastRun = 0;
+    this.#awaitsReset = isTooFarAhead(storedMs, now);
+    if (this.#awaitsReset && this.#isAwaitedDue(now))
+      task.report(badRequest(describeStoredTick(this.#stateKey, storedMs, clusterMs)));
+  }
+
+  #isAwaitedDue(now: number): boolean {
+    return this.#awaited > 0 && this.#awaited <= now;
+  }
+
   #isOwn(record: ScheduleRecord): boolean {
     return [record, record.started].some((expression) => isSameExpression(this.#config.ticks, expression));
   }
 
   /** Stores a new or changed expression. Does nothing if another process was faster. */
   async #define(task: TaskContext, { record, unchanged, clusterMs }: View): Promise<void> {
-    const startedAt = this.#startedAt ?? this.#clock.now();
+    const now = this.#clock.now();
+    // The tick at which a reset is noticed has run nowhere.
+    const startedAt = this.#startedAt ?? (this.#awaitsReset && this.#isAwaitedDue(now) ? this.#awaited - 1 : now);
     const since = isTooFarAhead(startedAt, clusterMs) ? clusterMs : startedAt;
     const inherited = record && this.#inheritedTick(record, since);
     const times = { since: inherited === undefined ? since : inherited - 1, last: record?.last };
@@ -196,17 +216,25 @@ class Runner {
     if (this.#dueTick(record, now) === undefined) await this.#sleepUntilTick(task, now);
   }
 
-  /** Timers follow the monotonic clock, so it sleeps in steps: the wall clock may jump, or the machine be suspended. */
+  /**
+   * Timers follow the monotonic clock, so it sleeps in steps: the wall clock may jump, or the machine be suspended.
+   * Returns early if the clock was set back.
+   */
   async #sleepUntilTick(task: TaskContext, from: number): Promise<void> {
     const { ticks } = this.#config;
     this.#awaited = ticks.after(from);
-    for (let before = from; !task.signal.aborted; ) {
+    for (let before = from, sleptMs = 0; !task.signal.aborted; ) {
       const now = this.#clock.now();
-      if (now < before) this.#awaited = ticks.after(now);
+      if (now < before) {
+        this.#awaited = ticks.after(now - sleptMs);
+        return;
+      }
       const remainingMs = this.#awaited - now;
       if (remainingMs <= 0) return;
       before = now;
-      await task.sleep(Math.min(remainingMs, Math.max(sleepMsMin, remainingMs / 2), sleepMsMax));
+      // A manual clock never jumps.
+      sleptMs = this.#clock.isManual === true ? remainingMs : Math.min(remainingMs, sleepMsMax);
+      await task.sleep(sleptMs);
     }
   }
 

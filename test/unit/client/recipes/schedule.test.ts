@@ -94,6 +94,8 @@ describe("schedule", () => {
   });
 
   it("waits longer than a timer can, in its time zone, and sends nothing meanwhile", async () => {
+    // Spares the checks for a jump of the clock, two for each minute.
+    Object.assign(a.clock, { isManual: true });
     job(a, "0 6 1 3 *", { timezone: "Asia/Tokyo" });
     await seconds(1);
     const sent = a.requests.length;
