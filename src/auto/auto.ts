@@ -4,10 +4,14 @@
  * types.
  */
 
+import { lazyImport } from "../base/async/lazy-import.ts";
 import { checkArguments } from "../client/check/arguments.ts";
 import type { AutoInstance, AutoSetup } from "./options.ts";
 import { startForReloads } from "./reload/start.ts";
 import { completeSetup } from "./setup/complete.ts";
+
+/** It loads an HTTP server that other users of the package do not need. */
+const loadProcess = lazyImport(() => import("./auto-process.ts"));
 
 /**
  * Makes this process an instance of a cluster. All instances pass the same options: together they found the cluster,
@@ -25,7 +29,6 @@ import { completeSetup } from "./setup/complete.ts";
 export async function auto(options: AutoSetup): Promise<AutoInstance> {
   checkArguments(arguments, 1, "await auto(options)");
   const checked = await completeSetup(options, process.env);
-  // Imported lazily: it loads an HTTP server that other users of the package do not need.
-  const { AutoProcess } = await import("./auto-process.ts");
+  const { AutoProcess } = await loadProcess();
   return await startForReloads(checked, process.env, () => AutoProcess.start(checked));
 }

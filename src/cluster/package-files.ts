@@ -12,6 +12,7 @@ import { createRequire as requireFrom } from "node:module";
 import { fileURLToPath } from "node:url";
 import type { Level as LevelClass } from "level";
 import type { ActorName } from "../actors/runtime/context.ts";
+import { requireDescriptors } from "../base/async/lazy-import.ts";
 import { StartError } from "../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../base/errors/caught.ts";
 
@@ -49,6 +50,8 @@ export function threadEntry(name: ThreadName): URL {
 
 /** A `require` for the packages installed beside Balsa. It is created at run time, so bundlers do not follow it. */
 export function packageRequire(): NodeJS.Require {
+  // Node.js would remember a package.json that it could not open as missing.
+  requireDescriptors();
   return process.getBuiltinModule("node:module").createRequire(threadEntry("store"));
 }
 

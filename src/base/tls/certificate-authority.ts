@@ -7,6 +7,7 @@
 
 import { createPrivateKey, generateKeyPair, type KeyObject, randomBytes, X509Certificate } from "node:crypto";
 import { isNodeId } from "../address/node-id.ts";
+import { lazyImport } from "../async/lazy-import.ts";
 import { messageOf } from "../errors/caught.ts";
 import { parseCertificateHost } from "./certificate-host.ts";
 import { adminUri, nodeUriOf } from "./node-identity.ts";
@@ -17,6 +18,8 @@ export interface KeyPair {
   readonly certificate: string;
   readonly key: string;
 }
+
+const loadEncoder = lazyImport(() => import("./x509/encoder.ts"));
 
 const dayMs = 86_400_000;
 const daysMax = 36_500;
@@ -48,7 +51,7 @@ export async function createLastingCa(key: KeyObject, name: string): Promise<Key
 }
 
 async function selfSign(name: string, validity: Validity, key: KeyObject): Promise<KeyPair> {
-  const { encodeCa } = await import("./x509/encoder.ts");
+  const { encodeCa } = await loadEncoder();
   return { certificate: encodeCa({ ...validity, commonName: name, key }), key: pemOf(key) };
 }
 
@@ -95,7 +98,7 @@ async function issue(ca: KeyPair, request: Request): Promise<KeyPair> {
   const name = commonName(request.name);
   const { notBefore, notAfter } = validityOf(request.days ?? 365, request.backdateMs);
   const issuer = readCa(ca);
-  const { encodeEndEntity } = await import("./x509/encoder.ts");
+  const { encodeEndEntity } = await loadEncoder();
   const subject = {
     commonName: name,
     key: await generateKey(),

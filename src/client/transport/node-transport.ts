@@ -7,6 +7,7 @@ import { Agent, type ClientRequest, type IncomingMessage, request as startReques
 import type { AgentOptions, Agent as SecureAgent } from "node:https";
 import type { SecureContext } from "node:tls";
 import { systemClock } from "../../base/async/clock.ts";
+import { lacksDescriptors, lazyImport } from "../../base/async/lazy-import.ts";
 import { setResponseTimer } from "../../base/async/response-timer.ts";
 import { BalsaError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
@@ -29,6 +30,8 @@ import {
 /** The connect timeout: a machine that is down does not refuse a connection, it never responds. */
 const connectMsMax = 1_000;
 
+const loadSecretAgent = lazyImport(() => import("./secret-agent.ts"));
+
 /** With `secret`, the other options are ignored. */
 export interface TransportTls extends TlsOptions {
   readonly secret?: ClusterSecret | undefined;
@@ -47,6 +50,8 @@ export class NodeTransport implements Transport {
     this.#options = { keepAlive: true, ...options };
     this.#tls = tls;
     this.#agent = new Agent(this.#options);
+    // Its modules load now, since the first request may come when the process is short of file descriptors.
+    if (tls.secret !== undefined) this.#agentOf(tls.secret).catch(() => undefined);
   }
 
   request(request: TransportRequest): Promise<TransportResponse> {
@@ -71,12 +76,19 @@ export class NodeTransport implements Transport {
   }
 
   async #requestWithSecret(request: TransportRequest, secret: ClusterSecret): Promise<TransportResponse> {
-    this.#secretAgent ??= import("./secret-agent.ts").then(({ SecretAgent }) =>
-      SecretAgent.create(secret, this.#options),
-    );
-    const agent = await this.#secretAgent;
+    const agent = await this.#agentOf(secret);
     await agent.renewIfDue();
     return await send(request, agent, true);
+  }
+
+  #agentOf(secret: ClusterSecret): Promise<SecretAgent> {
+    this.#secretAgent ??= loadSecretAgent()
+      .then(({ SecretAgent }) => SecretAgent.create(secret, this.#options))
+      .catch((cause: unknown) => {
+        this.#secretAgent = undefined;
+        throw new TransportError(`no certificate could be issued from the secret: ${messageOf(cause)}`, false);
+      });
+    return this.#secretAgent;
   }
 
   close(): void {
@@ -94,6 +106,7 @@ async function createSecureAgent(options: AgentOptions, tls: TlsOptions): Promis
     // Read once, not for each connection.
     return new https.Agent({ ...options, secureContext: await readContext(tls) });
   } catch (cause) {
+    if (cause instanceof TransportError) throw cause;
     throw new BalsaError("BAD_REQUEST", `the certificates or the key in tls cannot be used: ${messageOf(cause)}`);
   }
 }
@@ -124,7 +137,8 @@ async function pemOf(source: string | Uint8Array | undefined): Promise<string | 
 async function readPath(path: string): Promise<Buffer> {
   const { readFile } = await import("node:fs/promises");
   return await readFile(path).catch((cause: unknown) => {
-    throw new Error(`${fileErrorReason(cause) ?? "it cannot be read"}: ${pathForMessage(path)}`);
+    const why = `${fileErrorReason(cause) ?? "it cannot be read"}: ${pathForMessage(path)}`;
+    throw lacksDescriptors(cause) ? new TransportError(`a file in tls: ${why}`, false) : new Error(why);
   });
 }
 

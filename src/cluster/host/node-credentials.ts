@@ -6,6 +6,7 @@
 
 import { hostname, networkInterfaces } from "node:os";
 import { isLoopback, isUnspecified, parseAddress } from "../../base/address/address.ts";
+import { lazyImport } from "../../base/async/lazy-import.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { loggerOf } from "../../base/logger.ts";
 import { parseCertificateHost } from "../../base/tls/certificate-host.ts";
@@ -18,6 +19,8 @@ import { ReloadingCa } from "../../base/tls/reloading-ca.ts";
 import { ReloadingCredentials, type ValidateCredentials } from "../../base/tls/reloading-credentials.ts";
 import { etcdListenOf } from "../options/addresses.ts";
 import type { NodeOptions } from "../options/options.ts";
+
+const loadSecretCredentials = lazyImport(() => import("../../base/tls/secret-credentials.ts"));
 
 type CredentialOptions = Pick<
   NodeOptions,
@@ -71,7 +74,7 @@ export class NodeCredentials {
     const accessWarning = accessWarningOf(options);
     if (accessWarning !== undefined) log.warn(accessWarning);
     if (secret !== undefined) {
-      const { SecretCredentials } = await import("../../base/tls/secret-credentials.ts");
+      const { SecretCredentials } = await loadSecretCredentials();
       const source = await SecretCredentials.issue(secret, { id, hosts: certificateHostsOf(options) });
       return new NodeCredentials(options, byPort.set("http", source).set("peer", source), clientCa);
     }

@@ -1,0 +1,39 @@
+/**
+ * @module
+ * Loads modules on first use. Node.js remembers a failed import for the life of the process, so one that met a
+ * moment without file descriptors could never be repeated. Such an import is not started.
+ */
+
+import { isError } from "../errors/caught.ts";
+
+/** The loader reads the files of a module's imports at the same time. */
+const descriptorsMin = 16;
+
+/** Returns a function that calls `load` until that has succeeded. It rejects while descriptors are short. */
+export function lazyImport<Module>(load: () => Promise<Module>): () => Promise<Module> {
+  let loaded: Module | undefined;
+  return async () => {
+    if (loaded === undefined) requireDescriptors();
+    loaded ??= await load();
+    return loaded;
+  };
+}
+
+/** Throws `EMFILE` or `ENFILE` if this process cannot open enough files to load a module. */
+export function requireDescriptors(): void {
+  const { closeSync, openSync } = process.getBuiltinModule("node:fs");
+  const { devNull } = process.getBuiltinModule("node:os");
+  const opened: number[] = [];
+  try {
+    while (opened.length < descriptorsMin) opened.push(openSync(devNull, "r"));
+  } catch (cause) {
+    // A sandbox may forbid the device.
+    if (lacksDescriptors(cause)) throw cause;
+  } finally {
+    for (const descriptor of opened) closeSync(descriptor);
+  }
+}
+
+export function lacksDescriptors(cause: unknown): boolean {
+  return isError(cause) && "code" in cause && (cause.code === "EMFILE" || cause.code === "ENFILE");
+}
