@@ -36,6 +36,7 @@ export interface FailedRun {
 }
 
 const errorLengthMax = 4_096;
+const shortErrorLengthMax = 512;
 
 export function isSameExpression(one: Expression, other: Expression | undefined): boolean {
   return one.cron === other?.cron && one.timezone === other.timezone;
@@ -73,9 +74,10 @@ export function decodeRecord({ key, value }: Pick<Item, "key" | "value">): Sched
   throw badRequest(`the key ${textOf(key)} does not hold the state of a schedule; delete it to start again`);
 }
 
-export function encodeFailedRun(tick: number, cause: unknown): string {
-  const error = describeFailure(cause).slice(0, errorLengthMax);
-  return JSON.stringify({ tick: dateOf(tick), error, stack: describeStack(cause) });
+/** `isShort`: as a nearly full disk takes it. */
+export function encodeFailedRun(tick: number, cause: unknown, isShort = false): string {
+  const error = describeFailure(cause).slice(0, isShort ? shortErrorLengthMax : errorLengthMax);
+  return JSON.stringify({ tick: dateOf(tick), error, stack: isShort ? "" : describeStack(cause) });
 }
 
 /** Undefined for a value that no schedule wrote. */

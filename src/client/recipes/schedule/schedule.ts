@@ -13,6 +13,7 @@ import type { Item } from "../../api/item.ts";
 import { type Compare, type Transaction, transactionRequest, transactionResultOf } from "../../api/transaction.ts";
 import { expectJson } from "../../call/cluster-link.ts";
 import { badRequest, formatValue, runCallSync } from "../../support/call-error.ts";
+import { hasCode } from "../../support/thrown.ts";
 import { isAbortOf } from "../../tasks/abort-error.ts";
 import { prefixOf } from "../../tasks/options.ts";
 import type { TaskRuntime } from "../../tasks/runtime.ts";
@@ -332,15 +333,26 @@ class Runner {
     if (failure === undefined) return turn.release();
     const isAborted = isAbortOf(turn.signal, failure.cause);
     turn.abort(failure.cause);
-    if (!isAborted) await this.#storeError(task, lease, given.held, encodeFailedRun(tick, failure.cause));
+    if (!isAborted) await this.#storeError(task, lease, given.held, { tick, ...failure });
   }
 
   /** For the console. The error is already reported, so the schedule goes on if this fails. */
-  async #storeError(task: TaskContext, { lost, cluster }: LeaseShare, held: Compare, value: string): Promise<void> {
+  async #storeError(
+    task: TaskContext,
+    lease: LeaseShare,
+    held: Compare,
+    { tick, cause }: Failure & { readonly tick: number },
+  ): Promise<void> {
     const key = scheduleKeysOf(this.#config.prefix).error;
-    const put = { key, value, expires: new Date(this.#clock.now() + errorKeptMs) };
-    const ended = joinSignals([task.signal, lost]);
-    await this.#runtime.txn({ if: [held], then: [{ put }] }, { signal: ended.signal, cluster }).catch(() => undefined);
+    const expires = new Date(this.#clock.now() + errorKeptMs);
+    const ended = joinSignals([task.signal, lease.lost]);
+    const store = (isShort: boolean): Promise<unknown> => {
+      const put = { key, value: encodeFailedRun(tick, cause, isShort), expires };
+      return this.#runtime.txn({ if: [held], then: [{ put }] }, { signal: ended.signal, cluster: lease.cluster });
+    };
+    await store(false)
+      .catch((error: unknown) => hasCode(error, "STORAGE_FULL") && store(true))
+      .catch(() => undefined);
     ended.release();
   }
 }
