@@ -109,7 +109,8 @@ export const adapters: Readonly<Record<string, Subject>> = {
   "socket.io": (context) => socketIo(context, true),
   "relayed-socket.io": (context) => socketIo(context, false),
 
-  "node-cron"({ client, name, onTick, onError }) {
+  "node-cron"({ client, name, onTick, onError, claimWarnings }) {
+    claimWarnings(/node-cron may run no task/);
     const coordinator = runCoordinator(client);
     // node-cron logs what the coordinator throws.
     const shouldRun = (key: string): Promise<boolean> =>

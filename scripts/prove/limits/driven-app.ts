@@ -12,6 +12,8 @@ import type { AppCommand, AppEvent } from "./subject.ts";
 
 const program = fileURLToPath(new URL("./app.js", import.meta.url));
 const giveUpMs = 60_000;
+/** After a clock was set back, node-cron's own timer waits and calls no coordinator. Balsa can only warn of that. */
+const stalledTimer = /node-cron may run no task/;
 
 /** A command prefix that limits the open files of its program. */
 export const withFewFiles: readonly string[] = ["sh", "-c", 'ulimit -n 1024; exec "$@"', "sh"];
@@ -73,7 +75,10 @@ export class DrivenApp {
     const from = this.#events.length;
     await act?.();
     const subjects = this.#ofKind("started").map(({ subject }) => subject);
-    const silent = (): string[] => silentSubjects(subjects, this.#events.slice(from), expected);
+    const isStalled = (subject: string): boolean =>
+      this.#ofKind("reported").some((event) => event.subject === subject && stalledTimer.test(event.text));
+    const silent = (): string[] =>
+      silentSubjects(subjects, this.#events.slice(from), expected).filter((subject) => !isStalled(subject));
     await this.#eventually(() => silent().length === 0);
     const described = silent().map((subject) => {
       const last = this.#ofKind("reported").findLast((event) => event.subject === subject);
