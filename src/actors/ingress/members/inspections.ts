@@ -10,7 +10,7 @@ import type { Barrier } from "../read-index.ts";
 import type { Ticket } from "../request.ts";
 import type { Holder, Wait } from "../waits.ts";
 import { type ConfigurationBarriers, catchUpMsMax } from "./configuration-barriers.ts";
-import { describeMembers } from "./list.ts";
+import { describeMembers, type MemberList } from "./list.ts";
 
 interface PendingList extends Wait {
   readonly catchUpByMs: number;
@@ -65,7 +65,7 @@ export class Inspections implements Holder {
         // This node no longer learns of changes.
         return out.reject(list.ticket, "NO_LEADER", "this node was removed from the cluster: ask a member");
       }
-      const body = { members: describeMembers(node.leadership, progress) };
+      const body: MemberList = { members: describeMembers(node.leadership, progress) };
       out.respond(list.ticket, { kind: "done", body, created: false });
     });
   }

@@ -26,6 +26,11 @@ export interface InspectedMember extends MemberDescription {
   readonly healthy: boolean;
 }
 
+/** The body of the outcome of a `members` request. */
+export interface MemberList {
+  readonly members: readonly InspectedMember[];
+}
+
 export function listMembers(leadership: LeadershipChanged): readonly MemberDescription[] {
   return Object.keys(leadership.configuration.members)
     .sort()

@@ -7,6 +7,7 @@
  */
 
 import { type Batch, type Piece, type Position, piecesOf, type RelayFrame, sizeOf } from "./frame.ts";
+import { GapTimer } from "./gap-timer.ts";
 
 /** The last piece may exceed it. */
 export const windowBytes: number = 256 * 1024;
@@ -16,12 +17,13 @@ export const queueBytesMax: number = 8 * 1024 * 1024;
 const silentTicksMin = 3;
 
 export interface Received {
-  /** Whether earlier batches may be lost. */
+  /** Whether subscribers get a gap before the batches. */
   readonly hasGap: boolean;
   readonly batches: readonly Batch[];
 }
 
 export class Flow {
+  readonly gaps: GapTimer = new GapTimer();
   readonly #id: number;
   #queue: Piece[] = [];
   #queuedBytes = 0;
@@ -69,14 +71,15 @@ export class Flow {
   receive({ start, received, pieces }: RelayFrame): Received {
     const before = this.#received;
     const isNew = start.flow !== before.flow;
-    // The end of an earlier flow is unknown.
-    const hasGap = start.offset !== before.offset || (isNew && before.flow !== 0);
+    // The end of an earlier flow is unknown. A peer that has always been silent may have had one too.
+    const hasLoss = start.offset !== before.offset || (isNew && (before.flow !== 0 || this.gaps.isSuspected));
+    const hasGap = this.gaps.onFrame({ hasLoss, isUrgent: isNew || pieces.length > 0 });
     const offset = pieces.reduce((sum, piece) => sum + sizeOf(piece), start.offset);
     this.#received = { flow: start.flow, offset };
     this.#silentTicks = 0;
-    this.#isDue ||= isNew || hasGap || offset - this.#reportedOffset >= windowBytes / 4;
+    this.#isDue ||= isNew || hasLoss || offset - this.#reportedOffset >= windowBytes / 4;
     if (received.flow === this.#id) this.#acknowledged = received.offset;
-    if (hasGap) this.#parts = [];
+    if (hasLoss) this.#parts = [];
     return { hasGap, batches: this.#join(pieces) };
   }
 

@@ -23,6 +23,8 @@ export class RelayPeers {
 
   /** Sets the other members. Only they are sent batches. */
   setMembers(members: readonly NodeId[]): void {
+    // The leader no longer reports on a removed node, which may have reached it until now.
+    for (const peer of this.#members) if (!members.includes(peer)) this.#flowOf(peer).gaps.markActive();
     this.#members = new Set(members);
     for (const peer of members) this.#flowOf(peer);
   }
@@ -38,6 +40,16 @@ export class RelayPeers {
     return isBackedUp;
   }
 
+  /** Whether a member is silent, so that only the leader can know if it still runs. */
+  get hasSuspects(): boolean {
+    return [...this.#flows.values()].some(({ gaps }) => gaps.isSuspected);
+  }
+
+  /** Call when the peer may be in contact with the leader. */
+  markActive(peer: NodeId): void {
+    this.#flows.get(peer)?.gaps.markActive();
+  }
+
   publish(batch: Batch): void {
     this.#ownKeys.add(batch.key);
     this.usedKeys.add(batch.key);
@@ -49,19 +61,27 @@ export class RelayPeers {
 
   receive(peer: NodeId, frame: RelayFrame): Received {
     this.usedKeys.merge(frame.keys);
-    return this.#flowOf(peer).receive(frame);
+    const received = this.#flowOf(peer).receive(frame);
+    if (received.hasGap) this.#onGap();
+    return received;
   }
 
-  /** Call once a second. Returns the silent peers. One that is no member is returned once, and forgotten. */
-  tick(): readonly NodeId[] {
-    const silent: NodeId[] = [];
+  /**
+   * Call once a second. Returns whether subscribers get a gap. A silent peer that is no member causes a last one, and
+   * is forgotten. Unless the relay `isEnabled`, silence means nothing.
+   */
+  tick(isEnabled: boolean): boolean {
+    let hasGap = false;
     for (const [peer, flow] of this.#flows) {
       flow.tick();
-      if (!flow.isSilent) continue;
-      silent.push(peer);
-      if (!this.#members.has(peer)) this.#flows.delete(peer);
+      const isMember = this.#members.has(peer);
+      if (flow.gaps.tick(isEnabled && isMember && flow.isSilent)) hasGap = true;
+      if (isMember || !flow.gaps.hasStopped) continue;
+      this.#flows.delete(peer);
+      hasGap ||= isEnabled;
     }
-    return silent;
+    if (hasGap) this.#onGap();
+    return hasGap;
   }
 
   /** The frames to send now. */
@@ -72,6 +92,10 @@ export class RelayPeers {
       if (frame !== undefined) frames.push({ peer, frame });
     }
     return frames;
+  }
+
+  #onGap(): void {
+    for (const { gaps } of this.#flows.values()) gaps.onGap();
   }
 
   #flowOf(peer: NodeId): Flow {

@@ -4,6 +4,8 @@
  */
 
 import { randomInt, randomUUID } from "node:crypto";
+import type { MemberList } from "../../../actors/ingress/members/list.ts";
+import { type Outcome, Ticket } from "../../../actors/ingress/request.ts";
 import type { Relayed } from "../../../actors/protocol/ingress-raft.ts";
 import { CodecError } from "../../../base/cbor/codec-error.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
@@ -16,11 +18,10 @@ import type { Call } from "../auth/access.ts";
 import { type Dispatcher, linearizableRead } from "../dispatcher.ts";
 import { isOlder } from "../freshness.ts";
 import { type Batch, decodeRelayFrame, encodeRelayFrame, type RelayFrame } from "./frame.ts";
+import { stateAgeMsMax } from "./gap-timer.ts";
 import { RelayPeers } from "./peers.ts";
 import { type RelaySink, RelayStreams, type SubscribeRequest } from "./streams.ts";
 
-/** A node whose state is older counts as cut off, so its clients move to another. */
-const stateAgeMsMax = 5_000;
 /** The leader of a new cluster raises the version within this time, and a publisher waits for that. */
 const raiseMsMax = 2_000;
 /** The longest that a response is held to slow its publisher down. */
@@ -99,10 +100,11 @@ export class Relay {
 
   /** Call once a second, in order with the frames: the time in which this thread was blocked is then no peer's silence. */
   tick(): void {
-    const silent = this.#peers.tick();
+    const hasGap = this.#peers.tick(this.#isEnabled);
     this.#flush();
+    if (this.#peers.hasSuspects) this.#queryLeader();
     if (isOlder(this.#dispatcher.backend, stateAgeMsMax)) return this.#streams.endAll();
-    if (this.#isEnabled) this.#streams.reportSilence(silent);
+    if (hasGap) this.#streams.reportGap();
   }
 
   /** Call when the leader or the members may have changed. */
@@ -146,6 +148,13 @@ export class Relay {
     });
   }
 
+  /** Finds out which members the leader reaches. */
+  #queryLeader(): void {
+    const { backend, options, stopping } = this.#dispatcher;
+    if (stopping) return;
+    backend.submit(new MembersTicket(this.#peers), { kind: "members" }, options.clock.monotonic() + stateAgeMsMax);
+  }
+
   #awaitVersion({ request }: Call, retry: () => void): void {
     const { clock } = this.#dispatcher.options;
     if (this.#ledSinceMs === undefined || clock.monotonic() - this.#ledSinceMs >= raiseMsMax) {
@@ -183,6 +192,22 @@ export class Relay {
     this.#dispatcher.backend.relay?.(
       frames.map(({ peer, frame }) => ({ kind: "relayed", peer, bytes: encodeRelayFrame(frame) })),
     );
+  }
+}
+
+class MembersTicket extends Ticket {
+  readonly #peers: RelayPeers;
+
+  constructor(peers: RelayPeers) {
+    super();
+    this.#peers = peers;
+  }
+
+  override onOutcome(outcome: Outcome): void {
+    if (outcome.kind !== "done") return;
+    const { members } = outcome.body as MemberList;
+    // Without a response from the leader, any member may reach it.
+    for (const { id, healthy, matchIndex } of members) if (healthy || matchIndex === null) this.#peers.markActive(id);
   }
 }
 

@@ -4,7 +4,6 @@
  */
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
-import type { NodeId } from "../../../raft/types.ts";
 import { Backlogs } from "../watch/backlogs.ts";
 import type { Batch } from "./frame.ts";
 import type { KeyFilter } from "./key-filter.ts";
@@ -44,8 +43,6 @@ interface Stream {
   readonly id: string;
   readonly keys: readonly string[];
   readonly sink: RelaySink;
-  /** The silent peers for which it has had a gap. */
-  silent: readonly NodeId[];
 }
 
 /** A client with a larger backlog is disconnected, and so learns of its gap. */
@@ -76,7 +73,7 @@ export class RelayStreams {
     const replaced = request.replaces.filter((each) => this.#byId.has(each.id));
     for (const each of replaced) this.#end(each.id, [{ kind: "replaced" }]);
     const keys = [...new Set([...request.keys, ...replaced.flatMap((each) => each.keys)])];
-    const stream: Stream = { id, keys, sink, silent: [] };
+    const stream: Stream = { id, keys, sink };
     this.#byId.set(id, stream);
     this.#keyBytes += bytesOf(keys);
     for (const key of keys) this.#byKey.set(key, (this.#byKey.get(key) ?? new Set()).add(stream));
@@ -109,15 +106,7 @@ export class RelayStreams {
   }
 
   reportGap(): void {
-    for (const stream of this.#byId.values()) this.#sendGap(stream);
-  }
-
-  /** Sends each stream one gap for each period in which a peer is silent. */
-  reportSilence(silent: readonly NodeId[]): void {
-    for (const stream of this.#byId.values()) {
-      if (silent.some((peer) => !stream.silent.includes(peer))) this.#sendGap(stream);
-      stream.silent = silent;
-    }
+    for (const stream of this.#byId.values()) this.#send(stream, [{ kind: "gap", used: this.#usedBy(stream) }]);
   }
 
   keepAlive(): void {
@@ -134,10 +123,6 @@ export class RelayStreams {
     this.remove(id);
     if (last.length > 0) sink?.send(last);
     sink?.end();
-  }
-
-  #sendGap(stream: Stream): void {
-    this.#send(stream, [{ kind: "gap", used: this.#usedBy(stream) }]);
   }
 
   #usedBy({ keys }: Stream): readonly string[] {

@@ -94,7 +94,7 @@ describe("relay: peers", () => {
         a.receive("b", takeFrame(b));
       }
       a.take();
-      a.tick();
+      a.tick(true);
       expect(exchange()).to.deep.equal(["gap", 2]);
       expect(received[0]?.values).to.have.length(2 * windowBytes);
     });
@@ -104,7 +104,7 @@ describe("relay: peers", () => {
     a.publish(batchOf(1, windowBytes));
     a.take();
     expect(b.usedKeys.mayHave("k")).to.equal(false);
-    a.tick();
+    a.tick(true);
     expect(exchange()).to.deep.equal(["gap"]);
     expect(["k", "other"].map((key) => b.usedKeys.mayHave(key))).to.deep.equal([true, false]);
     a.publish(batchOf(2));
@@ -125,16 +125,72 @@ describe("relay: peers", () => {
     expect(exchange()).to.deep.equal(["gap", 27, 28, 29]);
   });
 
-  it("reports a silent member, keeps nothing for it, and forgets a silent node that was removed", () => {
-    expect([a.tick(), a.tick()]).to.deep.equal([[], []]);
+  /** Lets `a` tick without a frame from `b`. Returns the ticks, from 1, at which it reports a gap. */
+  function gapsDuring(ticks: number, afterTick = (_tick: number): void => undefined): number[] {
+    const gaps: number[] = [];
+    for (let tick = 1; tick <= ticks; tick++) {
+      if (a.tick(true)) gaps.push(tick);
+      afterTick(tick);
+    }
+    return gaps;
+  }
+
+  it("keeps nothing for a silent member", () => {
+    gapsDuring(2);
     a.publish(batchOf(1));
-    expect([a.tick(), a.tick()]).to.deep.equal([["b"], ["b"]]);
+    gapsDuring(2);
     a.publish(batchOf(2));
     expect(exchange()).to.deep.equal(["gap"]);
-    expect(a.tick()).to.deep.equal([]);
-    a.setMembers([]);
-    expect([a.tick(), a.tick(), a.tick()]).to.deep.equal([[], ["b"], []]);
+    expect(gapsDuring(2)).to.deep.equal([]);
   });
+
+  it("reports ever fewer gaps for a member that is down, and at least one an hour", () => {
+    expect(gapsDuring(9_000)).to.deep.equal([3, 13, 93, 813, 4_413, 8_013]);
+  });
+
+  it("repeats the gap while the leader reaches a silent member, until that can accept no more", () => {
+    const reach = (tick: number): void => {
+      if (tick <= 30 || tick === 100) a.markActive("b");
+    };
+    expect(gapsDuring(150, reach)).to.deep.equal([3, 13, 23, 33, 43, 101, 111]);
+  });
+
+  it("reports one gap for a removed node, when that can accept no more, and forgets it", () => {
+    gapsDuring(20);
+    a.setMembers([]);
+    expect(gapsDuring(200)).to.deep.equal([7]);
+    expect(a.take()).to.deep.equal([]);
+  });
+
+  it("lets silent members share their repeated gaps", () => {
+    const reach = (tick: number): void => {
+      if (tick === 2) a.setMembers(["b", "c"]);
+      for (const peer of ["b", "c"]) a.markActive(peer);
+    };
+    expect(gapsDuring(40, reach)).to.deep.equal([3, 5, 15, 25, 35]);
+  });
+
+  it("spaces the gaps of a link that works in one direction, but reports a loss before the next batch", () => {
+    const gaps: number[] = [];
+    gapsDuring(25, (tick) => {
+      a.publish(batchOf(tick));
+      b.tick(true);
+      if (b.receive("a", takeFrame(a)).hasGap) gaps.push(tick);
+    });
+    expect(gaps).to.deep.equal([3, 13, 23]);
+    a.receive("b", takeFrame(b));
+    a.publish(batchOf(26));
+    expect(exchange()).to.deep.equal(["gap", 26]);
+  });
+
+  for (const isEnabled of [true, false]) {
+    it(`takes the late first frame of a member for ${isEnabled ? "a restart" : "an upgrade below the relay's version"}`, () => {
+      a = start("b");
+      b = start("a");
+      expect([1, 2, 3].map(() => b.tick(isEnabled))).to.deep.equal([false, false, isEnabled]);
+      expect(exchange()).to.deep.equal(isEnabled ? ["gap"] : []);
+    });
+  }
 
   it("reports a gap after a restart of either node", () => {
     a = start("b");
@@ -148,7 +204,7 @@ describe("relay: peers", () => {
   it("sends a node that is no member only a gap", () => {
     a.setMembers([]);
     a.publish(batchOf(1));
-    a.tick();
+    a.tick(true);
     expect(exchange()).to.deep.equal(["gap"]);
   });
 

@@ -74,12 +74,12 @@ describe("relay: streams", () => {
     streams.checkCapacity(["a"]);
   });
 
-  it("get one gap for each silence, also if they open during it", () => {
-    const early = open("1", ["a", "b"]);
-    streams.reportSilence(["n2"]);
-    const late = open("2", ["b"]);
-    for (const silent of [["n2"], ["n2"], [], ["n2"]]) streams.reportSilence(silent);
-    expect(early.seen).to.deep.equal(["open(a)", "gap(a)", "gap(a)"]);
-    expect(late.seen).to.deep.equal(["open()", "gap()", "gap()"]);
+  it("all get a gap, which names their keys that may have had messages", () => {
+    const clients = [open("1", ["a", "b"]), open("2", ["b"])];
+    streams.reportGap();
+    expect(clients.map(({ seen }) => seen)).to.deep.equal([
+      ["open(a)", "gap(a)"],
+      ["open()", "gap()"],
+    ]);
   });
 });
