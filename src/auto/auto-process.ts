@@ -89,6 +89,7 @@ export class AutoProcess implements ExitHook {
   }
 
   onSignal(): void {
+    this.#leaseFiles?.markSignalled();
     this.#runner.markStopTime();
   }
 

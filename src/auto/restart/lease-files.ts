@@ -12,6 +12,7 @@ import { join } from "node:path";
 import { parseJsonFields } from "../../base/json/parse.ts";
 import type { RecipeLease } from "../../client/call/cluster-link.ts";
 import { privateFileMode } from "../../storage/disk/files.ts";
+import { onCleanExit } from "./clean-exit.ts";
 import { hasEnded } from "./proof.ts";
 import { pidStateOf, scopeOf } from "./system.ts";
 
@@ -39,6 +40,9 @@ export class LeaseFiles {
   readonly #ownName: string;
   #listed: { readonly lease: RecipeLease; readonly line: string }[] = [];
   #linesMax = spareLines;
+  readonly #lasting = new WeakSet<RecipeLease>();
+  #removeExitCallback: (() => void) | undefined;
+  #isSignalled = false;
 
   private constructor(folder: string, scope: string) {
     this.#folder = folder;
@@ -61,10 +65,33 @@ export class LeaseFiles {
     if (this.#listed.length <= this.#linesMax) return this.#write(line, "a");
     this.#listed = this.#listed.filter((each) => each.lease.remainingMs > 0);
     this.#linesMax = 2 * this.#listed.length + spareLines;
-    this.#write(this.#listed.map((each) => each.line).join(""), "w");
+    this.#rewrite();
+  }
+
+  /** The listed lease lasts for its time to live if this process ends by itself with code 0: it then leaves the file. */
+  markLasting(lease: RecipeLease): void {
+    this.#lasting.add(lease);
+    this.#removeExitCallback ??= onCleanExit(() => {
+      if (this.#isSignalled) return;
+      this.#listed = this.#listed.filter((each) => !this.#lasting.has(each.lease));
+      this.#rewrite();
+    });
+  }
+
+  /** Call when the client has closed. How the process ends still matters if it has left a lasting lease. */
+  close(): void {
+    if (this.#listed.some(({ lease }) => this.#lasting.has(lease) && lease.remainingMs > 0)) return;
+    this.#removeExitCallback?.();
+    this.#removeExitCallback = undefined;
+  }
+
+  /** From now on, no exit counts as the process's own decision. */
+  markSignalled(): void {
+    this.#isSignalled = true;
   }
 
   markInterrupted(): void {
+    this.markSignalled();
     if (this.#listed.length > 0) this.#write(`${JSON.stringify({ isInterrupted: true })}\n`, "a");
   }
 
@@ -80,6 +107,10 @@ export class LeaseFiles {
         await rm(file, { force: true });
       } else if (scope !== this.#scope && (await isOld(file))) await rm(file, { force: true });
     }
+  }
+
+  #rewrite(): void {
+    this.#write(this.#listed.map((each) => each.line).join(""), "w");
   }
 
   #write(text: string, flag: "a" | "w"): void {

@@ -3,6 +3,7 @@
  * Under an instance that runs alone, frees what ended processes held, so that a restart does not wait for their leases.
  */
 
+import { onAbort } from "../../base/async/abort.ts";
 import { sleep } from "../../base/async/timer.ts";
 import { codeOf } from "../../base/errors/caught.ts";
 import type { BalsaClient } from "../../client/balsa-client.ts";
@@ -22,6 +23,8 @@ export async function startReleasing(client: BalsaClient, files: LeaseFiles): Pr
   link.onRecipeLease = (lease, cluster) => {
     if (cluster.id !== undefined) files.add(lease, cluster.id);
   };
+  link.onLockWithTtl = (lease) => files.markLasting(lease);
+  onAbort(link.closing, () => files.close());
   const sweep = (): Promise<void> =>
     files
       .sweep(async ({ leases, isInterrupted }) => {

@@ -48,6 +48,8 @@ export class ClusterLink {
   readonly holderTag: string;
   /** Called with each lease that a recipe holds for this process, before its first use. `auto` sets it. */
   onRecipeLease: ((lease: RecipeLease, cluster: KnownCluster) => void) | undefined;
+  /** Called with the lease of each acquired lock whose `ttl` is explicit. `auto` sets it. */
+  onLockWithTtl: ((lease: RecipeLease) => void) | undefined;
   readonly #caller: Caller;
   readonly #options: LinkOptions;
   readonly #requestIds: RequestIds | undefined;

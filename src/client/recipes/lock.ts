@@ -7,6 +7,7 @@ import { BalsaError } from "../../base/errors/balsa-error.ts";
 import type { Compare } from "../api/transaction.ts";
 import { warnOfCallback } from "../check/arguments.ts";
 import { checkQueueOptions, type QueueOptions } from "../check/call-options.ts";
+import { ttlMsOfOptions } from "../check/value.ts";
 import { badRequest, runCall, withCallName, withoutCall } from "../support/call-error.ts";
 import { type HeldKey, heldCompare } from "./held-key.ts";
 import { type QueueContext, queuePrefixOf, waitInQueue } from "./wait-queue.ts";
@@ -80,7 +81,9 @@ function acquire(context: QueueContext, name: string, options: QueueOptions): Pr
   return runCall("lock", name, async () => {
     const prefix = queuePrefixOf("lock", name);
     checkQueueOptions("lock", options);
-    return await waitInQueue(context, { prefix, value: context.link.holderTag }, options);
+    const held = await waitInQueue(context, { prefix, value: context.link.holderTag }, options);
+    if (ttlMsOfOptions(options) !== undefined) context.link.onLockWithTtl?.(held.queueKey.lease);
+    return held;
   });
 }
 

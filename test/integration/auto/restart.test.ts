@@ -4,7 +4,7 @@
  * outlast the tests, so none expires.
  */
 
-import { mkdtemp, rm, writeFile } from "node:fs/promises";
+import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -17,7 +17,7 @@ import { until, untilTrue } from "../../support/until.ts";
 /** Prints a line for each thing that it gets. `$SETUP` runs first. */
 const program = `import { readFileSync } from "node:fs";
 import { auto, BalsaClient } from "${new URL("../../../src/index.js", import.meta.url).href}";
-const { client } = await auto({ name: "shop", data: "data" });
+const { client, close } = await auto({ name: "shop", data: "data" });
 const ttl = "10m";
 const hold = (line) => new Promise(() => console.log(line));
 await eval(process.env.SETUP);
@@ -107,6 +107,45 @@ describe("auto, when a process that ran alone has ended", function () {
     await untilPrinted(start(), "singleton", "tick", "lock", "item 2");
     const once = (await connect()).queue("once");
     await until("the item with one attempt is dead", async () => (await once.counts()).dead === 1 || undefined);
+  });
+
+  it("keeps only the held locks with an explicit ttl of a process that ended by itself with code 0", async () => {
+    await untilPrinted(start({ IDLE: "1" }), "ready");
+    const client = await connect();
+    await client.lock("busy", { ttl: "10m" });
+    const onSignal = (name: string, handler: string): string =>
+      `process.on("${name}", async () => { ${handler} }); process.kill(process.pid, "${name}"); await hold("waits")`;
+    const ends = {
+      "kept-exit": "process.exit()",
+      "kept-close": "await close()",
+      code: "process.exit(3)",
+      "crash-after-close": "await close(); throw new Error('crash')",
+      sigint: onSignal("SIGINT", "process.exit(0)"),
+      "sigterm-close": onSignal("SIGTERM", "await close(); process.exit(0)"),
+      sigusr2: onSignal("SIGUSR2", "process.exit(0)"),
+    };
+    const exits = Object.entries(ends).map(async ([name, end]) => {
+      const SETUP = `(async () => {
+        await client.lock("${name}", { ttl });
+        await client.lock("${name}-default");
+        if ("${name}" === "kept-exit") {
+          await new Promise((resolve) => client.singleton("bot", () => { resolve(); return hold("bot"); }, { ttl }));
+          client.lock("busy", { ttl });
+          while ((await client.keysPage({ prefix: "balsa/lock/busy/" })).items.length < 2);
+        }
+        ${end};
+      })()`;
+      const child = start({ IDLE: "1", SETUP });
+      await child.exited;
+      return child.process.exitCode;
+    });
+    expect(await Promise.all(exits)).to.deep.equal([0, 0, 3, 1, 0, 0, 0]);
+    const folder = join(root, "data", "auto", "leases");
+    await until("all files are swept", async () => (await readdir(folder)).length === 0 || undefined);
+    const { items } = await client.keysPage({ prefix: "balsa/lock/" });
+    const names = items.map(({ key }) => Buffer.from(key).toString().split("/")[2]);
+    expect(names).to.deep.equal(["busy", "kept-close", "kept-exit"]);
+    expect(await leasesOf(client)).to.have.length(names.length);
   });
 
   it("counts the attempt of a process that responds to its crash with a stop signal", async () => {

@@ -79,6 +79,21 @@ describe("LeaseFiles", () => {
     expect(await readdir(join(root, "b", "auto", "leases"))).to.deep.equal([]);
   });
 
+  it("leaves no listener after its client has closed, unless a lasting lease is still held", () => {
+    const listeners = process.listenerCount("exit");
+    const leases = ["13", "14"].map((id) => ({ id, ttlMs: 5, remainingMs: 5 }));
+    for (const lease of leases) {
+      files.add(lease, "c");
+      files.markLasting(lease);
+    }
+    const added = leases.map((lease) => {
+      lease.remainingMs = 0;
+      files.close();
+      return process.listenerCount("exit") - listeners;
+    });
+    expect(added).to.deep.equal([1, 0]);
+  });
+
   it("drops released leases from a growing file", async () => {
     for (let id = 100; id < 400; id += 1) files.add({ id: String(id), ttlMs: 5, remainingMs: 0 }, "c");
     await endProcess();
