@@ -12,7 +12,7 @@ import { describe, it } from "mocha";
 
 const root = fileURLToPath(new URL("../../../../", import.meta.url));
 const folder = resolve(root, "..", "shared", "released");
-const releases = ["2e3d62e", "dbe1cd9", "33f8503", "d024c77"];
+const releases = ["2e3d62e", "dbe1cd9", "33f8503", "d024c77", "37187af"];
 
 const checks = [
   { what: "data opens whole", script: "open.mjs", args: releases.map((release) => join(folder, release)) },
