@@ -23,7 +23,8 @@ import { warn, warnOnce } from "../client/support/warn.ts";
 import { type AdapterOptions, prefixOf } from "./prefix.ts";
 
 const clockCheckMs = 5_000;
-const watchedLinks = new WeakSet<ClusterLink>();
+/** By link, the function that compares the clock with its last reading. */
+const clockChecks = new WeakMap<ClusterLink, () => void>();
 
 /** Fits node-cron's interface of the same name. */
 export interface RunCoordinator {
@@ -84,19 +85,25 @@ export function runCoordinator(client: StoreClient, options?: AdapterOptions): R
 /** Warns whenever the clock is set back. node-cron then waits for the tick that it has planned, and calls nothing. */
 function watchClock(link: ClusterLink): void {
   const { clock } = link;
-  if (clock.isManual === true || watchedLinks.has(link)) return;
-  watchedLinks.add(link);
-  let timer: ClockTimer;
-  const check = (beforeMs: number): void => {
-    const nowMs = clock.now();
-    if (isTooFarAhead(beforeMs, nowMs))
+  if (clock.isManual === true) return;
+  // A clock may be ahead for less than the timer's period.
+  if (clockChecks.has(link)) return clockChecks.get(link)?.();
+  let beforeMs = clock.now();
+  const check = (): void => {
+    if (isTooFarAhead(beforeMs, clock.now()))
       warn(
         `the clock was set back from ${new Date(beforeMs).toISOString()}. ` +
           "node-cron may run no task in this process until that time, unless the process is restarted",
       );
-    timer = clock.setTimer(clockCheckMs, () => check(nowMs)).unref();
+    beforeMs = clock.now();
   };
-  check(clock.now());
+  clockChecks.set(link, check);
+  let timer: ClockTimer;
+  const repeat = (): void => {
+    check();
+    timer = clock.setTimer(clockCheckMs, repeat).unref();
+  };
+  repeat();
   onAbort(link.closing, () => timer.cancel());
 }
 

@@ -113,8 +113,8 @@ export const adapters: Readonly<Record<string, Subject>> = {
     claimWarnings(/node-cron may run no task/);
     const coordinator = runCoordinator(client);
     // node-cron logs what the coordinator throws.
-    const shouldRun = (key: string): Promise<boolean> =>
-      coordinator.shouldRun(key).catch((cause) => (onError(cause), false));
+    const shouldRun = (key: string, ttlMs: number): Promise<boolean> =>
+      coordinator.shouldRun(key, ttlMs).catch((cause) => (onError(cause), false));
     cron.schedule(everySecond, ({ date }) => onTick(date), { name, distributed: true, runCoordinator: { shouldRun } });
   },
 

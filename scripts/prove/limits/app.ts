@@ -18,6 +18,7 @@ const [target = ""] = process.argv.slice(2);
 const stepPauseMs = 300;
 /** By subject, the warnings that are its reports without naming it. */
 const patterns = new Map<string, RegExp | undefined>();
+const warnings: string[] = [];
 const descriptors: number[] = [];
 let descriptorTimer: NodeJS.Timeout | undefined;
 let clockOffsetMs = 0;
@@ -48,7 +49,11 @@ function contextOf(client: BalsaClient, subject: string): SubjectContext {
         }
       }
     },
-    claimWarnings: (pattern) => void patterns.set(subject, pattern),
+    claimWarnings(pattern) {
+      patterns.set(subject, pattern);
+      // A process gets some warnings only once.
+      for (const text of warnings) if (pattern.test(text)) onError(text);
+    },
   };
 }
 
@@ -57,6 +62,7 @@ function onWarning({ message }: Error): void {
   const subjects =
     named.length > 0 ? named : [...patterns].filter(([, each]) => each?.test(message)).map(([name]) => name);
   for (const subject of subjects) send({ kind: "reported", subject, text: message });
+  warnings.push(message);
   process.stderr.write(`${message}\n`);
 }
 
