@@ -13,7 +13,8 @@ const built = fileURLToPath(new URL("../../../src", import.meta.url));
 /** `threadEntry` for a package with these files in `dist`. */
 async function entryWith(...names: readonly string[]): Promise<string> {
   const dist = join(await temporaryDirectory(), "dist");
-  await cp(join(built, "base/errors"), join(dist, "src/base/errors"), { recursive: true });
+  for (const folder of ["base/errors", "base/async"])
+    await cp(join(built, folder), join(dist, "src", folder), { recursive: true });
   await cp(join(built, "cluster/package-files.js"), join(dist, "src/cluster/package-files.js"));
   await writeFile(join(dist, "package.json"), '{ "type": "module" }');
   for (const name of names) {
