@@ -77,9 +77,6 @@ export const counterCells = [
   "stateAwaited",
   /** The revision after the oldest one that a watch or a listing needs; 0 if there is none. */
   "changesNeededFrom",
-  /** The epochs whose value files the open read views may need. */
-  "valuesPinnedFrom",
-  "valuesPinnedTo",
   // main
   /** 1 if this node takes scheduled backups. */
   "backupsScheduled",
@@ -175,12 +172,17 @@ export function bucketOf(microseconds: number): number {
 const histogramCells = histogramBounds.length + 2;
 const cellsTotal = counterCells.length + histogramNames.length * histogramCells;
 
+/** Two cells for each of 64 spans, which is more than the backups, streams and reads that a node serves at once. */
+const pinCells = 2 * 64;
+
 export function createCounterMemory(): SharedArrayBuffer {
-  return new SharedArrayBuffer(cellsTotal * BigInt64Array.BYTES_PER_ELEMENT);
+  return new SharedArrayBuffer((cellsTotal + pinCells) * BigInt64Array.BYTES_PER_ELEMENT);
 }
 
 export class SharedCounters {
   readonly memory: SharedArrayBuffer;
+  /** The epochs whose value files the read views of ingress may need (src/storage/state/values/pins.ts). */
+  readonly pinnedEpochs: BigInt64Array;
   readonly #cells: BigInt64Array;
   /** The last value set through this object, to skip redundant stores: most steps change few cells. */
   readonly #lastSet: Float64Array = new Float64Array(counterCells.length).fill(Number.NaN);
@@ -188,6 +190,7 @@ export class SharedCounters {
   constructor(memory: SharedArrayBuffer) {
     this.memory = memory;
     this.#cells = new BigInt64Array(memory);
+    this.pinnedEpochs = this.#cells.subarray(cellsTotal);
   }
 
   get(cell: CounterCell): number {

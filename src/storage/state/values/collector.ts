@@ -15,7 +15,7 @@ export interface CollectionLimits {
   readonly deadShare: number;
   /** A round evacuates no further file once it has moved this much. */
   readonly roundBytes: number;
-  /** Whether to evacuate while readers hold dead files. That takes more space before it frees any. */
+  /** Whether to evacuate pinned files while readers hold dead ones. That takes more space before it frees any. */
   readonly movesWhilePinned: boolean;
   /** The delay from a release to the next round. A round that removes files syncs LevelDB while batches wait. */
   readonly delayMs: number;
@@ -80,10 +80,10 @@ export class ValueCollector {
   async round(): Promise<ReclaimResult> {
     const limits = this.#options.limits();
     const isPinned = !(await this.#storage.removeDeadFiles());
-    if (isPinned && !limits.movesWhilePinned) return "later";
+    const mayMove = (file: ValueFile): boolean => !isPinned || limits.movesWhilePinned || !this.#storage.isPinned(file);
     let movedBytes = 0;
     while (movedBytes < limits.roundBytes && !this.#isClosed) {
-      const file = fileToEvacuate(this.#storage.files, limits);
+      const file = fileToEvacuate(this.#storage.files.filter(mayMove), limits);
       if (file === undefined) break;
       movedBytes += file.liveBytes;
       if (!(await this.#evacuate(file))) return "later";

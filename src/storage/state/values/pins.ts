@@ -6,16 +6,17 @@
  * reader pins all epochs from the current one on, takes its view of LevelDB, and then gives up the epochs that have not
  * begun. So its view points only to files that were born by its last epoch, and had not died by its first.
  *
- * Ingress publishes one span that covers all its pins. If the store misses a pin there, that reader takes its view after
- * the store has looked, and so after the file's death.
+ * Each span of pinned epochs has a slot in a table: two cells, for its start and its end. The table of ingress is in
+ * shared memory. If the store misses a pin there, that reader takes its view after the store has looked, and so after the
+ * file's death. A span never changes its slot, so the store misses no reader that was open before.
  */
 
-type ValueCell = "valueEpoch" | "valuesPinnedFrom" | "valuesPinnedTo";
-
-/** The shared counters that store and ingress use for this. */
+/** The shared memory that store and ingress use for this. */
 export interface ValueCells {
-  get(cell: ValueCell): number;
-  set(cell: ValueCell, value: number): void;
+  get(cell: "valueEpoch"): number;
+  set(cell: "valueEpoch", value: number): void;
+  /** The table of ingress. */
+  readonly pinnedEpochs: BigInt64Array;
 }
 
 /** The epochs in [from, to). */
@@ -30,80 +31,95 @@ export interface Pin {
   release(): void;
 }
 
-/** The pins of one thread. */
+interface PinnedSpan {
+  readonly slot: number;
+  readonly from: number;
+  to: number;
+  readers: number;
+  /** How many of its pins are not narrowed yet. */
+  wide: number;
+}
+
+/** The end of a span that includes all future epochs. */
+export const lastEpoch: number = Number.MAX_SAFE_INTEGER;
+
+/** The pins of one thread, which is the only writer of their table. */
 export class Pins {
   readonly #cells: ValueCells;
-  readonly #onChange: (all: Span) => void;
-  /** The oldest first. Readers that began in the same epoch share a span. */
-  readonly #spans: { from: number; to: number; readers: number }[] = [];
-  /** How many pins are not narrowed yet. */
-  #wide = 0;
+  readonly #table: BigInt64Array;
+  /** The oldest first. */
+  readonly #spans: PinnedSpan[] = [];
+  readonly #freeSlots: number[];
 
-  constructor(cells: ValueCells, onChange: (all: Span) => void = () => undefined) {
+  /** Without a table, no other thread sees the pins. */
+  constructor(cells: ValueCells, table: BigInt64Array = new BigInt64Array(cells.pinnedEpochs.length)) {
     this.#cells = cells;
-    this.#onChange = onChange;
+    this.#table = table;
+    this.#freeSlots = Array.from({ length: table.length / 2 }, (_, slot) => slot);
   }
 
   add(): Pin {
-    const from = this.#cells.get("valueEpoch");
-    const last = this.#spans.at(-1);
-    const span = last?.from === from ? last : { from, to: from + 1, readers: 0 };
-    if (span !== last) this.#spans.push(span);
+    const span = this.#spanFrom(this.#cells.get("valueEpoch"));
     span.readers++;
-    this.#wide++;
-    this.#publish();
+    span.wide++;
+    this.#publish(span);
     let stage: "wide" | "narrow" | "released" = "wide";
-    return {
-      narrow: () => {
-        if (stage !== "wide") return;
-        stage = "narrow";
-        span.to = this.#cells.get("valueEpoch") + 1;
-        this.#wide--;
-        this.#publish();
-      },
-      release: () => {
-        if (stage === "released") return;
-        if (stage === "wide") this.#wide--;
-        stage = "released";
-        if (--span.readers === 0) this.#spans.splice(this.#spans.indexOf(span), 1);
-        this.#publish();
-      },
+    const narrow = (): void => {
+      if (stage !== "wide") return;
+      stage = "narrow";
+      span.to = this.#cells.get("valueEpoch") + 1;
+      span.wide--;
+      this.#publish(span);
     };
+    const release = (): void => {
+      if (stage === "released") return;
+      if (stage === "wide") span.wide--;
+      stage = "released";
+      span.readers--;
+      this.#publish(span);
+      if (span.readers > 0) return;
+      this.#spans.splice(this.#spans.indexOf(span), 1);
+      this.#freeSlots.push(span.slot);
+    };
+    return { narrow, release };
   }
 
   /** Whether a reader of this thread may need a file that lived during these epochs. */
   holds(life: Span): boolean {
-    return this.#spans.some(({ from, to }) => overlap(life, { from, to: this.#endOf(to) }));
+    return isPinnedIn(this.#table, life);
   }
 
-  #endOf(to: number): number {
-    return this.#wide > 0 ? Number.MAX_SAFE_INTEGER : to;
+  /** Readers that begin in the same epoch share a span. While the table is full, readers extend the newest span. */
+  #spanFrom(from: number): PinnedSpan {
+    const newest = this.#spans.at(-1);
+    if (newest !== undefined && (newest.from === from || this.#freeSlots.length === 0)) return newest;
+    const span = { slot: this.#freeSlots.pop() ?? 0, from, to: from + 1, readers: 0, wide: 0 };
+    this.#spans.push(span);
+    Atomics.store(this.#table, 2 * span.slot, BigInt(from));
+    return span;
   }
 
-  #publish(): void {
-    let to = 0;
-    for (const span of this.#spans) to = Math.max(to, span.to);
-    this.#onChange({ from: this.#spans[0]?.from ?? 0, to: this.#endOf(to) });
+  /** A free slot ends at epoch 0. */
+  #publish({ slot, to, readers, wide }: PinnedSpan): void {
+    const end = wide > 0 ? lastEpoch : to;
+    Atomics.store(this.#table, 2 * slot + 1, BigInt(readers > 0 ? end : 0));
   }
 }
 
 const published = new WeakMap<ValueCells, Pins>();
 
-/** The pins of ingress. Its views on all generations share them, because the cells have one writer. */
+/** The pins of ingress. Its views on all generations share them, because the table has one writer. */
 export function publishedPins(cells: ValueCells): Pins {
-  const pins =
-    published.get(cells) ??
-    new Pins(cells, ({ from, to }) => {
-      cells.set("valuesPinnedFrom", from);
-      cells.set("valuesPinnedTo", to);
-    });
+  const pins = published.get(cells) ?? new Pins(cells, cells.pinnedEpochs);
   published.set(cells, pins);
   return pins;
 }
 
-/** Whether ingress may need a file that lived during these epochs. Each cell alone covers every reader that is open. */
-export function isPinnedByIngress(cells: ValueCells, life: Span): boolean {
-  return overlap(life, { from: cells.get("valuesPinnedFrom"), to: cells.get("valuesPinnedTo") });
+/** Whether a reader in the table may need a file that lived during these epochs. Any thread may call this. */
+export function isPinnedIn(table: BigInt64Array, life: Span): boolean {
+  for (let cell = 0; cell < table.length; cell += 2)
+    if (life.from < Atomics.load(table, cell + 1) && Atomics.load(table, cell) < life.to) return true;
+  return false;
 }
 
 /** Returns the new epoch. Only the store calls this. */
@@ -114,16 +130,13 @@ export function advanceEpoch(cells: ValueCells): number {
 }
 
 /** Cells for a state that no other thread reads. */
-export function localValueCells(): ValueCells {
-  const values = { valueEpoch: 0, valuesPinnedFrom: 0, valuesPinnedTo: 0 };
+export function localValueCells(slots: number = 8): ValueCells {
+  let epoch = 0;
   return {
-    get: (cell) => values[cell],
-    set: (cell, value) => {
-      values[cell] = value;
+    get: () => epoch,
+    set: (_cell, value) => {
+      epoch = value;
     },
+    pinnedEpochs: new BigInt64Array(2 * slots),
   };
-}
-
-function overlap(one: Span, other: Span): boolean {
-  return one.from < other.to && other.from < one.to;
 }

@@ -12,7 +12,7 @@ import type { LevelStateStorage } from "../level-state-storage.ts";
 import type { ScannedRows, ScatteredScan } from "../scattered-rows.ts";
 import { type Row, type RowRange, type StateSnapshot, type StateStorage, snapshotStepBytes } from "../state-storage.ts";
 import { Ledger, OwnerChanges, ownedBy, ownersIn } from "./ledger.ts";
-import { advanceEpoch, isPinnedByIngress, Pins, type ValueCells } from "./pins.ts";
+import { advanceEpoch, isPinnedIn, lastEpoch, Pins, type ValueCells } from "./pins.ts";
 import { separate } from "./separate.ts";
 import { encodeStub, ownerKey, ownerRange, type Pointer, withGaps } from "./stub.ts";
 import { readValue, type ValueFile, ValueFiles } from "./value-files.ts";
@@ -160,6 +160,12 @@ export class ValueStorage implements StateStorage {
     await this.#inTurn(async () => assert(file.liveBytes === 0, "every live value has an owner row"));
   }
 
+  /** Whether an open reader of any thread can see the file. */
+  isPinned({ bornAt, diedAt }: Readonly<ValueFile>): boolean {
+    const life = { from: bornAt, to: diedAt ?? lastEpoch };
+    return this.#pins.holds(life) || isPinnedIn(this.#cells.pinnedEpochs, life);
+  }
+
   /** Removes the files without live values. Returns false if readers still hold some. One call at a time. */
   async removeDeadFiles(): Promise<boolean> {
     if (this.files.some(isDying)) {
@@ -170,8 +176,7 @@ export class ValueStorage implements StateStorage {
     let areAllRemoved = true;
     for (const file of this.files) {
       if (file.diedAt === null) continue;
-      const life = { from: file.bornAt, to: file.diedAt };
-      if (this.#pins.holds(life) || isPinnedByIngress(this.#cells, life)) areAllRemoved = false;
+      if (this.isPinned(file)) areAllRemoved = false;
       else await this.#files.remove(file);
     }
     return areAllRemoved;

@@ -243,6 +243,39 @@ describe("the collection of value files", () => {
     expect([await state.collect(), state.fileNames()]).to.deep.equal(["done", []]);
   });
 
+  it("removes the files that lived and died between two views", async () => {
+    const state = await ValueState.open();
+    await state.apply(put("a", whole("p")));
+    const early = state.view();
+    cleanUp(() => early.close());
+    await state.apply(put("a", whole("q")));
+    await state.apply(put("a", whole("r")));
+    await state.dropHistory();
+    await state.storage.removeDeadFiles();
+    await state.apply(put("a", whole("s")));
+    await state.apply(put("a", whole("t")));
+    await state.dropHistory();
+    // The files 3 and 4 are dead, but not marked yet, so this view pins them too.
+    const brief = state.view();
+    await state.collect();
+    const late = state.view();
+    cleanUp(() => late.close());
+    await brief.close();
+    expect([await state.collect(), state.fileNames()]).to.deep.equal(["later", ["1.values", "5.values"]]);
+  });
+
+  it("on a small disk evacuates the files that a slow reader cannot see, and only those", async () => {
+    const state = await halfDead();
+    await state.apply(put("c", whole("c")));
+    const slow = state.view();
+    cleanUp(() => slow.close());
+    await state.apply(del("c"), put("d", half("d")), put("e", half("e")));
+    await state.apply(del("e"));
+    await state.dropHistory();
+    expect(await state.collect({ ...strictLimits, movesWhilePinned: false })).to.equal("later");
+    expect(state.fileNames()).to.deep.equal(["1.values", "2.values", "4.values"]);
+  });
+
   it("does not wait for a view that began after a file's death", async () => {
     const state = await halfDead();
     const early = state.view();
