@@ -1,29 +1,38 @@
 /**
  * @module
- * Opens, rebuilds and replaces the state on disk. A crash at any step leaves exactly one valid generation, and no directory
- * is replaced while it is read (docs/architecture/storage.md).
+ * Opens, rebuilds and replaces the state on disk. A crash at any step leaves one valid generation, or the snapshot and log
+ * to build it from. No directory is replaced while it is read (docs/architecture/storage.md, "Rebuilding the state").
  */
 
 import { realpath } from "node:fs/promises";
-import { DamageError, StartError } from "../base/errors/balsa-error.ts";
+import { crc32 } from "node:zlib";
+import { assert } from "../base/errors/assert.ts";
+import { DamageError, LostDataError, StartError, StorageError } from "../base/errors/balsa-error.ts";
 import { isError, messageOf } from "../base/errors/caught.ts";
-import type { StateMeta } from "../kv/rows/meta.ts";
-import { type EntryId, emptyConfiguration } from "../raft/types.ts";
+import { metaKey } from "../kv/rows/keys.ts";
+import { decodeMeta, type StateMeta } from "../kv/rows/meta.ts";
+import { RecordFormatError } from "../kv/rows/record.ts";
+import type { RowReader } from "../kv/rows/row.ts";
+import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../raft/types.ts";
 import type { NodeIdentity } from "./directory/data-directory.ts";
-import { makeDirectoryDurably } from "./disk/files.ts";
+import { isDiskFull } from "./disk/disk-space.ts";
+import { makeDirectoryDurably, removeDurably, renameDurably } from "./disk/files.ts";
+import { type LogExtent, requireAppliedFrom } from "./log/log-extent.ts";
 import { type SnapshotJobs } from "./snapshot/jobs.ts";
 import { restoreSnapshot } from "./snapshot/restore-snapshot.ts";
 import type { SnapshotDirectory } from "./snapshot/snapshot-directory.ts";
 import { configurationIn } from "./state/configuration-in.ts";
 import {
+  damagedGenerationPath,
   generationPath,
+  listGenerations,
   makeGeneration,
   readCurrentGeneration,
   removeOtherGenerations,
   writeCurrentGeneration,
 } from "./state/generation.ts";
 import { LevelStateStorage } from "./state/level-state-storage.ts";
-import { listsOwner, readClusterId, writeClusterId } from "./state/ownership.ts";
+import { isSameSnapshot, listsOwner, readClusterId, writeClusterId } from "./state/ownership.ts";
 import { RedoFile } from "./state/redo-file.ts";
 import { localValueCells, type ValueCells } from "./state/values/pins.ts";
 import { ValueStorage } from "./state/values/value-storage.ts";
@@ -47,6 +56,16 @@ export interface OpenedGeneration {
 export interface OpenedState extends OpenedGeneration {
   /** One line for each damaged part that was found and skipped; empty if there was none. */
   readonly warnings: readonly string[];
+  /** The last entry that a damaged state of this cluster had applied, if that was still readable. */
+  readonly damagedAt?: EntryId | undefined;
+}
+
+/** Resolves once the log is verified; with null if there is no log to rely on. */
+export type ReadLog = () => Promise<LogExtent | null>;
+
+interface Invalid {
+  readonly reason: string;
+  readonly damagedAt?: EntryId | undefined;
 }
 
 export class StateGenerations {
@@ -74,40 +93,65 @@ export class StateGenerations {
   }
 
   /**
-   * Opens the valid generation if it is a consistent prefix of the log, regardless of any snapshots. What a snapshot
-   * holds beyond it is in the log, or raft installs the snapshot that the log starts after. Otherwise builds a new
-   * generation: from the newest snapshot that verifies and lists this directory, or empty. The log then replays the
-   * rest.
+   * Opens the valid generation if it is a consistent prefix of the log, and the log continues it. Otherwise builds a new
+   * generation from a snapshot, or empty. The log then replays the rest. `readLog` is called at most once, and only if
+   * the generation may have to be replaced.
    *
-   * Throws a StartError, and changes nothing, if the state names another cluster.
+   * Throws a StartError if the state names another cluster, and a LostDataError if snapshot and log cannot replace it.
+   * No state is removed then.
    */
-  async open(): Promise<OpenedState> {
+  async open(readLog: ReadLog = async () => null): Promise<OpenedState> {
     await makeDirectoryDurably(this.#directory);
-    const warnings: string[] = [];
     const current = await readCurrentGeneration(this.#directory);
-    const existing = current === null ? null : await this.#openExisting(current, warnings);
-    if (existing !== null) return { ...existing, warnings };
+    const found = current === null ? null : await this.#openExisting(current);
+    const snapshotIndex = await this.#snapshots.highestIndex();
+    if (found === null) {
+      const [oldest] = await listGenerations(this.#directory);
+      if (oldest !== undefined) return await this.#rebuild(await readLog(), generationPath(this.#directory, oldest));
+      return await this.#rebuild(snapshotIndex === 0 ? null : await readLog());
+    }
+    if ("reason" in found) {
+      const { reason, damagedAt } = found;
+      const log = await readLog();
+      if (log !== null && damagedAt !== undefined) requireAppliedFrom(log, damagedAt);
+      const rebuilt = await this.#rebuild(log, found.path);
+      const warning = `the state in ${found.path} is rebuilt from snapshot and log: ${reason}`;
+      return { ...rebuilt, warnings: [warning, ...rebuilt.warnings], damagedAt };
+    }
+    const log = found.meta.appliedIndex < snapshotIndex ? await readLog() : null;
+    if (log === null || found.meta.appliedIndex >= log.logStart.index) return { ...found, warnings: [] };
+    // A power cut has taken its last batches, or a crash has interrupted the installation of a snapshot.
+    await this.close(found);
+    return await this.#rebuild(log);
+  }
 
-    const { newest, damaged } = await this.#snapshots.newestValid(this.#jobs, ({ configuration }) =>
-      listsOwner(configuration, this.#owner),
+  /**
+   * Verifies the snapshot that the log durably starts after, and gives its file the final name. Throws a LostDataError if
+   * it is unusable, because this node has no other copy of its data.
+   */
+  async verifyRecorded(snapshot: SnapshotMetadata): Promise<EntryId> {
+    const id = idOf(snapshot);
+    const path = await this.#snapshots.promote(id);
+    const { header, reason } = await this.#jobs.inspectSnapshot(path).catch((cause: unknown) => {
+      throw new StorageError(`cannot read the snapshot ${path}`, { cause });
+    });
+    if (header !== null && isSameSnapshot(header.metadata, snapshot)) return id;
+    throw new LostDataError(
+      `the snapshot ${path} is needed and cannot be used: ${reason ?? "it is another cluster's"}`,
     );
-    warnings.push(...damaged);
-    const rebuilt =
-      newest === null
-        ? await this.#build(async () => undefined)
-        : await this.buildFrom({
-            index: newest.metadata.lastIncludedIndex,
-            term: newest.metadata.lastIncludedTerm,
-          });
-    await removeOtherGenerations(this.#directory, rebuilt.generation);
-    return { ...rebuilt, warnings };
   }
 
   /** Builds the next generation from that snapshot, and makes it the valid one. The old one stays open and readable. */
   async buildFrom(id: EntryId): Promise<OpenedGeneration> {
-    return this.#build(async (storage) => {
-      await restoreSnapshot(this.#snapshots.pathOf(id), (rows) => storage.writeSynced(rows), this.#jobs);
-    });
+    const made = await makeGeneration(this.#directory);
+    try {
+      return await this.#build(made, id);
+    } catch (error) {
+      // A node waits for free space before it starts again. That start then needs space for only one state.
+      if (isDiskFull(error) && (await readCurrentGeneration(this.#directory)) !== made.generation)
+        await removeDurably(made.path);
+      throw error;
+    }
   }
 
   /** Closes the generation and removes its directory. No other thread may hold it. */
@@ -121,11 +165,42 @@ export class StateGenerations {
     await this.#handles.release(opened.path);
   }
 
-  async #build(fill: (storage: ValueStorage) => Promise<void>): Promise<OpenedGeneration> {
-    const { generation, path } = await makeGeneration(this.#directory);
+  /**
+   * With a log, all generations are removed first, so the disk needs space for only one. Without a log, the `damaged`
+   * directory may be the last copy of its writes, and is set aside.
+   */
+  async #rebuild(log: LogExtent | null, damaged?: string): Promise<OpenedState> {
+    const { newest, damaged: warnings } = await this.#snapshots.newestValid(this.#jobs, ({ configuration }) =>
+      listsOwner(configuration, this.#owner),
+    );
+    let base = newest === null ? null : idOf(newest.metadata);
+    if (log !== null && (base?.index ?? 0) < log.logStart.index) {
+      assert(log.snapshot !== null, "a log that is compacted records its snapshot");
+      base = await this.verifyRecorded(log.snapshot);
+    }
+    if (log !== null && base !== null) requireAppliedFrom(log, base);
+    const rebuilt = await this.#build(await makeGeneration(this.#directory, { removesOthers: log !== null }), base);
+    if (log === null && damaged !== undefined) {
+      await removeDurably(damagedGenerationPath(this.#directory));
+      await renameDurably(damaged, damagedGenerationPath(this.#directory));
+    }
+    await removeOtherGenerations(this.#directory, rebuilt.generation);
+    return { ...rebuilt, warnings };
+  }
+
+  async #build(
+    { generation, path }: Pick<OpenedGeneration, "generation" | "path">,
+    snapshot: EntryId | null,
+  ): Promise<OpenedGeneration> {
     await this.#handles.acquire(path);
     const storage = await ValueStorage.open(await LevelStateStorage.open(path), path, this.#cells);
-    await fill(storage);
+    try {
+      if (snapshot !== null)
+        await restoreSnapshot(this.#snapshots.pathOf(snapshot), (rows) => storage.writeSynced(rows), this.#jobs);
+    } catch (error) {
+      await this.#closeHandles(path, storage);
+      throw error;
+    }
     await writeClusterId(path, this.#owner.clusterId);
     await writeCurrentGeneration(this.#directory, generation);
     const verification = await verifyState(storage);
@@ -134,7 +209,7 @@ export class StateGenerations {
     return { generation, path, storage, meta: verification.meta };
   }
 
-  async #openExisting(generation: number, warnings: string[]): Promise<OpenedGeneration | null> {
+  async #openExisting(generation: number): Promise<OpenedGeneration | (Invalid & { readonly path: string })> {
     const directory = generationPath(this.#directory, generation);
     await makeDirectoryDurably(directory);
     const clusterId = await readClusterId(directory);
@@ -147,10 +222,8 @@ export class StateGenerations {
     await removeOtherGenerations(this.#directory, generation);
     const path = await realpath(directory);
     const tables = await inspectTables(path, this.#jobs);
-    const opened = tables.damage ?? (await this.#tryOpen(path, clusterId !== null, tables));
-    if (typeof opened !== "string") return { generation, path, ...opened };
-    warnings.push(`the state in ${path} is rebuilt from snapshot and log: ${opened}`);
-    return null;
+    if (tables.damage !== null) return { path, reason: tables.damage };
+    return { generation, path, ...(await this.#tryOpen(path, clusterId !== null, tables)) };
   }
 
   /**
@@ -161,14 +234,16 @@ export class StateGenerations {
     path: string,
     namesCluster: boolean,
     tables: InspectedTables,
-  ): Promise<Pick<OpenedGeneration, "storage" | "meta"> | string> {
+  ): Promise<Pick<OpenedGeneration, "storage" | "meta"> | Invalid> {
     let level: LevelStateStorage | null = null;
     let storage: ValueStorage | null = null;
     let reason: string;
+    let damagedAt: EntryId | undefined;
     try {
       await this.#handles.acquire(path);
       level = await LevelStateStorage.open(path);
       tables.checkAfterOpen();
+      if (namesCluster) damagedAt = lastAppliedIn(level);
       storage = await ValueStorage.open(level, path, this.#cells);
       const redo = new RedoFile(path);
       const verification = await verifyAndRedo(storage, redo).finally(() => redo.close());
@@ -186,7 +261,7 @@ export class StateGenerations {
       reason = messageOf(error);
     }
     await this.#closeHandles(path, storage ?? level);
-    return reason;
+    return { reason, damagedAt };
   }
 
   /** Writes the cluster id into a generation that lacks it. False, and nothing is written, if it does not list this directory. */
@@ -199,6 +274,23 @@ export class StateGenerations {
   async #closeHandles(path: string, storage: ValueStorage | LevelStateStorage | null): Promise<void> {
     await storage?.close();
     await this.#handles.release(path);
+  }
+}
+
+function idOf({ lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): EntryId {
+  return { index: lastIncludedIndex, term: lastIncludedTerm };
+}
+
+/** Undefined if the meta row is missing or damaged. */
+function lastAppliedIn(rows: RowReader): EntryId | undefined {
+  const row = rows.get(metaKey);
+  if (row === undefined) return undefined;
+  try {
+    const { appliedIndex, appliedTerm } = decodeMeta(row, crc32);
+    return { index: appliedIndex, term: appliedTerm };
+  } catch (error) {
+    if (error instanceof RecordFormatError) return undefined;
+    throw error;
   }
 }
 

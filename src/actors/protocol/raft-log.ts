@@ -8,7 +8,8 @@
 
 import type { BootPeerRecords } from "../../raft/options.ts";
 import type { PeerRecords } from "../../raft/rollback/record.ts";
-import type { HardState, LogIndex, SnapshotMetadata, Term, TermRun, WriteId } from "../../raft/types.ts";
+import type { HardState, LogIndex, SnapshotMetadata, Term, WriteId } from "../../raft/types.ts";
+import type { LogExtent } from "../../storage/log/log-extent.ts";
 
 /**
  * Replaces everything from `firstIndex` on by `entries` (when there are any), and term and vote by
@@ -64,14 +65,9 @@ export interface SavePeerRecords {
 export type RaftToLog = AppendToLog | ReadLog | CompactLog | ResetLog | RecordSnapshot | SavePeerRecords;
 
 /** The log's contents, verified from the first record to the last. Sent once, as the first message. */
-export interface LogOpened {
+export interface LogOpened extends LogExtent {
   readonly kind: "opened";
   readonly hardState: HardState;
-  /** Null when there has never been one. */
-  readonly snapshot: SnapshotMetadata | null;
-  readonly logStart: { readonly index: LogIndex; readonly term: Term };
-  readonly termRuns: readonly TermRun[];
-  readonly lastIndex: LogIndex;
   readonly lastTime: number;
   /** The size of the entries on disk. */
   readonly bytes?: number;

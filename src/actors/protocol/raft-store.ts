@@ -15,6 +15,14 @@ import type {
   SnapshotMetadata,
   Term,
 } from "../../raft/types.ts";
+import type { LogExtent } from "../../storage/log/log-extent.ts";
+
+/** The first message, unless the store has opened before the log. A store that must replace its state waits for it. */
+export interface LogVerified {
+  readonly kind: "logVerified";
+  /** Null for a store that runs without a log. */
+  readonly log: LogExtent | null;
+}
 
 /** Committed and persisted here; contiguous from `firstIndex`. */
 export interface Apply {
@@ -135,6 +143,7 @@ export interface LeastSpare {
 }
 
 export type RaftToStore =
+  | LogVerified
   | Apply
   | Leading
   | Time

@@ -57,15 +57,21 @@ export class Channel<Received, Sent> {
 
   /** Starts to receive frames. Byte strings in the messages are views of their frame. */
   onMessages(listener: (messages: readonly Received[], frameBytes: number) => void): void {
-    this.#port.on("message", (frame: Posted) => {
-      this.#counters.add(this.#received, 1);
-      const packed = decodePosted(frame) as readonly unknown[];
-      listener(packed.map(this.#forms.unpack) as readonly Received[], frame.length);
-    });
+    this.#port.on("message", (frame: Posted) => listener(this.#unpack(frame), frame.length));
+  }
+
+  /** Receives one frame, before `onMessages` is called. */
+  nextFrame(): Promise<readonly Received[]> {
+    return new Promise((resolve) => this.#port.once("message", (frame: Posted) => resolve(this.#unpack(frame))));
   }
 
   close(): void {
     this.#port.close();
+  }
+
+  #unpack(frame: Posted): readonly Received[] {
+    this.#counters.add(this.#received, 1);
+    return (decodePosted(frame) as readonly unknown[]).map(this.#forms.unpack) as readonly Received[];
   }
 
   #post(frame: Posted): void {

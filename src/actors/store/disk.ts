@@ -4,7 +4,7 @@
  */
 
 import { crc32 } from "node:zlib";
-import { DamageError, LostDataError, StorageError } from "../../base/errors/balsa-error.ts";
+import { DamageError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { metaKey, rangeOf, rowPrefixes } from "../../kv/rows/keys.ts";
 import { decodeMeta } from "../../kv/rows/meta.ts";
@@ -20,7 +20,7 @@ import type { SnapshotDirectory } from "../../storage/snapshot/snapshot-director
 import { SnapshotStoppedError, writeSnapshot } from "../../storage/snapshot/write-snapshot.ts";
 import { RowCache } from "../../storage/state/cache/row-cache.ts";
 import { configurationIn } from "../../storage/state/configuration-in.ts";
-import { isSameSnapshot, removeForeignSnapshots } from "../../storage/state/ownership.ts";
+import { removeForeignSnapshots } from "../../storage/state/ownership.ts";
 import { type RedoBatch, RedoFile } from "../../storage/state/redo-file.ts";
 import { defaultReclaimLimits, type ReclaimLimits, SpaceReclaimer } from "../../storage/state/space-reclaimer.ts";
 import { collectionLimits, ValueCollector } from "../../storage/state/values/collector.ts";
@@ -265,18 +265,10 @@ export class StoreDisk {
 
   /** Requested only once the log durably starts after the snapshot. */
   async #build(snapshot: SnapshotMetadata): Promise<StoreInput> {
-    const id = idOf(snapshot);
-    const path = await this.#dependencies.snapshots.promote(id);
+    const { generations } = this.#dependencies;
+    const id = await generations.verifyRecorded(snapshot);
     this.#outgoing.reset();
-    const { header, reason } = await this.#dependencies.jobs.inspectSnapshot(path).catch((cause: unknown) => {
-      throw new StorageError(`cannot read the snapshot ${path}`, { cause });
-    });
-    // The log starts after the snapshot, so this node has no other copy of its data.
-    if (header === null || !isSameSnapshot(header.metadata, snapshot))
-      throw new LostDataError(
-        `the snapshot ${path} is needed and cannot be used: ${reason ?? "it is another cluster's"}`,
-      );
-    this.#next = this.#live(await this.#dependencies.generations.buildFrom(id));
+    this.#next = this.#live(await generations.buildFrom(id));
     return { kind: "built", generation: generationOf(this.#next) };
   }
 

@@ -3,9 +3,11 @@
  * Starts the store actor on its thread: connects its step function to the channels, the shared counters and the disk.
  */
 
+import { assert } from "../../base/errors/assert.ts";
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
 import { historyAgeMax, historyRevisionsMin } from "../../kv/machine/trim.ts";
 import { itemsPerStep } from "../../kv/rows/steps.ts";
+import type { LogExtent } from "../../storage/log/log-extent.ts";
 import { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
@@ -27,6 +29,8 @@ import { createStore, type StoreState } from "./state.ts";
 import { stepStore } from "./step.ts";
 import { reportCompactionProgress, reportWriteProgress } from "./write-progress.ts";
 
+type RaftChannel = Channel<RaftToStore, StoreToRaft>;
+
 const batchEntriesMax = 512;
 const dueRowsMax = 4096;
 const inputsPerStepMax = 256;
@@ -42,7 +46,8 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
     jobs,
     context.counters,
   );
-  const opened = await generations.open();
+  const raft: RaftChannel = context.channel("raft");
+  const opened = await generations.open(() => verifiedLog(raft));
   for (const warning of opened.warnings) context.supervisor.log("warn", warning, { node: config.identity.nodeId });
   const incoming = new IncomingSnapshot(snapshots, jobs);
   const space = new SpaceWatch([config.stateDirectory, config.snapshotDirectory, config.logDirectory], context);
@@ -69,15 +74,21 @@ export const startStore: StartActor<StoreConfig> = async (context) => {
   const newest = await newestOwnSnapshot(snapshots, config.identity);
   const { origin, historyYields } = config;
   const options = { origin, limits, historyYields, batchEntriesMax, itemsPerStep, dueRowsMax, redoBytesMax };
-  return new RunningStore(context, { disk, space }, createStore(options, disk.current(), newest?.index ?? 0));
+  return new RunningStore(context, { disk, space, raft }, createStore(options, disk.current(), newest?.index ?? 0));
 };
+
+async function verifiedLog(raft: RaftChannel): Promise<LogExtent | null> {
+  const [message, ...others] = await raft.nextFrame();
+  assert(message?.kind === "logVerified" && others.length === 0, "raft sends nothing else until the store has opened");
+  return message.log;
+}
 
 class RunningStore implements RunningActor {
   readonly #context: ActorContext<StoreConfig>;
   readonly #disk: StoreDisk;
   readonly #space: SpaceWatch;
   readonly #state: StoreState;
-  readonly #raft: Channel<RaftToStore, StoreToRaft>;
+  readonly #raft: RaftChannel;
   readonly #ingress: Channel<IngressToStore, StoreToIngress>;
   readonly #mailbox: Mailbox<StoreInput>;
   readonly #dependencies: StoreDependencies;
@@ -87,14 +98,14 @@ class RunningStore implements RunningActor {
 
   constructor(
     context: ActorContext<StoreConfig>,
-    { disk, space }: { readonly disk: StoreDisk; readonly space: SpaceWatch },
+    { disk, space, raft }: { readonly disk: StoreDisk; readonly space: SpaceWatch; readonly raft: RaftChannel },
     state: StoreState,
   ) {
     this.#context = context;
     this.#disk = disk;
     this.#space = space;
     this.#state = state;
-    this.#raft = context.channel("raft");
+    this.#raft = raft;
     this.#ingress = context.channel("ingress");
     this.#mailbox = new Mailbox((inputs) => this.#step(inputs), { inputsPerStepMax });
     this.#dependencies = {

@@ -86,6 +86,8 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       for (const entry of entries) state.waiting.push(entry);
       return;
     }
+    case "logVerified":
+      return; // The state has opened without it.
     case "leading":
       restartKeyExpiry(state);
       return onLeading(state, message);

@@ -12,8 +12,10 @@ import { StorageError } from "../../base/errors/balsa-error.ts";
 import type { SnapshotMetadata } from "../../raft/types.ts";
 import type { DataDirectory, DirectoryIdentity } from "../../storage/directory/data-directory.ts";
 import { PeerRecordFile } from "../../storage/directory/peer-record-file.ts";
+import { removeDurably } from "../../storage/disk/files.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";
+import { damagedGenerationPath } from "../../storage/state/generation.ts";
 import { listsOwner } from "../../storage/state/ownership.ts";
 import { createLogAfter } from "../offline/inline-log.ts";
 import { withInlineStore } from "../offline/inline-store.ts";
@@ -25,7 +27,7 @@ import { putLogAside } from "./set-aside.ts";
 const clusterVersionMin = 2;
 
 /**
- * Returns false and changes nothing if the state is lost too, there is no other voter, or an earlier rollback is
+ * Returns false and leaves the log alone if the state is lost too, there is no other voter, or an earlier rollback is
  * unresolved. Only a full resync helps then. Safe to repeat after a crash.
  */
 export async function keepState(directory: DataDirectory, identity: DirectoryIdentity, loss: string): Promise<boolean> {
@@ -34,6 +36,7 @@ export async function keepState(directory: DataDirectory, identity: DirectoryIde
   if (peerRecords === null || peerRecords.isRolledBack) return false;
   const snapshot = await snapshotOfState(directory, identity);
   if (snapshot === null) return false;
+  await removeDurably(damagedGenerationPath(directory.stateDirectory));
   // Recorded first, so that a restart before the last step does not mistake the new log for the old one.
   await recordLoss(directory.path, loss);
   await putLogAside(directory);

@@ -141,7 +141,8 @@ async function examineState(
     );
     const opened = await generations.open();
     for (const warning of opened.warnings) add("state", warning, true);
-    const { appliedIndex, revision } = opened.meta;
+    const { revision } = opened.meta;
+    const appliedIndex = Math.max(opened.meta.appliedIndex, opened.damagedAt?.index ?? 0);
     const members = Object.keys(configurationIn(opened.storage)?.members ?? {});
     if (opened.warnings.length === 0) add("state", `entries up to ${appliedIndex} are applied, revision ${revision}`);
     await generations.close(opened);

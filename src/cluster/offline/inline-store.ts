@@ -34,9 +34,9 @@ export async function withInlineStore<Result>(
   const counters = new SharedCounters(createCounterMemory());
   const toRaft = new MessageChannel();
   const toIngress = new MessageChannel();
-  const raft = new ActorClient<StoreToRaft, RaftToStore>(
-    new Channel(toRaft.port1, counters, { own: "raft", peer: "store" }),
-  );
+  const raftChannel = new Channel<StoreToRaft, RaftToStore>(toRaft.port1, counters, { own: "raft", peer: "store" });
+  const raft = new ActorClient(raftChannel);
+  raftChannel.send([{ kind: "logVerified", log: null }]);
   const ingressChannel = new Channel<StoreToIngress, IngressToStore>(toIngress.port1, counters, {
     own: "ingress",
     peer: "store",

@@ -58,6 +58,13 @@ export class SnapshotDirectory {
     return listFiles(this.path, filePattern);
   }
 
+  /** The highest index of a `.snap` or `.received` file; 0 if there is none. The log starts no later. */
+  async highestIndex(): Promise<number> {
+    const [own] = await this.list();
+    const [received] = await listFiles(this.path, receivedPattern);
+    return Math.max(own?.index ?? 0, received?.index ?? 0);
+  }
+
   pathOf(id: EntryId): string {
     return join(this.path, `${id.index}-${id.term}.snap`);
   }

@@ -3,7 +3,7 @@
  * Generations of the state. Each has a directory, `state/<number>/`, and the synced file `state/CURRENT` names the
  * valid one (docs/architecture/storage.md).
  *
- * A crash at any step leaves exactly one valid generation, because CURRENT is replaced by an atomic rename. All others
+ * A crash at any step leaves at most one valid generation, because CURRENT is replaced by an atomic rename. All others
  * are removed when the state is opened.
  */
 
@@ -40,12 +40,20 @@ export async function listGenerations(stateDirectory: string): Promise<number[]>
 
 /**
  * Creates an empty directory for the next generation, numbered above all earlier ones. Returns its number and real
- * path.
+ * path. With `removesOthers`, it first removes all generations, none of which may be open.
  */
-export async function makeGeneration(stateDirectory: string): Promise<{ generation: number; path: string }> {
+export async function makeGeneration(
+  stateDirectory: string,
+  { removesOthers }: { readonly removesOthers: boolean } = { removesOthers: false },
+): Promise<{ generation: number; path: string }> {
   const taken = await listGenerations(stateDirectory);
   const current = (await readCurrentGeneration(stateDirectory)) ?? 0;
   const generation = Math.max(0, current, ...taken) + 1;
+  if (removesOthers) {
+    // Otherwise a crash could leave CURRENT naming a part of a generation.
+    await removeDurably(join(stateDirectory, currentName));
+    await removeOtherGenerations(stateDirectory, generation);
+  }
   await makeDirectoryDurably(generationPath(stateDirectory, generation));
   return { generation, path: await realpath(generationPath(stateDirectory, generation)) };
 }
@@ -54,6 +62,11 @@ export async function makeGeneration(stateDirectory: string): Promise<{ generati
 export async function removeOtherGenerations(stateDirectory: string, retained: number): Promise<void> {
   for (const generation of await listGenerations(stateDirectory))
     if (generation !== retained) await removeDurably(generationPath(stateDirectory, generation));
+}
+
+/** Where a damaged generation stays if nothing is known to replace it. No start reads or removes it. */
+export function damagedGenerationPath(stateDirectory: string): string {
+  return join(stateDirectory, "damaged");
 }
 
 export function generationPath(stateDirectory: string, generation: number): string {

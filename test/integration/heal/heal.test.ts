@@ -1,4 +1,4 @@
-import { cp, mkdtemp, readdir, rm } from "node:fs/promises";
+import { cp, mkdtemp, readdir, rm, truncate } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -99,6 +99,29 @@ describe("a node that has lost its log", function () {
     const after = await client.members.list();
     expect(after.map(({ id, role }) => [id, role])).to.deep.equal(before.map(({ id, role }) => [id, role]));
     expect(logged.slice(loggedBefore).some((line) => line.includes("learners"))).to.equal(false);
+  });
+
+  it("keeps a damaged state that is ahead of an old copy of its log, and does not start without those writes", async () => {
+    const root = await mkdtemp(join(tmpdir(), "balsa-ahead-"));
+    const [data, old] = [join(root, "data"), join(root, "old")];
+    const options = { ...fast, id: "n1", data, begin: { kind: "bootstrap" } } as const;
+    for (const value of ["small", "large".repeat(2_000)]) {
+      if (value !== "small") await cp(data, old, { recursive: true });
+      const node = await startNode(options);
+      await node.ready();
+      await node.client.put("a", value);
+      await node.close();
+    }
+    await rm(join(old, "state"), { recursive: true });
+    await cp(join(data, "state"), join(old, "state"), { recursive: true });
+    for (const path of [data, old]) await truncate(join(path, "state", "1", "1.values"), 5_000);
+
+    expect(String(await failureOf(startNode({ ...options, data: old })))).to.match(/different points in time/);
+    expect(await readdir(join(old, "state", "damaged"))).to.include("1.values");
+    const rebuilt = await startNode(options);
+    const value = await rebuilt.client.getText("a").finally(() => rebuilt.close());
+    expect(value).to.equal("large".repeat(2_000));
+    await rm(root, { recursive: true });
   });
 
   it("fails with an explanation when a resync is impossible or not allowed", async () => {

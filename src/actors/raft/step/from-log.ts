@@ -20,9 +20,13 @@ export function mayDefer({ core }: RaftActorState, message: LogToRaft): boolean 
 
 export function onLog(state: RaftActorState, message: LogToRaft, effects: RaftActorEffects): void {
   switch (message.kind) {
-    case "opened":
+    case "opened": {
+      const { snapshot, logStart, termRuns, lastIndex } = message;
       state.logOpened = message;
+      if (state.storeOpened === null)
+        effects.toStore.push({ kind: "logVerified", log: { snapshot, logStart, termRuns, lastIndex } });
       return bootWhenOpened(state, effects);
+    }
     case "persisted":
     case "peerRecordsSaved":
       return step(startedCore(state), message);

@@ -83,7 +83,10 @@ describe("booting from the log and state on disk", () => {
       { kind: "fromLog", message: log },
       { kind: "fromStore", message: state(9, 1) },
     ] as const;
-    expect(stepRaftActor(actor, opened, seen).toStore).to.deep.equal([{ kind: "installSnapshot", snapshot }]);
+    expect(stepRaftActor(actor, opened, seen).toStore).to.deep.equal([
+      { kind: "logVerified", log: { snapshot, logStart: log.logStart, termRuns: log.termRuns, lastIndex: 20 } },
+      { kind: "installSnapshot", snapshot },
+    ]);
     expect(actor.core).to.equal(null);
     const installed = { kind: "fromStore", message: { kind: "snapshotInstalled", snapshot } } as const;
     expect(stepRaftActor(actor, [installed], seen).toStore).to.deep.include({

@@ -11,6 +11,7 @@ import type { ActorContext, ActorName, RunningActor } from "../../../../src/acto
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { startStore } from "../../../../src/actors/store/run-store.ts";
 import type { SnapshotMetadata } from "../../../../src/raft/types.ts";
+import type { LogExtent } from "../../../../src/storage/log/log-extent.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
 import { cleansUp, cleanUp, TestLevelHandles, temporaryDirectory } from "../../storage/state/support.ts";
@@ -55,7 +56,7 @@ interface Harness {
   readonly stop: () => Promise<void>;
 }
 
-async function start(directory: string, historyBytesMax = 1e9): Promise<Harness> {
+async function start(directory: string, historyBytesMax = 1e9, log: LogExtent | null = null): Promise<Harness> {
   const counters = new SharedCounters(createCounterMemory());
   const handle = new TestLevelHandles();
   const failures: unknown[] = [];
@@ -92,6 +93,7 @@ async function start(directory: string, historyBytesMax = 1e9): Promise<Harness>
   const ingress = new Peer<StoreToIngress, IngressToStore>(
     new Channel(toIngress.port2, counters, { own: "ingress", peer: "store" }),
   );
+  raft.edge.send([{ kind: "logVerified", log }]);
   const running: RunningActor = await startStore(context);
   let isStopped = false;
   const stop = async (): Promise<void> => {
@@ -277,6 +279,19 @@ describe("the store on its thread", () => {
     await second.stop();
     const third = await start(directory);
     expect(await third.raft.next("opened")).to.include({ appliedIndex: 599, appliedTerm: 1 });
+  });
+
+  it("opens with the snapshot that it had received, if raft reports a log that starts after it", async () => {
+    const { leader, snapshot } = await startWithSnapshot();
+    const directory = await temporaryDirectory();
+    const first = await start(directory);
+    await transfer(leader, first, snapshot);
+    await first.stop();
+    const log = { snapshot, logStart: { index: 599, term: 1 }, termRuns: [], lastIndex: 599 };
+    const second = await start(directory, undefined, log);
+    expect(await second.raft.next("opened")).to.include({ appliedIndex: 599 });
+    second.raft.edge.send([puts(600, 601)]);
+    expect(await second.raft.next("applied")).to.include({ index: 600 });
   });
 
   it("reports a snapshot that no longer exists", async () => {

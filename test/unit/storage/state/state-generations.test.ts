@@ -138,7 +138,7 @@ describe("generations of the state", () => {
     cleanUp(() => generations.close(second));
     expect(second.meta).to.deep.equal(emptyMeta);
     expect(second.warnings.join()).to.contain("batch 3 is missing");
-    expect((await readdir(path)).sort()).to.deep.equal([String(second.generation), "CURRENT"]);
+    expect((await readdir(path)).sort()).to.deep.equal([String(second.generation), "CURRENT", "damaged"]);
     expect(second.generation).to.be.above(first.generation);
   });
 
