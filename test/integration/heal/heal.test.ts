@@ -119,7 +119,8 @@ describe("a node that has lost its log", function () {
     expect(String(await failureOf(startNode({ ...options, data: old })))).to.match(/different points in time/);
     expect(await readdir(join(old, "state", "damaged"))).to.include("1.values");
     const rebuilt = await startNode(options);
-    const value = await rebuilt.client.getText("a").finally(() => rebuilt.close());
+    const value = await rebuilt.client.getText("a").catch(String);
+    await rebuilt.close();
     expect(value).to.equal("large".repeat(2_000));
     await rm(root, { recursive: true });
   });
