@@ -40,7 +40,16 @@ const idleTickMs = 60_000;
 const retryMs = 100;
 
 /** These concern snapshots and disk space. Those that occur here have no result. */
-const diskTasks = ["reclaim", "makeSnapshot", "readChunk", "storeChunk", "build", "keepSnapshot", "retire"] as const;
+const diskTasks = [
+  "reclaim",
+  "makeSnapshot",
+  "abandonSnapshot",
+  "readChunk",
+  "storeChunk",
+  "build",
+  "keepSnapshot",
+  "retire",
+] as const;
 
 function isRead(task: StoreTask): task is Exclude<StoreTask, { kind: (typeof diskTasks)[number] }> {
   return !diskTasks.some((kind) => kind === task.kind);

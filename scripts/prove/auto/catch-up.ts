@@ -1,14 +1,15 @@
 /**
  * @module
- * Experiment: a newcomer joins a cluster of `auto` that has little data and a long history.
+ * Experiment: newcomers join a cluster of `auto` that has little data and a long history.
  */
 
 import { randomBytes } from "node:crypto";
+import { assert } from "../../../src/base/errors/assert.ts";
 import { messageOf } from "../../../src/base/errors/caught.ts";
 import { BalsaClient } from "../../../src/client/index.ts";
 import { NodeTransport } from "../../../src/client/transport/node-transport.ts";
 import { formatCount, formatMs } from "../../stage/table.ts";
-import { type Check, type Experiment, note, same, withinMs } from "../experiment.ts";
+import { atMost, type Check, type Experiment, note, same, withinMs } from "../experiment.ts";
 import { withDeployment } from "./auto.ts";
 import type { Deployment, Instance } from "./deployment.ts";
 
@@ -20,13 +21,18 @@ const prefix = "data/";
 /** A listing of several pages. */
 const listed = { prefix: `${prefix}1`, keys: 11_111 };
 const readyMsMax = 6_000;
+/** After this time, a leaving voter gives up. */
+const leaveMsMax = 20_000;
+/** A full history varies by this much, because it is trimmed in steps. */
+const trimmedMebibytesMax = 16;
 
 export const catchUp: Experiment = {
   name: "catch-up",
-  claim: "A newcomer does not wait for old history, and no reader loses a revision because of it.",
+  claim: "A newcomer costs history only if a leaving voter waits for it, and no reader loses a revision then.",
   does:
     `Three instances get ten rounds of writes to ${formatCount(keys)} keys of ${valueBytes} bytes, ${keysPerRequest} ` +
-    "per request. Then a fourth starts. A fifth starts while a listing at a follower is between two pages.",
+    "per request. A fourth joins, and leaves again. Then a newcomer starts while a voter is asked to stop. That is " +
+    "repeated while a listing at a follower is between two pages.",
   async run(stage, { rounds = 10 }) {
     return await withDeployment(stage, async (deployment, checks) => {
       deployment.logStep("starting three instances");
@@ -36,25 +42,48 @@ export const catchUp: Experiment = {
       deployment.logStep("writing");
       await write(client, rounds * keys);
       checks.push(note("the history before", await historySizeOf(deployment, client)));
-      deployment.logStep("starting a newcomer");
-      checks.push(withinMs("the newcomer is ready", readyMsMax, await deployment.start().ready));
+      checks.push(...(await joinWithoutHurry(deployment, client)));
+      deployment.logStep("replacing a voter");
+      const [readyMs, leftMs] = await replaceOldest(deployment);
+      checks.push(withinMs("the successor is ready", readyMsMax, readyMs));
+      checks.push(withinMs("the old voter has left", leaveMsMax, leftMs));
       checks.push(note("the history afterwards", await historySizeOf(deployment, client)));
       checks.push(...(await joinDuringListing(deployment, client)));
     });
   },
 };
 
+async function joinWithoutHurry(deployment: Deployment, client: BalsaClient): Promise<readonly Check[]> {
+  deployment.logStep("starting a newcomer");
+  const before = await historyMebibytesAt(deployment, client);
+  const newcomer = deployment.start();
+  const readyMs = await newcomer.ready;
+  const lost = Math.max(0, before - (await historyMebibytesAt(deployment, client)));
+  await deployment.stop(newcomer);
+  return [
+    note("with the whole history, a newcomer is ready", formatMs(readyMs)),
+    atMost("MiB of history that it lacks", trimmedMebibytesMax, lost),
+  ];
+}
+
+/** Resolves with the times until the newcomer is ready, and until the voter has exited. */
+async function replaceOldest(deployment: Deployment): Promise<readonly [number, number]> {
+  const [oldest] = deployment.instances;
+  assert(oldest !== undefined, "the deployment has instances");
+  return await Promise.all([deployment.start().ready, deployment.stop(oldest)]);
+}
+
 async function joinDuringListing(deployment: Deployment, client: BalsaClient): Promise<readonly Check[]> {
-  deployment.logStep("starting a newcomer during a listing");
+  deployment.logStep("replacing a voter during a listing");
   // The last newcomer does not lead.
   const reader = clientOf(deployment, deployment.instances.slice(-1));
   try {
     const listing = reader.list({ prefix: listed.prefix })[Symbol.asyncIterator]();
     await listing.next();
     await write(client, 2 * keys);
-    const readyMs = await deployment.start().ready;
+    const [readyMs] = await replaceOldest(deployment);
     return [
-      note("with a listing, the newcomer is ready", formatMs(readyMs)),
+      note("with a listing, the successor is ready", formatMs(readyMs)),
       note("the history that the listing keeps", await historySizeOf(deployment, client)),
       same("the listing's other keys", `${listed.keys - 1}`, await countRest(listing).then(String, messageOf)),
     ];
@@ -86,8 +115,12 @@ async function write(client: BalsaClient, count: number): Promise<void> {
 }
 
 /** At the newest instance, because older followers drop their compacted history later. */
-async function historySizeOf({ instances }: Deployment, client: BalsaClient): Promise<string> {
+async function historyMebibytesAt({ instances }: Deployment, client: BalsaClient): Promise<number> {
   const status = await client.status(new URL(`https://${instances.at(-1)?.http}`));
   const { historyBytes } = status["storage"] as { readonly historyBytes: number };
-  return `${Math.round(historyBytes / 2 ** 20)} MiB`;
+  return Math.round(historyBytes / 2 ** 20);
+}
+
+async function historySizeOf(deployment: Deployment, client: BalsaClient): Promise<string> {
+  return `${await historyMebibytesAt(deployment, client)} MiB`;
 }

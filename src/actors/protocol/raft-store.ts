@@ -77,6 +77,11 @@ export interface TakeSnapshot {
   readonly replace?: true;
 }
 
+/** Stops a snapshot that is being made. Its `snapshotTaken` then has no snapshot. */
+export interface AbandonSnapshot {
+  readonly kind: "abandonSnapshot";
+}
+
 /** The response is `snapshotChunk`. */
 export interface ReadSnapshotChunk {
   readonly kind: "readSnapshotChunk";
@@ -150,6 +155,7 @@ export type RaftToStore =
   | WallTime
   | StoreProposalResponse
   | TakeSnapshot
+  | AbandonSnapshot
   | ReadSnapshotChunk
   | StoreSnapshotChunk
   | InstallSnapshot

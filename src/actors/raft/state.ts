@@ -89,7 +89,7 @@ export interface CatchUp {
   copyMs: number;
   /** As last sent to the store. */
   isTrimDeferred: boolean;
-  /** The revision up to which the history may be compacted; null if that is unknown. */
+  /** The revision up to which the history may be compacted for a newcomer; null if it must stay. */
   keptRevision: number | null;
   shortening:
     | { readonly kind: "running"; keptRevision: number; readonly costWithoutHistory: number }

@@ -77,6 +77,7 @@ export class StoreDisk {
   /** Reclaims space in the open generation. */
   #reclaim: Reclaim;
   #isStopped = false;
+  #isSnapshotAbandoned = false;
   /** While space is short, dropped rows are compacted sooner. */
   readonly #spaceBounds: ReclaimLimits;
 
@@ -147,6 +148,9 @@ export class StoreDisk {
         return null;
       case "makeSnapshot":
         return this.#whileReading(this.#makeSnapshot());
+      case "abandonSnapshot":
+        this.#isSnapshotAbandoned = true;
+        return null;
       case "readChunk":
         return this.#readChunk(task.message);
       case "storeChunk":
@@ -194,6 +198,7 @@ export class StoreDisk {
     const { snapshots, jobs } = this.#dependencies;
     const rows = this.#opened.storage.snapshot();
     let path: string | null = null;
+    this.#isSnapshotAbandoned = false;
     try {
       const row = rows.get(metaKey);
       if (row === undefined) throw new DamageError("the state has no metadata row");
@@ -206,16 +211,17 @@ export class StoreDisk {
       };
       const id = { index: meta.appliedIndex, term: meta.appliedTerm };
       path = snapshots.temporaryPath(id);
-      const bytes = await writeSnapshot(path, { metadata, meta }, rows, jobs, () => this.#isStopped);
+      const isStopped = (): boolean => this.#isStopped || this.#isSnapshotAbandoned;
+      const bytes = await writeSnapshot(path, { metadata, meta }, rows, jobs, isStopped);
       await snapshots.adopt(path, id);
       this.#outgoing.reset();
       return { kind: "snapshotMade", snapshot: metadata, bytes };
     } catch (error) {
-      if (error instanceof SnapshotStoppedError) return noSnapshot;
+      const isStopped = error instanceof SnapshotStoppedError;
       // The state and the log are intact, so the snapshot is retried when there is free space.
-      if (path === null || !isDiskFull(error)) throw error;
+      if (path === null || !(isStopped || isDiskFull(error))) throw error;
       await removeDurably(path);
-      this.#dependencies.log("warn", `no snapshot was made: ${messageOf(error)}`);
+      if (!isStopped) this.#dependencies.log("warn", `no snapshot was made: ${messageOf(error)}`);
       return noSnapshot;
     } finally {
       await rows.close();

@@ -76,6 +76,8 @@ export type StoreTask =
    */
   | { readonly kind: "reclaim"; readonly historyFrom: number; readonly deletedBytes: number }
   | { readonly kind: "makeSnapshot" }
+  /** Ends a running `makeSnapshot` early. Has no result. */
+  | { readonly kind: "abandonSnapshot" }
   | { readonly kind: "readChunk"; readonly message: ReadSnapshotChunk }
   | { readonly kind: "storeChunk"; readonly message: StoreSnapshotChunk }
   | { readonly kind: "build"; readonly snapshot: SnapshotMetadata }

@@ -109,6 +109,10 @@ function onRaftMessage(state: StoreState, message: RaftToStore): void {
       state.isSnapshotRequested = true;
       if (message.replace === true) state.snapshotIndex = 0;
       return;
+    case "abandonSnapshot":
+      startSnapshot(state); // An earlier request of this step is meant too.
+      if (state.isTakingSnapshot) state.outbox.tasks.push(message);
+      return;
     case "readSnapshotChunk":
       state.outbox.tasks.push({ kind: "readChunk", message });
       return;

@@ -24,7 +24,14 @@ import {
   memberIds,
   validateChange,
 } from "./configuration.ts";
-import { freeSlot, type MemberView, nextPolicyAction, type PolicyView, standbyClusterVersion } from "./policy.ts";
+import {
+  freeSlot,
+  type MemberView,
+  nextPolicyAction,
+  type PolicyView,
+  standbyClusterVersion,
+  waitsForSuccessor,
+} from "./policy.ts";
 import { beginTransfer } from "./transfer.ts";
 
 /** A learner has caught up when it is within both bounds of the commit index: as a voter, it may delay commits by that much. */
@@ -123,6 +130,12 @@ function followPolicy(state: RaftState, policy: Policy): void {
   }
   const step = action.kind === "drop" ? ({ kind: "remove", nodeId } as const) : promotionOf(state, nodeId);
   if (step !== null) appendConfiguration(state, { steps: [step], transition: "auto" });
+}
+
+/** False unless this node leads a managed cluster. */
+export function isSuccessorAwaited(state: RaftState): boolean {
+  const { policy } = state.configuration;
+  return state.role === "leader" && policy !== undefined && waitsForSuccessor(policyViewOf(state, policy));
 }
 
 /** Silence is counted from this leader's election, or from the member's admission. */

@@ -64,6 +64,13 @@ export function freeSlot({ members, standbysMax }: PolicyView): "free" | "none" 
   return holders.some(({ contact }) => contact === "doubtful") ? "unknown" : "none";
 }
 
+/** Whether a leaving voter still runs, and cannot be removed until a learner has caught up. */
+export function waitsForSuccessor(view: PolicyView): boolean {
+  const staying = view.members.filter(({ standing, isCaughtUp }) => standing === "voter" && isCaughtUp);
+  const isLeaving = ({ standing, contact }: MemberView): boolean => standing === "leaving" && contact !== "silent";
+  return staying.length < view.policy.expect && votersIn(view).some(isLeaving);
+}
+
 function holdsSlot({ standing, contact }: MemberView): boolean {
   return standing === "voter" && contact !== "silent";
 }

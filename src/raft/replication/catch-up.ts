@@ -32,11 +32,7 @@ export function chooseCatchUp(state: RaftState, progress: Progress): boolean {
   if (isVoter(state.configuration, progress.id) && !hasCommittedInTerm(state)) return false;
 
   const reached = progress.nextIndex - 1;
-  if (state.newcomersWait && reached === 0 && !isVoter(state.configuration, progress.id)) {
-    note(state, `waits for a shorter history for ${progress.id}: its log is empty`);
-    progress.catchUp = "awaitsCompaction";
-    return false;
-  }
+  if (awaitCompaction(state, progress)) return false;
   // The whole log also rebuilds what the state has dropped since.
   const droppedCost = reached === 0 ? newestSnapshotCost - snapshotCost : 0;
   const byLog =
@@ -47,6 +43,14 @@ export function chooseCatchUp(state: RaftState, progress: Progress): boolean {
   note(state, `waits for a new snapshot for ${progress.id}: it lacks ${log.appliedIndex - reached} applied entries`);
   progress.catchUp = "awaitsSnapshot";
   return false;
+}
+
+/** Returns true if the member is a newcomer, and now waits for a shorter history. */
+function awaitCompaction(state: RaftState, progress: Progress): boolean {
+  if (!state.newcomersWait || progress.nextIndex > 1 || isVoter(state.configuration, progress.id)) return false;
+  note(state, `waits for a shorter history for ${progress.id}: its log is empty`);
+  progress.catchUp = "awaitsCompaction";
+  return true;
 }
 
 /** Whether installing the newest snapshot costs less than replaying the entries that it covers, if the log has them. */
@@ -65,6 +69,8 @@ export function onSnapshotCost(state: RaftState, input: Extract<Input, { kind: "
   state.newestSnapshotCost = input.newestCost ?? input.cost;
   state.newcomersWait = input.newcomersWait ?? false;
   for (const progress of state.progress) {
+    // A voter may start to leave while a snapshot with the long history is being made.
+    if (progress.catchUp === "awaitsSnapshot") awaitCompaction(state, progress);
     if (state.newcomersWait || progress.catchUp !== "awaitsCompaction") continue;
     progress.catchUp = "undecided";
     makeDue(progress, "always");

@@ -62,10 +62,10 @@ export async function writeSnapshot(
   }
 }
 
-/** Thrown when the store stops during a snapshot. The partial file is useless. */
+/** Thrown when the store stops or abandons a snapshot. The partial file is useless. */
 export class SnapshotStoppedError extends Error {
   constructor() {
-    super("the snapshot was aborted: the store is stopping");
+    super("the snapshot was aborted");
     this.name = "SnapshotStoppedError";
   }
 }

@@ -3,11 +3,13 @@
  * The actor's part in a member's catch-up (`src/raft/replication/catch-up.ts`). It reports what snapshots cost, and has
  * the store shorten the history or take the snapshot that members wait for.
  *
- * The history is shortened only if every member reports the oldest revision that its readers need. A report outlasts its
- * process, whose readers may continue elsewhere. Reports go to all members, since a deploy also changes the leader.
+ * The history is shortened only while a leaving voter waits for a large copy, and only if every member reports the oldest
+ * revision that its readers need. A report outlasts its process, whose readers may continue elsewhere. Reports go to all
+ * members, since a deploy also changes the leader.
  */
 
 import { clusterVersionOf, isVoter } from "../../../raft/members/configuration.ts";
+import { isSuccessorAwaited } from "../../../raft/members/membership.ts";
 import { isCompactionAwaited, isSnapshotAwaited } from "../../../raft/replication/catch-up.ts";
 import { hasCommittedInTerm } from "../../../raft/replication/commit.ts";
 import type { Progress } from "../../../raft/replication/progress.ts";
@@ -26,6 +28,8 @@ const reportMs = 60_000;
 /** The store renews its estimate of a snapshot's cost within this time. */
 const restMs = 3_000;
 const copyMs = 20_000;
+/** A copy of up to this cost ends within the 20 s that a leaving voter waits, also with small rows on slow cores. */
+const timelyCost = 80 * 1024 * 1024;
 
 /** `estimate` is the store's. Reports no cost while a disk is too small: snapshots then go only where the log cannot. */
 export function onSnapshotCost(state: RaftActorState, estimate: number): void {
@@ -50,10 +54,14 @@ function trackCosts({ catchUp, snapshotInFlight, snapshotBytes }: RaftActorState
   catchUp.cost = cost;
 }
 
-function mustNewcomersWait({ catchUp, snapshotInFlight }: RaftActorState): boolean {
-  const { shortening, keptRevision, historyBytes, cost, startedCost } = catchUp;
-  // A snapshot that was started earlier has the long history, so newcomers must not share it.
-  if (shortening?.kind === "done") return snapshotInFlight && startedCost > 2 * cost;
+/** Whether a snapshot is being made that has the long history, so that newcomers must not share it. */
+function isSnapshotOutdated({ catchUp, snapshotInFlight }: RaftActorState, cost: number): boolean {
+  return snapshotInFlight && catchUp.startedCost > 2 * cost;
+}
+
+function mustNewcomersWait(state: RaftActorState): boolean {
+  const { shortening, keptRevision, historyBytes, cost } = state.catchUp;
+  if (shortening?.kind === "done") return isSnapshotOutdated(state, cost);
   return shortening !== null || (keptRevision !== null && historyBytes > shortHistoryBytes);
 }
 
@@ -89,9 +97,11 @@ function defersCleanup({ catchUp, spare }: RaftActorState): boolean {
   return catchUp.copyMs > 0 && spare.ownBytes === Number.POSITIVE_INFINITY;
 }
 
-export function onHistoryShortened({ catchUp }: RaftActorState, historyBytes: number): void {
+export function onHistoryShortened(state: RaftActorState, historyBytes: number, effects: RaftActorEffects): void {
+  const { catchUp } = state;
   if (catchUp.shortening?.kind !== "running") return;
   catchUp.shortening = { kind: "done", cost: catchUp.shortening.costWithoutHistory + historyBytes, restMs };
+  if (isSnapshotOutdated(state, catchUp.shortening.cost)) effects.toStore.push({ kind: "abandonSnapshot" });
 }
 
 export function onReadersReport({ catchUp, core }: RaftActorState, from: NodeId, report: ReadersReport): void {
@@ -117,7 +127,7 @@ export function tickHistory(
   catchUp.learners = learners;
   deferTrimDuringCopy(state, effects);
   catchUp.historyBytes = history.bytes;
-  catchUp.keptRevision = keptRevisionOf(state, core, history.neededRevision);
+  catchUp.keptRevision = mayComeTooLate(state, core) ? keptRevisionOf(state, core, history.neededRevision) : null;
   reviseShortening(state, effects);
   catchUp.ticksSinceSent += 1;
   // Members trim at their own pace, so reports start well before any of them could need one.
@@ -131,6 +141,11 @@ export function tickHistory(
   } as const;
   for (const to of Object.keys(core.configuration.members))
     if (to !== core.id) effects.serviceToPeers.push({ to, message });
+}
+
+/** A compaction lowers the cost as it runs, so only the end of the voter's wait stops it. */
+function mayComeTooLate({ catchUp }: RaftActorState, core: RaftState): boolean {
+  return (catchUp.shortening !== null || catchUp.cost > timelyCost) && isSuccessorAwaited(core);
 }
 
 /** The oldest revision that any reader needs. Null unless this node leads, and knows that of every member. */

@@ -59,7 +59,7 @@ export function onStore(state: RaftActorState, message: StoreToRaft, effects: Ra
       onOwnSpare(state, message.spareBytes, effects);
       return takeSnapshotWhenDue(state, effects);
     case "historyShortened":
-      return onHistoryShortened(state, message.historyBytes);
+      return onHistoryShortened(state, message.historyBytes, effects);
     case "snapshotChunk":
     case "snapshotChunkStored":
       return;

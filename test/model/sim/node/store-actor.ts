@@ -159,6 +159,8 @@ export class SimulatedStoreActor {
           return { kind: "snapshotMade", snapshot: metadata, bytes: bytes.byteLength };
         });
       }
+      case "abandonSnapshot":
+        return; // A snapshot may be complete before it notices.
       case "readChunk":
         return this.#readChunk(task.message);
       case "storeChunk": {

@@ -1,16 +1,26 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import { shortHistoryBytes } from "../../../../src/actors/protocol/raft-store.ts";
+import { switchConfiguration } from "../../../../src/raft/members/membership.ts";
+import type { Configuration } from "../../../../src/raft/types.ts";
 import { SteppedRaft, snapshotAt } from "../../../support/actors/stepped-raft.ts";
-import { configurationOf } from "../../../support/core-node.ts";
+import { configurationOf, memberOf } from "../../../support/core-node.ts";
 
 const longBytes = 8 * shortHistoryBytes;
 const envelope = { to: "n1", term: 2 } as const;
-const configuration = configurationOf(["n1", "n2", "n3"], ["n4"]);
+
+/** A managed cluster in which n4 is to become a voter. */
+function managed(expect: number, standingOfN3: "voter" | "leaving"): Configuration {
+  const base = configurationOf(["n1", "n2", "n3"], ["n4"]);
+  const members = { ...base.members, n3: memberOf("n3", standingOfN3), n4: memberOf("n4") };
+  return { ...base, members, policy: { expect, dropAfterMs: 600_000 } };
+}
+
+const configuration = managed(3, "leaving");
 
 /** A leader whose newest snapshot has a long history. Its own readers need revision 900. n4 has not responded yet. */
-async function leader(): Promise<SteppedRaft> {
-  const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration });
+async function leader(members: Configuration = configuration): Promise<SteppedRaft> {
+  const raft = await SteppedRaft.start({ ...snapshotAt(5), configuration: members });
   raft.snapshotCost = longBytes + 1_000;
   raft.history = { bytes: longBytes, neededRevision: 900 };
   await raft.elect();
@@ -30,8 +40,8 @@ async function admitNewcomer(raft: SteppedRaft): Promise<void> {
   await raft.receive({ ...envelope, kind: "appendEntriesRejected", from: "n4", prevLogIndex: 5, hint });
 }
 
-async function shortening(): Promise<SteppedRaft> {
-  const raft = await leader();
+async function shortening(leading: Promise<SteppedRaft> = leader()): Promise<SteppedRaft> {
+  const raft = await leading;
   await report(raft, "n2", 800);
   await report(raft, "n3", 700);
   await admitNewcomer(raft);
@@ -46,10 +56,10 @@ function sentSnapshots({ sendSnapshots }: SteppedRaft): number[] {
   return sendSnapshots.map(({ snapshot }) => snapshot.lastIncludedIndex);
 }
 
-async function passTicks(raft: SteppedRaft, ticks: number): Promise<void> {
+async function passTicks(raft: SteppedRaft, ticks: number, responding = ["n2", "n3"]): Promise<void> {
   for (let tick = 0; tick < ticks; tick++) {
     await raft.step({ kind: "tick" });
-    await raft.receive({ ...envelope, kind: "heartbeatResponse", from: "n2", readRound: 0 });
+    for (const from of responding) await raft.receive({ ...envelope, kind: "heartbeatResponse", from, readRound: 0 });
   }
 }
 
@@ -62,6 +72,48 @@ describe("a long history before a newcomer's copy", () => {
     const snapshot = { ...snapshotAt(6), lastIncludedTerm: 2, configuration };
     await raft.step({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot, bytes: 1 } });
     expect(sentSnapshots(raft)).to.deep.equal([6]);
+  });
+
+  it("stays if no voter is leaving", async () => {
+    const raft = await shortening(leader(managed(3, "voter")));
+    expect([keptRevisions(raft), sentSnapshots(raft)]).to.deep.equal([[], [5]]);
+  });
+
+  it("stays if the leaving voter needs no successor", async () => {
+    const raft = await shortening(leader(managed(1, "leaving")));
+    expect([keptRevisions(raft), sentSnapshots(raft)]).to.deep.equal([[], [5]]);
+  });
+
+  it("stays if the copy comes in time anyway", async () => {
+    const raft = await leader();
+    raft.snapshotCost = 2.25 * shortHistoryBytes;
+    raft.history = { bytes: 1.75 * shortHistoryBytes, neededRevision: 900 };
+    await shortening(Promise.resolve(raft));
+    expect([keptRevisions(raft), raft.toStore.at(-1)]).to.deep.equal([[], { kind: "takeSnapshot" }]);
+  });
+
+  it("is shortened no further once the leaving voter has stopped", async () => {
+    const raft = await shortening();
+    await passTicks(raft, raft.state.config.options.electionTimeoutTicks + 1, ["n2"]);
+    expect(keptRevisions(raft)).to.deep.equal([700, 0]);
+  });
+
+  it("is shortened if a voter starts to leave while the snapshot is made, which is then abandoned", async () => {
+    const raft = await leader(managed(3, "voter"));
+    await raft.step({ kind: "tick" });
+    // The newest snapshot is now much larger than a new one, as after deletions.
+    raft.snapshotCost = longBytes / 2.5;
+    raft.history = { bytes: longBytes / 2.5 - 1_000, neededRevision: 900 };
+    await shortening(Promise.resolve(raft));
+    expect([raft.toStore.at(-1), keptRevisions(raft)]).to.deep.equal([{ kind: "takeSnapshot" }, []]);
+
+    switchConfiguration(raft.core, configuration);
+    await passTicks(raft, 1);
+    expect(keptRevisions(raft)).to.deep.equal([700]);
+    await raft.step({ kind: "fromStore", message: { kind: "historyShortened", historyBytes: shortHistoryBytes } });
+    expect(raft.toStore.at(-1)).to.deep.equal({ kind: "abandonSnapshot" });
+    await raft.step({ kind: "fromStore", message: { kind: "snapshotTaken", snapshot: null, bytes: 0 } });
+    expect([raft.toStore.at(-1), sentSnapshots(raft)]).to.deep.equal([{ kind: "takeSnapshot" }, []]);
   });
 
   it("costs no new snapshot if readers keep most of it", async () => {

@@ -14,6 +14,7 @@ import type { SnapshotMetadata } from "../../../../src/raft/types.ts";
 import type { LogExtent } from "../../../../src/storage/log/log-extent.ts";
 import { LevelStateView } from "../../../../src/storage/state/level-state-view.ts";
 import { RedoFile } from "../../../../src/storage/state/redo-file.ts";
+import { untilTrue } from "../../../support/until.ts";
 import { cleansUp, cleanUp, TestLevelHandles, temporaryDirectory } from "../../storage/state/support.ts";
 import { applyMessage, bytes, configuration, configurationAt, origin, put } from "./support.ts";
 
@@ -292,6 +293,19 @@ describe("the store on its thread", () => {
     expect(await second.raft.next("opened")).to.include({ appliedIndex: 599 });
     second.raft.edge.send([puts(600, 601)]);
     expect(await second.raft.next("applied")).to.include({ index: 600 });
+  });
+
+  it("abandons a snapshot without leaving a file, and makes the next one", async () => {
+    const directory = await temporaryDirectory();
+    const { raft, counters } = await start(directory);
+    raft.edge.send([applyMessage([configurationAt(1)], [configuration]), puts(2, 600)]);
+    await raft.next("applied", ({ index }) => index === 599);
+    await untilTrue("LevelDB has the batch", () => counters.get("pendingBatch") === 0);
+    raft.edge.send([{ kind: "takeSnapshot" }, { kind: "abandonSnapshot" }]);
+    expect((await raft.next("snapshotTaken")).snapshot).to.equal(null);
+    expect(await readdir(join(directory, "snapshots"))).to.deep.equal([]);
+    raft.edge.send([{ kind: "takeSnapshot" }]);
+    expect((await raft.next("snapshotTaken")).snapshot).to.include({ lastIncludedIndex: 599 });
   });
 
   it("reports a snapshot that no longer exists", async () => {

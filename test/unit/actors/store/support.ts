@@ -219,6 +219,7 @@ export class SteppedStore {
         return this.effects;
       case "build":
       case "keepSnapshot":
+      case "abandonSnapshot":
       case "makeSnapshot":
       case "readChunk":
       case "retire":
