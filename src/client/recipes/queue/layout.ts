@@ -146,6 +146,12 @@ export class QueueLayout {
     return [{ delete: { key } }, { delete: { key: this.timers + key.slice(this.waiting.length) } }];
   }
 
+  /** The timer that an item with a priority had, if a take has moved it to this waiting key. */
+  formerTimerOf(key: string): string | undefined {
+    const marked = /^[+~]\d{3}-(.+)/.exec(key.slice(this.waiting.length))?.[1];
+    return marked && this.timers + marked + delayedSuffix;
+  }
+
   /** Forgets that an item of this id is done. */
   forget(id: string): Operation[] {
     return [{ delete: { key: this.done + id } }, { delete: { key: this.kept + id } }];

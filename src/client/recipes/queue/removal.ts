@@ -108,14 +108,28 @@ async function* removalsOf(context: QueueContext, state: ClearedState, revision:
       yield page.filter((head) => isOld(head) && isKept(head)).map((head) => removalOfEnded(layout, state, head));
     return;
   }
-  // A take gives a delayed item with a priority a new key when it is due, so these items go first.
+  // A take gives a delayed item with a priority a new key when it is due, so these items go first: none then moves
+  // to a page that has been read.
   for await (const page of pagesOf(context, layout.timers, false)) {
     const keys = page.filter(isOld).map(({ key }) => layout.waiting + textOf(key).slice(layout.timers.length));
     const items = await Promise.all(keys.map((key) => client.getItem(key)));
     yield items.flatMap((item) => removalOfWaiting(layout, item));
   }
-  for await (const page of pagesOf(context, layout.waiting, true))
-    yield page.filter(isOld).flatMap((item) => removalOfWaiting(layout, item));
+  for await (const page of pagesOf(context, layout.waiting, true)) {
+    const hasWaited = await Promise.all(page.map(async (item) => isOld(item) || wasDelayed(context, item, revision)));
+    yield page.filter((_, at) => hasWaited[at]).flatMap((item) => removalOfWaiting(layout, item));
+  }
+}
+
+/** Whether a take has moved the item to this key since `revision`. Without the history, the item counts as new. */
+async function wasDelayed({ client, layout }: QueueContext, { key }: KeyHead, revision: number): Promise<boolean> {
+  const timer = layout.formerTimerOf(textOf(key));
+  try {
+    return timer !== undefined && (await client.getItem(timer, { revision })) !== undefined;
+  } catch (cause) {
+    if (isNotApplied(cause) && cause.code === "COMPACTED") return false;
+    throw cause;
+  }
 }
 
 function removalOfWaiting(layout: QueueLayout, item: Item | undefined): Removal[] {

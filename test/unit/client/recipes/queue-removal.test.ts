@@ -129,6 +129,21 @@ describe("emptying a queue", () => {
       expect([removed > 0, runs > 0, removed + runs]).to.deep.equal([true, true, 600]);
     });
 
+    it("removes delayed items with a priority that a take moves meanwhile, but no new one", async () => {
+      await stage.queue.addMany(items(600).map((item, at) => ({ ...item, priority: at % 2 ? 1 : -1, delay: "1s" })));
+      await stage.cluster.advance("2s");
+      stage.losesRequest = (request) => request.includes("timer") && !request.startsWith("POST /queue/take");
+      const cleared = stage.queue.clear("waiting");
+      await stage.settle();
+      const { runs } = stage.hold();
+      await stage.queue.add("later", { id: "later", priority: -1 });
+      await stage.settle();
+      stage.losesRequest = () => false;
+      await stage.cluster.advance("2s");
+      expect([await cleared, runs.length]).to.deep.equal([599, 1]);
+      expect(await stage.queue.counts()).to.deep.equal({ ...empty, waiting: 1, running: 1 });
+    });
+
     it("tells the orphans that wait from those that are dead", async () => {
       const client = stage.cluster.connect();
       await stage.queue.addMany(items(2));
