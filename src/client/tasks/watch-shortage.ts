@@ -19,25 +19,30 @@ const reportEveryTicks = 60;
 /** After a round of polls, the client pauses as long as the round took, up to this limit. */
 const pauseMsMax = 5_000;
 
+type Waiter = Pick<Subscriber, "onShortage" | "poll">;
+
 export class WatchShortage {
   readonly #clock: Clock;
+  readonly #effect: string | undefined;
   /** `ticks` counts from the start of the subscriber's shortage, or from its last report. */
-  readonly #waits = new Map<Subscriber, { ticks: number; isReported: boolean }>();
+  readonly #waits = new Map<Waiter, { ticks: number; isReported: boolean }>();
   #timer: ClockTimer | undefined;
   #cause: unknown;
   /** Infinite during a round of polls. */
   #pollFromMs = 0;
 
-  constructor(clock: Clock) {
+  /** `effect`: see `shortageError`. */
+  constructor(clock: Clock, effect?: string) {
     this.#clock = clock;
+    this.#effect = effect;
   }
 
-  add(subscriber: Subscriber): void {
+  add(subscriber: Waiter): void {
     this.#waits.set(subscriber, { ticks: 0, isReported: false });
     this.#timer ??= this.#startTimer();
   }
 
-  delete(subscriber: Subscriber): void {
+  delete(subscriber: Waiter): void {
     if (!this.#waits.delete(subscriber) || this.#waits.size > 0) return;
     this.#timer?.cancel();
     this.#timer = undefined;
@@ -62,7 +67,7 @@ export class WatchShortage {
       if (wait.ticks < (wait.isReported ? reportEveryTicks : firstTicks)) continue;
       wait.ticks = 0;
       wait.isReported = true;
-      subscriber.onShortage(shortageError(cause));
+      subscriber.onShortage(shortageError(cause, this.#effect));
     }
     if (this.#clock.monotonic() >= this.#pollFromMs) void this.#poll();
   }
@@ -82,13 +87,9 @@ export class WatchShortage {
   }
 }
 
-/** The error for a task that cannot get a watch. It has the code of its cause, if there is one. */
-export function shortageError(cause: unknown): BalsaError {
+/** The error for a task that cannot get a watch. It starts with `effect`, and has the code of its cause, if any. */
+export function shortageError(cause: unknown, effect = "there is no watch, so changes arrive late"): BalsaError {
   const fallback = cause === undefined ? "TIMEOUT" : "CONNECTION_LOST";
   const why = cause === undefined ? "no node has responded" : messageOf(cause);
-  return new BalsaError(
-    cause instanceof BalsaError ? cause.code : fallback,
-    `there is no watch, so changes arrive late: ${why}`,
-    "not-applied",
-  );
+  return new BalsaError(cause instanceof BalsaError ? cause.code : fallback, `${effect}: ${why}`, "not-applied");
 }

@@ -3,6 +3,8 @@
  * The relayed messages and gaps that one subscriber has not handled yet, without I/O.
  */
 
+import type { BalsaError } from "../../../base/errors/balsa-error.ts";
+
 export interface RelayedBatch {
   readonly publisher: string;
   readonly number: number;
@@ -20,6 +22,8 @@ const publishersMax = 10_000;
 
 export class Inbox {
   onArrival: () => void = () => undefined;
+  /** The inbox has had no stream for seconds. Called again each minute while that lasts. */
+  onShortage: (error: BalsaError) => void = () => undefined;
   readonly isDurable: boolean;
   /** Undefined stands for a gap. */
   #entries: (RelayedBatch | undefined)[] = [];
@@ -33,6 +37,11 @@ export class Inbox {
 
   get length(): number {
     return this.#entries.length;
+  }
+
+  /** Whether the subscriber relies on relayed messages, as far as it knows. */
+  get isInUse(): boolean {
+    return !this.isDurable || this.#numbers.size > 0;
   }
 
   /** Drops a batch that is repeated, or that a later one has overtaken on the way through another node. */
@@ -55,7 +64,7 @@ export class Inbox {
 
   /** Relayed messages may be lost. `isUsed`: whether the node knows of any on this channel. */
   suspectLoss(isUsed: boolean): void {
-    if (!this.isDurable || isUsed || this.#numbers.size > 0) this.#addGap();
+    if (isUsed || this.isInUse) this.#addGap();
   }
 
   /** Whether the next entry may follow the durable messages up to `revision`. */

@@ -110,6 +110,7 @@ export class Receiver {
     let bytes = 0;
     let end: { readonly cause: unknown } | undefined;
     let wake = (): void => undefined;
+    let hasWatch = false;
     const drained = new AbortController();
     const leave = (cause?: unknown): void => {
       if (end === undefined) void this.#keepHistory(drained.signal);
@@ -130,6 +131,7 @@ export class Receiver {
         if (bytes > backlogBytesMax || revision >= lastRevision) leave();
         else wake();
       },
+      onConnection: (isConnected) => (hasWatch = isConnected),
       // A poll would show only the last put.
       onShortage: (error) => task.report(error),
       onEnd: leave,
@@ -139,6 +141,10 @@ export class Receiver {
       leave(task.signal.reason);
     });
     this.#inbox.onArrival = () => wake();
+    this.#inbox.onShortage = (error) => {
+      // A watch that is missing too reports that itself. An older cluster relays nothing.
+      if (hasWatch && this.#inbox.isInUse && error.code !== "ROUTE_NOT_FOUND") task.report(error);
+    };
     while (backlog.length > 0 || end === undefined) {
       const put = backlog.shift();
       const revision = put === undefined ? position.revision : put.revision - 1;

@@ -3,7 +3,7 @@
  * Fills the inboxes of one client's subscribers with relayed messages, over few connections.
  *
  * The keys of a stream are fixed, so a new key opens a new stream. That takes over the keys of the streams at the same
- * node, without a gap. The feed reports no error: a subscriber's watch meets the same ones.
+ * node, without a gap. A node limits streams apart from watches, so an inbox without one is told the cause.
  */
 
 import { joinSignals } from "../../../base/async/abort.ts";
@@ -11,6 +11,7 @@ import { sleep } from "../../../base/async/timer.ts";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import { isTransient } from "../../call/call.ts";
 import type { ClusterLink } from "../../call/cluster-link.ts";
+import { WatchShortage } from "../../tasks/watch-shortage.ts";
 import type { Inbox } from "./inbox.ts";
 import { missingRouteMs } from "./relay-sender.ts";
 import { type Opened, readStream, type StreamRequest } from "./relay-stream.ts";
@@ -48,6 +49,7 @@ interface Topic {
 
 export class RelayFeed {
   readonly #link: ClusterLink;
+  readonly #shortage: WatchShortage;
   readonly #topics = new Map<string, Topic>();
   readonly #streams = new Set<Stream>();
   /** Exists while streams are being opened, and fires when the last subscriber leaves. */
@@ -59,6 +61,7 @@ export class RelayFeed {
 
   constructor(link: ClusterLink) {
     this.#link = link;
+    this.#shortage = new WatchShortage(link.clock, "there is no stream, so messages that are not durable are lost");
   }
 
   /** Once this has resolved, each later message of the key enters the inbox, or a gap does. Returns how to leave. */
@@ -67,6 +70,7 @@ export class RelayFeed {
     const topic: Topic = this.#topics.get(key) ?? { key, inboxes: new Set(), joining: new Map(), stream: undefined };
     this.#topics.set(key, topic);
     topic.inboxes.add(inbox);
+    if (topic.stream === undefined) this.#shortage.add(inbox);
     if (topic.stream === undefined && !this.#isRejected) {
       const until = new Promise<void>((resolve) => topic.joining.set(inbox, resolve));
       this.#connect();
@@ -77,6 +81,7 @@ export class RelayFeed {
   }
 
   #leave(topic: Topic, inbox: Inbox): void {
+    this.#shortage.delete(inbox);
     if (!topic.inboxes.delete(inbox) || topic.inboxes.size > 0) return;
     this.#topics.delete(topic.key);
     topic.stream?.topics.delete(topic);
@@ -153,7 +158,10 @@ export class RelayFeed {
     const earlier = [...this.#streams];
     return new Promise((resolve, reject) => {
       const reading = readStream(this.#link, request, joined.signal, {
-        onPause: () => this.#stopWaiting(),
+        onPause: (cause) => {
+          this.#shortage.setCause(cause);
+          this.#stopWaiting();
+        },
         onOpen: (opened) => this.#onOpen(stream, request, opened, earlier).then(resolve),
         onBatch: (key, batch) => {
           const topic = this.#topics.get(key);
@@ -197,6 +205,7 @@ export class RelayFeed {
       stream.topics.add(topic);
       for (const inbox of topic.inboxes) {
         this.#cutOff.delete(inbox);
+        this.#shortage.delete(inbox);
         const resolve = topic.joining.get(inbox);
         if (resolve !== undefined) resolve();
         else if (!continued.has(key)) inbox.suspectLoss(opened.used.includes(key));
@@ -215,12 +224,16 @@ export class RelayFeed {
 
   #onEnd(stream: Stream): void {
     if (!this.#streams.delete(stream)) return;
-    for (const topic of stream.topics) topic.stream = undefined;
+    for (const topic of stream.topics) {
+      topic.stream = undefined;
+      for (const inbox of topic.inboxes) this.#shortage.add(inbox);
+    }
     if (stream.topics.size > 0) this.#connect();
   }
 
   #onFailure(cause: unknown): void {
     this.#isRejected = cause instanceof BalsaError && !isTransient(cause);
+    this.#shortage.setCause(cause);
     this.#stopWaiting();
     // The cluster of an older node has no messages that could be missed.
     if (cause instanceof BalsaError && cause.code === "ROUTE_NOT_FOUND") return;

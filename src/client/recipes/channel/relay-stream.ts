@@ -23,7 +23,7 @@ export interface Opened {
 
 export interface StreamListener {
   /** Every endpoint has failed once. */
-  onPause(): void;
+  onPause(cause: BalsaError): void;
   /** Later events wait for the result. */
   onOpen(opened: Opened): Promise<void>;
   onBatch(key: string, batch: RelayedBatch): void;
@@ -47,7 +47,7 @@ export async function readStream(
     body: jsonBody(request),
     signal,
     background: true,
-    onPause: () => listener.onPause(),
+    onPause: (cause) => listener.onPause(cause),
   });
   try {
     for await (const { event, data } of eventsOf(stream, silenceMs, link.clock)) {

@@ -157,15 +157,39 @@ describe("channels that are not durable", () => {
       const client = connectBy(async () => new CompleteResponse(status, new Map(), new Uint8Array(0)));
       const seen = await record({}, "a", client);
       await client.channel("a").publish(1);
-      await advance(30_000);
+      expect(await warningsDuring(() => advance(30_000))).to.deep.equal([]);
       expect(seen).to.deep.equal([1]);
     });
 
     it(`give a gap behind a proxy that responds ${status}`, async () => {
       const client = connectBy(async () => new CompleteResponse(status, new Map(), new Uint8Array(0)));
       const seen = await record(relayed, "a", client);
-      await advance(30_000);
+      expect((await warningsDuring(() => advance(30_000))).join()).to.contain("messages that are not durable are lost");
       expect(seen).to.deep.equal(["gap"]);
+    });
+  }
+
+  for (const rejectsWatches of [false, true]) {
+    it(`report a node without a stream left once a minute, ${rejectsWatches ? "without" : "with"} a watch`, async () => {
+      const problem = JSON.stringify({ status: 503, code: "OVERLOADED", detail: "no stream", outcome: "not-applied" });
+      const headers = new Map([["content-type", "application/problem+json"]]);
+      let isFull = true;
+      const client = connectBy(async (request) =>
+        isFull ? new CompleteResponse(503, headers, new TextEncoder().encode(problem)) : await reader.request(request),
+      );
+      reader.rejectsWatches = rejectsWatches;
+      const [seen, errors]: [unknown[], unknown[]] = [[], []];
+      const options = { onGap: () => undefined, onError: (error: unknown) => errors.push(error) };
+      await Promise.all([client.channel("a", relayed).subscribe((value) => seen.push(value), options), advance(7_000)]);
+      expect(errors).to.have.length(1);
+      await advance(60_000);
+      [isFull, reader.rejectsWatches] = [false, false];
+      await advance(120_000);
+      await publish(1);
+      await advance(0);
+      expect([seen, errors.length]).to.deep.equal([[1], 2]);
+      for (const error of errors) expect(error).to.include({ code: "OVERLOADED" });
+      expect(String(errors[0])).to.contain(rejectsWatches ? "no watch left" : "no stream");
     });
   }
 
