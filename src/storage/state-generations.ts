@@ -13,11 +13,11 @@ import { metaKey } from "../kv/rows/keys.ts";
 import { decodeMeta, type StateMeta } from "../kv/rows/meta.ts";
 import { RecordFormatError } from "../kv/rows/record.ts";
 import type { RowReader } from "../kv/rows/row.ts";
+import { findMismatch, type LogExtent } from "../raft/log/log-extent.ts";
 import { type EntryId, emptyConfiguration, type SnapshotMetadata } from "../raft/types.ts";
 import type { NodeIdentity } from "./directory/data-directory.ts";
 import { isDiskFull } from "./disk/disk-space.ts";
 import { makeDirectoryDurably, removeDurably, renameDurably } from "./disk/files.ts";
-import { type LogExtent, requireAppliedFrom } from "./log/log-extent.ts";
 import { type SnapshotJobs } from "./snapshot/jobs.ts";
 import { restoreSnapshot } from "./snapshot/restore-snapshot.ts";
 import type { SnapshotDirectory } from "./snapshot/snapshot-directory.ts";
@@ -275,6 +275,11 @@ export class StateGenerations {
     await storage?.close();
     await this.#handles.release(path);
   }
+}
+
+function requireAppliedFrom(log: LogExtent, applied: EntryId): void {
+  const mismatch = findMismatch(log, applied);
+  if (mismatch !== null) throw new LostDataError(mismatch);
 }
 
 function idOf({ lastIncludedIndex, lastIncludedTerm }: SnapshotMetadata): EntryId {

@@ -6,10 +6,10 @@
  * order, many with one sync.
  */
 
+import type { LogExtent } from "../../raft/log/log-extent.ts";
 import type { BootPeerRecords } from "../../raft/options.ts";
 import type { PeerRecords } from "../../raft/rollback/record.ts";
 import type { HardState, LogIndex, SnapshotMetadata, Term, WriteId } from "../../raft/types.ts";
-import type { LogExtent } from "../../storage/log/log-extent.ts";
 
 /**
  * Replaces everything from `firstIndex` on by `entries` (when there are any), and term and vote by

@@ -6,6 +6,7 @@
  */
 
 import type { StateHashCheckpoint } from "../../kv/machine/machine.ts";
+import type { LogExtent } from "../../raft/log/log-extent.ts";
 import type {
   ClusterTime,
   Configuration,
@@ -15,7 +16,6 @@ import type {
   SnapshotMetadata,
   Term,
 } from "../../raft/types.ts";
-import type { LogExtent } from "../../storage/log/log-extent.ts";
 
 /** The first message, unless the store has opened before the log. A store that must replace its state waits for it. */
 export interface LogVerified {

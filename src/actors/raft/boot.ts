@@ -4,9 +4,10 @@
  * is sent.
  */
 
+import { LostDataError } from "../../base/errors/balsa-error.ts";
+import { findMismatch } from "../../raft/log/log-extent.ts";
 import type { RaftBoot } from "../../raft/options.ts";
 import { emptyConfiguration, type SnapshotMetadata } from "../../raft/types.ts";
-import { requireAppliedFrom } from "../../storage/log/log-extent.ts";
 import type { LogOpened } from "../protocol/raft-log.ts";
 import type { StoreOpened } from "../protocol/raft-store.ts";
 
@@ -25,7 +26,8 @@ export type BootStep =
 /** Throws a LostDataError if the state has applied an entry that the log lacks. */
 export function bootFrom(log: LogOpened, store: StoreOpened): BootStep {
   const snapshot = log.snapshot ?? noSnapshot;
-  requireAppliedFrom(log, { index: store.appliedIndex, term: store.appliedTerm });
+  const mismatch = findMismatch(log, { index: store.appliedIndex, term: store.appliedTerm });
+  if (mismatch !== null) throw new LostDataError(mismatch);
   // Entries that the log no longer holds can only come from the snapshot.
   if (store.appliedIndex < log.logStart.index) return { kind: "install", snapshot };
   return {

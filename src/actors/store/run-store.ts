@@ -7,7 +7,7 @@ import { assert } from "../../base/errors/assert.ts";
 import type { AppliedBatch } from "../../kv/machine/machine.ts";
 import { historyAgeMax, historyRevisionsMin } from "../../kv/machine/trim.ts";
 import { itemsPerStep } from "../../kv/rows/steps.ts";
-import type { LogExtent } from "../../storage/log/log-extent.ts";
+import type { LogExtent } from "../../raft/log/log-extent.ts";
 import { IncomingSnapshot } from "../../storage/snapshot/incoming-snapshot.ts";
 import { PoolJobs } from "../../storage/snapshot/jobs.ts";
 import { SnapshotDirectory } from "../../storage/snapshot/snapshot-directory.ts";

@@ -3,8 +3,7 @@
  * Which entries a verified log holds, and whether a state can have been applied from it.
  */
 
-import { LostDataError } from "../../base/errors/balsa-error.ts";
-import type { EntryId, LogIndex, SnapshotMetadata, Term, TermRun } from "../../raft/types.ts";
+import type { EntryId, LogIndex, SnapshotMetadata, Term, TermRun } from "../types.ts";
 
 export interface LogExtent {
   /** The snapshot that stands for the entries up to `logStart`, or more. Null when there has never been one. */
@@ -17,7 +16,7 @@ export interface LogExtent {
 const advice = "they are from different points in time; restore both from one backup, or replace this member";
 
 /**
- * Throws a LostDataError if a state has applied an entry that the log lacks, unless the log starts after it.
+ * Describes the loss if a state has applied an entry that the log lacks. Null if the log has it, or starts after it.
  *
  * No crash can cause that. An entry is applied only once it is durable in the log. The state installs a snapshot only
  * once the log starts after it. And a log never replaces committed entries. So this state was applied from another log.
@@ -25,16 +24,14 @@ const advice = "they are from different points in time; restore both from one ba
  * The log may then also lack later entries that this node acknowledged, and votes that it granted. Starting a new log
  * after the state would keep the state correct, but silently break those promises.
  */
-export function requireAppliedFrom(log: LogExtent, applied: EntryId): void {
+export function findMismatch(log: LogExtent, applied: EntryId): string | null {
   const { index } = applied;
   if (index > log.lastIndex)
-    throw new LostDataError(`the state has applied entry ${index}, but the log ends at ${log.lastIndex}: ${advice}`);
-  if (index < log.logStart.index) return;
+    return `the state has applied entry ${index}, but the log ends at ${log.lastIndex}: ${advice}`;
+  if (index < log.logStart.index) return null;
   const term = termAt(log, index);
-  if (term === applied.term) return;
-  throw new LostDataError(
-    `the state has applied entry ${index} of term ${applied.term}, but in the log it is of term ${term}: ${advice}`,
-  );
+  if (term === applied.term) return null;
+  return `the state has applied entry ${index} of term ${applied.term}, but in the log it is of term ${term}: ${advice}`;
 }
 
 /** The term of an entry in the log, or of the log's start. */
