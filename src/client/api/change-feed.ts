@@ -195,7 +195,12 @@ export class ChangeFeed {
 
   /** Waits until half of the buffer is free, or the feed has ended. */
   async #waitForCapacity(stream: StreamingResponse): Promise<void> {
-    const idle = this.#link.clock.setTimer(idleMsMax, () => stream.close()).unref();
+    const onIdle = (): void => {
+      stream.close();
+      this.#keepHistory();
+      idle = this.#link.clock.setTimer(idleMsMax, onIdle).unref();
+    };
+    let idle = this.#link.clock.setTimer(idleMsMax, onIdle).unref();
     await new Promise<void>((resolve) => {
       this.#onCapacity = resolve;
     });

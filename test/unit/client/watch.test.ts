@@ -202,7 +202,7 @@ describe("the client's watch", () => {
 });
 
 describe("a watch with a full buffer", () => {
-  it("shows its position to a node every 20 s while it is read, and loses nothing", async () => {
+  it("shows its position to a node every 20 s, also while it is not read, and loses nothing", async () => {
     const processes = await SimulatedProcesses.start(Date.UTC(2030, 0));
     try {
       const { client, requests } = processes.add();
@@ -212,14 +212,14 @@ describe("a watch with a full buffer", () => {
       const keys = Array.from({ length: 48 }, (_, at) => `p/${at}`);
       for (const key of keys) await client.put(key, "x".repeat(100_000));
       await processes.clock.advance(45_000);
-      expect(watches(), "while it is not read").to.equal(1);
+      expect(watches(), "while it is not read").to.equal(3);
       const seen: unknown[] = [];
       const take = async (): Promise<unknown> => seen.push((await changes.next()).value?.revision);
       for (let round = 0; round < 5; round++) {
         await take();
         await processes.clock.advance(10_000);
       }
-      expect(watches()).to.equal(4);
+      expect(watches()).to.equal(5);
       while (seen.length < keys.length) await Promise.all([take(), processes.clock.advance(100)]);
       expect(seen).to.deep.equal(keys.map((_, at) => Number(seen[0]) + at));
     } finally {
