@@ -15,7 +15,7 @@ const markRetryMsMax = 5_000;
 const denialsMax = 3;
 const deniedRetryMs = 60_000;
 const deniedRetryMsMax = 3_600_000;
-/** A keep-alive file or a founding's record that is listed for this long was left behind. */
+/** A keep-alive file or a founding's origin marker that is listed for this long was left behind. */
 const staleMs = 30_000;
 
 /** Returns whether the last listing has started after `afterMs`. Otherwise it starts one when that time has come. */

@@ -75,8 +75,8 @@ function saveIfDue(step: BackupsStep, voter: VoterView, member: MemberAssessment
   // A peer's backup is listed by the time that the peer stops showing it.
   const defers = saving.peerBusyAtMs > saving.dueAtMs - turnMs && nowMs - saving.dueAtMs < deferMsMax;
   if (!listAfter(step, defers ? Math.max(saving.dueAtMs, saving.peerBusyAtMs) : saving.dueAtMs)) return;
-  // Without its record, a backup would look like one of release 0.4.
-  if (member.missing.record.some((name) => files.attempts.get(name)?.failures === 0)) return;
+  // Without its origin marker, a backup would look like one of release 0.4.
+  if (member.missing.origin.some((name) => files.attempts.get(name)?.failures === 0)) return;
   const { clusterId, generation, backups } = member.cluster;
   // An instance that has followed one of release 0.3 has no lineage of its own.
   const line = backups[0]?.line ?? node?.lineage?.line ?? 0;

@@ -1,18 +1,18 @@
 /**
  * @module
  * An instance with `restore` and without a cluster: it watches the destination, fetches the backup to start from, and
- * records a founding that it has proposed (docs/architecture/backups.md).
+ * checks a founding that it has proposed (docs/architecture/backups.md).
  */
 
-import { foundingToClaim } from "../decide/founding.ts";
+import { foundingToCheck } from "../decide/founding.ts";
 import { quietMsMin, restorePlan } from "../decide/restore.ts";
 import { obstacleInList, peersOf } from "../decide/survey.ts";
 import type { BackupView, DestinationView, Founding } from "../decide/types.ts";
-import { type Assessment, missingIdentity } from "../history/assess.ts";
+import { type Assessment, missingMarkers } from "../history/assess.ts";
 import { formatMarker } from "../history/markers.ts";
 import { assessmentOf, isListed, listAfter, mark } from "./files.ts";
 import { conflictObstacle, foundingWarnings, olderBackupObstacle } from "./messages.ts";
-import type { BackupsState, BackupsStep, Claim } from "./state.ts";
+import type { BackupsState, BackupsStep, FoundingCheck } from "./state.ts";
 
 const relistMs = 1_000;
 /** A founding rests on no older listing, unless listings themselves take long. */
@@ -30,8 +30,8 @@ export function seek(step: BackupsStep): void {
   listAfter(step, state.files.listedAtMs + relistMs);
   const assessment = assessmentOf(state, step);
   if (assessment === null) return;
-  const founding = foundingToClaim(situation);
-  if (founding !== null) claim(step, founding, assessment);
+  const founding = foundingToCheck(situation);
+  if (founding !== null) checkFounding(step, founding, assessment);
   if (situation.record.stage.kind !== "empty") return;
   // A newcomer to a running cluster fetches nothing.
   if (obstacleInList(situation) !== null) state.seeking.quiet = null;
@@ -76,25 +76,25 @@ export function onFetched({ state, nowMs }: BackupsStep, name: string, failure: 
   else fetch.retryAtMs = nowMs + refetchMs;
 }
 
-/** Each founding writes its claim before it lists the destination. So if two run at once, at least one sees the other. */
-function claim(step: BackupsStep, { clusterId, lineage }: Founding, { history, founding }: Assessment): void {
+/** Each founding writes its origin marker before it lists the destination. So if two run at once, at least one sees the other. */
+function checkFounding(step: BackupsStep, { clusterId, lineage }: Founding, { history, founding }: Assessment): void {
   const { state, nowMs } = step;
   const { seeking } = state;
-  if (seeking.claim?.clusterId !== clusterId)
-    seeking.claim = {
+  if (seeking.check?.clusterId !== clusterId)
+    seeking.check = {
       clusterId,
       generation: lineage?.generation ?? 0,
       sinceMs: nowMs,
-      recordedAtMs: null,
+      markedAtMs: null,
       outcome: null,
     };
-  const own = seeking.claim;
-  if (own.recordedAtMs === null) {
-    const { record } = missingIdentity(history, state.config.series, { clusterId, lineage });
-    if (!mark(step, record) && nowMs - own.sinceMs < markMsMax) return;
-    own.recordedAtMs = nowMs;
+  const own = seeking.check;
+  if (own.markedAtMs === null) {
+    const { origin } = missingMarkers(history, state.config.series, { clusterId, lineage });
+    if (!mark(step, origin) && nowMs - own.sinceMs < markMsMax) return;
+    own.markedAtMs = nowMs;
   }
-  if (own.outcome === null && listAfter(step, own.recordedAtMs))
+  if (own.outcome === null && listAfter(step, own.markedAtMs))
     own.outcome = founding.fingerprint === lineage?.restore?.fingerprint ? "confirmed" : "withdrawn";
 }
 
@@ -104,7 +104,7 @@ export function concludeFounding(step: BackupsStep): void {
   const { seeking, files, config } = state;
   const { stage } = situation.record;
   const clusterId = stage.kind === "promised" ? stage.founding.clusterId : stage.kind === "settled" && stage.clusterId;
-  if (seeking.claim !== null && seeking.claim.clusterId !== clusterId) withdraw(step, seeking.claim);
+  if (seeking.check !== null && seeking.check.clusterId !== clusterId) withdraw(step, seeking.check);
   seeking.withdrawals = seeking.withdrawals.filter((name) => !isListed(files, name));
   mark(step, seeking.withdrawals);
   if (stage.kind !== "settled") return;
@@ -125,9 +125,9 @@ export function concludeFounding(step: BackupsStep): void {
 }
 
 /** The pause is random, so that two foundings do not meet again. The cluster id supplies the randomness. */
-function withdraw({ state, effects, nowMs }: BackupsStep, { clusterId, generation, outcome }: Claim): void {
+function withdraw({ state, effects, nowMs }: BackupsStep, { clusterId, generation, outcome }: FoundingCheck): void {
   const { seeking, config } = state;
-  seeking.claim = null;
+  seeking.check = null;
   seeking.withdrawals.push(formatMarker(config.series, { kind: "withdrawn", generation, clusterId }));
   if (outcome !== "withdrawn") return;
   const ms = pauseMsMin + (Number.parseInt(clusterId.slice(-6), 16) % pauseSpreadMs);
@@ -159,10 +159,10 @@ export function viewsOf(state: BackupsState, nowMs: number): { backups: BackupVi
   const destination = {
     location: config.location,
     highestRank: founding?.highestRank ?? 0,
-    parentHasRecord: founding?.parent?.origin !== undefined,
+    parentHasOrigin: founding?.parent?.origin !== undefined,
     fingerprint: founding?.fingerprint ?? "",
     isInUse: isInUse(state, nowMs),
-    claim: seeking.claim,
+    check: seeking.check,
   };
   return { backups, destination };
 }

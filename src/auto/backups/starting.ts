@@ -6,7 +6,7 @@
 
 import { abandonedSuffix, lateSuffix } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
-import { type Assessment, missingIdentity } from "../history/assess.ts";
+import { type Assessment, missingMarkers } from "../history/assess.ts";
 import { backupsBeyond } from "../history/descent.ts";
 import { readHistory } from "../history/history.ts";
 import { assessmentOf, isLocked, listAfter, mark } from "./files.ts";
@@ -52,10 +52,10 @@ export function decideStart(step: BackupsStep): StartDecision {
     return obstacle;
   }
   confirm(step, start);
-  // A founding whose record has just failed does not wait for the store twice.
-  const { claim } = state.seeking;
-  const isUnrecorded = assessment?.member?.missing.record.length !== 0;
-  const sinceMs = claim?.outcome === "confirmed" && isUnrecorded ? claim.sinceMs : start.sinceMs;
+  // A founding whose origin marker has just failed does not wait for the store twice.
+  const { check } = state.seeking;
+  const lacksOrigin = assessment?.member?.missing.origin.length !== 0;
+  const sinceMs = check?.outcome === "confirmed" && lacksOrigin ? check.sinceMs : start.sinceMs;
   if (!start.isConfirmed && nowMs - sinceMs < markMsMax) return { kind: "checking" };
   if (!start.isConfirmed) reportUnconfirmed(step, assessment);
   start.phase = "released";
@@ -65,7 +65,7 @@ export function decideStart(step: BackupsStep): StartDecision {
 
 export function onNodeStart(state: BackupsState): void {
   if (state.start !== null) state.start.phase = "over";
-  state.seeking.claim = null;
+  state.seeking.check = null;
 }
 
 /** A node that has started without its markers keeps trying. */
@@ -93,7 +93,7 @@ function confirm(step: BackupsStep, start: StartCheck): void {
   if (start.markedAtMs === null) {
     const missing = assessmentOf(state, step)?.member?.missing;
     if (!listAfter(step, start.sinceMs) || missing === undefined) return;
-    const isMarked = mark(step, [...missing.record, ...missing.started, ...missing.resumed]);
+    const isMarked = mark(step, [...missing.origin, ...missing.started, ...missing.resumed]);
     const isShown = isLocked(step) || keepAlive(step, start.sinceMs);
     if (!isMarked || !isShown) return;
     start.markedAtMs = nowMs;
@@ -114,7 +114,7 @@ function obstacleTo(step: BackupsStep, { history, member }: Assessment): StartDe
     if ((member.isRejected || isReplaced) && hasPolledAll) return { kind: "giveWay" };
     return { kind: "wait", reason: successorObstacle(state.config, history, [cluster, successor]) };
   }
-  const isRecent = (record: string): boolean => nowMs - (state.files.seenAtMs.get(record) ?? nowMs) < foundingMsMax;
+  const isRecent = (origin: string): boolean => nowMs - (state.files.seenAtMs.get(origin) ?? nowMs) < foundingMsMax;
   if (!member.foundings.some(isRecent)) return null;
   return { kind: "wait", reason: `the backups in ${state.config.location} show that another cluster is being founded` };
 }
@@ -129,10 +129,10 @@ function reportUnconfirmed({ state, effects }: BackupsStep, assessment: Assessme
     `cannot mark the final backups in ${config.location} as outdated: ${failure}. Until a retry or a backup ` +
     "succeeds, a restore would not warn that later writes are missing, and a later cluster there goes unnoticed";
   effects.push({ kind: "log", level: "warn", message });
-  if ((assessment?.member?.missing.record.length ?? 0) === 0) return;
-  const unrecorded = `cannot record this cluster among the backups in ${config.location}: ${failure}`;
+  if ((assessment?.member?.missing.origin.length ?? 0) === 0) return;
+  const problem = `cannot record this cluster among the backups in ${config.location}: ${failure}`;
   const risk = "It serves, and keeps trying. Until then, another founding with this name would not wait for it";
-  effects.push({ kind: "log", level: "error", message: `${unrecorded}. ${risk}` });
+  effects.push({ kind: "log", level: "error", message: `${problem}. ${risk}` });
 }
 
 /** What a backup needs that is written from the node's files, after the last step. */
@@ -148,9 +148,9 @@ export const uncheckedMarkers: FinalMarkers = { markers: [], isUnchecked: true }
 
 export function finalMarkersOf({ files, config, start }: BackupsState, node: BackupsContext["node"]): FinalMarkers {
   if (node === null) return uncheckedMarkers;
-  const { record } = missingIdentity(readHistory(files.listing?.names ?? []), config.series, node);
+  const { origin } = missingMarkers(readHistory(files.listing?.names ?? []), config.series, node);
   // A node that has joined was not checked, but has listed the destination as a voter.
-  return { markers: record, isUnchecked: start === null ? files.listing === null : !start.isConfirmed };
+  return { markers: origin, isUnchecked: start === null ? files.listing === null : !start.isConfirmed };
 }
 
 export function markersBefore(backup: string, { markers, isUnchecked }: FinalMarkers): readonly string[] {

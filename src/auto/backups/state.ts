@@ -114,7 +114,7 @@ export interface SeekingState {
   fetch: { readonly name: string; state: "running" | "verified"; failure: string | null; retryAtMs: number } | null;
   /** Whether a downloaded backup may be on disk, also from an earlier process. */
   mayHaveDownload: boolean;
-  claim: Claim | null;
+  check: FoundingCheck | null;
   /** The `.withdrawn` files that are yet to be written. */
   withdrawals: string[];
   /** After a withdrawal: how much longer than usual the next founding waits, and when it may start at the earliest. */
@@ -123,13 +123,13 @@ export interface SeekingState {
   founded: { readonly clusterId: string; isAnnounced: boolean } | null;
 }
 
-/** The proposer's last step before it votes for its founding: it writes the record, and lists again. */
-export interface Claim {
+/** The proposer's last step before it votes for its founding: it writes the origin marker, and lists again. */
+export interface FoundingCheck {
   readonly clusterId: string;
   readonly generation: number;
   readonly sinceMs: number;
-  /** When the record was written or given up. */
-  recordedAtMs: number | null;
+  /** When the origin marker was written or given up. */
+  markedAtMs: number | null;
   outcome: "confirmed" | "withdrawn" | null;
 }
 
@@ -207,7 +207,7 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       quiet: null,
       fetch: null,
       mayHaveDownload: true,
-      claim: null,
+      check: null,
       withdrawals: [],
       pause: { ms: 0, untilMs: never },
       founded: null,

@@ -101,35 +101,35 @@ export function decidePromised(situation: Situation, own: Promised): Action {
   const position = positionOf(founding, record.id);
   if (position === 0 && own.ballot === 0 && own.vote === null) {
     const haveAllPromised = states.length === participantsOf(founding).length;
-    if (haveAllPromised) return voteOnceClaimed(situation, own);
+    if (haveAllPromised) return voteOnceChecked(situation, own);
     // Every vote for "found" descends from the proposer's, so the founding cannot have taken place.
     if (situation.recordAgeMs >= timeoutMs(record.round)) return nextRound(record);
   }
   // A slow store may delay the proposer's vote for any time. While it responds, it either votes or gives up by itself.
-  const awaitsClaim = voters.some((voter) => voter.id !== record.id && isAboutToClaim({ id: voter.id, stage: voter }));
-  const isWaiting = position < 0 || (awaitsClaim && voters.every(({ ballot }) => ballot === 0));
+  const awaitsCheck = voters.some((voter) => voter.id !== record.id && isAboutToCheck({ id: voter.id, stage: voter }));
+  const isWaiting = position < 0 || (awaitsCheck && voters.every(({ ballot }) => ballot === 0));
   const next = isWaiting ? null : nextPaxosState(own, voters, situation);
   return next === null ? { kind: "wait", reason: describeWait(situation, founding, voters) } : write(record, next);
 }
 
-/** With `restore`, the proposer votes only once its record is in the destination, and nothing else has changed there. */
-function voteOnceClaimed({ record, destination }: Situation, own: Promised): Action {
-  const needsClaim = destination !== undefined && own.founding.lineage?.restore !== undefined;
-  const claim = destination?.claim?.clusterId === own.founding.clusterId ? destination.claim.outcome : null;
-  if (!needsClaim || claim === "confirmed") return write(record, { ...own, vote: { ballot: 0, outcome: "found" } });
-  if (claim === "withdrawn") return nextRound(record);
+/** With `restore`, the proposer votes only once its origin marker is written, and nothing else has changed. */
+function voteOnceChecked({ record, destination }: Situation, own: Promised): Action {
+  const needsCheck = destination !== undefined && own.founding.lineage?.restore !== undefined;
+  const outcome = destination?.check?.clusterId === own.founding.clusterId ? destination.check.outcome : null;
+  if (!needsCheck || outcome === "confirmed") return write(record, { ...own, vote: { ballot: 0, outcome: "found" } });
+  if (outcome === "withdrawn") return nextRound(record);
   return { kind: "wait", reason: `this instance records the new cluster among the backups in ${destination.location}` };
 }
 
 /** The founding that this instance has proposed with `restore`, once all have promised it and until it votes. */
-export function foundingToClaim(situation: Situation): Founding | null {
+export function foundingToCheck(situation: Situation): Founding | null {
   const { id, stage } = situation.record;
-  if (stage.kind !== "promised" || !isAboutToClaim({ id, stage })) return null;
+  if (stage.kind !== "promised" || !isAboutToCheck({ id, stage })) return null;
   const { founding } = stage;
   return promisesOf(situation, founding).length === participantsOf(founding).length ? founding : null;
 }
 
-function isAboutToClaim({ id, stage }: Pick<InstanceRecord, "id" | "stage">): boolean {
+function isAboutToCheck({ id, stage }: Pick<InstanceRecord, "id" | "stage">): boolean {
   if (stage.kind !== "promised" || stage.founding.lineage?.restore === undefined) return false;
   return positionOf(stage.founding, id) === 0 && stage.ballot === 0 && stage.vote === null;
 }

@@ -81,7 +81,7 @@ export function foundedLineage({ destination, wallMs }: Situation, plan: Restore
   const knownGeneration = Math.max(destination?.highestRank ?? 0, plan?.backup.generation ?? 0);
   const generation = generationAfter(knownGeneration, wallMs);
   const isComplete = plan?.isComplete ?? true;
-  const parent = plan && parentAt(plan.backup, isComplete, destination?.parentHasRecord === true);
+  const parent = plan && parentAt(plan.backup, isComplete, destination?.parentHasOrigin === true);
   const lineage = { line: plan?.backup.line ?? generation, generation, origin: { parent, knownGeneration } };
   if (destination === undefined) return lineage;
   const { fingerprint } = destination;
@@ -97,7 +97,7 @@ export function recoveredLineage(replaced: Lineage | undefined, { recoveredFrom,
   return { ...lineage, origin: { parent, knownGeneration: generation - 1 } };
 }
 
-/** What the cluster's record says. Release 0.4 has stored enough for it only in a founding with `restore`. */
+/** The content of the cluster's origin marker. Release 0.4 has stored enough for it only in a founding with `restore`. */
 export function originOf({ origin, restore, generation }: Lineage): Origin | undefined {
   if (origin !== undefined || restore === undefined) return origin;
   const backup = parseBackupName(restore.backup ?? "");
@@ -112,7 +112,7 @@ function parentAt(
   return { clusterId, term, index, isComplete, hasRecord };
 }
 
-/** The clock lifts it above earlier clusters that the instance has no record of. */
+/** The clock lifts it above earlier clusters that the instance does not know. */
 function generationAfter(known: number, wallMs: number): number {
   return Math.max(known + 1, wallMs);
 }

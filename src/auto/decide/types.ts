@@ -18,7 +18,7 @@ export interface Lineage {
   readonly origin?: Origin;
 }
 
-/** Where a cluster has started from. Its record in the destination shows this to all other clusters. */
+/** Where a cluster has started from. Its origin marker in the destination shows this to all other clusters. */
 export interface Origin {
   /** Null if the cluster started empty. */
   readonly parent: Parent | null;
@@ -31,7 +31,7 @@ export interface Parent extends LogPosition {
   readonly clusterId: string;
   /** Whether a majority of the parent's last voters had saved a final backup. */
   readonly isComplete: boolean;
-  /** Whether the parent had a record. Records are pruned, so a listing cannot tell later. */
+  /** Whether the parent had an origin marker. These are pruned, so a listing cannot tell later. */
   readonly hasRecord: boolean;
 }
 
@@ -65,13 +65,13 @@ export interface DestinationView {
   readonly location: string;
   /** A new cluster's generation must exceed it. */
   readonly highestRank: number;
-  /** Whether the cluster whose backups the instance would restore has a record. */
-  readonly parentHasRecord: boolean;
+  /** Whether the cluster whose backups the instance would restore has an origin marker. */
+  readonly parentHasOrigin: boolean;
   readonly fingerprint: string;
   /** Whether the keep-alive files of another cluster have changed lately. */
   readonly isInUse: boolean;
-  /** For a founding that this instance has proposed: what the listing after its record has shown. */
-  readonly claim: { readonly clusterId: string; readonly outcome: "confirmed" | "withdrawn" | null } | null;
+  /** For a founding that this instance has proposed: what the listing after its origin marker has shown. */
+  readonly check: { readonly clusterId: string; readonly outcome: "confirmed" | "withdrawn" | null } | null;
 }
 
 /** An instance in one of its rounds. */

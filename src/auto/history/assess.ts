@@ -27,7 +27,7 @@ export interface Assessor {
   readonly restore: boolean;
   readonly keep: number;
   readonly everyMs: number;
-  /** The cluster that the instance is founding. Its own record does not count as a change. */
+  /** The cluster that the instance is founding. Its own origin marker does not count as a change. */
   readonly foundingId: string | null;
   /** Null unless the instance has a node. */
   readonly member: AssessedMember | null;
@@ -72,7 +72,7 @@ export interface MemberAssessment {
   readonly successor: ClusterHistory | undefined;
   /** A later cluster of release 0.4 that has left only a marker. */
   readonly suspectedSuccessor: ClusterHistory | undefined;
-  /** The records of later foundings that have neither started nor withdrawn. */
+  /** The origin markers of later foundings that have neither started nor withdrawn. */
   readonly foundings: readonly string[];
   /** Whether an operator has chosen another cluster over this one. */
   readonly isRejected: boolean;
@@ -80,8 +80,8 @@ export interface MemberAssessment {
   readonly lacked: readonly NamedBackup[];
   /** The backup that has begun the current interval. */
   readonly intervalStart: NamedBackup | undefined;
-  /** The missing files: the cluster's record, its `.started`, the `.resumed` of this node, and what a voter reports. */
-  readonly missing: Readonly<Record<"record" | "started" | "resumed" | "reports", readonly string[]>>;
+  /** The missing markers: the cluster's `.origin` and `.started`, this node's `.resumed`, and what a voter reports. */
+  readonly missing: Readonly<Record<"origin" | "started" | "resumed" | "reports", readonly string[]>>;
   readonly expired: readonly string[];
 }
 
@@ -102,7 +102,7 @@ function assessFounding(own: History, listing: Listing, { isAlone, foundingId }:
   const other = readHistory(listing.otherSeries);
   const history = readHistory(names);
   const isBorrowed = isAlone && restorableCluster(history) === undefined;
-  const source = isBorrowed ? unrecordedPart(other) : history;
+  const source = isBorrowed ? partWithoutOrigins(other) : history;
   const parent = restorableCluster(source);
   const shown = shownBackups(source, parent);
   const alone = isAlone ? undefined : restorableCluster(other)?.backups[0];
@@ -119,9 +119,9 @@ function assessFounding(own: History, listing: Listing, { isAlone, foundingId }:
 }
 
 /** The files of the clusters that only release 0.4 has run. */
-function unrecordedPart({ names, markers }: History): History {
-  const recorded = markers.filter(({ kind }) => kind !== "started").map(({ clusterId }) => clusterId);
-  return readHistory([...names].filter((name) => !recorded.some((clusterId) => name.includes(clusterId))));
+function partWithoutOrigins({ names, markers }: History): History {
+  const newer = markers.filter(({ kind }) => kind !== "started").map(({ clusterId }) => clusterId);
+  return readHistory([...names].filter((name) => !newer.some((clusterId) => name.includes(clusterId))));
 }
 
 /** The cluster's most advanced backup, and the latest final backup of each of its nodes. */
@@ -146,8 +146,8 @@ function hasResumed({ names, markers }: History, { name, clusterId, final, timeM
 function assessMember(listed: History, listing: Listing, assessor: Assessor, member: AssessedMember): MemberAssessment {
   const { series, restore, keep, everyMs } = assessor;
   const node = tagOf(member.nodeId);
-  const { record, started } = missingIdentity(listed, series, member);
-  const history = readHistory([...listed.names, ...record, ...started]);
+  const { origin, started } = missingMarkers(listed, series, member);
+  const history = readHistory([...listed.names, ...origin, ...started]);
   const cluster = history.clusters.get(member.clusterId) ?? unlistedCluster(member);
   const later = [...history.clusters.values()].filter((other) => compareRanks(other, cluster) > 0);
   const successor = later.find((other) => other.hasRun && !isOnlyMarked(other));
@@ -175,7 +175,7 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
     lacked: lacked.filter((backup) => isEarlier(backup) && !isDismissed(history, backup)),
     intervalStart: intervals[0],
     missing: {
-      record,
+      origin,
       started: restore ? started : [],
       resumed: restore ? unmarked(ownFinals, resumedSuffix) : [],
       // Release 0.4 spares only the backups that are marked as late.
@@ -196,18 +196,18 @@ function isOnlyMarked({ hasRun, origin, backups, rank, generation }: ClusterHist
   return hasRun && origin === undefined && backups.length === 0 && rank === generation;
 }
 
-/** The record and the start marker of the member's cluster, unless they are listed. */
-export function missingIdentity(
+/** The origin marker and the start marker of the member's cluster, unless they are listed. */
+export function missingMarkers(
   { clusters, markers }: History,
   series: string,
   { clusterId, lineage }: Pick<AssessedMember, "clusterId" | "lineage">,
-): Record<"record" | "started", string[]> {
-  if (lineage === undefined) return { record: [], started: [] };
+): Record<"origin" | "started", string[]> {
+  if (lineage === undefined) return { origin: [], started: [] };
   const has = (kind: string): boolean => markers.some((one) => one.kind === kind && one.clusterId === clusterId);
   const { generation } = has("origin") ? (clusters.get(clusterId) ?? lineage) : lineage;
   const origin = has("origin") ? undefined : originOf(lineage);
   return {
-    record: origin === undefined ? [] : [formatMarker(series, { kind: "origin", generation, clusterId, origin })],
+    origin: origin === undefined ? [] : [formatMarker(series, { kind: "origin", generation, clusterId, origin })],
     started: has("started") ? [] : [formatMarker(series, { kind: "started", generation, clusterId })],
   };
 }

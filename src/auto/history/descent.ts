@@ -9,18 +9,18 @@ import { ancestry, type ClusterHistory, type History, isDismissed } from "./hist
 
 /**
  * The backups that may hold acknowledged writes which this cluster lacks, those of the highest rank first. A backup
- * counts unless the records prove that the cluster includes it.
+ * counts unless the origin markers prove that the cluster includes it.
  */
 export function lackedBackups(history: History, cluster: ClusterHistory): NamedBackup[] {
   const chain = ancestry(history, cluster);
   const children = new Map(chain.map((child) => [child.origin?.parent?.clusterId, child]));
-  const precedesRecords = unrecordedPast(chain);
+  const precedesOrigins = pastWithoutOrigins(chain);
   const isIncluded = (backup: NamedBackup, owner: ClusterHistory): boolean => {
     const child = children.get(owner.clusterId);
     const parent = child?.origin?.parent ?? null;
     if (parent !== null && comparePositions(backup, parent) <= 0) return true;
     if (history.names.has(backup.name + lateSuffix)) return false;
-    return child === undefined ? precedesRecords(backup) : isSurplus(backup, owner, child, history);
+    return child === undefined ? precedesOrigins(backup) : isSurplus(backup, owner, child, history);
   };
   return [...history.clusters.values()].flatMap((owner) => [
     ...owner.backups.filter((backup) => owner !== cluster && !isIncluded(backup, owner)),
@@ -57,10 +57,10 @@ export function backupsBeyond({ backups }: ClusterHistory, appliedIndex: number)
 }
 
 /** Clusters of release 0.4 name no parent. Each is taken to include the earlier generations of its line. */
-function unrecordedPast(chain: readonly ClusterHistory[]): (backup: NamedBackup) => boolean {
+function pastWithoutOrigins(chain: readonly ClusterHistory[]): (backup: NamedBackup) => boolean {
   const oldest = chain.at(-1);
-  const reachesUnrecorded = oldest?.origin === undefined || oldest.origin.parent?.hasRecord === false;
-  if (oldest === undefined || !reachesUnrecorded) return () => false;
+  const reachesRelease04 = oldest?.origin === undefined || oldest.origin.parent?.hasRecord === false;
+  if (oldest === undefined || !reachesRelease04) return () => false;
   const line = chain.flatMap(({ backups }) => backups)[0]?.line;
   return (backup) => backup.generation < oldest.generation && backup.line === (line ?? backup.line);
 }
@@ -75,7 +75,7 @@ export interface Conflict {
 export function openConflicts(history: History): Conflict[] {
   const { clusters, markers } = history;
   const settled = latestChoice(history);
-  const recorded = markers.flatMap((marker) => {
+  const marked = markers.flatMap((marker) => {
     if (marker.kind !== "conflict" || marker.generation <= settled) return [];
     const earlier = clusters.get(marker.clusterId);
     const later = clusters.get(marker.otherId);
@@ -87,7 +87,7 @@ export function openConflicts(history: History): Conflict[] {
   const siblings = [...clusters.values()]
     .filter(({ hasRun, generation }) => hasRun && generation > settled)
     .flatMap((later) => withData.filter((one) => wasUnknownTo(later, one)).map((earlier) => ({ earlier, later })));
-  return [...recorded, ...siblings];
+  return [...marked, ...siblings];
 }
 
 /** Whether `later` was founded without having seen `earlier`, and so without having waited for its end. */

@@ -12,9 +12,9 @@ export interface ClusterHistory {
   readonly generation: number;
   /** Its generation, or that of the latest choice of it. The highest rank is the current cluster. */
   readonly rank: number;
-  /** Undefined if it has no record, as a cluster of release 0.4. */
+  /** Undefined if it has no origin marker, as a cluster of release 0.4. */
   readonly origin: Origin | undefined;
-  /** False for a founding that has written only its record. It is about to start or to withdraw, or has crashed. */
+  /** False for a founding that has written only its origin marker. It is about to start or to withdraw, or has crashed. */
   readonly hasRun: boolean;
   /** The most advanced first. */
   readonly backups: readonly NamedBackup[];
@@ -64,17 +64,17 @@ function clusterOf(
 ): ClusterHistory | null {
   const generationsOf = (kind: "started" | "chosen" | "withdrawn"): number[] =>
     markers.flatMap((marker) => (marker.kind === kind ? [marker.generation] : []));
-  const record = markers.find((marker) => marker.kind === "origin");
+  const marker = markers.find((one) => one.kind === "origin");
   const starts = generationsOf("started");
   const choices = generationsOf("chosen");
   const hasRun = all.length + starts.length + choices.length > 0;
-  if (!hasRun && (record === undefined || generationsOf("withdrawn").length > 0)) return null;
-  // The record comes first, because an instance that has lost `instance.json` gives its cluster a new generation.
-  const generation = record?.generation ?? Math.max(all[0]?.generation ?? 0, ...starts);
+  if (!hasRun && (marker === undefined || generationsOf("withdrawn").length > 0)) return null;
+  // The origin marker comes first, because an instance that has lost `instance.json` gives its cluster a new generation.
+  const generation = marker?.generation ?? Math.max(all[0]?.generation ?? 0, ...starts);
   const rank = Math.max(generation, ...choices);
   const abandoned = all.filter(({ name }) => names.has(name + abandonedSuffix));
   const backups = all.filter((backup) => !abandoned.includes(backup));
-  return { clusterId, generation, rank, origin: record?.origin, hasRun, backups, abandoned };
+  return { clusterId, generation, rank, origin: marker?.origin, hasRun, backups, abandoned };
 }
 
 /** Positive if `a` comes after `b`. */
@@ -82,7 +82,7 @@ export function compareRanks(a: ClusterHistory, b: ClusterHistory): number {
   return a.rank - b.rank || Number(a.clusterId > b.clusterId) - Number(a.clusterId < b.clusterId);
 }
 
-/** The cluster, its parent, and so on, as far as the records reach. */
+/** The cluster, its parent, and so on, as far as the origin markers reach. */
 export function ancestry({ clusters }: History, cluster: ClusterHistory): ClusterHistory[] {
   const chain = new Set<ClusterHistory>();
   let next: ClusterHistory | undefined = cluster;

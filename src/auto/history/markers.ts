@@ -3,7 +3,7 @@
  * The empty files beside the backups, whose names hold all their content (docs/reference/formats.md). So one listing
  * shows everything, and no file is ever overwritten.
  *
- *     <series>.<generation>.<cluster id>.<known generation>.<parent>.origin    the cluster's record
+ *     <series>.<generation>.<cluster id>.<known generation>.<parent>.origin    the cluster's origin marker
  *     <series>.<generation>.<cluster id>.withdrawn        its founding was given up
  *     <series>.<generation>.<cluster id>.started          it has run, and may have acknowledged writes
  *     <series>.<cluster id>.<node>.<count>.alive          replaced every few seconds by a voter that has a leader

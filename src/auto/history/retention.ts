@@ -95,7 +95,7 @@ export function expiredMarkers(history: History, included: readonly NamedBackup[
         if (!isPast) return !owner.hasRun && stale.has(marker.name);
         return hasBackup && owner.backups.length === 0 && owner.generation < oldestNeeded;
       case "withdrawn":
-        return stale.has(marker.name) && !history.markers.some((one) => isRecordOf(one, marker.clusterId));
+        return stale.has(marker.name) && !history.markers.some((one) => isOriginOf(one, marker.clusterId));
       case "chosen":
       case "conflict":
       case "dismissed":
@@ -111,6 +111,6 @@ export function expiredMarkers(history: History, included: readonly NamedBackup[
   return [...history.markers.filter(isExpired).map(({ name }) => name), ...leftOver];
 }
 
-function isRecordOf(marker: NamedMarker, clusterId: string): boolean {
+function isOriginOf(marker: NamedMarker, clusterId: string): boolean {
   return marker.kind === "origin" && marker.clusterId === clusterId;
 }

@@ -9,7 +9,7 @@ import {
 } from "../../../../src/auto/history/assess.ts";
 import { choiceMarker, dismissalMarker, readHistory } from "../../../../src/auto/history/history.ts";
 import { sortListing } from "../../../../src/auto/history/listing.ts";
-import { alive, backup, by, clusterOf, from, marker, ran, record, series, voters } from "./files.ts";
+import { alive, backup, by, clusterOf, from, marker, originMarker, ran, series, voters } from "./files.ts";
 
 const [minute, day] = [60_000, 86_400_000];
 const base: Assessor = { series, isAlone: false, restore: true, keep: 1, everyMs: day, foundingId: null, member: null };
@@ -66,7 +66,7 @@ describe("the backups that a cluster lacks", () => {
     expect(look(files).founding.names).to.eql([backup(3, 1, { timeMs: day })]);
   });
 
-  it("include one of a cluster whose record was pruned long ago", () => {
+  it("include one of a cluster whose origin marker was pruned long ago", () => {
     expect(lackedBy(3, [...ran(3, from(2, 5)), backup(3, 1), backup(1, 1)])).to.eql([backup(1, 1)]);
   });
 
@@ -101,7 +101,7 @@ describe("the backups that a cluster lacks", () => {
     expect(resumedWith(alive(1, "n3", minute + 1)), "of another node").to.eql([]);
   });
 
-  it("follow the order of release 0.4 among clusters without a record", () => {
+  it("follow the order of release 0.4 among clusters without an origin marker", () => {
     const otherLine = backup(1, 9, { line: 0 });
     const old = [otherLine, backup(2, 1), backup(2, 2), `${backup(2, 2)}.late`, backup(3, 4)];
     expect(lackedBy(3, old)).to.eql([backup(2, 2), otherLine]);
@@ -143,15 +143,15 @@ describe("two histories in one destination", () => {
     expect(expiredBy(2, files)).to.eql([backup(2, 1)]);
   });
 
-  it("keep the records that link a cluster to the backups of its ancestors", () => {
+  it("keep the origin markers that link a cluster to the backups of its ancestors", () => {
     const chain = [...ran(1, null), backup(1, 1), ...ran(2, from(1, 1)), ...ran(3, from(2, 1)), backup(3, 1)];
-    expect(voter(3, [...chain, ...ran(4, null, 0), backup(4, 1)]).expired).to.not.include(record(2, from(1, 1)));
+    expect(voter(3, [...chain, ...ran(4, null, 0), backup(4, 1)]).expired).to.not.include(originMarker(2, from(1, 1)));
   });
 
   it("are not suspected because of a withdrawn founding, and only suspected because of a marker of release 0.4", () => {
     const own = [...ran(1, null), backup(1, 9, by("n1"))];
-    const pending = [...own, record(2, from(1, 9))];
-    expect(voter(1, pending)).to.deep.include({ successor: undefined, foundings: [record(2, from(1, 9))] });
+    const pending = [...own, originMarker(2, from(1, 9))];
+    expect(voter(1, pending)).to.deep.include({ successor: undefined, foundings: [originMarker(2, from(1, 9))] });
     expect(look(pending).founding.resumed).to.eql([backup(1, 9, by("n1"))]);
     expect(look([...pending, marker("withdrawn", 2)]).founding).to.eql(look(own).founding);
     const marked = voter(1, [...own, marker("started", 2)]);
@@ -159,7 +159,7 @@ describe("two histories in one destination", () => {
     expect(voter(1, [...own, backup(2, 1)]).successor?.generation).to.equal(2);
   });
 
-  it("are ordered by the record, even if an instance has lost its own and taken a new generation", () => {
+  it("are ordered by the origin marker, even if an instance has lost its record and taken a new generation", () => {
     const lineage = { line: 0, generation: 9 };
     expect(voter(1, forked, {}, { lineage }).successor?.generation).to.equal(2);
   });
@@ -191,7 +191,7 @@ describe("pruning the backups of auto", () => {
     expect(expiredBy(1, files, { keep: 2 })).to.eql([0, 1, 3, 5].map((at) => files[at]));
   });
 
-  it("leaves the backups from before a crash loop, and the records that link them", () => {
+  it("leaves the backups from before a crash loop, and the origin markers that link them", () => {
     const good = [...ran(1, null), backup(1, 1), backup(1, 5, by("n1")), backup(1, 4, by("n2"))];
     let files = good;
     for (let generation = 2; generation < 12; generation++) {

@@ -28,7 +28,11 @@ export function from(generation: number, index: number, more: Partial<Parent> = 
   return { clusterId: clusterOf(generation), term: 2, index, isComplete: false, hasRecord: true, ...more };
 }
 
-export function record(generation: number, parent: Parent | null, knownGeneration: number = generation - 1): string {
+export function originMarker(
+  generation: number,
+  parent: Parent | null,
+  knownGeneration: number = generation - 1,
+): string {
   const origin = { parent, knownGeneration };
   return formatMarker(series, { kind: "origin", generation, clusterId: clusterOf(generation), origin });
 }
@@ -43,5 +47,5 @@ export function alive(generation: number, node: string, count: number): string {
 
 /** The files of a cluster that has run. */
 export function ran(generation: number, parent: Parent | null, knownGeneration?: number): string[] {
-  return [record(generation, parent, knownGeneration), marker("started", generation)];
+  return [originMarker(generation, parent, knownGeneration), marker("started", generation)];
 }

@@ -14,7 +14,7 @@ import { decide } from "../../../../src/auto/decide/decide.ts";
 import type { InstanceRecord, Poll, Situation } from "../../../../src/auto/decide/types.ts";
 import { sortListing } from "../../../../src/auto/history/listing.ts";
 import { at, down, hosting, member, peer, recordOf } from "../fixtures.ts";
-import { alive, backup, by, clusterOf, from, ran, record, series } from "./files.ts";
+import { alive, backup, by, clusterOf, from, originMarker, ran, series } from "./files.ts";
 
 const tickMs = 250;
 const [minute, day] = [60_000, 86_400_000];
@@ -233,7 +233,7 @@ describe("a voter with backups", () => {
 });
 
 describe("a founding with restore", () => {
-  it("writes its record before it settles, and does not wait for an empty destination or complete final backups", () => {
+  it("writes its origin marker before it settles, and does not wait for an empty destination or complete final backups", () => {
     for (const files of [[], stopped]) {
       const rig = new Rig(files);
       expect(rig.found(4_000)).to.equal(true);
@@ -273,16 +273,16 @@ describe("a founding with restore", () => {
     expect(rig.named(".origin").at(-1)).to.include(`${clusterOf(1)}-2-1-partial`);
   });
 
-  it("withdraws if another record appears, and founds once that one is withdrawn", () => {
+  it("withdraws if another origin marker appears, and founds once that one is withdrawn", () => {
     const rig = new Rig(stopped);
-    const rival = record(2, from(1, 5));
+    const rival = originMarker(2, from(1, 5));
     expect(rig.found(10_000, () => rig.record.stage.kind === "promised" && rig.files.add(rival))).to.equal(false);
     expect(rig.named(".withdrawn")).to.have.length(1);
     rig.files.delete(rival);
     expect(rig.found(8_000)).to.equal(true);
   });
 
-  it("goes on after 5 s without its record, and its node logs an error and keeps trying", () => {
+  it("goes on after 5 s without its origin marker, and its node logs an error and keeps trying", () => {
     const rig = new Rig([]);
     rig.failing.add("mark");
     expect(rig.found(4_000)).to.equal(false);
