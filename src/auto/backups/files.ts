@@ -19,7 +19,7 @@ const deniedRetryMsMax = 3_600_000;
 const staleMs = 30_000;
 
 /** Returns whether the last listing has started after `afterMs`. Otherwise it starts one when that time has come. */
-export function listAfter(
+export function ensureListedAfter(
   { state, nowMs, node, effects }: BackupsStep,
   afterMs: number,
   pauseMs: number = retryMs,
@@ -72,12 +72,13 @@ export function applyChange(files: FilesState, name: string, change: "added" | "
  * Returns whether these empty files exist, and otherwise writes them. A retry follows a listing, because another voter may
  * have written the file, and a locked bucket rejects a second write.
  */
-export function mark(step: BackupsStep, names: readonly string[]): boolean {
+export function ensureMarkers(step: BackupsStep, names: readonly string[]): boolean {
   const { files } = step.state;
   const missing = names.filter((name) => !isListed(files, name));
   for (const name of missing) {
     const attempt = files.attempts.get(name);
-    if (attempt === undefined || (!attempt.isInFlight && listAfter(step, attempt.retryAtMs))) begin(step, "mark", name);
+    if (attempt === undefined || (!attempt.isInFlight && ensureListedAfter(step, attempt.retryAtMs)))
+      begin(step, "mark", name);
   }
   return missing.length === 0;
 }
@@ -90,7 +91,9 @@ export function prune(step: BackupsStep, names: readonly string[]): void {
     const attempt = attempts.get(name);
     if (attempt === undefined) return true;
     if (attempt.isInFlight) return false;
-    return attempt.failures < denialsMax ? listAfter(step, attempt.retryAtMs) : listedFromMs > attempt.retryAtMs;
+    return attempt.failures < denialsMax
+      ? ensureListedAfter(step, attempt.retryAtMs)
+      : listedFromMs > attempt.retryAtMs;
   });
   if (next !== undefined) begin(step, "delete", next);
 }

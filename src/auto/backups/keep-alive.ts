@@ -6,7 +6,7 @@
 
 import { tagOf } from "../decide/backup-name.ts";
 import { formatMarker } from "../history/markers.ts";
-import { isListed, mark } from "./files.ts";
+import { ensureMarkers, isListed } from "./files.ts";
 import type { BackupsStep } from "./state.ts";
 
 export const keepAliveMs = 10_000;
@@ -15,7 +15,7 @@ const retryMs = 5_000;
 const inFlightMax = 3;
 
 /** Returns whether the node has written such a file since `sinceMs`, and otherwise writes one. */
-export function keepAlive(step: BackupsStep, sinceMs: number): boolean {
+export function ensureKeepAlive(step: BackupsStep, sinceMs: number): boolean {
   const { state, node, situation, nowMs } = step;
   const { saving, files, config } = state;
   if (saving.alive !== null && saving.alive.atMs >= sinceMs) return true;
@@ -28,7 +28,7 @@ export function keepAlive(step: BackupsStep, sinceMs: number): boolean {
   const count = Math.floor(situation.wallMs);
   const name = formatMarker(config.series, { kind: "alive", clusterId: node.clusterId, node: tagOf(node.id), count });
   saving.pendingAlive.push({ name, atMs: nowMs });
-  mark(step, [name]);
+  ensureMarkers(step, [name]);
   return false;
 }
 

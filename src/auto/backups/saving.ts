@@ -9,8 +9,16 @@ import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
 import { comparePositions } from "../decide/types.ts";
 import type { MemberAssessment } from "../history/assess.ts";
-import { applyChange, assessmentOf, deniedKeepAlive, isLocked, listAfter, mark, prune } from "./files.ts";
-import { keepAlive, keepAliveMs } from "./keep-alive.ts";
+import {
+  applyChange,
+  assessmentOf,
+  deniedKeepAlive,
+  ensureListedAfter,
+  ensureMarkers,
+  isLocked,
+  prune,
+} from "./files.ts";
+import { ensureKeepAlive, keepAliveMs } from "./keep-alive.ts";
 import { lackedBackupError, twoClustersAlarm } from "./messages.ts";
 import { markAbandoned } from "./starting.ts";
 import type { BackupsInput, BackupsStep, VoterView } from "./state.ts";
@@ -37,17 +45,17 @@ export function stepVoter(step: BackupsStep, voter: VoterView): void {
     locked || (assessment !== null && twoClustersAlarm(config, assessment) !== null) || member?.lacked.length;
   // A founding elsewhere may have taken a silence for the end of this cluster.
   const afterMs = saving.silenceEndedAtMs >= files.listedFromMs ? saving.silenceEndedAtMs : null;
-  listAfter(
+  ensureListedAfter(
     step,
     afterMs ?? files.listedAtMs + (isAlert ? alertListMs : listMs),
     Math.min(config.everyMs, alertListMs),
   );
-  if (config.restore && !locked && member !== null) keepAlive(step, nowMs - keepAliveMs + 1);
+  if (config.restore && !locked && member !== null) ensureKeepAlive(step, nowMs - keepAliveMs + 1);
   const newestMs = member === null ? null : (latestOf(member)?.timeMs ?? null);
   if (newestMs !== saving.shownNewestMs) effects.push({ kind: "showNewest", timeMs: newestMs });
   saving.shownNewestMs = newestMs;
   if (!markAbandoned(step, voter.appliedIndex) || member === null) return;
-  mark(step, Object.values(member.missing).flat());
+  ensureMarkers(step, Object.values(member.missing).flat());
   for (const backup of member.lacked.filter(({ name }) => !saving.reported.has(name)))
     effects.push({ kind: "log", level: "error", message: lackedBackupError(config, backup) });
   saving.reported = new Set(member.lacked.map(({ name }) => name));
@@ -74,7 +82,7 @@ function saveIfDue(step: BackupsStep, voter: VoterView, member: MemberAssessment
   if (saving.dueAtMs === null) return;
   // A peer's backup is listed by the time that the peer stops showing it.
   const defers = saving.peerBusyAtMs > saving.dueAtMs - turnMs && nowMs - saving.dueAtMs < deferMsMax;
-  if (!listAfter(step, defers ? Math.max(saving.dueAtMs, saving.peerBusyAtMs) : saving.dueAtMs)) return;
+  if (!ensureListedAfter(step, defers ? Math.max(saving.dueAtMs, saving.peerBusyAtMs) : saving.dueAtMs)) return;
   // Without its origin marker, a backup would look like one of release 0.4.
   if (member.missing.origin.some((name) => files.attempts.get(name)?.failures === 0)) return;
   const { clusterId, generation, backups } = member.cluster;

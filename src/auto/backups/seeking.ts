@@ -10,7 +10,7 @@ import { obstacleInList, peersOf } from "../decide/survey.ts";
 import type { BackupView, DestinationView, Founding } from "../decide/types.ts";
 import { type Assessment, missingMarkers } from "../history/assess.ts";
 import { formatMarker } from "../history/markers.ts";
-import { assessmentOf, isListed, listAfter, mark } from "./files.ts";
+import { assessmentOf, ensureListedAfter, ensureMarkers, isListed } from "./files.ts";
 import { conflictObstacle, foundingWarnings, olderBackupObstacle } from "./messages.ts";
 import type { BackupsState, BackupsStep, FoundingCheck } from "./state.ts";
 
@@ -27,7 +27,7 @@ const pauseSpreadMs = 4_096;
 
 export function seek(step: BackupsStep): void {
   const { state, situation } = step;
-  listAfter(step, state.files.listedAtMs + relistMs);
+  ensureListedAfter(step, state.files.listedAtMs + relistMs);
   const assessment = assessmentOf(state, step);
   if (assessment === null) return;
   const founding = foundingToCheck(situation);
@@ -91,10 +91,10 @@ function checkFounding(step: BackupsStep, { clusterId, lineage }: Founding, { hi
   const own = seeking.check;
   if (own.markedAtMs === null) {
     const { origin } = missingMarkers(history, state.config.series, { clusterId, lineage });
-    if (!mark(step, origin) && nowMs - own.sinceMs < markMsMax) return;
+    if (!ensureMarkers(step, origin) && nowMs - own.sinceMs < markMsMax) return;
     own.markedAtMs = nowMs;
   }
-  if (own.outcome === null && listAfter(step, own.markedAtMs))
+  if (own.outcome === null && ensureListedAfter(step, own.markedAtMs))
     own.outcome = founding.fingerprint === lineage?.restore?.fingerprint ? "confirmed" : "withdrawn";
 }
 
@@ -106,7 +106,7 @@ export function concludeFounding(step: BackupsStep): void {
   const clusterId = stage.kind === "promised" ? stage.founding.clusterId : stage.kind === "settled" && stage.clusterId;
   if (seeking.check !== null && seeking.check.clusterId !== clusterId) withdraw(step, seeking.check);
   seeking.withdrawals = seeking.withdrawals.filter((name) => !isListed(files, name));
-  mark(step, seeking.withdrawals);
+  ensureMarkers(step, seeking.withdrawals);
   if (stage.kind !== "settled") return;
   seeking.quiet = null;
   if (stage.founding !== null && seeking.founded?.clusterId !== stage.clusterId)
@@ -116,7 +116,7 @@ export function concludeFounding(step: BackupsStep): void {
     seeking.mayHaveDownload = false;
     effects.push({ kind: "discard" });
   }
-  if (seeking.founded?.isAnnounced !== false || !listAfter(step, Number.NEGATIVE_INFINITY)) return;
+  if (seeking.founded?.isAnnounced !== false || !ensureListedAfter(step, Number.NEGATIVE_INFINITY)) return;
   seeking.founded.isAnnounced = true;
   const assessment = assessmentOf(state, step);
   if (assessment === null) return;

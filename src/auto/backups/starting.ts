@@ -9,8 +9,8 @@ import { peersOf } from "../decide/survey.ts";
 import { type Assessment, missingMarkers } from "../history/assess.ts";
 import { backupsBeyond } from "../history/descent.ts";
 import { readHistory } from "../history/history.ts";
-import { assessmentOf, isLocked, listAfter, mark } from "./files.ts";
-import { keepAlive } from "./keep-alive.ts";
+import { assessmentOf, ensureListedAfter, ensureMarkers, isLocked } from "./files.ts";
+import { ensureKeepAlive } from "./keep-alive.ts";
 import { successorObstacle } from "./messages.ts";
 import { markMsMax } from "./seeking.ts";
 import type { BackupsContext, BackupsState, BackupsStep, StartCheck } from "./state.ts";
@@ -46,9 +46,9 @@ export function decideStart(step: BackupsStep): StartDecision {
   if (assessment !== null && obstacle !== null) {
     start.sinceMs = nowMs;
     start.markedAtMs = null;
-    listAfter(step, state.files.listedAtMs + relistMs);
+    ensureListedAfter(step, state.files.listedAtMs + relistMs);
     // The command line can choose only a cluster that the destination knows.
-    mark(step, assessment.member?.missing.started ?? []);
+    ensureMarkers(step, assessment.member?.missing.started ?? []);
     return obstacle;
   }
   confirm(step, start);
@@ -84,7 +84,7 @@ export function markAbandoned(step: BackupsStep, appliedIndex: number): boolean 
   if (start.listed !== null)
     start.abandoned = backupsBeyond(start.listed, appliedIndex).map(({ name }) => name + abandonedSuffix);
   start.listed = null;
-  if (mark(step, start.abandoned)) start.abandoned = [];
+  if (ensureMarkers(step, start.abandoned)) start.abandoned = [];
   return start.abandoned.length === 0;
 }
 
@@ -92,13 +92,14 @@ function confirm(step: BackupsStep, start: StartCheck): void {
   const { state, nowMs } = step;
   if (start.markedAtMs === null) {
     const missing = assessmentOf(state, step)?.member?.missing;
-    if (!listAfter(step, start.sinceMs) || missing === undefined) return;
-    const isMarked = mark(step, [...missing.origin, ...missing.started, ...missing.resumed]);
-    const isShown = isLocked(step) || keepAlive(step, start.sinceMs);
+    if (!ensureListedAfter(step, start.sinceMs) || missing === undefined) return;
+    const isMarked = ensureMarkers(step, [...missing.origin, ...missing.started, ...missing.resumed]);
+    const isShown = isLocked(step) || ensureKeepAlive(step, start.sinceMs);
     if (!isMarked || !isShown) return;
     start.markedAtMs = nowMs;
   }
-  start.isConfirmed = listAfter(step, start.markedAtMs) && assessmentOf(state, step)?.member?.successor === undefined;
+  start.isConfirmed =
+    ensureListedAfter(step, start.markedAtMs) && assessmentOf(state, step)?.member?.successor === undefined;
 }
 
 function obstacleTo(step: BackupsStep, { history, member }: Assessment): StartDecision | null {
