@@ -60,7 +60,8 @@ export function stepVoter(step: BackupsStep, voter: VoterView): void {
     effects.push({ kind: "log", level: "error", message: lackedBackupError(config, backup) });
   saving.reported = new Set(member.lacked.map(({ name }) => name));
   saveIfDue(step, voter, member);
-  // A store that denies deletions gathers keep-alive files. One of them is enough to notice that it has changed.
+  // A store that denies deletions gathers keep-alive files, which all count as expired. Trying each would send a failing
+  // request for every file. So only one of them is tried: once its deletion succeeds, the store allows deletions again.
   prune(
     step,
     locked
@@ -107,7 +108,12 @@ function ageMsOf({ state, situation, nowMs }: BackupsStep, { name, timeMs }: Nam
   return Math.max(situation.wallMs - timeMs, nowMs - (state.files.seenAtMs.get(name) ?? nowMs));
 }
 
-/** A new cluster needs a first backup. A final one claims that its node has stopped, and goes once a periodic one holds as much. */
+/**
+ * Whether a backup is needed regardless of the interval. A new cluster needs its first one.
+ *
+ * So does a node that has saved a final backup. This node runs again, so that file is outdated. It can be pruned only
+ * after a periodic backup has reached its log position. Until then, a backup is needed.
+ */
 function isNeeded(step: BackupsStep, { voters }: VoterView, member: MemberAssessment): boolean {
   const { state, node, nowMs } = step;
   const latest = latestOf(member);

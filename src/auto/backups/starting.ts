@@ -52,7 +52,8 @@ export function decideStart(step: BackupsStep): StartDecision {
     return obstacle;
   }
   confirm(step, start);
-  // A founding whose origin marker has just failed does not wait for the store twice.
+  // The proposer of a founding may just have waited `markMsMax` for its origin marker, and gone on without it. Its node
+  // would now wait as long again for the same file. So in that case, the time counts from the start of the first wait.
   const { check } = state.seeking;
   const lacksOrigin = assessment?.member?.missing.origin.length !== 0;
   const sinceMs = check?.outcome === "confirmed" && lacksOrigin ? check.sinceMs : start.sinceMs;

@@ -29,8 +29,14 @@ export function lackedBackups(history: History, cluster: ClusterHistory): NamedB
 }
 
 /**
- * After a majority of final backups, another voter's log adds only entries that were never committed. That no longer
- * holds if the cluster has run again, or may have because an operator chose it.
+ * Whether a backup lies beyond the position that `child` was restored from, and yet holds no further acknowledged write.
+ *
+ * A final backup holds its voter's whole log, which may end in entries that were never committed. If `child` was
+ * restored after a majority had saved final backups, it has every committed entry. Whatever another final backup adds
+ * was then never acknowledged, and must not raise an alarm.
+ *
+ * The argument fails if `owner` has run again, since it may then have committed more. A later periodic backup or a
+ * `.resumed` marker shows that it has. An operator's choice of `owner` means that it may have.
  */
 function isSurplus(backup: NamedBackup, owner: ClusterHistory, child: ClusterHistory, { names }: History): boolean {
   const parent = child.origin?.parent ?? null;

@@ -42,7 +42,9 @@ export function expiredBackups(history: History, included: readonly NamedBackup[
   const intervals = intervalBackups(included, everyMs);
   const oldestKept = intervals[keep - 1];
   const recent = oldestKept === undefined ? included : included.slice(0, included.indexOf(oldestKept) + 1);
-  // Only a voter that has not run since can show by its final backup that it has stopped acknowledging.
+  // A founding knows that nothing was lost only from the final backups of a majority. If a stopped voter's file were
+  // pruned, the other voters might stop later and no longer form that majority. So the final backup of every other
+  // voter stays: each voter prunes its own when it runs again. One that is ahead of `latest` stays in any case.
   const finals = cluster.backups.filter(
     (backup) =>
       backup.final !== null &&
