@@ -5,18 +5,9 @@
 
 import { Agent, type AgentOptions } from "node:https";
 import { checkServerIdentity, createSecureContext, type DetailedPeerCertificate, rootCertificates } from "node:tls";
-import { messageOf } from "../errors/caught.ts";
 import { hasSecret, type PortTls, type TlsPort } from "./mode.ts";
 import { certificatesIn, isSignedBy } from "./node-callers.ts";
 import { checkIsNode, nodeIdOf } from "./node-identity.ts";
-
-/** OpenSSL's errors for a plain response to a TLS handshake. */
-const plainResponse = /wrong version number|packet length too long|record layer failure/;
-
-/** Whether a TLS request failed because the other end does not speak TLS. */
-export function isPlainResponse(cause: unknown): boolean {
-  return plainResponse.test(messageOf(cause));
-}
 
 export class NodeAgents {
   readonly #credentialsOf: (port: TlsPort) => PortTls;

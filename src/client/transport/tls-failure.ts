@@ -3,6 +3,8 @@
  * Turns OpenSSL's error codes for a failed TLS connection into messages with advice.
  */
 
+import { isPlainResponse } from "../../base/errors/plain-response.ts";
+
 const untrusted: ReadonlySet<string> = new Set([
   "UNABLE_TO_VERIFY_LEAF_SIGNATURE",
   "UNABLE_TO_GET_ISSUER_CERT",
@@ -31,7 +33,7 @@ export function tlsFailureOf(error: Error, host: string, usesSecret = false): st
   if (code === "ERR_TLS_CERT_ALTNAME_INVALID") {
     return `the certificate of the node is not for ${host}${namesIn(error)}: connect with one of its names, or add this one to it`;
   }
-  if (/wrong version number|packet length too long|record layer failure|unknown protocol/.test(error.message))
+  if (isPlainResponse(error))
     return `this port speaks plain HTTP and no TLS: ${usesSecret ? "the node has no secret" : "its endpoint begins with http://"}`;
   if (isClientCertificateRejected(error)) return "the node rejects the certificate of this client, or requires one";
   return error.message.startsWith("Client network socket disconnected before secure TLS")

@@ -8,9 +8,10 @@
 import { Agent } from "node:https";
 import { type InspectedMember } from "../../actors/ingress/members/list.ts";
 import { isError } from "../../base/errors/caught.ts";
+import { isPlainResponse } from "../../base/errors/plain-response.ts";
 import { mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
 import { hasSecret } from "../../base/tls/mode.ts";
-import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
+import { NodeAgents } from "../../base/tls/node-agents.ts";
 import { TokenFile } from "../../base/tls/token-file.ts";
 import { tlsFailureOf } from "../../client/transport/tls-failure.ts";
 import type { NodeCredentials } from "../host/node-credentials.ts";

@@ -5,10 +5,11 @@
  */
 
 import { parseAddress } from "../../base/address/address.ts";
+import { isPlainResponse } from "../../base/errors/plain-response.ts";
 import { parseJsonFields } from "../../base/json/parse.ts";
 import { isNodeError, mayReceiveToken, probeServer } from "../../base/tls/fingerprint.ts";
 import type { PortTls, TlsPort } from "../../base/tls/mode.ts";
-import { isPlainResponse, NodeAgents } from "../../base/tls/node-agents.ts";
+import { NodeAgents } from "../../base/tls/node-agents.ts";
 import { CallError, type HttpCall, HttpCaller, type HttpCallResponse, keepAliveOptions } from "./http-call.ts";
 
 type MemberRequest = Omit<HttpCall, "protocol" | "hostname" | "port" | "agent">;

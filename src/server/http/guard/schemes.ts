@@ -9,6 +9,7 @@ import { request as requestSecure } from "node:https";
 import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { parseDialledAddress } from "../../../base/address/address.ts";
+import { isPlainResponse } from "../../../base/errors/plain-response.ts";
 import { guardRequest } from "../../../base/http/guard-request.ts";
 
 export type Scheme = "http" | "https";
@@ -16,8 +17,6 @@ export type Scheme = "http" | "https";
 /** How long a result is cached: a restarted member may use another scheme. */
 const cachedMsMax = 10_000;
 const probeMsMax = 500;
-/** OpenSSL's errors for a peer that does not use TLS. */
-const notTls = /wrong version number|packet length too long|record layer failure/;
 /** More than the members of any cluster. */
 const addressesMax = 100;
 
@@ -68,7 +67,7 @@ function isUnsupported(scheme: Scheme, address: string): Promise<boolean> {
       resolve(scheme === "http" && response.statusCode !== 200 && response.statusCode !== 503);
     });
     // A port without TLS responds to a handshake in plain text.
-    guardRequest(request).on("error", (error: NodeJS.ErrnoException) => resolve(notTls.test(error.message)));
+    guardRequest(request).on("error", (error) => resolve(isPlainResponse(error)));
     request.end();
   });
 }
