@@ -1,3 +1,6 @@
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { setImmediate } from "node:timers/promises";
 import { expect } from "chai";
 import type { InstanceStatus } from "../../../src/auto/decide/types.ts";
@@ -7,6 +10,7 @@ import {
   foundingMsMax,
   originNotice,
 } from "../../../src/cli/command/admin/recover-founding.ts";
+import { callCli } from "../../support/cluster/call-cli.ts";
 import { fakeClocks } from "../../support/fake-clock.ts";
 import { failureOf } from "../../support/until.ts";
 import { ours, peer, settled, theirs } from "../auto/fixtures.ts";
@@ -42,5 +46,16 @@ describe("balsa recover at an instance without data", () => {
     expect(from(null, true)).to.include("started empty");
     expect(from("shop.balsa", true)).to.match(/from the backup shop.balsa$/);
     expect(from("shop.balsa", false)).to.include("may be gone");
+  });
+});
+
+describe("balsa recover at an instance that rejects it", () => {
+  it("prints the reason without the escapes of JSON", async () => {
+    const detail = 'the cluster "shop" in C:\\data has a leader';
+    const server = createServer((_, response) => response.writeHead(409).end(JSON.stringify({ detail })));
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    const endpoint = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+    const result = await callCli(["recover", "--endpoints", endpoint]).finally(() => server.close());
+    expect(result).to.include({ code: 1, stderr: `balsa: ${endpoint}: ${detail}\n` });
   });
 });

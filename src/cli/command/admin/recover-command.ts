@@ -12,9 +12,11 @@ import { formatAddress, parseDialledAddress } from "../../../base/address/addres
 import { sleep } from "../../../base/async/timer.ts";
 import { StartError, StorageError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
+import { parseJsonFields } from "../../../base/json/parse.ts";
 import { NodeTransport } from "../../../client/transport/node-transport.ts";
 import { Cancellation, TransportError } from "../../../client/transport/transport.ts";
 import { readLocalEndpoint } from "../../../cluster/host/local-access.ts";
+import { detailOf } from "../../../cluster/join/http-exchange.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
 import { recover, type Survivor } from "../../../cluster/offline/recover.ts";
 import { readSettings } from "../args/config-file.ts";
@@ -219,7 +221,7 @@ function senderTo(transport: NodeTransport, endpoint: URL, token: string | undef
       const text = Buffer.from(await response.whole(responseBytesMax)).toString();
       if (response.status < 300) return text;
       const advice = response.status === 401 ? ". A recovery needs the secret (--secret-file), or --data" : "";
-      throw new Error(`${/"detail":"((?:[^"\\]|\\.)*)"/.exec(text)?.[1] ?? `status ${response.status}`}${advice}`);
+      throw new Error(`${detailOf({ status: response.status, body: parseJsonFields(text) })}${advice}`);
     } catch (cause) {
       const mayRun = method === "POST" && cause instanceof TransportError && cause.sent;
       const outcome = mayRun ? ". The recovery may have started: run this command again" : "";
