@@ -74,6 +74,18 @@ describe("balsa backups", () => {
       .and.include(`lacks:\n  ${late}\n`);
   });
 
+  it("knows that a parent has run, although only its origin marker is left", async () => {
+    const [third, founding] = ["c".repeat(32), "d".repeat(32)];
+    const origin = { parent: { ...parent, clusterId: second, index: 5 }, knownGeneration: 2 };
+    add(formatMarker(series, { kind: "origin", generation: 3, clusterId: third, origin }), backupOf(third, 3, 7));
+    add(formatMarker(series, { kind: "origin", generation: 4, clusterId: founding, origin }));
+    rmSync(join(directory, newest));
+    expect((await report()).clusters.map(({ hasRun }) => hasRun)).to.eql([false, true, true, true]);
+    expect(String((await call("list")).stdout))
+      .to.include(`cluster ${second}, generation 2\n`)
+      .and.include(`cluster ${founding}, generation 4 (no file shows a start)\n`);
+  });
+
   it("settles a conflict with the command that it prints, and deletes nothing", async () => {
     add(conflict);
     expect(await report()).to.deep.include({ restores: null, conflicts: [[first, second]] });

@@ -24,6 +24,7 @@ interface BackupReport {
 interface ClusterReport {
   readonly clusterId: string;
   readonly generation: number;
+  /** Whether a file shows that. An earlier cluster may have run without it, because its files are pruned. */
   readonly hasRun: boolean;
   /** False for a cluster of release 0.4, whose parent is unknown. */
   readonly hasRecord: boolean;
@@ -53,8 +54,10 @@ export function reportOf(history: History): HistoryReport {
   const current = currentCluster(history);
   const pairs = openConflicts(history).map((conflict) => alternativesOf(history, conflict).map((one) => one.clusterId));
   const lacked = current === undefined ? [] : lackedBackups(history, current);
+  const clusters = [...history.clusters.values()];
+  const parentIds = new Set(clusters.map(({ origin }) => origin?.parent?.clusterId));
   return {
-    clusters: [...history.clusters.values()].map(clusterReportOf),
+    clusters: clusters.map((cluster) => clusterReportOf(cluster, parentIds.has(cluster.clusterId))),
     current: current?.clusterId ?? null,
     restores: pairs.length > 0 ? null : (restorableCluster(history)?.backups[0]?.name ?? null),
     lacked: lacked.map((backup) => ({ file: backup.name, dismissed: isDismissed(history, backup) })),
@@ -63,12 +66,14 @@ export function reportOf(history: History): HistoryReport {
   };
 }
 
-function clusterReportOf({ clusterId, generation, hasRun, origin, backups }: ClusterHistory): ClusterReport {
+/** A parent has run, even if its start marker and its backups have been pruned since. */
+function clusterReportOf(cluster: ClusterHistory, isParent: boolean): ClusterReport {
+  const { clusterId, generation, hasRun, origin, backups } = cluster;
   const parent = origin?.parent ?? null;
   return {
     clusterId,
     generation,
-    hasRun,
+    hasRun: hasRun || isParent,
     hasRecord: origin !== undefined,
     parent: parent && {
       clusterId: parent.clusterId,
@@ -111,7 +116,7 @@ function clusterLines(cluster: ClusterReport, isCurrent: boolean): string[] {
       `  ${final ? "final backup" : "backup"} of ${time}, at term ${term}, index ${index}\n    ${file}`,
   );
   return [
-    `cluster ${clusterId}, generation ${generation}${isCurrent ? " (current)" : ""}${hasRun ? "" : " (has not run)"}`,
+    `cluster ${clusterId}, generation ${generation}${isCurrent ? " (current)" : ""}${hasRun ? "" : " (no file shows a start)"}`,
     `  parent: ${parentText(cluster)}`,
     ...(backupLines.length === 0 ? ["  no backups"] : backupLines),
   ];
