@@ -31,7 +31,7 @@ export async function resolveConflicts(
   puts: readonly LoadedKey[],
   { overwrite }: { readonly overwrite: boolean },
 ): Promise<readonly LoadedKey[]> {
-  const existing = await readExisting(client, puts);
+  const existing = await readExisting(client, puts, mayBeScheduleState);
   return puts.flatMap((put, at): LoadedKey[] => {
     const current = existing[at];
     if (current === undefined) return [{ ...put, modRevision: 0 }];
@@ -47,12 +47,16 @@ export async function resolveConflicts(
   });
 }
 
-/** Reads values only where they may be a schedule's state, since others can be large. */
-async function readExisting(client: BalsaClient, puts: readonly LoadedKey[]): Promise<(KeyHead | Item | undefined)[]> {
+/** Reads a batch of keys. Values can be large, so only those of `needsValue` are read. */
+export async function readExisting(
+  client: BalsaClient,
+  keys: readonly { readonly key: Uint8Array }[],
+  needsValue: (key: Uint8Array) => boolean = () => false,
+): Promise<(KeyHead | Item | undefined)[]> {
   // If a key exists, it is the first one with itself as the prefix.
-  const ranges = puts.map(({ key }) => ({ range: { prefix: key, limit: 1, values: mayBeScheduleState(key) } }));
+  const ranges = keys.map(({ key }) => ({ range: { prefix: key, limit: 1, values: needsValue(key) } }));
   const { results } = await client.txn({ then: ranges });
-  return puts.map(({ key }, at) => {
+  return keys.map(({ key }, at) => {
     const result = results?.[at];
     const first = result !== undefined && "range" in result ? result.range.items[0] : undefined;
     return first !== undefined && Buffer.compare(first.key, key) === 0 ? first : undefined;
@@ -80,7 +84,7 @@ function mayBeScheduleState(key: Uint8Array): boolean {
   return scheduleKey.test(latin1(key)) || nodeCronKey.test(latin1(key));
 }
 
-function isScheduleState(item: KeyValue): boolean {
+export function isScheduleState(item: KeyValue): boolean {
   return timesOf(item) !== undefined;
 }
 

@@ -1,11 +1,12 @@
 /**
  * @module
- * Writes many keys. Small ones are batched into transactions, and large ones are written individually.
+ * Writes or deletes many keys. Small ones are batched into transactions, and large ones are written individually.
  */
 
+import { isUtf8 } from "node:buffer";
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { Condition } from "../../../client/api/put.ts";
-import type { Compare } from "../../../client/api/transaction.ts";
+import type { Compare, Operation } from "../../../client/api/transaction.ts";
 import type { BalsaClient } from "../../../client/balsa-client.ts";
 
 /** Keys per transaction. Below the server's limit, and few enough to delay other writes by only milliseconds. */
@@ -18,82 +19,91 @@ const attemptsMax = 50;
 /** Longer keys are shortened in messages. */
 const quotedBytesMax = 200;
 
-export interface LoadedKey {
+export interface KeyChange {
   readonly key: Uint8Array;
-  readonly value: Uint8Array;
+  /** Null deletes the key. */
+  readonly value: Uint8Array | null;
   readonly ttlMs?: number | undefined;
   readonly expires?: Date | undefined;
-  /** The put's condition: the key's current `modRevision`, or 0 if it has to be absent. */
+  /** The condition: the key's current `modRevision`, or 0 if it has to be absent. */
   readonly modRevision?: number | undefined;
 }
 
-/** Takes rejected puts, and returns those to try next: the same `key` objects, with new conditions. */
-export type ConflictResolver = (puts: readonly LoadedKey[]) => Promise<readonly LoadedKey[]>;
+export interface LoadedKey extends KeyChange {
+  readonly value: Uint8Array;
+}
 
-export class KeyLoader {
+/** Takes rejected changes, and returns those to try next: the same `key` objects, with new conditions. */
+export type ConflictResolver<Change> = (changes: readonly Change[]) => Promise<readonly Change[]>;
+
+export class KeyLoader<Change extends KeyChange = LoadedKey> {
   readonly #client: BalsaClient;
-  readonly #resolve: ConflictResolver;
-  #batch = new Map<string, LoadedKey>();
+  readonly #resolve: ConflictResolver<Change>;
+  #batch = new Map<string, Change>();
   #bytes = 0;
   /** The number of keys stored so far. */
   loaded = 0;
-  /** The keys that were not stored because other clients changed them before each attempt. */
+  /** The number of keys deleted so far. */
+  deleted = 0;
+  /** The keys that were left because other clients changed them before each attempt. */
   readonly contended: Uint8Array[] = [];
 
-  /** Only puts with a condition need `resolve`. */
-  constructor(client: BalsaClient, resolve: ConflictResolver = (puts) => Promise.resolve(puts)) {
+  /** Only changes with a condition need `resolve`. */
+  constructor(client: BalsaClient, resolve: ConflictResolver<Change> = (changes) => Promise.resolve(changes)) {
     this.#client = client;
     this.#resolve = resolve;
   }
 
   /** If a key is added twice, the later value wins. */
-  async add(put: LoadedKey): Promise<void> {
-    const bytes = sizeOf(put);
-    const name = Buffer.from(put.key).toString("latin1");
+  async add(change: Change): Promise<void> {
+    const bytes = sizeOf(change);
+    const name = Buffer.from(change.key).toString("latin1");
     if (this.#batch.size === keysMax || this.#bytes + bytes > bytesMax || this.#batch.has(name)) await this.flush();
-    if (bytes > bytesMax) return await this.#store([put]);
-    this.#batch.set(name, put);
+    if (bytes > bytesMax) return await this.#store([change]);
+    this.#batch.set(name, change);
     this.#bytes += bytes;
   }
 
   async flush(): Promise<void> {
-    const puts = [...this.#batch.values()];
+    const changes = [...this.#batch.values()];
     this.#batch = new Map();
     this.#bytes = 0;
-    await this.#store(puts);
+    await this.#store(changes);
   }
 
   /** After a second conflict it continues key by key, so that a busy key does not hold back the others. */
-  async #store(puts: readonly LoadedKey[]): Promise<void> {
-    const rejected = await this.#write(puts);
+  async #store(changes: readonly Change[]): Promise<void> {
+    const rejected = await this.#write(changes);
     if (rejected.length === 0) return;
     const rejectedAgain = new Set((await this.#write(await this.#resolve(rejected))).map(({ key }) => key));
-    for (const put of rejected) if (rejectedAgain.has(put.key)) await this.#storeContended(put);
+    for (const change of rejected) if (rejectedAgain.has(change.key)) await this.#storeContended(change);
   }
 
-  async #storeContended(put: LoadedKey): Promise<void> {
+  async #storeContended(change: Change): Promise<void> {
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
-      if ((await this.#write(await this.#resolve([put]))).length === 0) return;
+      if ((await this.#write(await this.#resolve([change]))).length === 0) return;
     }
-    this.contended.push(put.key);
+    this.contended.push(change.key);
   }
 
-  /** Returns the puts that a failed condition has prevented. */
-  async #write(puts: readonly LoadedKey[]): Promise<readonly LoadedKey[]> {
+  /** Returns the changes that a failed condition has prevented. */
+  async #write(changes: readonly Change[]): Promise<readonly Change[]> {
     try {
-      if (puts.length > 0 && puts.every((put) => sizeOf(put) <= bytesMax))
-        return (await this.#putAll(puts)) ? [] : puts;
+      if (changes.length > 0 && changes.every((change) => sizeOf(change) <= bytesMax))
+        return (await this.#writeAll(changes)) ? [] : changes;
     } catch (cause) {
-      // The transaction changed nothing. Single puts find the key that exceeds a limit.
+      // The transaction changed nothing. Single writes find the key that exceeds a limit.
       if (!(cause instanceof BalsaError) || !["VALUE_TOO_LARGE", "BAD_REQUEST"].includes(cause.code)) throw cause;
     }
-    const rejected: LoadedKey[] = [];
-    for (const put of puts) if (!(await this.#put(put))) rejected.push(put);
+    const rejected: Change[] = [];
+    for (const change of changes) if (!(await this.#writeOne(change))) rejected.push(change);
     return rejected;
   }
 
   /** Returns whether the condition was true. */
-  async #put({ key, value, ttlMs, expires, modRevision }: LoadedKey): Promise<boolean> {
+  async #writeOne(change: Change): Promise<boolean> {
+    const { key, value, ttlMs, expires, modRevision } = change;
+    if (value === null) return await this.#writeAll([change]);
     try {
       await this.#client.put(key, value, { ttlMs, expires, condition: conditionOf(modRevision) });
     } catch (cause) {
@@ -110,20 +120,27 @@ export class KeyLoader {
   }
 
   /** Returns whether all conditions were true. */
-  async #putAll(puts: readonly LoadedKey[]): Promise<boolean> {
+  async #writeAll(changes: readonly Change[]): Promise<boolean> {
     const { succeeded } = await this.#client.txn({
-      if: puts.flatMap(({ key, modRevision }): Compare[] =>
+      if: changes.flatMap(({ key, modRevision }): Compare[] =>
         modRevision === undefined ? [] : [{ key, target: "modRevision", op: "=", operand: modRevision }],
       ),
-      then: puts.map(({ key, value, ttlMs, expires }) => ({ put: { key, value, ttlMs, expires } })),
+      then: changes.map(operationOf),
     });
-    if (succeeded) this.loaded += puts.length;
-    return succeeded;
+    if (!succeeded) return false;
+    const deleted = changes.filter(({ value }) => value === null).length;
+    this.deleted += deleted;
+    this.loaded += changes.length - deleted;
+    return true;
   }
 }
 
-function sizeOf({ key, value }: LoadedKey): number {
-  return key.byteLength + value.byteLength;
+function operationOf({ key, value, ttlMs, expires }: KeyChange): Operation {
+  return value === null ? { delete: { key } } : { put: { key, value, ttlMs, expires } };
+}
+
+function sizeOf({ key, value }: KeyChange): number {
+  return key.byteLength + (value?.byteLength ?? 0);
 }
 
 function conditionOf(modRevision: number | undefined): Condition | undefined {
@@ -131,7 +148,9 @@ function conditionOf(modRevision: number | undefined): Condition | undefined {
   return modRevision === 0 ? "absent" : { modRevision };
 }
 
+/** A key that is not UTF-8 is shown in base64. */
 export function quoteKey(key: Uint8Array): string {
-  const text = Buffer.from(key.subarray(0, quotedBytesMax)).toString();
+  const start = Buffer.from(key.subarray(0, quotedBytesMax));
+  const text = isUtf8(key) ? start.toString() : `base64:${start.toString("base64")}`;
   return JSON.stringify(key.byteLength > quotedBytesMax ? `${text}…` : text);
 }
