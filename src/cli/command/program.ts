@@ -13,6 +13,7 @@ import { addCertCommands } from "./admin/cert-program.ts";
 import type { MemberCommandName } from "./admin/member-command.ts";
 import { addTokenCommands } from "./admin/token-program.ts";
 import { arrange } from "./args/arrange.ts";
+import { isBucketFile } from "./args/file-name.ts";
 import { addSettings, listOption, outputOption, yesOption } from "./args/option.ts";
 import { type Flags, pathFrom, UsageError } from "./args/resolve.ts";
 import {
@@ -222,6 +223,9 @@ function addMemberCommands(program: Command, run: Run): void {
   add("transfer [id]", "make this voter the leader; by default the healthy one with the longest log");
 }
 
+/** The commands whose `<file>` may be in a bucket. */
+const readsBuckets: ReadonlySet<string> = new Set(["inspect", "restore"]);
+
 /** Replaces each `<file>` and `<directory>` of a parsed command by the path that the user meant. Throws a UsageError. */
 function resolvePathArguments(command: Command): void {
   for (const option of command.options) {
@@ -234,6 +238,7 @@ function resolvePathArguments(command: Command): void {
   for (const [index, argument] of command.registeredArguments.entries()) {
     const value = command.args[index];
     if (argument.name() !== "file" || value === undefined || value === "") continue;
+    if (readsBuckets.has(command.name()) && isBucketFile(value)) continue;
     const path = pathFrom(value, "file");
     command.args[index] = path;
     command.processedArgs[index] = path;

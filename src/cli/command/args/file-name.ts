@@ -3,8 +3,9 @@
  * Resolves file names on the command line: a regular file, possibly behind links, or a stream that can be read once.
  */
 
-import { closeSync, lstatSync, openSync, readlinkSync, readSync, realpathSync, statSync } from "node:fs";
+import { closeSync, existsSync, lstatSync, openSync, readlinkSync, readSync, realpathSync, statSync } from "node:fs";
 import { basename, dirname, isAbsolute, join, sep } from "node:path";
+import { isBucketUrl } from "../../../auto/s3/folder.ts";
 import { isError } from "../../../base/errors/caught.ts";
 import { UsageError } from "./resolve.ts";
 
@@ -61,6 +62,11 @@ export function isStream(path: string): boolean {
   } catch {
     return false; // As in `descriptorOf`.
   }
+}
+
+/** Whether the name is `s3://…`. An earlier release took that for a local path, so such a file is used if it exists. */
+export function isBucketFile(path: string): boolean {
+  return isBucketUrl(path) && !existsSync(path);
 }
 
 let stdinUse: string | undefined;

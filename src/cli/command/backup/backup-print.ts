@@ -3,10 +3,13 @@
  * The output and the progress text of the backup, export and import commands.
  */
 
-import type { VerifiedBackup } from "../../../storage/backup/backup-file.ts";
+import { StorageError } from "../../../base/errors/balsa-error.ts";
+import { isError } from "../../../base/errors/caught.ts";
+import { BackupFormatError, type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
 import { type BackupInput, nameOfBackup } from "../../../storage/backup/source.ts";
-import type { Progress } from "../io/open-client.ts";
+import { type Progress, printNotice } from "../io/open-client.ts";
 import { type OutputFormat, printResult } from "../io/print.ts";
+import { StdoutFailure } from "../io/stdout.ts";
 
 /** Sets the progress text to how much of the file has been read. */
 export function updateReadProgress(
@@ -38,4 +41,23 @@ export function lineOf(fields: Fields): string {
 
 export function sizeOf(bytes: number): string {
   return bytes < 2 ** 20 ? `${Math.ceil(bytes / 2 ** 10)} KiB` : `${(bytes / 2 ** 20).toFixed(1)} MiB`;
+}
+
+/** Returns the exit code of `work`. After a known file error, it prints the message and returns 1. */
+export async function reportingFileErrors(work: () => Promise<number>): Promise<number> {
+  try {
+    return await work();
+  } catch (cause) {
+    if (cause instanceof StdoutFailure) return 1;
+    const reason = fileErrorMessage(cause);
+    if (reason === undefined) throw cause;
+    printNotice(reason);
+    return 1;
+  }
+}
+
+/** The message for a known file error; undefined for other errors. */
+export function fileErrorMessage(cause: unknown): string | undefined {
+  if (cause instanceof BackupFormatError || cause instanceof StorageError) return cause.message;
+  return isError(cause) && "syscall" in cause ? cause.message : undefined;
 }

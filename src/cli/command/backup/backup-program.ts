@@ -26,7 +26,8 @@ Examples:
   balsa snapshot save backup.balsa --data ./data/n1`;
 
 const inspectHelp = `
-Reads the whole file, and fails (exit 1) when any of it is damaged or missing. The file - is stdin.
+Reads the whole file, and fails (exit 1) when any of it is damaged or missing. The file - is stdin, and
+s3://bucket/prefix/FILE is a file in a bucket.
 
 Example:
   balsa snapshot inspect backup.balsa`;
@@ -40,7 +41,8 @@ With --into, the keys are put into a running cluster. No keys may exist there un
 app creates by itself: keys with a lease, and the state of schedules. --overwrite loads into any cluster, and deletes no
 key. Neither replaces a key that has a lease, or moves a schedule's last tick back.
 
-The file - is stdin. A backup from stdin or a pipe is first copied to the temporary directory (TMPDIR).
+The file - is stdin, and s3://bucket/prefix/FILE is a file in a bucket. A backup from there or from a pipe is first copied to
+the temporary directory (TMPDIR).
 
 Examples:
   balsa snapshot restore backup.balsa --id n1 --data ./data/n1

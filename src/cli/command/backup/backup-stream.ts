@@ -1,6 +1,6 @@
 /**
  * @module
- * Backups and exports that go to or come from stdin, stdout and pipes.
+ * Backups and exports that go to or come from stdin, stdout, pipes and buckets.
  */
 
 import { randomBytes } from "node:crypto";
@@ -9,14 +9,16 @@ import { type FileHandle, open, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isatty } from "node:tty";
+import { openDestination } from "../../../auto/backups/destination.ts";
+import { folderAt, isFileName, urlOf } from "../../../auto/s3/folder.ts";
 import { StorageError } from "../../../base/errors/balsa-error.ts";
 import { messageOf } from "../../../base/errors/caught.ts";
 import type { BackupTarget } from "../../../cluster/backup/save-backup.ts";
 import { copyBackup } from "../../../storage/backup/backup-file.ts";
-import type { BackupInput } from "../../../storage/backup/source.ts";
+import type { BackupInput, BackupStream } from "../../../storage/backup/source.ts";
 import { openModeWarning } from "../../../storage/disk/files.ts";
-import { claimStdin, descriptorOf, followLinks, isStdin, isStream } from "../args/file-name.ts";
-import { UsageError } from "../args/resolve.ts";
+import { claimStdin, descriptorOf, followLinks, isBucketFile, isStdin, isStream } from "../args/file-name.ts";
+import { asUsage, UsageError } from "../args/resolve.ts";
 import { printNotice } from "../io/open-client.ts";
 import { writeStdoutOrFail } from "../io/stdout.ts";
 
@@ -75,32 +77,74 @@ function requireExclusive(fd: number): void {
 
 /** Returns an input that can be read once. */
 export function backupInputOf(path: string): BackupInput {
+  if (isBucketFile(path)) return bucketInputOf(path);
   if (!isStdin(path)) return isStream(path) ? { name: path, read: () => createReadStream(path) } : path;
   if (process.stdin.isTTY) throw new UsageError("a backup is not read from a terminal: redirect it, or name a file");
   claimStdin("the backup");
   return { name: "stdin", read: () => process.stdin };
 }
 
-/**
- * Calls `use` with an input that can be read repeatedly. A stream is copied to a private temporary file, which is
- * unlinked at once, so no data remains however the process exits.
- */
+function bucketInputOf(url: string): BackupStream {
+  const { bucket, prefix } = asUsage(() => folderAt(url));
+  const [, folder = "", file = ""] = /^(.*?)([^/]*)\/$/s.exec(prefix) ?? [];
+  if (url.endsWith("/") || !isFileName(file))
+    throw new UsageError('the URL has to be s3://bucket/prefix/FILE, with a name of letters, digits, ".", "_" and "-"');
+  const store = openDestination(urlOf({ bucket, prefix: folder }));
+  async function* read(): AsyncGenerator<Uint8Array, void, void> {
+    try {
+      // Ctrl-C ends the process, and each request has its own time limit.
+      yield* store.read(file, new AbortController().signal);
+    } catch (cause) {
+      throw new StorageError(messageOf(cause), { cause });
+    }
+  }
+  return { name: url, read };
+}
+
+/** Calls `use` with an input that can be read repeatedly. A stream or a file in a bucket is copied first. */
 export async function withRereadableBackup<Result>(
   path: string,
   use: (input: BackupInput) => Promise<Result>,
 ): Promise<Result> {
   const input = backupInputOf(path);
   if (typeof input === "string") return await use(input);
+  await using copy = await temporaryCopyOf(input);
+  return await use(copy);
+}
+
+/** A backup that can be read repeatedly until it is disposed, even if its file is removed or renamed. */
+export interface OpenBackup extends BackupStream, AsyncDisposable {}
+
+export async function openBackup(path: string): Promise<OpenBackup> {
+  const { size } = statSync(path);
+  return openBackupOf(await open(path), path, size);
+}
+
+/** Verifies the stream, and copies it to a private file. That is unlinked at once, so no data remains however the process exits. */
+export async function temporaryCopyOf(
+  input: BackupStream,
+  onBytes: (bytes: number) => void = () => undefined,
+): Promise<OpenBackup> {
   const temporary = join(tmpdir(), `balsa-${randomBytes(8).toString("hex")}`);
   const fail = failedWrite(`a copy of ${input.name} in ${tmpdir()} (TMPDIR selects another directory)`);
   const file = await open(temporary, "wx+", 0o600).catch(fail);
   try {
     await rm(temporary);
-    const { bytes } = await copyBackup(input, (chunk) => file.writeFile(chunk).catch(fail));
-    return await use({ name: input.name, size: bytes, read: () => chunksOf(file) });
-  } finally {
+    let bytes = 0;
+    await copyBackup(input, async (chunk) => {
+      await file.writeFile(chunk).catch(fail);
+      bytes += chunk.byteLength;
+      onBytes(bytes);
+    });
+    return openBackupOf(file, input.name, bytes);
+  } catch (cause) {
     await file.close();
+    throw cause;
   }
+}
+
+function openBackupOf(file: FileHandle, name: string, size: number): OpenBackup {
+  return { name, size, read: () => chunksOf(file), [Symbol.asyncDispose]: () => file.close() };
 }
 
 async function* chunksOf(file: FileHandle): AsyncGenerator<Uint8Array, void, void> {

@@ -5,11 +5,9 @@
 
 import { statSync } from "node:fs";
 import { isNodeId } from "../../../base/address/node-id.ts";
-import { StorageError } from "../../../base/errors/balsa-error.ts";
-import { isError } from "../../../base/errors/caught.ts";
 import type { BackupTarget } from "../../../cluster/backup/save-backup.ts";
 import { withProgress } from "../../../cluster/launch/progress.ts";
-import { BackupFormatError, readBackup, type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
+import { readBackup, type VerifiedBackup } from "../../../storage/backup/backup-file.ts";
 import { openModeWarning } from "../../../storage/disk/files.ts";
 import { readSettings } from "../args/config-file.ts";
 import { isStream } from "../args/file-name.ts";
@@ -25,8 +23,14 @@ import {
   untilInterrupted,
   withClient,
 } from "../io/open-client.ts";
-import { StdoutFailure } from "../io/stdout.ts";
-import { backupSummaryOf, lineOf, printFields, sizeOf, updateReadProgress } from "./backup-print.ts";
+import {
+  backupSummaryOf,
+  lineOf,
+  printFields,
+  reportingFileErrors,
+  sizeOf,
+  updateReadProgress,
+} from "./backup-print.ts";
 import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
 import { restoreInto } from "./restore-into.ts";
 
@@ -37,7 +41,7 @@ const clockSkewMsMax = 60_000;
 /** Returns the exit code: 0, or 1 on failure. Throws a UsageError for invalid usage. */
 export async function runSnapshotCommand(name: SnapshotCommandName, file: string, flags: Flags): Promise<number> {
   if (file === "") throw new UsageError("the name of the file is empty");
-  try {
+  return await reportingFileErrors(async () => {
     switch (name) {
       case "save":
         return await withBackupTarget(file, (target) => save(file, target, flags));
@@ -46,13 +50,7 @@ export async function runSnapshotCommand(name: SnapshotCommandName, file: string
       case "restore":
         return warnIfOpen(file, await restore(file, flags));
     }
-  } catch (cause) {
-    if (cause instanceof StdoutFailure) return 1;
-    const reason = fileErrorMessage(cause);
-    if (reason === undefined) throw cause;
-    printNotice(reason);
-    return 1;
-  }
+  });
 }
 
 async function save(path: string, target: BackupTarget, flags: Flags): Promise<number> {
@@ -187,12 +185,9 @@ function tokenWarning(tokens: number, withTokens: boolean, data: string): string
 
 /** Returns `code`. A command that failed prints only its error. */
 function warnIfOpen(path: string, code: number): number {
-  if (code === 0 && !isStream(path)) printNotice(openModeWarning(`the backup ${path}`, statSync(path)) ?? undefined);
+  if (code !== 0 || isStream(path)) return code;
+  // The file may be in a bucket, or a running cluster may have pruned it meanwhile.
+  const stats = statSync(path, { throwIfNoEntry: false });
+  if (stats !== undefined) printNotice(openModeWarning(`the backup ${path}`, stats) ?? undefined);
   return code;
-}
-
-/** The message for a known file error; undefined for other errors. */
-function fileErrorMessage(cause: unknown): string | undefined {
-  if (cause instanceof BackupFormatError || cause instanceof StorageError) return cause.message;
-  return isError(cause) && "syscall" in cause ? cause.message : undefined;
 }
