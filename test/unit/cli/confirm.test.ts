@@ -25,6 +25,13 @@ describe("the confirmation before a mass deletion", () => {
     });
   }
 
+  it("treats an interruption as no", async () => {
+    const cancellation = new AbortController();
+    const response = confirm({ input: new PassThrough(), output: new PassThrough() }, "Go on?", cancellation.signal);
+    cancellation.abort();
+    expect(await response).to.equal(false);
+  });
+
   for (const [operation, everything] of [
     [{ delete: { prefix: "" } }, true],
     [{ delete: { prefixBase64: "" } }, true],

@@ -36,11 +36,11 @@ export function promptOf(flags: Flags): Terminal | undefined {
   return terminal !== undefined && wasTypedAtPrompt() ? terminal : undefined;
 }
 
-/** True for `y` or `yes`; false for anything else, and at the end of the input. */
-export function confirm({ input, output }: Terminal, question: string): Promise<boolean> {
+/** True for `y` or `yes`; false for anything else, at the end of the input, and once `signal` fires. */
+export function confirm({ input, output }: Terminal, question: string, signal?: AbortSignal): Promise<boolean> {
   return new Promise((resolve) => {
     // The terminal itself edits the line, and turns Ctrl-C into a signal.
-    const lines = createInterface({ input, output, terminal: false });
+    const lines = createInterface({ input, output, terminal: false, signal });
     let hasReply = false;
     lines.once("close", () => {
       if (!hasReply) output.write("\n");
