@@ -1,9 +1,11 @@
 /**
  * @module
- * `balsa backups` on a directory of empty files, since only their names count.
+ * `balsa backups` on a directory. Its files are empty unless a command reads them.
  */
 
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect } from "chai";
@@ -11,6 +13,7 @@ import { afterEach, beforeEach, describe, it } from "mocha";
 import { seriesOf } from "../../../src/auto/decide/backup-name.ts";
 import { formatMarker } from "../../../src/auto/history/markers.ts";
 import type { HistoryReport } from "../../../src/cli/command/backup/destination-report.ts";
+import { backupBytes, backupKey } from "../../support/backup-bytes.ts";
 import { callCli } from "../../support/cluster/call-cli.ts";
 
 const series = seriesOf("shop");
@@ -130,6 +133,101 @@ describe("balsa backups", () => {
       expect(code).to.equal(1);
     }
     expect(readdirSync(directory)).to.eql(before);
+  });
+
+  describe("verify", () => {
+    const sound = backupBytes([backupKey("order", "paid")]);
+    const verify = async (...args: string[]): Promise<unknown[]> => {
+      const { code, stdout } = await call("verify", "--json", ...args);
+      return [
+        code,
+        ...(JSON.parse(String(stdout)) as { file: string; is: string }[]).map(({ file, is }) => [file, is]),
+      ];
+    };
+
+    it("reads the backup that a founding would restore, and with --all each", async () => {
+      for (const file of [newest, restored]) writeFileSync(join(directory, file), sound);
+      writeFileSync(join(directory, late), sound.subarray(0, -1));
+      const { code, stdout } = await call("verify");
+      expect([code, String(stdout)]).to.eql([0, `${newest} is=sound revision=7 keys=1\n`]);
+      expect(await verify("--all")).to.eql([1, [newest, "sound"], [late, "damaged"], [restored, "sound"]]);
+      expect((await call("verify", "--all")).stderr).to.include(`${late} is incomplete`);
+    });
+
+    it("fails for a backup that is damaged or cannot be read, although an earlier one is sound", async () => {
+      writeFileSync(join(directory, restored), sound);
+      expect(await verify()).to.eql([1, [newest, "damaged"]]);
+      rmSync(join(directory, newest));
+      symlinkSync(join(directory, "missing"), join(directory, newest));
+      expect(await verify()).to.eql([1, [newest, "unreadable"]]);
+    });
+
+    it("passes over a backup that is pruned after the listing", async function () {
+      if (process.platform === "win32") this.skip();
+      // The command waits at this pipe, after its listing and before the other backups.
+      rmSync(join(directory, newest));
+      execFileSync("mkfifo", [join(directory, newest)]);
+      writeFileSync(join(directory, late), sound);
+      const result = verify("--all");
+      const pipe = await open(join(directory, newest), "w");
+      rmSync(join(directory, restored));
+      await pipe.writeFile(sound);
+      await pipe.close();
+      expect(await result).to.eql([0, [newest, "sound"], [late, "sound"]]);
+    });
+
+    it("fails if a founding would restore nothing", async () => {
+      add(conflict);
+      const undecided = await call("verify");
+      expect([undecided.code, undecided.stderr.includes("To choose one")]).to.eql([1, true]);
+      for (const file of [conflict, restored, late, newest]) rmSync(join(directory, file));
+      for (const args of [[], ["--all"]])
+        expect(await call("verify", ...args)).to.include({
+          code: 1,
+          stderr: `balsa: ${directory} has no backup to verify\n`,
+        });
+    });
+  });
+
+  describe("restore", () => {
+    const at = (hour: number, file: string): string => file.replace("T030405", `T0${hour}0000`);
+    /** The files are empty, so the command fails with the name of its choice before it sends a request. */
+    const restore = (time: string) => call("restore", "--at", time, "--into", "127.0.0.1:1", "--dry-run");
+
+    it("takes the most advanced backup from before the time, among those that the current cluster includes", async () => {
+      for (const file of [restored, late, newest]) rmSync(join(directory, file));
+      const [abandoned, behind] = [at(7, backupOf(second, 2, 9)), at(6, backupOf(second, 2, 4))];
+      add(at(1, backupOf(first, 1, 3)), at(2, restored), at(3, late), at(5, newest), behind);
+      add(abandoned, `${abandoned}.abandoned`, at(4, backupOf("c".repeat(32), 9, 1, seriesOf("blog"))));
+      for (const [time, hour, file] of [
+        ["2026-01-02T01:59:59.999Z", 1, backupOf(first, 1, 3)],
+        ["2026-01-02T02:00Z", 2, restored],
+        ["2026-01-02T06:30+02:00", 2, restored],
+        ["2026-01-02T08:00Z", 5, newest],
+      ] as const)
+        expect((await restore(time)).stderr, time)
+          .to.include(`was saved at 2026-01-02T0${hour}:00:00.000Z\n`)
+          .and.include(`${at(hour, file)} is empty`);
+      const { code, stderr } = await restore("2026-01-01T00:00Z");
+      expect([code, stderr.includes("Its earliest was saved at 2026-01-02T01:00:00.000Z")]).to.eql([1, true]);
+    });
+
+    it("does not guess between two histories", async () => {
+      add(conflict);
+      const { code, stderr } = await restore("2027-01-01");
+      expect([code, stderr.includes("To choose one")]).to.eql([1, true]);
+    });
+
+    it("needs a time and a cluster", async () => {
+      for (const [args, message] of [
+        [["--into", "127.0.0.1:1"], "--at is required"],
+        [["--at", "2h"], "--into is required"],
+        [["--at", "10", "--into", "127.0.0.1:1"], '--at: "10" is not a time such as'],
+      ] as const) {
+        const { code, stderr } = await call("restore", ...args);
+        expect([code, stderr.includes(message)], stderr).to.eql([2, true]);
+      }
+    });
   });
 
   it("needs a name and a destination", async () => {

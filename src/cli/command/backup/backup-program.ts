@@ -4,7 +4,7 @@
  */
 
 import { type Command, Option } from "commander";
-import { addSettings, levelOption, outputOption } from "../args/option.ts";
+import { addSettings, levelOption, listOption, outputOption, yesOption } from "../args/option.ts";
 import { accessSettings, clientSettings, restoreSettings } from "../args/settings.ts";
 import type { SnapshotCommandName } from "./snapshot-command.ts";
 
@@ -41,6 +41,11 @@ With --into, the keys are put into a running cluster. No keys may exist there un
 app creates by itself: keys with a lease, and the state of schedules. --overwrite loads into any cluster, and deletes no
 key. Neither replaces a key that has a lease, or moves a schedule's last tick back.
 
+With --into and --replace, the cluster's keys become equal to the backup's: it writes those that differ, and deletes those
+that the backup lacks. It first saves the present state in the working directory, prints what would change, and asks. Then it
+prints the commands to repeat and to undo the restore. It skips keys with a lease or an expiry, and never changes balsa/, the
+ticks under cron/, tokens or members. It is not atomic: a key that changes after the plan was made is left (exit 1).
+
 The file - is stdin, and s3://bucket/prefix/FILE is a file in a bucket. A backup from there or from a pipe is first copied to
 the temporary directory (TMPDIR).
 
@@ -48,7 +53,8 @@ Examples:
   balsa snapshot restore backup.balsa --id n1 --data ./data/n1
   balsa serve --id n1 --data ./data/n1
 
-  balsa snapshot restore backup.balsa --into http://127.0.0.1:8091 --prefix restored/`;
+  balsa snapshot restore backup.balsa --into http://127.0.0.1:8091 --prefix restored/
+  balsa snapshot restore backup.balsa --into http://127.0.0.1:8091 --replace --only orders/`;
 
 const exportHelp = `
 Prints one line of JSON per key, all as of one revision. Bytes that are not UTF-8 are in keyBase64 and valueBase64.
@@ -73,6 +79,16 @@ Examples:
   etcdctl get "" --prefix -w json | balsa import
   balsa export --endpoints http://old:8091 | balsa import --endpoints http://new:8091`;
 
+/** The options that `snapshot restore --replace` shares with `backups restore`. `condition` precedes each description. */
+export function replaceOptions(condition = ""): Option[] {
+  return [
+    listOption("--only <prefix>", `${condition}change only the keys with this prefix (may be repeated)`),
+    new Option("--with-expiring", `${condition}also change the keys that have an expiry`),
+    new Option("--dry-run", `${condition}only print what would change`),
+    yesOption(`${condition}do not ask; required without a terminal`),
+  ];
+}
+
 /** `exit.code` receives the command's exit code. */
 export function addBackupCommands(program: Command, exit: { code: number }): void {
   const snapshot = program.command("snapshot").description("back up a cluster, and restore it");
@@ -89,11 +105,16 @@ export function addBackupCommands(program: Command, exit: { code: number }): voi
     .action(actionOf("save", save));
   const inspect = snapshot.command("inspect <file>").description("verify a backup, and print its revision and size");
   inspect.addOption(outputOption()).addHelpText("after", inspectHelp).action(actionOf("inspect", inspect));
-  const restore = snapshot.command("restore <file>").description("start a new cluster from a backup");
+  const restore = snapshot
+    .command("restore <file>")
+    .description("start a new cluster from a backup, or load it into a running one");
   restore
     .addOption(new Option("--into <url>", "put the keys into the running cluster of the node at this URL"))
     .addOption(new Option("--prefix <prefix>", "with --into: add this in front of every key"))
     .addOption(new Option("--overwrite", "with --into: replace the keys that exist, except those with a lease"))
+    .addOption(new Option("--replace", "with --into: make the keys equal to the backup's, and delete all others"));
+  for (const option of replaceOptions("with --replace: ")) restore.addOption(option);
+  restore
     .addOption(new Option("--with-tokens", "let the tokens of the backup be valid in the new cluster"))
     .addOption(outputOption());
   addSettings(restore, [...restoreSettings, ...accessSettings])

@@ -1,34 +1,22 @@
 /**
  * @module
- * `balsa backups list`, `choose` and `dismiss`. They work on the destination itself, and need no running instance.
+ * `balsa backups`. It works on the destination itself, and only `restore` needs a running instance.
  */
 
-import { stat } from "node:fs/promises";
 import { basename } from "node:path";
-import { directoryOf, openDestination, writeMarker } from "../../../auto/backups/destination.ts";
-import { parseBackupName, seriesOf } from "../../../auto/decide/backup-name.ts";
+import { openDestination, writeMarker } from "../../../auto/backups/destination.ts";
+import { seriesOf } from "../../../auto/decide/backup-name.ts";
 import { choiceMarker, dismissalMarker, type History, readHistory } from "../../../auto/history/history.ts";
 import { StartError } from "../../../base/errors/balsa-error.ts";
-import { messageOf } from "../../../base/errors/caught.ts";
-import { fileErrorReason, quoted } from "../../../base/errors/secret.ts";
-import { shellWord } from "../../../base/errors/shell-word.ts";
-import { readSettings } from "../args/config-file.ts";
-import { type Flags, UsageError } from "../args/resolve.ts";
-import { destinationSetting, serveSettings } from "../args/settings.ts";
+import { quoted } from "../../../base/errors/secret.ts";
+import type { Flags } from "../args/resolve.ts";
 import { print, printJson } from "../io/print.ts";
 import { describeNextFounding, reportLines, reportOf } from "./destination-report.ts";
+import { restoreAt } from "./destination-restore.ts";
+import { verifyBackups } from "./destination-verify.ts";
+import { flagsOf, historyOf, reasonOf, type SeriesLocation, seriesIn, signal } from "./series.ts";
 
-export type DestinationCommandName = "list" | "choose" | "dismiss";
-
-/** The files of one name in one destination. */
-interface SeriesLocation {
-  readonly destination: string;
-  readonly name: string;
-  readonly isAlone: boolean;
-}
-
-/** Ctrl-C ends the process, and a request to a bucket has its own time limit. */
-const { signal } = new AbortController();
+export type DestinationCommandName = "list" | "verify" | "restore" | "choose" | "dismiss";
 
 /** Returns the exit code. Throws a UsageError, or a StartError that says what failed. */
 export async function runDestinationCommand(
@@ -37,6 +25,8 @@ export async function runDestinationCommand(
   flags: Flags,
 ): Promise<number> {
   const series = seriesIn(flags);
+  if (command === "verify") return await verifyBackups(series, flags);
+  if (command === "restore") return await restoreAt(series, flags);
   const isJson = flags["output"] === "json";
   const history = await historyOf(series);
   if (command === "list") {
@@ -53,60 +43,6 @@ export async function runDestinationCommand(
   else if (command === "dismiss") print("OK");
   else print(`Chose ${argument}. ${describeNextFounding(reportOf(readHistory([...history.names, marker])))}`);
   return 0;
-}
-
-function seriesIn(flags: Flags): SeriesLocation {
-  const table = [destinationSetting, ...serveSettings.filter(({ name }) => name === "auto")];
-  if (flags["name"] === "") throw new UsageError("--name is empty");
-  const settings = readSettings(table, { ...flags, auto: flags["name"] });
-  const name = settings.text("auto");
-  if (name === undefined)
-    throw new UsageError("--name is required (or BALSA_AUTO): the name that the instances pass to auto");
-  return { name, destination: settings.requiredText("backup-dir"), isAlone: flags["alone"] === true };
-}
-
-function flagsOf({ name, destination, isAlone }: SeriesLocation): string {
-  return `--name ${shellWord(name)} --backup-dir ${shellWord(destination)}${isAlone ? " --alone" : ""}`;
-}
-
-async function historyOf(series: SeriesLocation): Promise<History> {
-  const files = await listFiles(series.destination);
-  const prefix = `${seriesOf(series.name, series.isAlone)}.`;
-  const history = readHistory(files.filter((file) => file.startsWith(prefix)));
-  if (history.clusters.size > 0) return history;
-  throw new StartError(`${series.destination} has no backups of ${quoted(series.name, 200)}${hintOf(series, files)}`);
-}
-
-async function listFiles(destination: string): Promise<string[]> {
-  const directory = directoryOf(destination);
-  const files: string[] = [];
-  try {
-    // The store would create a directory that is missing.
-    if (directory !== null && !(await stat(directory)).isDirectory()) throw new Error("it is not a directory");
-    for await (const file of openDestination(destination).list(signal)) files.push(file);
-    return files;
-  } catch (cause) {
-    // The errors of a bucket name it already.
-    throw new StartError(directory === null ? messageOf(cause) : `cannot list ${directory}: ${reasonOf(cause)}`, {
-      cause,
-    });
-  }
-}
-
-function reasonOf(cause: unknown): string {
-  return fileErrorReason(cause) ?? messageOf(cause);
-}
-
-/** Says what the destination holds instead. File names keep only the letters and digits of a name. */
-function hintOf({ name, isAlone }: SeriesLocation, files: readonly string[]): string {
-  const otherPrefix = `${seriesOf(name, !isAlone)}.`;
-  if (files.some((file) => file.startsWith(otherPrefix)))
-    return isAlone
-      ? " that ran alone: remove --alone"
-      : " with peers. For those of an instance that ran alone, add --alone";
-  const backups = files.filter((file) => parseBackupName(file) !== null);
-  const names = new Set(backups.map((file) => file.slice(0, file.indexOf("-"))));
-  return names.size === 0 ? "" : `. It has backups of: ${[...names].sort().join(", ")}`;
 }
 
 function choiceOf(series: SeriesLocation, history: History, clusterId: string): string {

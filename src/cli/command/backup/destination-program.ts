@@ -3,9 +3,11 @@
  * Defines `balsa backups`: its subcommands, options and examples.
  */
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
 import { addSettings, jsonOption, outputOption } from "../args/option.ts";
-import { destinationSetting } from "../args/settings.ts";
+import type { Setting } from "../args/setting.ts";
+import { accessSettings, destinationSetting } from "../args/settings.ts";
+import { replaceOptions } from "./backup-program.ts";
 import type { DestinationCommandName } from "./destination-command.ts";
 
 const listHelp = `
@@ -15,6 +17,22 @@ the conflicts between clusters. It changes nothing.
 
 Example:
   balsa backups list --name shop --backup-dir s3://acme-backups/shop`;
+
+const verifyHelp = `
+Reads the whole backup that a founding would restore, or with --all every backup of this name. Fails (exit 1) if one is
+damaged or cannot be read, or if there is none. It changes nothing.
+
+Example:
+  balsa backups verify --all --name shop --backup-dir s3://acme-backups/shop`;
+
+const restoreHelp = `
+Makes the keys of a running cluster equal to those of the latest backup from before --at, among the backups that the
+destination's current cluster includes. It works as balsa snapshot restore --replace does: it saves the present state in the
+working directory, prints what would change, and asks. With the URL of another cluster, it copies the data there.
+
+Examples:
+  balsa backups restore --at 10m --into http://127.0.0.1:8091 --name shop --backup-dir s3://acme-backups/shop
+  balsa backups restore --at 2030-01-31T12:00 --into http://127.0.0.1:8091 --only orders/ --dry-run`;
 
 const chooseHelp = `
 Makes this cluster the current one, and settles all conflicts so far. It adds one empty file, deletes nothing, and stops no
@@ -32,16 +50,24 @@ Example:
 
 /** `exit.code` receives the command's exit code. */
 export function addDestinationCommands(program: Command, exit: { code: number }): void {
-  const backups = program.command("backups").description("examine the backups of auto, and settle conflicts");
-  const add = (usage: string, description: string, help: string): void => {
-    const command = backups
-      .command(usage)
-      .description(description)
+  const backups = program
+    .command("backups")
+    .description("examine and restore the backups of auto, and settle conflicts");
+  const add = (
+    usage: string,
+    description: string,
+    help: string,
+    options: readonly Option[] = [],
+    settings: readonly Setting[] = [],
+  ): void => {
+    const command = backups.command(usage).description(description);
+    for (const option of options) command.addOption(option);
+    command
       .option("--name <name>", "the name that the instances pass to auto (BALSA_AUTO)")
       .option("--alone", "use the backups of an instance that runs alone")
       .addOption(outputOption())
       .addOption(jsonOption());
-    addSettings(command, [destinationSetting])
+    addSettings(command, [destinationSetting, ...settings])
       .addHelpText("after", help)
       .action(async () => {
         const { runDestinationCommand } = await import("./destination-command.ts");
@@ -50,6 +76,15 @@ export function addDestinationCommands(program: Command, exit: { code: number })
       });
   };
   add("list", "print the clusters and backups of a destination", listHelp);
+  add("verify", "read the backup that a founding would restore", verifyHelp, [
+    new Option("--all", "read every backup"),
+  ]);
+  const restoreOptions = [
+    new Option("--at <time>", "an ISO time, local unless it has an offset; or a duration ago, such as 2h"),
+    new Option("--into <url>", "a node of the running cluster to change"),
+    ...replaceOptions(),
+  ];
+  add("restore", "set a running cluster's keys back to an earlier time", restoreHelp, restoreOptions, accessSettings);
   add("choose <cluster>", "choose the cluster whose history continues", chooseHelp);
   add("dismiss <backup>", "end the alarm about a backup with writes that the cluster lacks", dismissHelp);
 }

@@ -11,7 +11,7 @@ import { readBackup, type VerifiedBackup } from "../../../storage/backup/backup-
 import { openModeWarning } from "../../../storage/disk/files.ts";
 import { readSettings } from "../args/config-file.ts";
 import { isStream } from "../args/file-name.ts";
-import { type Flags, UsageError } from "../args/resolve.ts";
+import { type Flags, flagAttribute, UsageError } from "../args/resolve.ts";
 import { restoreSettings } from "../args/settings.ts";
 import {
   levelOf,
@@ -32,6 +32,7 @@ import {
   updateReadProgress,
 } from "./backup-print.ts";
 import { backupInputOf, isStdout, withBackupTarget, withRereadableBackup } from "./backup-stream.ts";
+import { replaceFrom, replaceRequestOf } from "./replace-command.ts";
 import { restoreInto } from "./restore-into.ts";
 
 export type SnapshotCommandName = "save" | "inspect" | "restore";
@@ -125,11 +126,13 @@ async function restore(path: string, flags: Flags): Promise<number> {
   const into = textFlag(flags, "into");
   const prefix = textFlag(flags, "prefix");
   const progress = { text: `reading ${path}` };
+  checkReplaceFlags(flags);
   if (into !== undefined) {
     if (flags["data"] !== undefined || flags["id"] !== undefined)
       throw new UsageError("--into cannot be used with --data or --id, because that cluster is running already");
     if (flags["withTokens"] !== undefined)
       throw new UsageError("--with-tokens cannot be used with --into: tokens belong to a cluster");
+    if (flags["replace"] === true) return await replaceFrom(path, replaceRequestOf(into, flags));
     return await withRereadableBackup(path, (input) =>
       restoreInto(input, { ...flags, endpoints: [into] }, prefix ?? ""),
     );
@@ -163,6 +166,24 @@ async function restore(path: string, flags: Flags): Promise<number> {
   printNotice(tokenWarning(restored.tokens, flags["withTokens"] === true, data));
   printNotice(`${data} is the first node of a new cluster. Start it: balsa serve --id ${nodeId} --data ${data}`);
   return 0;
+}
+
+/** Throws a UsageError. An ignored `--dry-run` or `--only` would change what the user meant to spare. */
+function checkReplaceFlags(flags: Flags): void {
+  const firstOf = (...names: string[]): string | undefined =>
+    names.find((name) => flags[flagAttribute({ name })] !== undefined);
+  if (flags["replace"] !== true) {
+    const name = firstOf("dry-run", "only", "with-expiring", "yes");
+    if (name !== undefined) throw new UsageError(`--${name} works only with --into and --replace`);
+    return;
+  }
+  if (flags["into"] === undefined)
+    throw new UsageError("--replace works only with --into: the URL of a node of the cluster to change");
+  const name = firstOf("prefix", "overwrite");
+  if (name !== undefined)
+    throw new UsageError(
+      `--${name} cannot be used with --replace, which makes the keys equal to the backup's; --only narrows it to a prefix`,
+    );
 }
 
 /** Not an error: the clock of the node that made the backup may be the wrong one. */

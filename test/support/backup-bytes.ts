@@ -1,0 +1,22 @@
+/**
+ * @module
+ * Backups with chosen keys, made without a cluster.
+ */
+
+import { BackupEncoder } from "../../src/storage/backup/chunks.ts";
+import type { BackupKey } from "../../src/storage/backup/format.ts";
+
+export const backupTime = "2030-01-01T00:00:00.000Z";
+
+export function backupKey(key: string | Uint8Array, value: string, more: Partial<BackupKey> = {}): BackupKey {
+  const revisions = { createRevision: 1, modRevision: 1, version: 1 };
+  return { key: Buffer.from(key), value: Buffer.from(value), ...revisions, leaseId: 0, ...more };
+}
+
+/** A backup of format 1, with the keys in the given order and three in a block. */
+export function backupBytes(keys: readonly BackupKey[]): Buffer {
+  const encoder = new BackupEncoder();
+  const parts = [encoder.head({ clusterId: "c".repeat(32), revision: 7, time: backupTime, appliedIndex: 9 })];
+  for (let at = 0; at < keys.length; at += 3) parts.push(encoder.keys(keys.slice(at, at + 3)));
+  return Buffer.concat([...parts, encoder.end()]);
+}
