@@ -33,6 +33,7 @@ import type { Ending, LeaveLimits } from "./hand-over/ending.ts";
 import { leave, pollOthers } from "./hand-over/leave.ts";
 import { type ExitPlan } from "./hand-over/run-hand-over.ts";
 import { type Siblings } from "./hand-over/siblings.ts";
+import { withKeepAlive } from "./hand-over/with-keep-alive.ts";
 import { awaitsSnapshot, failureOf, findNode, HostedNode, type NodeHost } from "./hosted-node.ts";
 import { listReadMs } from "./loop/act.ts";
 import { finalMarkers } from "./loop/backups.ts";
@@ -327,7 +328,7 @@ export class Instance {
       case "replaceCluster":
         return { ...task, rejection: await convertDirectory(directory.root, task.isRetry) };
       case "leave":
-        return { ...task, outcome: await this.#leave(task.departing) };
+        return { ...task, outcome: await withKeepAlive(this.#interimBackup(), () => this.#leave(task.departing)) };
       case "resumeRecovery":
         await resumeConversion(directory.root, this.#log);
         break;

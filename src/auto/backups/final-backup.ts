@@ -21,6 +21,7 @@ import {
   stillSavingMs,
   stillSavingPrefix,
 } from "../hand-over/ending.ts";
+import { withKeepAlive } from "../hand-over/with-keep-alive.ts";
 import { type FinalFile, saveFinalFile } from "../offline/thread.ts";
 import { type AttemptInput, firstAttempts, silenceMsOf, stepAttempts } from "./attempts.ts";
 import { locationOf, openDestination, writeMarker } from "./destination.ts";
@@ -53,7 +54,7 @@ export async function saveFinalBackup(final: FinalBackup, log: Logger): Promise<
   const timers = [setTimeout(warn, quietMs), setInterval(warn, stillSavingMs)];
   const retry = retrier(final.time, (reason) => log.warn(`trying the final backup in ${place} again: ${reason}`));
   try {
-    const file = await saveFromFiles(final, store, retry);
+    const file = await withKeepAlive(final, () => saveFromFiles(final, store, retry));
     if (file === null) return "none";
     log.info(`a final backup was written to ${place} as ${file}`);
     return "saved";

@@ -4,7 +4,7 @@
  * change. Pruning deletes the previous one.
  */
 
-import { tagOf } from "../decide/backup-name.ts";
+import { type Series, tagOf } from "../decide/backup-name.ts";
 import { formatMarker } from "../history/markers.ts";
 import { ensureMarkers, isListed } from "./files.ts";
 import type { BackupsStep } from "./state.ts";
@@ -13,6 +13,20 @@ export const keepAliveMs = 10_000;
 /** A write that fails or is silent is followed by another under a new name, without a listing that could hang too. */
 const retryMs = 5_000;
 const inFlightMax = 3;
+/** For a node that stops. Most stops end sooner, and write no such file. */
+export const stoppingKeepAliveMs = 5_000;
+
+/**
+ * The count is in seconds. A count in milliseconds could exceed the time of the node's final backup, and so would mean
+ * that the node has started again (`hasResumed`).
+ */
+export function stoppingKeepAliveName(
+  series: Series,
+  { clusterId, nodeId }: { readonly clusterId: string; readonly nodeId: string },
+  wallMs: number,
+): string {
+  return formatMarker(series, { kind: "alive", clusterId, node: tagOf(nodeId), count: Math.floor(wallMs / 1_000) });
+}
 
 /** Returns whether the node has written such a file since `sinceMs`, and otherwise writes one. */
 export function ensureKeepAlive(step: BackupsStep, sinceMs: number): boolean {

@@ -57,7 +57,8 @@ export function obstacleToRestore(situation: Situation, peers: readonly Viewer[]
 function describeQuietWait({ options, destination }: Situation): string {
   const place = `the name "${options.name}" and the backups in ${destination?.location}`;
   const remedy = "Stop that cluster, list its instances among the peers, or give this one another name or destination";
-  if (destination?.isInUse === true) return `another cluster uses ${place}, and still runs. ${remedy}`;
+  if (destination?.isInUse === true)
+    return `another cluster uses ${place}, and still runs or saves its final backups. ${remedy}`;
   return (
     `no majority of the last voters has saved a final backup, and uploads get ${quietMsMin / 1_000} s to finish. ` +
     `If another cluster uses ${place}, this one waits until it has stopped`

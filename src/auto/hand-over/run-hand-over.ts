@@ -19,6 +19,7 @@ import { Polls } from "../polls.ts";
 import type { LeaveLimits } from "./ending.ts";
 import { type LeaveDependencies, leave, pollOthers } from "./leave.ts";
 import { Siblings } from "./siblings.ts";
+import { withKeepAlive } from "./with-keep-alive.ts";
 
 /** Everything that the hand-over thread knows about the instance. Plain data. */
 export interface ExitPlan {
@@ -79,5 +80,5 @@ export async function runHandOver(plan: ExitPlan, write: (line: LogLine) => void
     poll: () => pollOthers(list, polls, own),
     log: loggerOf(write),
   };
-  return await leave(plan.departing, dependencies).finally(() => stop.abort());
+  return await withKeepAlive(interim, () => leave(plan.departing, dependencies)).finally(() => stop.abort());
 }

@@ -1,7 +1,11 @@
+import { once } from "node:events";
 import { readdirSync, rmSync, writeFileSync } from "node:fs";
+import { createServer, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import { expect } from "chai";
 import { Child } from "../../../scripts/stage/child.ts";
+import { s3ConfigOf, s3VariablesOf } from "../../../scripts/stage/s3-server.ts";
 import { rankBackups } from "../../../src/auto/decide/backup-name.ts";
 import { Instances } from "../../support/cluster/instances.ts";
 
@@ -123,6 +127,41 @@ describe("the final backup of an app whose process ends", () => {
       );
       const [final, interim] = rankBackups(readdirSync(directory));
       expect(interim).to.include({ final: null, term: final?.term, generation: final?.generation });
+    });
+  }
+
+  /** A keep-alive file whose count is in seconds. */
+  const stoppingKeepAlive = /\.\d{10}\.alive\b/;
+
+  for (const ending of ["await balsa.close()", "process.exit(0)"]) {
+    it(`has keep-alive files beside its upload on ${ending}`, async () => {
+      const uploads: ServerResponse[] = [];
+      // A bucket that stays empty, and ends the upload of a final backup only when such a file follows it.
+      const bucket = createServer((request, response) => {
+        const { method, url = "" } = request;
+        request.resume();
+        if (/final-[\w-]+\.balsa(\?|$)/.test(url)) return void uploads.push(response);
+        if (stoppingKeepAlive.test(url)) for (const upload of uploads.splice(0)) upload.end();
+        response.end(method === "GET" ? "<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>" : "");
+      });
+      await once(bucket.listen(0, "127.0.0.1"), "listening");
+      const config = s3ConfigOf(`http://127.0.0.1:${(bucket.address() as AddressInfo).port}`, "owner");
+      const { stderr } = await runWith(`Object.assign(process.env, ${JSON.stringify(s3VariablesOf(config))});
+        const log = ({ message }) => console.error(message);
+        const balsa = await start({ backups: { directory: "s3://bucket", restore: true }, log });
+        ${ending};`).finally(() => bucket.close().closeAllConnections());
+      expect(stderr).to.include("a final backup was written");
+    });
+
+    it(`has keep-alive files during the wait for a successor on ${ending}`, async () => {
+      const { stderr } = await runWith(`const peers = ${JSON.stringify(instances.addresses(0))};
+        const { watch } = await import("node:fs");
+        const balsa = await start({ peers: () => peers, grace: "14s" });
+        peers.push(${JSON.stringify(instances.address(1))});
+        watch(directory, (_, name) => console.error(name)).unref();
+        ${ending};`);
+      // The loop prunes them while it runs, and a watcher sees nothing during an exit.
+      expect(stderr + readdirSync(directory).join()).to.match(stoppingKeepAlive);
     });
   }
 

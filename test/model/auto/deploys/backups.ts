@@ -4,6 +4,7 @@
  */
 
 import { type AttemptInput, firstAttempts, silenceMsOf, stepAttempts } from "../../../../src/auto/backups/attempts.ts";
+import { stoppingKeepAliveMs, stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
 import { type FinalMarkers, markersBefore } from "../../../../src/auto/backups/starting.ts";
 import type { BackupsConfig, BackupsInput, StoreEffect } from "../../../../src/auto/backups/state.ts";
 import { type BackupFacts, formatBackupName, seriesOf, tagOf } from "../../../../src/auto/decide/backup-name.ts";
@@ -121,9 +122,29 @@ export class SimBackups {
     const contents = this.#contents(core, this.#world.cores.writesOf(core, "logged"), core.id);
     const file = { name: formatBackupName(this.config.series, facts), contents };
     const sender = this.#newSender();
-    const outcome = yield* this.#retry(time, (onProgress) => this.#upload(sender, file, markers, onProgress));
+    const upload = this.#retry(time, (onProgress) => this.#upload(sender, file, markers, onProgress));
+    const outcome = yield* this.withKeepAlive(upload);
     sender.isAborted = true;
     return outcome;
+  }
+
+  *withKeepAlive<Result>(work: Work<Result>): Work<Result> {
+    const world = this.#world;
+    const sender = this.#newSender();
+    for (let lastAtMs = world.nowMs; ; yield) {
+      const next = work.next();
+      sender.isAborted ||= next.done === true;
+      if (next.done === true) return next.value;
+      const { core } = this.#disk;
+      if (core === null || world.nowMs < lastAtMs + stoppingKeepAliveMs) continue;
+      lastAtMs = world.nowMs;
+      const name = stoppingKeepAliveName(
+        this.config.series,
+        { clusterId: core.clusterId, nodeId: core.id },
+        this.wallMs,
+      );
+      this.#destination.store.write(sender, name, null, () => undefined);
+    }
   }
 
   get #lineage(): Pick<BackupFacts, "line" | "generation" | "clusterId"> {

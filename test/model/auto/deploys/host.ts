@@ -394,7 +394,7 @@ export class Host {
 
   *#leave(departing: DepartingNode, member: SimMember, observe: HandOver["observe"]): Work<LeaveOutcome> {
     const backups = this.#backups;
-    const outcome = yield* handOver(departing, {
+    const leaving = handOver(departing, {
       world: this.#world,
       member,
       network: this.#network,
@@ -404,6 +404,7 @@ export class Host {
       startBackup: (sender) => backups === null || this.#interims.add(backups.saveInterim(sender)),
       log: (line) => this.#log(line),
     });
+    const outcome = yield* backups?.withKeepAlive(leaving) ?? leaving;
     this.hasLeft = outcome === "left";
     return outcome;
   }

@@ -71,6 +71,8 @@ export class Store {
   readonly files: Map<string, StoredBackup | null> = new Map();
   /** Every backup that has ever arrived. */
   readonly arrived: StoredBackup[] = [];
+  /** The latest backup that each sender has started to upload. */
+  readonly #uploads = new Map<Sender, Contents>();
   readonly #episodes: Episode[] = [];
   readonly #random: Random;
   readonly #log: (line: string) => void;
@@ -85,6 +87,13 @@ export class Store {
 
   get backups(): StoredBackup[] {
     return [...this.files.values()].filter((file) => file !== null);
+  }
+
+  /** The final backups that a process is still trying to save. */
+  get finalUploads(): Contents[] {
+    return [...this.#uploads].flatMap(([{ isAborted }, backup]) =>
+      isAborted || backup.finalOf === null ? [] : [backup],
+    );
   }
 
   /** Ends the current fault. */
@@ -138,6 +147,7 @@ export class Store {
       if (!this.files.has(name)) this.add(name, contents);
       return null;
     };
+    if (contents !== null) this.#uploads.set(sender, contents);
     this.#send(sender, contents !== null, apply, reply);
   }
 

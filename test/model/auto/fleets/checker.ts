@@ -14,6 +14,8 @@ import { type Cluster, hasWarned, isUnmarked, type Ledger } from "./ledger.ts";
 const uploadWaitMs = 29_000;
 /** A fault of the store may hide a running cluster from a founding that ends this much later. */
 const foundingMs = 45_000;
+/** The time by which a founding has seen that a node saves its final backup. */
+const noticeMs = 10_000;
 
 export class Checker implements Witness {
   readonly #ledger: Ledger;
@@ -138,6 +140,10 @@ export class Checker implements Witness {
     const waitedMs = cluster.foundedAtMs - (this.#listedAtMs.get(world)?.get(previous.id) ?? -Infinity);
     if (waitedMs < uploadWaitMs && previous.acknowledged.some(isMissed))
       ledger.fail("uploads get their time", `${cluster.id} lacks writes, and has waited only ${waitedMs} ms`);
+    if (this.#store.faultMsSince(cluster.foundedAtMs - foundingMs, ["down", "hung", "slow"]) > 0) return;
+    for (const { writes, madeAtMs, finalOf } of this.#store.finalUploads)
+      if (madeAtMs < cluster.foundedAtMs - noticeMs && ledger.acknowledgedAmong(writes).some(isMissed))
+        ledger.fail("uploads get their time", `${cluster.id} lacks writes that ${finalOf} is still uploading`);
   }
 
   /** The oldest periodic backup goes only if another reaches back `keep - 1` intervals. */

@@ -185,6 +185,15 @@ export const fleetsBugs: readonly FleetsBug[] = [
     seed: 3,
   },
   {
+    name: "a slow final backup is overtaken",
+    file: `${auto}/backups/keep-alive`,
+    text: "stoppingKeepAliveMs = 5_000",
+    replacement: "stoppingKeepAliveMs = Infinity",
+    only: "uploads get their time",
+    plan: { ...one, ...lateUploads, hasGrace: true, stories: ["overlap"] },
+    seed: 13,
+  },
+  {
     name: "a final backup counts after its node has run again",
     file: `${auto}/decide/restore`,
     text: "&& !resumed.includes(name)",

@@ -1,4 +1,5 @@
 import { expect } from "chai";
+import { stoppingKeepAliveName } from "../../../../src/auto/backups/keep-alive.ts";
 import { viewsOf } from "../../../../src/auto/backups/seeking.ts";
 import { decideStart, finalMarkersOf, onNodeStart } from "../../../../src/auto/backups/starting.ts";
 import {
@@ -248,6 +249,18 @@ describe("a founding with restore", () => {
     expect(rig.lines.at(-1)).to.include('another cluster uses the name "app"');
     expect(rig.found(29_000)).to.equal(false);
     expect(rig.found(8_000)).to.equal(true);
+  });
+
+  it("waits for a slow final backup, and takes it for complete despite the keep-alive files of its upload", () => {
+    const rig = new Rig(crashed);
+    const timeMs = Date.UTC(2030, 0);
+    const node = { clusterId: clusterOf(1), nodeId: "n1" };
+    const beat = (): unknown =>
+      rig.nowMs % 5_000 === 0 && rig.files.add(stoppingKeepAliveName(series, node, timeMs + rig.nowMs));
+    expect(rig.found(2 * minute, beat)).to.equal(false);
+    rig.files.add(backup(1, 5, { ...onlyVoter, timeMs }));
+    expect(rig.found(4_000)).to.equal(true);
+    expect(rig.named(".origin").at(-1)).to.include(`${clusterOf(1)}-2-5-complete`);
   });
 
   it("counts neither the time in which a peer blocks it, nor that in which the store is down", () => {
