@@ -11,8 +11,10 @@ import type { BackupsContext, BackupsState, BackupsStep, FileRequest, FilesState
 
 const retryMs = 1_000;
 const markRetryMsMax = 5_000;
-/** After this many failures, each followed by a successful listing, the store counts as denying the deletion. */
+/** After this many failures, each followed by a successful listing, a deletion is reported, and tried less often. */
 const denialsMax = 3;
+/** How many keep-alive files a node adds while it can delete none. That takes 5 minutes of successful writes. */
+export const undeletedMax = 30;
 const deniedRetryMs = 60_000;
 const deniedRetryMsMax = 3_600_000;
 /** A keep-alive file or a founding's origin marker that is listed for this long was left behind. */
@@ -120,11 +122,7 @@ export function onAttemptEnded({ state, effects, nowMs }: BackupsStep, name: str
   attempt.retryAtMs = nowMs + retryPauseMs(attempt, name);
   if (attempt.kind === "mark" || attempt.failures < denialsMax || files.hasWarnedOfLock) return;
   files.hasWarnedOfLock = true;
-  const effect = config.restore
-    ? ". While the store denies deletions, this cluster saves no backup each minute, and does not show that it still " +
-      "runs. A cluster that is founded elsewhere with this name and destination then does not wait for it"
-    : "";
-  const message = `cannot delete ${name} in ${config.location}: ${failure}. Old backups stay${effect}`;
+  const message = `cannot delete ${name} in ${config.location}: ${failure}. Old files stay until a retry succeeds`;
   effects.push({ kind: "log", level: "warn", message });
 }
 
@@ -135,9 +133,12 @@ function retryPauseMs({ kind, failures }: FileRequest, name: string): number {
   return Math.min(deniedRetryMs * 2 ** (failures - denialsMax), deniedRetryMsMax);
 }
 
-/** Whether the store denies the deletion of this node's keep-alive files. */
+/**
+ * Whether this node has left so many keep-alive files that it adds no more. An error does not show whether it will last,
+ * and a node that stops these files can be replaced while it runs.
+ */
 export function isLocked(step: BackupsStep): boolean {
-  return ownDeletions(step).reduce((sum, [, { failures }]) => sum + failures, 0) >= denialsMax;
+  return step.state.saving.undeleted >= undeletedMax && deniedKeepAlive(step) !== undefined;
 }
 
 export function deniedKeepAlive(step: BackupsStep): string | undefined {

@@ -6,8 +6,9 @@
 
 import { type Series, tagOf } from "../decide/backup-name.ts";
 import { formatMarker } from "../history/markers.ts";
-import { ensureMarkers, isListed } from "./files.ts";
-import type { BackupsStep } from "./state.ts";
+import { deniedKeepAlive, ensureMarkers, isListed, undeletedMax } from "./files.ts";
+import { lockedWarning } from "./messages.ts";
+import type { BackupsInput, BackupsStep } from "./state.ts";
 
 export const keepAliveMs = 10_000;
 /** A write that fails or is silent is followed by another under a new name, without a listing that could hang too. */
@@ -47,10 +48,19 @@ export function ensureKeepAlive(step: BackupsStep, sinceMs: number): boolean {
 }
 
 /** Call it before anything is pruned. */
-export function noteKeepAlive({ state: { saving, files }, nowMs }: BackupsStep): void {
+export function noteKeepAlive(step: BackupsStep, input: BackupsInput): void {
+  const { state, effects, nowMs } = step;
+  const { saving, files, config } = state;
+  if (input.kind === "deleted" && input.failure === null && input.name.endsWith(".alive")) {
+    if (saving.undeleted >= undeletedMax)
+      effects.push({ kind: "log", level: "info", message: `${config.location} allows deletions again` });
+    saving.undeleted = 0;
+  }
   const written = saving.pendingAlive.find(({ name }) => isListed(files, name));
   if (written === undefined) return;
   if (nowMs - (saving.alive?.atMs ?? nowMs) > 2 * keepAliveMs) saving.silenceEndedAtMs = nowMs;
   saving.alive = { name: written.name, atMs: nowMs };
   saving.pendingAlive = saving.pendingAlive.filter((one) => one !== written);
+  saving.undeleted = deniedKeepAlive(step) === undefined ? 0 : saving.undeleted + 1;
+  if (saving.undeleted === undeletedMax) effects.push({ kind: "log", level: "warn", message: lockedWarning(config) });
 }

@@ -71,6 +71,14 @@ export function lackedBackupError(config: BackupsConfig, backup: NamedBackup): s
   );
 }
 
+export function lockedWarning({ location }: BackupsConfig): string {
+  return (
+    `${location} keeps taking files, and lets none be deleted. Until you allow deletions, this cluster saves no backup ` +
+    "each minute, and does not show that it still runs. A cluster that is founded elsewhere with this name and " +
+    "destination then does not wait for it"
+  );
+}
+
 /** It follows the instance's address. */
 export function olderBackupObstacle({ location }: BackupsConfig, file: string): string {
   return (

@@ -152,6 +152,8 @@ export interface SavingState {
   /** The current keep-alive file, and the next ones until they are written. */
   alive: { readonly name: string; readonly atMs: number } | null;
   pendingAlive: { readonly name: string; readonly atMs: number }[];
+  /** How many keep-alive files were written while the deletion of earlier ones has not succeeded. */
+  undeleted: number;
   /** When a keep-alive file last ended a long silence. */
   silenceEndedAtMs: number;
   /** When the backup in flight started, and whether the interval has passed. */
@@ -216,6 +218,7 @@ export function initialBackups(config: BackupsConfig): BackupsState {
     saving: {
       alive: null,
       pendingAlive: [],
+      undeleted: 0,
       silenceEndedAtMs: never,
       savingSinceMs: null,
       isForInterval: false,

@@ -16,7 +16,7 @@ import type { BackupsInput, BackupsState, BackupsStep } from "./state.ts";
 export function stepBackups(step: BackupsStep, input: BackupsInput): void {
   const { state, situation, voter } = step;
   onInput(step, input);
-  noteKeepAlive(step);
+  noteKeepAlive(step, input);
   if (input.kind === "tick") {
     concludeFounding(step);
     if (state.config.restore && situation.record.stage.kind !== "settled") seek(step);

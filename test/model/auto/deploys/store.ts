@@ -76,6 +76,8 @@ export class Store {
   readonly #episodes: Episode[] = [];
   readonly #random: Random;
   readonly #log: (line: string) => void;
+  /** Until this time, deletions fail, and all else works. That excuses nothing, so it is no `Fault`. */
+  deletesFromMs = 0;
   #requests: Request[] = [];
   #nowMs = 0;
 
@@ -155,6 +157,7 @@ export class Store {
   delete(sender: Sender, name: string, onDeleted: (backup: StoredBackup) => void, reply: Reply): void {
     const apply = (): string | null => {
       if (this.plan.isLocked) return "access is denied";
+      if (this.#nowMs < this.deletesFromMs) return "slow down";
       const backup = this.files.get(name) ?? null;
       if (this.files.delete(name) && !name.endsWith(".alive")) this.#log(`the store no longer has ${name}`);
       if (backup !== null) onDeleted(backup);

@@ -41,6 +41,15 @@ export const fleetsBugs: readonly FleetsBug[] = [
     seed: 2,
   },
   {
+    name: "brief errors count as a lock",
+    file: `${auto}/backups/files`,
+    text: "undeletedMax = 30",
+    replacement: "undeletedMax = 1",
+    only: "no running cluster is replaced",
+    plan: { ...one, everyMs: 86_400_000, hasInterval: true, stories: ["staging"] },
+    seed: 1,
+  },
+  {
     name: "two foundings do not see each other",
     file: `${auto}/backups/seeking`,
     text: "founding.fingerprint === lineage?.restore?.fingerprint",

@@ -124,11 +124,13 @@ export const stories: Readonly<Record<StoryName, Story>> = {
     if (isDown) production.start();
   },
 
-  /** Another fleet with the same name and destination runs for a while. */
+  /** Another fleet with the same name and destination runs for a while. Deletions fail in the first half of that time. */
   *staging(stage) {
     const staging = stage.newFleet("staging", false);
     staging.start();
-    yield* stage.pause(stage.random.pick([10_000, 50_000, 80_000]));
+    const runMs = stage.random.pick([10_000, 50_000, 80_000]);
+    stage.store.deletesFromMs = stage.nowMs + runMs / 2;
+    yield* stage.pause(runMs);
     yield* stage.stop(staging);
   },
 

@@ -198,17 +198,45 @@ describe("a voter with backups", () => {
     }
   });
 
-  it("warns once if the store denies deletions, adds no more files, and resumes when the store allows them", () => {
+  it("warns if the store denies deletions, adds no files after 5 minutes, and resumes when the store allows them", () => {
     const rig = new Rig(crashed).settle(1);
     rig.failing.add("delete");
-    rig.run(10 * minute, () => rig.revision++);
-    expect(rig.lines).to.have.length(1);
-    expect(rig.lines[0]).to.match(/^warn cannot delete .*denied/);
-    expect([rig.named(".alive").length, rig.backups]).to.eql([2, 1]);
+    rig.run(6 * minute, () => rig.revision++);
+    const [files, saves] = [[...rig.files], rig.count("save")];
+    rig.run(30 * minute, () => rig.revision++);
+    expect([...rig.files]).to.eql(files);
+    expect(rig.named(".alive")).to.have.length(32);
+    const warnings = rig.lines.filter((line) => !line.startsWith("info"));
+    expect(warnings).to.have.length(2);
+    expect(warnings[0]).to.match(/^warn cannot delete .*denied/);
+    expect(warnings[1]).to.match(/^warn .* does not show that it still runs/);
     rig.failing.clear();
-    rig.run(2 * minute);
-    expect([rig.count("mark") > 2, rig.backups]).to.eql([true, 2]);
+    rig.run(3 * minute);
+    expect(rig.lines).to.include("info /my backups allows deletions again");
+    expect(rig.named(".alive").length).to.be.within(1, 2);
+    expect([rig.count("save") > saves, rig.named(".alive").some((name) => files.includes(name))]).to.eql([true, false]);
   });
+
+  for (const [failing, seconds] of [
+    [["mark", "delete"], 12],
+    [["mark", "delete"], 600],
+    [["delete"], 240],
+  ] as const)
+    it(`goes on with keep-alive files and backups each time that ${failing.join(" and ")} fail for ${seconds} s`, () => {
+      const rig = new Rig(crashed).settle(1);
+      for (let outage = 0; outage < 3; outage++) {
+        rig.run(minute, ({ state }) => [...state.files.attempts.keys()].some((name) => rig.files.has(name)));
+        for (const kind of failing) rig.failing.add(kind);
+        rig.run(seconds * 1_000);
+        rig.failing.clear();
+        const [marks, saves] = [rig.count("mark"), rig.count("save")];
+        rig.run(25_000, () => rig.revision++);
+        expect(rig.count("mark") - marks).to.be.at.least(2);
+        rig.run(40_000);
+        expect(rig.count("save")).to.be.above(saves);
+      }
+      expect(rig.lines.join()).to.not.include("does not show that it still runs");
+    });
 
   it("keeps the interval beside a backup with a future time", () => {
     const rig = new Rig([backup(1, 1, { timeMs: day })], { everyMs: minute, hasInterval: true }).settle(1);
