@@ -34,6 +34,8 @@ const deferMsMax = 30 * 60_000;
 const minuteMs = 60_000;
 /** The backups of each minute take at most this share of the time. */
 const busyShareMax = 0.05;
+/** The quickest of this many backups stands for their cost, so that a slow upload or two cause no pause. */
+const durationsMax = 3;
 
 export function stepVoter(step: BackupsStep, voter: VoterView): void {
   const { state, effects, nowMs } = step;
@@ -139,7 +141,28 @@ function isMinuteDue(step: BackupsStep, { healthy }: VoterView, member: MemberAs
   if (!config.restore || config.hasInterval || isLocked(step) || turnOf(step, healthy) !== 0) return false;
   if (latest === undefined || (saving.change?.index ?? 0) <= latest.index) return false;
   const ageMs = Math.min(ageMsOf(step, latest), step.nowMs - (saving.last?.atMs ?? Number.NEGATIVE_INFINITY));
-  return ageMs >= Math.max(minuteMs, (saving.last?.durationMs ?? 0) / busyShareMax);
+  return ageMs >= paceMsOf(saving.durationsMs);
+}
+
+/** The time between the backups of each minute. */
+function paceMsOf(durationsMs: readonly number[]): number {
+  return durationsMs.length < durationsMax ? minuteMs : Math.max(minuteMs, Math.min(...durationsMs) / busyShareMax);
+}
+
+/** Logs when the pace has slowed by half since the last such line, and when it is a minute again. */
+function noteDuration({ state: { saving, config }, effects }: BackupsStep, durationMs: number): void {
+  saving.durationsMs = [...saving.durationsMs, durationMs].slice(-durationsMax);
+  const paceMs = paceMsOf(saving.durationsMs);
+  const loggedMs = saving.loggedPaceMs ?? minuteMs;
+  const isNormal = paceMs === minuteMs;
+  if (!config.restore || config.hasInterval || (isNormal ? loggedMs === minuteMs : paceMs < 1.5 * loggedMs)) return;
+  saving.loggedPaceMs = paceMs;
+  const [takesS, paceS] = [paceMs * busyShareMax, paceMs].map((ms) => Math.round(ms / 1_000));
+  const message = isNormal
+    ? `changes are saved in ${config.location} each minute again`
+    : `the last ${durationsMax} backups in ${config.location} each took at least ${takesS} s. So changes are saved ` +
+      `only every ${paceS} s, and a crash of all instances can lose that much. backups.everyMs sets a fixed interval`;
+  effects.push({ kind: "log", level: isNormal ? "info" : "warn", message });
 }
 
 export function onSaved(step: BackupsStep, { backup, failure }: Extract<BackupsInput, { kind: "saved" }>): void {
@@ -152,7 +175,8 @@ export function onSaved(step: BackupsStep, { backup, failure }: Extract<BackupsI
     return onSaveFailed(step, failure);
   }
   if (backup === null) return;
-  saving.last = { name: backup.name, atMs, durationMs: nowMs - atMs };
+  saving.last = { name: backup.name, atMs };
+  noteDuration(step, nowMs - atMs);
   if (saving.isForInterval) saving.intervalAtMs = atMs;
   applyChange(files, backup.name, "added");
   const message = `a backup of revision ${backup.revision} was written to ${config.location} as ${backup.name}`;

@@ -159,8 +159,11 @@ export interface SavingState {
   /** When the backup in flight started, and whether the interval has passed. */
   savingSinceMs: number | null;
   isForInterval: boolean;
-  /** The last backup that this instance has written, when it started, and the time that it took. */
-  last: { readonly name: string; readonly atMs: number; readonly durationMs: number } | null;
+  /** The last backup that this instance has written, and when it started. */
+  last: { readonly name: string; readonly atMs: number } | null;
+  /** How long its last few backups took, and the time between backups that the log has last named. */
+  durationsMs: readonly number[];
+  loggedPaceMs: number | null;
   /** When this instance last started a backup because the interval had passed. */
   intervalAtMs: number;
   /** When it first found that a backup is due regardless of the interval. */
@@ -223,6 +226,8 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       savingSinceMs: null,
       isForInterval: false,
       last: null,
+      durationsMs: [],
+      loggedPaceMs: null,
       intervalAtMs: never,
       neededAtMs: null,
       dueAtMs: null,

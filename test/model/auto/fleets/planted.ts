@@ -47,7 +47,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "undeletedMax = 1",
     only: "no running cluster is replaced",
     plan: { ...one, everyMs: 86_400_000, hasInterval: true, stories: ["staging"] },
-    seed: 1,
+    seed: 3,
   },
   {
     name: "two foundings do not see each other",

@@ -185,9 +185,34 @@ describe("a voter with backups", () => {
     expect(rig.count("save"), "the last changes").to.equal(6);
   });
 
-  it("spends at most 5 % of the time on those backups, and makes none with everyMs or without restore", () => {
+  it("keeps that pace after two slow uploads", () => {
+    const rig = new Rig(crashed).settle(1);
+    rig.run(10.5 * minute, () => {
+      rig.saveMs = [0, 1, 4, 5].includes(rig.count("save")) ? 20_000 : 0;
+      rig.revision++;
+    });
+    expect(rig.count("save")).to.equal(10);
+    expect(rig.lines.filter((line) => !line.startsWith("info"))).to.eql([]);
+  });
+
+  it("warns once if every upload is slow, and returns to a minute after a quick one", () => {
+    const rig = new Rig(crashed).settle(1);
+    rig.saveMs = 20_000;
+    rig.run(20 * minute, () => rig.revision++);
+    const warnings = rig.lines.filter((line) => line.startsWith("warn"));
+    expect(warnings).to.have.length(1);
+    expect(warnings[0]).to.match(/took at least 20 s\. So changes are saved only every 40\d s/);
+    rig.saveMs = 0;
+    const isLogged = (): boolean => rig.lines.includes("info changes are saved in /my backups each minute again");
+    expect(rig.run(7 * minute, () => ++rig.revision > 0 && isLogged())).to.equal(true);
+    const saves = rig.count("save");
+    rig.run(3.5 * minute, () => rig.revision++);
+    expect(rig.count("save") - saves).to.equal(3);
+  });
+
+  it("spends 5 % of the time on those backups after the first three, and makes none with everyMs or without restore", () => {
     for (const [config, saves] of [
-      [{}, 3],
+      [{}, 4],
       [{ hasInterval: true }, 0],
       [{ restore: false }, 0],
     ] as const) {
