@@ -6,6 +6,7 @@
 
 import type * as Sdk from "@aws-sdk/client-s3";
 import { joinSignals, unlessAborted } from "../../base/async/abort.ts";
+import type { Timer } from "../../base/async/timer.ts";
 import { isError, messageOf } from "../../base/errors/caught.ts";
 import type { S3Object } from "./folder.ts";
 
@@ -76,6 +77,35 @@ export async function request<T>(
   } finally {
     clearTimeout(timer);
     joined.release();
+  }
+}
+
+/** How long the attempts of `hedged` may be silent before the next one starts. It doubles, up to the maximum. */
+const silenceMsMin = 2_000;
+const silenceMsMax = 8_000;
+
+/**
+ * Runs `send` again while it is silent, and settles like the first attempt that ends. A silent attempt is not aborted
+ * before that, because it may only be slow. `send` must be safe to repeat.
+ */
+export async function hedged<T>(signal: AbortSignal, send: (abortSignal: AbortSignal) => Promise<T>): Promise<T> {
+  const running = new Set<AbortController>();
+  let timer: Timer | undefined;
+  const first = new Promise<T>((resolve, reject) => {
+    const start = (silenceMs: number): void => {
+      const attempt = new AbortController();
+      running.add(attempt);
+      timer = setTimeout(start, silenceMs, Math.min(2 * silenceMs, silenceMsMax));
+      const run = async (): Promise<T> => await send(attempt.signal).finally(() => running.delete(attempt));
+      run().then(resolve, reject);
+    };
+    start(silenceMsMin);
+  });
+  try {
+    return await unlessAborted(first, signal);
+  } finally {
+    clearTimeout(timer);
+    for (const attempt of running) attempt.abort();
   }
 }
 

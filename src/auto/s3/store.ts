@@ -10,7 +10,7 @@ import { onAbort } from "../../base/async/abort.ts";
 import { isError } from "../../base/errors/caught.ts";
 import type { BackupStore } from "../backups/options.ts";
 import { type Folder, isFileName, objectOf, urlOf } from "./folder.ts";
-import { endpointAdvice, request, type S3 } from "./request.ts";
+import { endpointAdvice, hedged, request, type S3 } from "./request.ts";
 import { upload } from "./upload.ts";
 
 /** Every listing has one of these. */
@@ -35,14 +35,12 @@ export function bucketStore(folder: Folder, connect: () => S3): BackupStore {
 async function* list({ sdk, client }: S3, { bucket, prefix }: Folder, signal: AbortSignal): AsyncGenerator<string> {
   let token: string | undefined;
   do {
-    const command = new sdk.ListObjectsV2Command({
-      Bucket: bucket,
-      Prefix: prefix,
-      Delimiter: "/",
-      ContinuationToken: token,
-    });
-    const page = await request("list", { Bucket: bucket, Key: prefix }, signal, async (abortSignal) => {
-      const response = await client.send(command, { abortSignal });
+    const input = { Bucket: bucket, Prefix: prefix, Delimiter: "/", ContinuationToken: token };
+    const page = await request("list", { Bucket: bucket, Key: prefix }, signal, async (limit) => {
+      // An instance runs one listing at a time, and its start, its backups and its alarms all wait for that.
+      const response = await hedged(limit, (abortSignal) =>
+        client.send(new sdk.ListObjectsV2Command(input), { abortSignal }),
+      );
       // The SDK reads the 200 of a server that is not S3 as a listing without keys, which would mean "no backups".
       if (listingFields.every((field) => response[field] === undefined))
         throw new Error(`the response is not a listing. ${endpointAdvice}`);

@@ -219,6 +219,29 @@ describe("s3Backups", () => {
     });
   }
 
+  it("repeats a silent page of a listing, takes the first response, and aborts the other requests", async () => {
+    const clock = useFakeClock();
+    const page = (key: string, more = ""): Handler =>
+      ok(`<ListBucketResult><Contents><Key>p/${key}</Key></Contents>${more}</ListBucketResult>`);
+    const held: ServerResponse[] = [];
+    const hold: Handler = (response) => void held.push(response);
+    script = { list: [hold, page("a", "<NextContinuationToken>t</NextContinuationToken>"), hold, hold, hold] };
+    const names = collect(store.list(signal));
+    for (const [requests, silenceMs] of [
+      [1, 2_000],
+      [3, 2_000],
+      [4, 4_000],
+    ] as const) {
+      await untilTrue(`${requests} requests`, () => received.length === requests);
+      clock.tick(silenceMs);
+    }
+    await untilTrue("5 requests", () => received.length === 5);
+    page("b")(held[1] ?? expect.fail());
+    expect(await names).to.eql(["a", "b"]);
+    await untilTrue("the end of all requests", () => held.every(({ closed }) => closed));
+    expect(received).to.have.length(5);
+  });
+
   it("gives up on a server that does not respond", async () => {
     const clock = useFakeClock();
     script = { list: [hang] };
