@@ -44,8 +44,8 @@ import { Service } from "./service/service.ts";
 import { certificateFamily, describeTls } from "./status/certificates.ts";
 import { DirectorySize } from "./status/directory-size.ts";
 import { type Family, formatMetrics } from "./status/family.ts";
-import { metricFamilies, roundTripFamily, tokenFamily } from "./status/metrics.ts";
-import { checkReadiness, describeStatus, hangDetail } from "./status/status.ts";
+import { alarmFamily, metricFamilies, roundTripFamily, tokenFamily } from "./status/metrics.ts";
+import { checkReadiness, describeStatus, hangDetail, listAlarms } from "./status/status.ts";
 import { Timers } from "./timers.ts";
 
 /** When `/livez` fails. A supervisor kills the node for that, so a slow disk gets more time than a blocked thread. */
@@ -398,6 +398,7 @@ class IngressThread implements RunningActor, Backend {
       families: [
         ...this.#ports.etcdMetrics,
         this.#keyCount.family,
+        alarmFamily(() => listAlarms(this.#ingress.node, this.#instance)),
         roundTripFamily(() => this.#ingress.node.roundTrips),
         certificateFamily(() => this.#tls),
         tokenFamily(this.metadata),

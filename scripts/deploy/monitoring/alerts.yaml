@@ -20,6 +20,13 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} loses its leader repeatedly. Check the network, the disks and the CPU load."
+      - alert: BalsaAlarm
+        expr: max by (job, kind) (balsa_alarm) == 1
+        for: 1m
+        labels:
+          severity: '{{ if eq $labels.kind "two-clusters" }}critical{{ else }}warning{{ end }}'
+        annotations:
+          summary: "The cluster has the alarm {{ $labels.kind }}. `balsa status` says what to do."
       - alert: BalsaVoterFaulty
         expr: balsa_voter_alarm == 1
         for: 1m

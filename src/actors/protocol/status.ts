@@ -5,11 +5,27 @@
  */
 
 import type { NodeId, Role } from "../../raft/types.ts";
-import type { MemberFault, MemberHealth } from "./ingress-raft.ts";
+import { type MemberFault, type MemberHealth, memberFaults } from "./ingress-raft.ts";
+
+const clusterAlarmKinds = [
+  "state-mismatch",
+  "clock-skew",
+  "storage-full",
+  "two-clusters",
+  "unrestored-backup",
+] as const;
+
+export type AlarmKind = (typeof clusterAlarmKinds)[number] | `voter-${MemberFault}`;
+
+/** `GET /metrics` has a sample for each. */
+export const alarmKinds: readonly AlarmKind[] = [
+  ...clusterAlarmKinds,
+  ...memberFaults.map((fault) => `voter-${fault}` as const),
+];
 
 /** An entry of `alarms` in `GET /status`. Some kinds have further fields. */
 export interface Alarm {
-  readonly kind: string;
+  readonly kind: AlarmKind;
   readonly nodes: readonly NodeId[];
   /** What is wrong, and what to do about it. */
   readonly detail: string;

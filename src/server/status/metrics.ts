@@ -5,6 +5,7 @@
 
 import type { MetadataView } from "../../actors/ingress/metadata.ts";
 import { type MemberHealth, memberFaults, type RoundTrip } from "../../actors/protocol/ingress-raft.ts";
+import { type Alarm, alarmKinds } from "../../actors/protocol/status.ts";
 import {
   type CounterCell,
   type HistogramName,
@@ -280,6 +281,18 @@ function memberFamilies(members: () => readonly MemberHealth[]): Family[] {
     lag("balsa_member_lag_entries", "Entries that this leader has applied and the member has not", "lagEntries"),
     lag("balsa_member_lag_bytes", "Bytes of those entries, as far as this leader's log holds them", "lagBytes"),
   ];
+}
+
+export function alarmFamily(alarms: () => readonly Alarm[]): Family {
+  return {
+    name: "balsa_alarm",
+    help: "1 while the status of this node lists an alarm of that kind",
+    type: "gauge",
+    collect: () => {
+      const raised = new Set(alarms().map(({ kind }) => kind));
+      return alarmKinds.map((kind) => ({ labels: { kind }, value: raised.has(kind) ? 1 : 0 }));
+    },
+  };
 }
 
 export function roundTripFamily(roundTrips: () => readonly RoundTrip[]): Family {

@@ -9,7 +9,7 @@ import type { ReadinessCheck } from "../../actors/ingress/request.ts";
 import { spaceAlarms } from "../../actors/ingress/writes/storage-full.ts";
 import type { IngressConfig } from "../../actors/protocol/config.ts";
 import type { LeadershipChanged, MemberHealth, StateMismatch } from "../../actors/protocol/ingress-raft.ts";
-import { type Alarm, voterAlarms } from "../../actors/protocol/status.ts";
+import { type Alarm, type AlarmKind, voterAlarms } from "../../actors/protocol/status.ts";
 import type { AdvertisedAddresses, InstanceReport } from "../../actors/runtime/context.ts";
 import type { SharedCounters } from "../../actors/runtime/shared-counters.ts";
 import type { WatchedActor } from "../../actors/runtime/watchdog.ts";
@@ -74,14 +74,7 @@ export function describeStatus(
     members: listMembers(node.leadership),
     /** Only the leader knows it. */
     progress: node.health.length === 0 ? undefined : node.health.map(describeProgress),
-    alarms: [
-      ...node.alarms.map(describeAlarm),
-      ...(node.clockAlarm === null ? [] : [node.clockAlarm]),
-      ...spaceAlarms(node.space),
-      ...voterAlarms(node.health),
-      ...(instance?.alarm ? [{ kind: "two-clusters", nodes: [], detail: instance.alarm }] : []),
-      ...(instance?.backupAlarm ? [{ kind: "unrestored-backup", nodes: [], detail: instance.backupAlarm }] : []),
-    ],
+    alarms: listAlarms(node, instance),
     repairs: runningRepairs(counters),
     uptimeMs: Math.round(uptimeMs),
     /** Omitted if this node has no backup schedule. */
@@ -103,6 +96,23 @@ export function describeStatus(
       incarnation: config.identity.incarnation,
     },
   };
+}
+
+/** The alarms in `GET /status` and `GET /metrics`. */
+export function listAlarms(
+  node: Readonly<Pick<NodeView, "alarms" | "clockAlarm" | "space" | "health">>,
+  instance: Pick<InstanceReport, "alarm" | "backupAlarm"> | undefined,
+): readonly Alarm[] {
+  const alarmIf = (kind: AlarmKind, detail: string | null = null): Alarm[] =>
+    detail ? [{ kind, nodes: [], detail }] : [];
+  return [
+    ...node.alarms.map(describeAlarm),
+    ...(node.clockAlarm === null ? [] : [node.clockAlarm]),
+    ...spaceAlarms(node.space),
+    ...voterAlarms(node.health),
+    ...alarmIf("two-clusters", instance?.alarm),
+    ...alarmIf("unrestored-backup", instance?.backupAlarm),
+  ];
 }
 
 /** Empty unless the cluster is managed. An earlier data directory may have been a voter under this node's id. */

@@ -152,6 +152,8 @@ describe("the backups of auto", function () {
     await untilTrue("the pruning", () => rankBackups(store.files.keys()).length === 2);
     const { alarms } = await client.status(client.endpoints[0] ?? expect.fail());
     expect(alarms).to.have.nested.property("[0].kind", "unrestored-backup");
+    const metrics = await (await fetch(`http://${instances.address(0)}/metrics`)).text();
+    expect(metrics.match(/^balsa_alarm.* 1$/gm)).to.eql(['balsa_alarm{kind="unrestored-backup"} 1']);
     expect([...store.files.keys()]).to.include.members([name, `${name}.late`]);
   });
 

@@ -213,3 +213,27 @@ tests:
           - exp_labels: { job: balsa, severity: warning }
             exp_annotations:
               summary: "A token expires within 7 days. `balsa token list` shows which."
+  - interval: 1m
+    input_series:
+      - series: 'balsa_alarm{job="balsa-good",instance="n1",kind="two-clusters"}'
+        values: 0x29 1
+      - series: 'balsa_alarm{job="balsa",instance="n1",kind="two-clusters"}'
+        values: 1x30
+      - series: 'balsa_alarm{job="balsa",instance="n2",kind="two-clusters"}'
+        values: 1x30
+      - series: 'balsa_alarm{job="balsa",instance="n1",kind="unrestored-backup"}'
+        values: 0x30
+      - series: 'balsa_alarm{job="balsa",instance="n2",kind="unrestored-backup"}'
+        values: 1x30
+      - series: 'balsa_alarm{job="balsa",instance="n1",kind="clock-skew"}'
+        values: 0x30
+    alert_rule_test:
+      - eval_time: 30m
+        alertname: BalsaAlarm
+        exp_alerts:
+          - exp_labels: { job: balsa, severity: critical, kind: two-clusters }
+            exp_annotations:
+              summary: "The cluster has the alarm two-clusters. `balsa status` says what to do."
+          - exp_labels: { job: balsa, severity: warning, kind: unrestored-backup }
+            exp_annotations:
+              summary: "The cluster has the alarm unrestored-backup. `balsa status` says what to do."

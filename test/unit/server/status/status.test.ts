@@ -1,9 +1,11 @@
 import { expect } from "chai";
 import { describe, it } from "mocha";
 import type { NodeView } from "../../../../src/actors/ingress/context.ts";
+import { memberFaults } from "../../../../src/actors/protocol/ingress-raft.ts";
 import { createCounterMemory, SharedCounters } from "../../../../src/actors/runtime/shared-counters.ts";
 import { emptyConfiguration, type Member } from "../../../../src/raft/types.ts";
-import { checkReadiness } from "../../../../src/server/status/status.ts";
+import { alarmFamily } from "../../../../src/server/status/metrics.ts";
+import { checkReadiness, listAlarms } from "../../../../src/server/status/status.ts";
 import { baseConfig } from "../../../support/server/fake-node.ts";
 
 const member: Member = { httpAddr: "h:1", raftAddr: "h:2", incarnation: "", standing: "voter" };
@@ -67,5 +69,26 @@ describe("ingress: readiness", () => {
       "applied: applied up to 3, and no leader has confirmed yet that this is new",
     ]);
     expect(failing(["n1"], nowMs - 3_001)).to.deep.equal(["applied: applied up to 3, known to be at most 3001 ms old"]);
+  });
+});
+
+describe("the metric of alarms", () => {
+  const health = { isVoter: true, lagEntries: 1, lagBytes: 1 };
+  const alarms = listAlarms(
+    {
+      alarms: [{ kind: "state-mismatch", nodes: ["n1", "n2"], index: 3 }],
+      clockAlarm: { kind: "clock-skew", nodes: ["n1"], detail: "late" },
+      space: { kind: "spaceChanged", refusing: false, short: [{ id: "n2", freeSpace: "none" }] },
+      health: memberFaults.map((fault, at) => ({ ...health, id: `n${at + 2}`, fault })),
+    },
+    { alarm: "two", backupAlarm: "late" },
+  );
+
+  it("has a sample for each kind that the status can list, which is 1 only while it is listed", () => {
+    expect(alarms).to.have.length(8);
+    for (const raised of [[], ...alarms.map((alarm) => [alarm, alarm])]) {
+      const expected = alarms.map(({ kind }) => ({ labels: { kind }, value: kind === raised[0]?.kind ? 1 : 0 }));
+      expect(alarmFamily(() => raised).collect()).to.have.deep.members(expected);
+    }
   });
 });
