@@ -50,7 +50,7 @@ export class Backups {
 
   constructor(dependencies: BackupsDependencies) {
     const { name, isAlone, plan, log } = dependencies;
-    const { destination, everyMs, hasInterval, keep, restore } = plan;
+    const { destination, everyMs, hasInterval, keep, restore, required } = plan;
     this.#dependencies = dependencies;
     this.#store = watchedStore(openDestination(destination), {
       warn: log.warn,
@@ -60,7 +60,7 @@ export class Backups {
     const location = locationOf(this.#store);
     const commandTarget = typeof destination === "string" || location.startsWith("s3://") ? location : null;
     const series = seriesOf(name, isAlone);
-    this.config = { name, isAlone, series, location, commandTarget, everyMs, hasInterval, keep, restore };
+    this.config = { name, isAlone, series, location, commandTarget, everyMs, hasInterval, keep, restore, required };
   }
 
   async start(): Promise<void> {

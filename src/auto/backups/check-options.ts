@@ -25,6 +25,8 @@ export interface CheckedBackups {
   readonly keep: number;
   readonly tokens: boolean;
   readonly restore: boolean;
+  /** Default: false. */
+  readonly required?: boolean;
   /** The name under which backups are saved. Default: the cluster's. */
   readonly name?: string;
 }
@@ -32,10 +34,17 @@ export interface CheckedBackups {
 /** Throws a StartError that names the field. */
 export function checkBackups(backups: AutoBackups): CheckedBackups {
   if (!isObject(backups)) rejectOption("backups", backups, '{ directory: "./backups", everyMs: 86_400_000, keep: 7 }');
-  return { ...checkBackupFields(backups), destination: destinationOf(backups) };
+  return { ...checkBackupFields(backups), ...checkRequired(backups), destination: destinationOf(backups) };
 }
 
-/** Checks all fields but the destination. Throws a StartError that names the field. */
+function checkRequired({ required = false, restore }: AutoBackups): Pick<CheckedBackups, "required"> {
+  if (typeof required !== "boolean") rejectOption("backups.required", required, "true or false");
+  if (required && restore !== true)
+    throw new StartError("backups.required (BALSA_BACKUP_REQUIRED) needs backups.restore (BALSA_BACKUP_RESTORE)");
+  return required ? { required } : {};
+}
+
+/** Checks the fields that need no destination. Throws a StartError that names the field. */
 export function checkBackupFields(given: AutoBackups): Omit<CheckedBackups, "destination"> {
   const { everyMs = backupDefaults.everyMs, keep = backupDefaults.keep, tokens = false, restore = false } = given;
   if (!(Number(everyMs) >= backupEveryMsMin)) rejectOption("backups.everyMs", everyMs, `at least ${backupEveryMsMin}`);

@@ -87,6 +87,14 @@ export function olderBackupObstacle({ location }: BackupsConfig, file: string): 
   );
 }
 
+export function lostBackupsError({ name, location }: BackupsConfig, trace: string): string {
+  return (
+    `this cluster starts empty: ${location} holds no backup to restore, although ${trace} shows that a cluster named ` +
+    `"${name}" has run before. If you have a copy of a backup, load it with \`balsa snapshot restore FILE --into URL\`. ` +
+    "With backups.required (BALSA_BACKUP_REQUIRED), a new cluster waits for a backup instead"
+  );
+}
+
 /** The warnings about backups that a new cluster does not start from, or that it takes from another series. */
 export function foundingWarnings(
   { location, restore }: BackupsConfig,

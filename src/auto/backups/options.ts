@@ -39,4 +39,9 @@ export interface AutoBackups {
    * saves a final backup. Default: false.
    */
   readonly restore?: boolean | undefined;
+  /**
+   * With `restore`: whether a new cluster that finds no backup waits for one, instead of starting empty. Set it after the
+   * first deploy. Default: false.
+   */
+  readonly required?: boolean | undefined;
 }

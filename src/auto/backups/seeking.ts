@@ -9,9 +9,9 @@ import { quietMsMin, restorePlan } from "../decide/restore.ts";
 import { obstacleInList, peersOf } from "../decide/survey.ts";
 import type { BackupView, DestinationView, Founding } from "../decide/types.ts";
 import { type Assessment, missingMarkers } from "../history/assess.ts";
-import { formatMarker } from "../history/markers.ts";
+import { formatMarker, parseMarker } from "../history/markers.ts";
 import { assessmentOf, ensureListedAfter, ensureMarkers, isListed } from "./files.ts";
-import { conflictObstacle, foundingWarnings, olderBackupObstacle } from "./messages.ts";
+import { conflictObstacle, foundingWarnings, lostBackupsError, olderBackupObstacle } from "./messages.ts";
 import type { BackupsState, BackupsStep, FoundingCheck } from "./state.ts";
 
 const relistMs = 1_000;
@@ -122,6 +122,15 @@ export function concludeFounding(step: BackupsStep): void {
   if (assessment === null) return;
   for (const message of foundingWarnings(config, assessment.founding, files.listing?.older[0]))
     effects.push({ kind: "log", level: "warn", message });
+  if (stage.lineage?.restore?.backup !== null) return;
+  const trace = files.listing?.names.find((name) => !name.includes(stage.clusterId) && !isOnlyIntention(name));
+  if (trace !== undefined) effects.push({ kind: "log", level: "error", message: lostBackupsError(config, trace) });
+}
+
+/** Whether the file may be from a first founding that never took place. Any other shows that a cluster has run. */
+function isOnlyIntention(name: string): boolean {
+  const marker = parseMarker(name);
+  return marker?.kind === "withdrawn" || (marker?.kind === "origin" && marker.origin.parent === null);
 }
 
 /** The pause is random, so that two foundings do not meet again. The cluster id supplies the randomness. */
@@ -158,6 +167,7 @@ export function viewsOf(state: BackupsState, nowMs: number): { backups: BackupVi
   };
   const destination = {
     location: config.location,
+    isBackupRequired: config.required === true,
     highestRank: founding?.highestRank ?? 0,
     parentHasOrigin: founding?.parent?.origin !== undefined,
     fingerprint: founding?.fingerprint ?? "",

@@ -18,6 +18,8 @@ export interface BackupsConfig extends Pick<CheckedBackups, "everyMs" | "hasInte
   /** The destination in messages, and as `--backup-dir`. The command line cannot reach the program's own store. */
   readonly location: string;
   readonly commandTarget: string | null;
+  /** Whether a founding waits until it finds a backup. Default: false. */
+  readonly required?: boolean | undefined;
 }
 
 /** What the rest of the instance knows at the time of a step. */

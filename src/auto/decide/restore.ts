@@ -45,13 +45,21 @@ export function obstacleToRestore(situation: Situation, peers: readonly Viewer[]
     if (typeof backups?.obstacle === "string") return `${httpAddr} ${backups.obstacle}`;
   const plan = restorePlan(situation, peers);
   const inUse = plan?.isComplete === true || situation.backups.hasWaited ? null : describeQuietWait(situation);
-  if (plan === null || (inUse !== null && situation.destination?.isInUse === true)) return inUse;
+  if (inUse !== null && situation.destination?.isInUse === true) return inUse;
+  if (plan === null) return situation.destination?.isBackupRequired === true ? describeMissing(situation) : inUse;
   const { backup, holders } = plan;
   const other = all.find(({ backups }) => backups === undefined);
   if (other !== undefined) return `${other.httpAddr} lacks backups.restore, and would not start from ${backup.name}`;
   const loading = all.find(({ id, backups }) => holders.includes(id) && backups?.verified !== backup.name);
   if (loading !== undefined) return `${loading.httpAddr} is fetching the backup ${backup.name}`;
   return inUse;
+}
+
+function describeMissing({ options, destination }: Situation): string {
+  return (
+    `${destination?.location} holds no backup of "${options.name}", and backups.required (BALSA_BACKUP_REQUIRED) ` +
+    "forbids starting empty. Check the name and the destination, or put the backups there. For a first deploy, turn it off"
+  );
 }
 
 function describeQuietWait({ options, destination }: Situation): string {
@@ -66,12 +74,12 @@ function describeQuietWait({ options, destination }: Situation): string {
 }
 
 /** Whether the proposal starts from a backup at least as advanced as all that this instance sees, and can load it. */
-export function acceptsOrigin({ backups, record }: Situation, { voters, lineage }: Founding): boolean {
+export function acceptsOrigin({ backups, destination, record }: Situation, { voters, lineage }: Founding): boolean {
   const name = lineage?.restore?.backup ?? null;
   if (backups === undefined) return name === null;
   const [best] = rankBackups(backups.names);
   const offered = name === null ? null : parseBackupName(name);
-  if (offered === null) return best === undefined;
+  if (offered === null) return best === undefined && destination?.isBackupRequired !== true;
   if (voters.some(({ id }) => id === record.id) && backups.verified !== name) return false;
   const [first] = rankBackups([...backups.names, offered.name]).filter((each) => each.name === name);
   return best === undefined || (first !== undefined && compareProgress(first, best) >= 0);

@@ -63,6 +63,8 @@ export interface BackupView {
 /** What an instance with `restore` knows about its destination, and does not show to its peers. */
 export interface DestinationView {
   readonly location: string;
+  /** The option `backups.required`. */
+  readonly isBackupRequired: boolean;
   /** A new cluster's generation must exceed it. */
   readonly highestRank: number;
   /** Whether the cluster whose backups the instance would restore has an origin marker. */

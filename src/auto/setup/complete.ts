@@ -18,7 +18,8 @@ export async function completeSetup(given: AutoSetup, env: Variables, cwd = ".")
   const setup = isObject(given) && given.peers === undefined ? await withVariables(given, env) : given;
   if (!isObject(setup) || given.peers !== undefined) return checkAutoOptions(setup as AutoOptions);
   const hasNoDestination = lacksDestination(setup.backups);
-  if (setup.peers !== undefined) {
+  // An instance that skipped its backups would start empty, which `required` forbids.
+  if (setup.peers !== undefined || (hasNoDestination && (setup.backups?.required ?? false) !== false)) {
     if (!hasNoDestination) return checkAutoOptions(setup as AutoOptions);
     throw new StartError(
       "backups has no destination: set BALSA_BACKUP_DIR or backups.directory to a directory or s3://bucket/prefix",
@@ -42,6 +43,6 @@ export async function completeSetup(given: AutoSetup, env: Variables, cwd = ".")
 /** False if there is an unknown field, which may be a misspelt destination. */
 function lacksDestination(backups: AutoSetup["backups"]): boolean {
   if (!isObject(backups)) return false;
-  const others = ["everyMs", "keep", "tokens", "restore"];
+  const others = ["everyMs", "keep", "tokens", "restore", "required"];
   return Object.entries(backups).every(([field, value]) => value === undefined || others.includes(field));
 }

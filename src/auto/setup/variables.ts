@@ -50,10 +50,11 @@ export async function withVariables(setup: AutoSetup, env: Variables): Promise<A
 /** Undefined if neither the option nor a variable requests backups. The result may lack a destination. */
 function backupsWith(given: AutoBackups | undefined, env: Variables): AutoBackups | undefined {
   if (given !== undefined && !isObject(given)) return undefined; // The check of the options rejects it.
-  const own: AutoBackups = given ?? {};
+  const { required = switchIn(env, "BALSA_BACKUP_REQUIRED") }: AutoBackups = given ?? {};
+  const own: AutoBackups = { ...given, required };
   const directory = own.directory === undefined && own.store === undefined ? destinationIn(env) : own.directory;
   const restore = own.restore === undefined ? switchIn(env, "BALSA_BACKUP_RESTORE") : own.restore;
-  if (given === undefined && directory === undefined && restore !== true) return undefined;
+  if (given === undefined && directory === undefined && restore !== true && required !== true) return undefined;
   const { everyMs = intervalIn(env), keep = keepIn(env), tokens = switchIn(env, "BALSA_BACKUP_TOKENS") } = own;
   return { ...own, directory, everyMs, keep, tokens, restore };
 }

@@ -58,8 +58,18 @@ describe("balsa serve --auto", () => {
     first.process.kill("SIGTERM");
     expect((await first.exited).stderr).to.include("a final backup was written");
     await rm(instances.data(0), { recursive: true });
-    await serve(...flags);
+    await serve(...flags, "--backup-required");
     expect(await (await fetch(url)).text()).to.equal("hello");
+  });
+
+  it("waits for a backup with --backup-required, which needs --backup-restore", async () => {
+    const args = ["serve", "--auto", "shop", "--data", instances.data(0), "--expect", "1"];
+    args.push("--peer", instances.address(0), "--backup-dir", instances.data(2), "--backup-required");
+    expect((await runCli(args)).stderr).to.include("--backup-required needs --backup-restore");
+    const waiting = new Child(process.execPath, [binary, ...args, "--backup-restore"]);
+    child = waiting;
+    await untilTrue("the reason", () => waiting.output("stderr").includes("forbids starting empty"), 45_000);
+    expect((await fetch(`http://${instances.address(0)}/readyz`)).status).to.equal(503);
   });
 
   it("continues after balsa recover, takes newcomers, and exits 0 on SIGTERM", async () => {

@@ -99,6 +99,20 @@ describe("auto without peers", () => {
       expect((await complete({})).skipsBackups).to.equal(false);
     });
 
+    it("takes `required` only with restore and a destination, even if it runs alone", async () => {
+      const required = { BALSA_BACKUP_REQUIRED: "true" };
+      const env = { ...backupVariables, ...required };
+      expect(knownVariables).to.include.members(Object.keys(required));
+      expect(await errorOf(env, { backups: { restore: false } })).to.include("needs backups.restore");
+      expect(await errorOf(env, { backups: { required: "yes" } })).to.include("backups.required is");
+      expect(await errorOf({ ...env, BALSA_BACKUP_REQUIRED: "yes" })).to.match(/^BALSA_BACKUP_REQUIRED /);
+      expect(await errorOf(required)).to.include("set BALSA_BACKUP_DIR");
+      expect(await errorOf(required, { backups: { restore: true } })).to.include("set BALSA_BACKUP_DIR");
+      expect((await complete(env)).backups).to.include({ required: true });
+      expect((await complete(env, { backups: { required: false } })).backups).to.not.have.property("required");
+      expect((await complete({}, { backups: { restore: true, required: false } })).skipsBackups).to.equal(true);
+    });
+
     it("needs a destination if it has peers", async () => {
       expect(await errorOf(variables, { backups: { restore: true } })).to.include("set BALSA_BACKUP_DIR");
       expect(await errorOf({ ...variables, BALSA_BACKUP_RESTORE: "1" })).to.include("set BALSA_BACKUP_DIR");

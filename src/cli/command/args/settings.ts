@@ -284,6 +284,11 @@ export const serveSettings: readonly Setting[] = [
     type: "boolean",
     help: "with --auto and --backup-dir: start a new cluster from the last backup",
   },
+  {
+    name: "backup-required",
+    type: "boolean",
+    help: "with --backup-restore: if there is no backup, wait for one instead of starting empty",
+  },
   noUi,
   leaseReads,
   logLevel,

@@ -280,13 +280,15 @@ function backupsOf(settings: Settings): (AutoBackups & Pick<BackupPlan, "directo
   const directory = settings.text("backup-dir");
   const restore = settings.switch("backup-restore");
   if (directory === undefined && restore) throw new UsageError("--backup-restore needs --backup-dir");
+  const required = settings.switch("backup-required");
+  if (required && !restore) throw new UsageError("--backup-required needs --backup-restore");
   if (directory === undefined) return undefined;
   const everyMs = settings.has("backup-every") ? settings.count("backup-every") : undefined;
   const keep = settings.count("backup-keep");
   if (everyMs !== undefined && everyMs < backupEveryMsMin)
     throw new UsageError("--backup-every takes a time of at least 1s");
   if (keep < 1) throw new UsageError("--backup-keep: 0 would keep no backup; use at least 1");
-  return { directory, everyMs, keep, tokens: settings.switch("backup-tokens"), restore };
+  return { directory, everyMs, keep, tokens: settings.switch("backup-tokens"), restore, required };
 }
 
 function nodeBackupsOf(settings: Settings): Pick<NodeOptions, "backups"> {

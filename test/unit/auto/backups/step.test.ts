@@ -12,10 +12,11 @@ import {
 import { alarmsOf, stepBackups } from "../../../../src/auto/backups/step.ts";
 import { formatBackupName, rankBackups } from "../../../../src/auto/decide/backup-name.ts";
 import { decide } from "../../../../src/auto/decide/decide.ts";
+import { acceptsOrigin, obstacleToRestore } from "../../../../src/auto/decide/restore.ts";
 import type { InstanceRecord, Poll, Situation } from "../../../../src/auto/decide/types.ts";
 import { sortListing } from "../../../../src/auto/history/listing.ts";
 import { at, down, hosting, member, peer, recordOf } from "../fixtures.ts";
-import { alive, backup, by, clusterOf, from, originMarker, ran, series } from "./files.ts";
+import { alive, backup, by, clusterOf, from, marker, originMarker, ran, series } from "./files.ts";
 
 const tickMs = 250;
 const [minute, day] = [60_000, 86_400_000];
@@ -358,6 +359,50 @@ describe("a founding with restore", () => {
     rig.failing.clear();
     rig.run(8_000);
     expect(rig.named(".origin")).to.have.length(1);
+  });
+});
+
+describe("a founding with restore that finds no backup", () => {
+  function errorsOf(files: readonly string[]): string[] {
+    const rig = new Rig(files);
+    expect(rig.found(minute)).to.equal(true);
+    rig.run(minute);
+    return rig.lines.filter((line) => line.startsWith("error"));
+  }
+
+  it("starts empty with one error if any file shows that a cluster has run", () => {
+    for (const trace of [marker("started", 1), alive(1, "n1", 5), originMarker(2, from(1, 5)), `${backup(1, 1)}.old`]) {
+      const errors = errorsOf([trace]);
+      expect(errors).to.have.length(1);
+      expect(errors[0]).to.include("starts empty").and.include(trace).and.include("backups.required");
+    }
+  });
+
+  it("logs no error for a first deploy, also after foundings that did not take place, or if it restores", () => {
+    for (const files of [[], [originMarker(1, null), marker("withdrawn", 1), originMarker(2, null)], crashed])
+      expect(errorsOf(files)).to.eql([]);
+  });
+
+  it("waits with `required`, says why, and restores a backup that appears", () => {
+    for (const files of [[], ran(1, null)]) {
+      const rig = new Rig(files, { required: true });
+      expect(rig.found(5 * minute)).to.equal(false);
+      expect(rig.lines.at(-1)).to.include('/my backups holds no backup of "app", and backups.required');
+      expect([...rig.files], "it changes nothing").to.eql(files);
+      for (const name of stopped) rig.files.add(name);
+      expect(rig.found(4_000)).to.equal(true);
+      expect(rig.named(".origin").at(-1)).to.include(`${clusterOf(1)}-2-5-complete`);
+    }
+  });
+
+  it("is content with a peer's backup under `required`, and rejects a peer's empty founding", () => {
+    const [own, holder, lax] = [new Rig([], { required: true }), new Rig(stopped), new Rig([])];
+    for (const rig of [own, holder]) rig.run(3_000);
+    const { backups = expect.fail() } = holder.situation;
+    expect(obstacleToRestore(own.situation, [{ id: "other", httpAddr: "other:1", backups }])).to.equal(null);
+    lax.found(4_000);
+    const founding = (lax.record.stage.kind === "settled" && lax.record.stage.founding) || expect.fail();
+    expect([lax, own].map(({ situation }) => acceptsOrigin(situation, founding))).to.eql([true, false]);
   });
 });
 
