@@ -7,6 +7,7 @@ import { isLoopback, parseAddress } from "../base/address/address.ts";
 import { type LogLine } from "../base/logger.ts";
 import { parseBackupName } from "./decide/backup-name.ts";
 import type { Founding, Restore } from "./decide/types.ts";
+import type { Restored } from "./offline/thread.ts";
 
 const emptyClusterWarning =
   "It starts empty, because no listed instance knows a cluster. If this is not the first deploy, the earlier data is " +
@@ -35,4 +36,20 @@ export function restoredLine(
     `${text}. No majority of the last voters has saved a final backup, so writes since ${since} may be gone, and ` +
     `ticks and queue items may run again${tokens > 0 ? ". Revocations of tokens may be undone" : ""}`;
   return { level: "warn", message };
+}
+
+/** The warnings that follow that line. A final backup has all tokens, so it can lose none. */
+export function restoreWarnings(backup: string, { tokens, hasOtherSecret }: Restored): string[] {
+  const warnings: string[] = [];
+  if (tokens === 0 && parseBackupName(backup)?.final === null)
+    warnings.push(
+      `the backup ${backup} has no tokens. If the earlier cluster had any, they are gone: create them again. ` +
+        "Periodic backups include them only with backups.tokens (BALSA_BACKUP_TOKENS)",
+    );
+  if (hasOtherSecret)
+    warnings.push(
+      `the backup ${backup} was saved with a secret that this instance lacks. Unless the secret was changed, this ` +
+        "cluster continues from the data of another environment. Give each environment its own name or destination",
+    );
+  return warnings;
 }

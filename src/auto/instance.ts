@@ -236,12 +236,13 @@ export class Instance {
   }
 
   #newBackups(): Backups | null {
-    const { cluster, isAlone, backups, directory } = this.#config;
+    const { cluster, isAlone, backups, directory, options } = this.#config;
     if (backups === undefined) return null;
     return new Backups({
       name: backups.name ?? cluster.name,
       isAlone,
       plan: backups,
+      secret: options.secret,
       directory,
       node: () => this.#node?.running ?? null,
       log: this.#log,

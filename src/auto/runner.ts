@@ -191,12 +191,12 @@ export class InstanceRunner {
 
   /** Null without `restore`. */
   describeFinalBackup(): FinalBackup | null {
-    const { cluster, backups, directory, isAlone } = this.#config;
+    const { cluster, backups, directory, isAlone, options } = this.#config;
     if (backups?.restore !== true) return null;
     const { destination } = backups;
     const series = seriesOf(backups.name ?? cluster.name, isAlone);
     const markers = this.#lastInstance?.finalMarkers ?? uncheckedMarkers;
-    const files = { name: cluster.name, root: directory.root, hasLock: this.#hasLock };
+    const files = { name: cluster.name, root: directory.root, secret: options.secret, hasLock: this.#hasLock };
     return { ...files, ...markers, series, destination, time: this.#time };
   }
 

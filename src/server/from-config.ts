@@ -6,7 +6,9 @@
 import { type IngressLimits, ingressDefaults } from "../actors/ingress/context.ts";
 import type { IngressConfig } from "../actors/protocol/config.ts";
 import { isLoopback, parseAddress } from "../base/address/address.ts";
-import type { PortTls } from "../base/tls/mode.ts";
+import { caFingerprintOf } from "../base/tls/fingerprint.ts";
+import { hasSecret, type PortTls } from "../base/tls/mode.ts";
+import { certificatesIn } from "../base/tls/node-callers.ts";
 import { type HttpOptions, httpDefaults } from "./http/exchange/options.ts";
 import { type ServiceOptions, serviceDefaults } from "./service/options.ts";
 
@@ -27,7 +29,9 @@ export function serviceOptionsOf(config: IngressConfig): ServiceOptions {
   const { clusterId, nodeId } = config.identity;
   const { httpListen, etcdListen = httpListen } = config.addresses;
   const isExposed = [httpListen, etcdListen].some((text) => !isLoopback(parseAddress(text)?.host ?? "localhost"));
-  return { ...serviceDefaults, ...config, clusterId, nodeId, isExposed };
+  const [signer] = hasSecret(config.peerTls) ? certificatesIn(caCertificatesOf(config.peerTls)) : [];
+  const caFingerprint = signer && caFingerprintOf(signer.publicKey);
+  return { ...serviceDefaults, ...config, clusterId, nodeId, caFingerprint, isExposed };
 }
 
 export function httpOptionsOf(config: IngressConfig): HttpOptions {

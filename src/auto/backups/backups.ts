@@ -9,6 +9,7 @@ import { joinSignals } from "../../base/async/abort.ts";
 import { StartError } from "../../base/errors/balsa-error.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
+import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import { saveBackup } from "../../cluster/backup/save-backup.ts";
 import type { RunningNode } from "../../cluster/running-node.ts";
 import { BackupFile } from "../../storage/backup/backup-file.ts";
@@ -18,7 +19,7 @@ import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
 import { seriesOf } from "../decide/backup-name.ts";
 import type { Founding } from "../decide/types.ts";
 import type { InstanceDirectory } from "../directory.ts";
-import { restoredLine } from "../founding-line.ts";
+import { restoredLine, restoreWarnings } from "../founding-line.ts";
 import type { Listing } from "../history/listing.ts";
 import { restoreNode } from "../offline/thread.ts";
 import type { CheckedBackups } from "./check-options.ts";
@@ -32,6 +33,7 @@ export interface BackupsDependencies {
   readonly name: string;
   readonly isAlone: boolean;
   readonly plan: CheckedBackups;
+  readonly secret: ClusterSecret | undefined;
   readonly directory: InstanceDirectory;
   readonly node: () => RunningNode | null;
   readonly log: Logger;
@@ -84,14 +86,16 @@ export class Backups {
 
   /** Writes the node's files if the founding starts from a backup, and returns whether it does. After a crash, it starts again. */
   async prepare(founding: Founding, nodeId: string): Promise<boolean> {
-    const { directory, log } = this.#dependencies;
+    const { directory, secret, log } = this.#dependencies;
     const restore = founding.lineage?.restore;
     if (restore === undefined || restore.backup === null) return false;
     const file = this.#pathOf(restore.backup);
     if (!(await isAccessible(file))) await this.#downloadTo(file, restore.backup, this.#stop.signal);
-    const task = { root: directory.root, file, founding, nodeId, startMs: restore.startMs };
-    const { level, message } = restoredLine(restore, await directory.createNode(() => restoreNode(task)));
+    const task = { root: directory.root, file, founding, nodeId, startMs: restore.startMs, secret };
+    const restored = await directory.createNode(() => restoreNode(task));
+    const { level, message } = restoredLine(restore, restored);
     log[level](message);
+    for (const warning of restoreWarnings(restore.backup, restored)) log.warn(warning);
     return true;
   }
 

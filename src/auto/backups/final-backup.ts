@@ -11,6 +11,7 @@ import { join } from "node:path";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
+import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import { finalBackupMsMax } from "../../cluster/options/defaults.ts";
 import type { Series } from "../decide/backup-name.ts";
 import { InstanceDirectory } from "../directory.ts";
@@ -33,6 +34,7 @@ export interface FinalBackup extends FinalMarkers {
   readonly name: string;
   readonly series: Series;
   readonly root: string;
+  readonly secret: ClusterSecret | undefined;
   readonly destination: string | BackupStore;
   /** Whether the process has the directory's lock. Otherwise the backup takes it, or is left to the process that has it. */
   readonly hasLock: boolean;
@@ -72,14 +74,14 @@ export function failureLine({ destination, root }: FinalBackup, reason: string):
 
 /** Returns the backup's name, or null if none is due. */
 async function saveFromFiles(final: FinalBackup, store: BackupStore, retry: Retry): Promise<string | null> {
-  const { root, name, series } = final;
+  const { root, name, series, secret } = final;
   const release = final.hasLock ? () => undefined : await new InstanceDirectory(root).tryLock();
   if (release === null) return null;
   let attempts = 0;
   try {
     return await withWorkFolder(root, async (folder) => {
       const make = (): Promise<FinalFile> =>
-        saveFinalFile({ root, name, series, work: join(folder, String(++attempts)) });
+        saveFinalFile({ root, name, series, secret, work: join(folder, String(++attempts)) });
       const made = await retry(finalBackupMsMax, make);
       if (made.kind === "none") return null;
       if (made.kind === "impossible") throw new Error(made.reason);

@@ -8,6 +8,7 @@ import { link, mkdir, readdir, rm, stat } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { sleep } from "../../base/async/timer.ts";
 import { StorageError } from "../../base/errors/balsa-error.ts";
+import { secretFingerprints } from "../../base/tls/secret-credentials.ts";
 import { copiedParts, withWholeState } from "../../cluster/backup/offline-backup.ts";
 import { saveBackup } from "../../cluster/backup/save-backup.ts";
 import { readHealingRecord } from "../../cluster/heal/record.ts";
@@ -19,7 +20,7 @@ import { copyPart, errorCode } from "../../storage/disk/files.ts";
 import { scanBackup } from "../../storage/snapshot/backup-state.ts";
 import { formatBackupName, tagOf } from "../decide/backup-name.ts";
 import { InstanceDirectory } from "../directory.ts";
-import type { FinalFile, FinalTask, RestoredCounts, RestoreTask } from "./thread.ts";
+import type { FinalFile, FinalTask, Restored, RestoreTask } from "./thread.ts";
 
 const copyAttemptsMax = 20;
 
@@ -30,7 +31,8 @@ export async function writeRestoredNode({
   founding,
   nodeId,
   startMs,
-}: RestoreTask): Promise<RestoredCounts> {
+  secret,
+}: RestoreTask): Promise<Restored> {
   const { clusterId, expect, dropAfterMs } = founding;
   const scanned = await scanBackup(file, true, () => undefined, startMs);
   const voters = founding.voters.toSorted((a, b) => (a.nodeId < b.nodeId ? -1 : 1));
@@ -40,7 +42,7 @@ export async function writeRestoredNode({
       { httpAddr, raftAddr, incarnation, standing: "voter" as const },
     ]),
   );
-  const { revoked } = scanned.verified;
+  const { keys, revoked, caFingerprint } = scanned.verified;
   const identity = {
     nodeId,
     clusterId,
@@ -56,11 +58,12 @@ export async function writeRestoredNode({
     ...(revoked && { revoked }),
   });
   await writeIdentity(directory, identity);
-  return { keys: scanned.verified.keys, tokens: scanned.tokens };
+  const hasOtherSecret = caFingerprint !== undefined && !secretFingerprints(secret).includes(caFingerprint);
+  return { keys, tokens: scanned.tokens, hasOtherSecret };
 }
 
 /** Saves the node's whole log in `work`, if the files say that it is a voter. The caller removes `work`. */
-export async function writeFinalFile({ root, work, name, series }: FinalTask): Promise<FinalFile> {
+export async function writeFinalFile({ root, work, name, series, secret }: FinalTask): Promise<FinalFile> {
   const directory = new InstanceDirectory(root);
   const record = await directory.readRecord();
   // The record is settled before the instance is ready.
@@ -80,7 +83,8 @@ export async function writeFinalFile({ root, work, name, series }: FinalTask): P
       if (reason !== null) return { kind: "impossible", reason };
       if (!configuration.voters.includes(nodeId)) return { kind: "none" };
       if (clusterId !== stage.clusterId) return unfinishedRecovery;
-      const chunks = backupChunks(view, { clusterId, withTokens: true, revoked: configuration.revoked });
+      const [caFingerprint] = secretFingerprints(secret);
+      const chunks = backupChunks(view, { clusterId, caFingerprint, withTokens: true, revoked: configuration.revoked });
       const file = formatBackupName(series, {
         ...{ line: stage.lineage?.line ?? 0, generation: stage.lineage?.generation ?? 0, clusterId },
         ...{ term: lastTerm, index: view.appliedIndex, timeMs: Date.now() },

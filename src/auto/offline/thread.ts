@@ -4,6 +4,7 @@
  */
 
 import { StartError } from "../../base/errors/balsa-error.ts";
+import type { ClusterSecret } from "../../base/tls/cluster-secret.ts";
 import type { Series } from "../decide/backup-name.ts";
 import { type Founding, type LogPosition } from "../decide/types.ts";
 import { awaitTask } from "./task-thread.ts";
@@ -15,11 +16,14 @@ export interface RestoreTask {
   readonly founding: Founding;
   readonly nodeId: string;
   readonly startMs: number;
+  readonly secret: ClusterSecret | undefined;
 }
 
-export interface RestoredCounts {
+export interface Restored {
   readonly keys: number;
   readonly tokens: number;
+  /** Whether the backup's header names the CA of a secret that the task lacks. */
+  readonly hasOtherSecret: boolean;
 }
 
 export interface FinalTask {
@@ -28,6 +32,8 @@ export interface FinalTask {
   readonly work: string;
   readonly name: string;
   readonly series: Series;
+  /** The backup's header names its CA. */
+  readonly secret: ClusterSecret | undefined;
 }
 
 export type FinalFile =
@@ -53,7 +59,7 @@ export async function replaceCluster(root: string): Promise<void> {
 }
 
 /** As `writeRestoredNode`. */
-export function restoreNode(task: RestoreTask): Promise<RestoredCounts> {
+export function restoreNode(task: RestoreTask): Promise<Restored> {
   return runOnThread({ kind: "restore", ...task });
 }
 

@@ -1,10 +1,10 @@
 /**
  * @module
- * The check that a node makes before it sends a token to another: any program may have taken a stopped member's port.
- * It prevents accidents. Only TLS stops a program that imitates a node.
+ * Fingerprints, and the check that a node makes before it sends a token to another: any program may have taken a stopped
+ * member's port. It prevents accidents. Only TLS stops a program that imitates a node.
  */
 
-import { createHash } from "node:crypto";
+import { createHash, type KeyObject } from "node:crypto";
 
 /** Needs no credentials. */
 export const fingerprintPath = "/cluster/fingerprint";
@@ -12,6 +12,13 @@ export const fingerprintPath = "/cluster/fingerprint";
 /** Identifies a cluster without revealing its id, which only authenticated callers may learn. */
 export function fingerprintOf(clusterId: string): string {
   return createHash("sha256").update(`balsa cluster ${clusterId}`).digest("hex");
+}
+
+/** Identifies a secret by its CA, in a backup's header. The certificate would not do: each derivation signs a new one. */
+export function caFingerprintOf(publicKey: KeyObject): string {
+  return createHash("sha256")
+    .update(publicKey.export({ type: "spki", format: "der" }))
+    .digest("hex");
 }
 
 type Body = Readonly<Record<string, unknown>>;

@@ -6,11 +6,20 @@
  * The derivation is a format (docs/reference/formats.md): a change would split every cluster at its next upgrade.
  */
 
-import { createECDH, createHash, createPrivateKey, hkdfSync, type KeyObject, randomBytes } from "node:crypto";
+import {
+  createECDH,
+  createHash,
+  createPrivateKey,
+  createPublicKey,
+  hkdfSync,
+  type KeyObject,
+  randomBytes,
+} from "node:crypto";
 import { messageOf } from "../errors/caught.ts";
 import { createLastingCa, issueAdmin, issueNode, type KeyPair } from "./certificate-authority.ts";
 import { type ClusterSecret, parseSecrets, secretPrefix } from "./cluster-secret.ts";
 import type { Credentials } from "./credentials.ts";
+import { caFingerprintOf } from "./fingerprint.ts";
 
 /** The subject of a certificate: a node that is reached at `hosts`, or a client with every permission. */
 export type SecretHolder = { readonly id: string; readonly hosts: readonly string[] } | "admin";
@@ -65,6 +74,13 @@ async function deriveCas(secret: ClusterSecret): Promise<{ readonly signer: KeyP
 /** The CA certificates of all secrets in the list, as PEM. They are not confidential. */
 export async function secretCaPem(secret: ClusterSecret): Promise<string> {
   return (await deriveCas(secret)).pem;
+}
+
+/** The fingerprints of the same CAs, the signer's first. Empty without a secret. */
+export function secretFingerprints(secret: ClusterSecret | undefined): string[] {
+  return secret === undefined
+    ? []
+    : parseSecrets(secret).map((one) => caFingerprintOf(createPublicKey(deriveCaKey(one))));
 }
 
 export class SecretCredentials {

@@ -169,7 +169,8 @@ export class MaintenanceService {
   }
 
   async *#pieces(view: ReadView, withTokens: boolean): AsyncGenerator<Buffer> {
-    for await (const piece of backupChunks(view, { clusterId: this.#dispatcher.options.clusterId, withTokens })) {
+    const { clusterId, caFingerprint } = this.#dispatcher.options;
+    for await (const piece of backupChunks(view, { clusterId, caFingerprint, withTokens })) {
       yield piece;
       await yieldToOthers(this.#dispatcher);
     }

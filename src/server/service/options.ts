@@ -37,6 +37,8 @@ interface FixedOptions {
 export interface ServiceOptions extends ConfiguredOptions, FixedOptions {
   readonly clusterId: string;
   readonly nodeId: string;
+  /** For the headers of backups. Undefined without a secret. */
+  readonly caFingerprint?: string | undefined;
   /** Whether the port for clients listens outside loopback. Default: false. */
   readonly isExposed?: boolean;
   readonly nodeToken?: string | undefined;

@@ -201,13 +201,14 @@ function headerOf(line: string): BackupHeader | undefined {
     return undefined;
   }
   if (typeof parsed !== "object" || parsed === null) return undefined;
-  const { clusterId, revision, time, appliedIndex } = parsed as Readonly<Record<string, unknown>>;
+  const { clusterId, revision, time, appliedIndex, caFingerprint } = parsed as Readonly<Record<string, unknown>>;
   const isHeader =
     typeof clusterId === "string" &&
     typeof time === "string" &&
     isNonNegativeInteger(revision) &&
     isNonNegativeInteger(appliedIndex);
-  return isHeader ? { clusterId, revision, time, appliedIndex } : undefined;
+  if (!isHeader) return undefined;
+  return { clusterId, revision, time, appliedIndex, ...(typeof caFingerprint === "string" && { caFingerprint }) };
 }
 
 async function readBlock(source: Source): Promise<{ readonly kind: number; readonly payload: Uint8Array }> {

@@ -27,7 +27,7 @@ const leasesPerBlock = 512;
 const metadataItemsPerBlock = 64;
 const everything = { from: new Uint8Array(0), to: null };
 
-export interface BackupSource {
+export interface BackupSource extends Pick<BackupHeader, "caFingerprint"> {
   /** The cluster that the state belongs to. */
   readonly clusterId: string;
   /** Whether to include tokens. They are optional, because a backup is often restored by someone else. */
@@ -39,18 +39,18 @@ export interface BackupSource {
 /** Yields the whole file in chunks. Call it as soon as the view is open, because it reads `metadata`. */
 export function backupChunks(
   view: ReadView,
-  { clusterId, withTokens, revoked = [] }: BackupSource,
+  { clusterId, caFingerprint, withTokens, revoked = [] }: BackupSource,
 ): AsyncGenerator<Buffer, void, void> {
   // A restored cluster has other members, so their URLs are left out.
   const metadataItems = view
     .metadata()
     .filter(({ space }) => space !== "clientUrls" && (withTokens || space !== "tokens"));
-  return chunksOf(view, clusterId, metadataItems, revoked);
+  return chunksOf(view, { clusterId, caFingerprint }, metadataItems, revoked);
 }
 
 async function* chunksOf(
   view: ReadView,
-  clusterId: string,
+  source: Pick<BackupHeader, "clusterId" | "caFingerprint">,
   metadataItems: ReturnType<ReadView["metadata"]>,
   revoked: readonly string[],
 ): AsyncGenerator<Buffer, void, void> {
@@ -58,7 +58,7 @@ async function* chunksOf(
   const { revision, appliedIndex } = view;
   const version =
     revoked.length > 0 ? formatVersions.withRevoked : await formatVersionOf(view, metadataItems.length > 0);
-  yield encoder.head({ clusterId, revision, time: new Date().toISOString(), appliedIndex }, version);
+  yield encoder.head({ ...source, revision, time: new Date().toISOString(), appliedIndex }, version);
   const cursor = view.range({ range: everything, order: "asc", revision, values: true });
   try {
     for (let isDone = false; !isDone; ) {
@@ -103,8 +103,9 @@ export class BackupEncoder {
   #keys = 0;
   #leases = 0;
 
-  head({ clusterId, revision, time, appliedIndex }: BackupHeader, version: number = formatVersions.plain): Buffer {
-    const header = JSON.stringify({ clusterId, revision, time, appliedIndex });
+  head(fields: BackupHeader, version: number = formatVersions.plain): Buffer {
+    const { clusterId, revision, time, appliedIndex, caFingerprint } = fields;
+    const header = JSON.stringify({ clusterId, revision, time, appliedIndex, caFingerprint });
     const head = Buffer.from(`${magicPrefix}${version}\n${header}\n`);
     this.#fileHash.update(head);
     return head;

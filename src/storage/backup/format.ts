@@ -35,6 +35,8 @@ export interface BackupHeader {
   readonly time: string;
   /** The last log entry that the backup includes. */
   readonly appliedIndex: number;
+  /** `caFingerprintOf` the CA of the node's secret. Absent without a secret, before 0.6.0, and if the node did not save it. */
+  readonly caFingerprint?: string | undefined;
 }
 
 export interface BackupKey extends KeyRecord {

@@ -1,10 +1,13 @@
+import { createHash, X509Certificate } from "node:crypto";
 import { createWriteStream, readdirSync } from "node:fs";
 import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { expect } from "chai";
 import { formatBackupName, rankBackups, seriesOf, tagOf } from "../../../src/auto/decide/backup-name.ts";
+import { newSecret, secretCaPem } from "../../../src/base/tls/secret-credentials.ts";
 import type { AutoInstance, BackupStore } from "../../../src/index.ts";
+import { readBackup } from "../../../src/storage/backup/backup-file.ts";
 import { BackupEncoder } from "../../../src/storage/backup/chunks.ts";
 import { inspectSnapshot } from "../../../src/storage/snapshot/job.ts";
 import { Instances } from "../../support/cluster/instances.ts";
@@ -100,6 +103,37 @@ describe("the backups of auto", function () {
     expect(header?.metadata.configuration.revoked).to.eql(["n2"]);
   });
 
+  it("name the CA of their secret, and are restored with a warning by an instance that lacks that secret", async () => {
+    const [first, second] = [newSecret(), newSecret()];
+    const options = { peers: instances.addresses(0), expect: 1, backups: { directory, restore: true } } as const;
+    const start = (...secret: string[]): Promise<AutoInstance> =>
+      instances.start(0, { ...options, ...(secret.length > 0 && { secret }) });
+    let instance = await start(first, second);
+    await logged(/a backup of revision/);
+    await instance.client.put("order", "paid");
+    await destroy([instance]);
+    const { publicKey } = new X509Certificate(await secretCaPem(first));
+    const der = publicKey.export({ type: "spki", format: "der" });
+    const backups = rankBackups(await readdir(directory));
+    expect(backups.map(({ final }) => final !== null)).to.eql([true, false]);
+    for (const { name } of backups) {
+      const { caFingerprint } = await readBackup(join(directory, name), () => undefined);
+      expect(caFingerprint).to.equal(createHash("sha256").update(der).digest("hex"));
+    }
+    // Each start restores the final backup of the one before it. The last backup names no CA.
+    for (const [secret, warnings] of [
+      [[second, first], 0],
+      [[first], 1],
+      [[], 1],
+      [[first], 0],
+    ] as const) {
+      instance = await start(...secret);
+      expect(await instance.client.getText("order")).to.equal("paid");
+      expect(instances.lines.filter((line) => /warn .*another environment/.test(line))).to.have.length(warnings);
+      await destroy([instance]);
+    }
+  });
+
   it("are restored by the one instance whose directory has the most advanced", async () => {
     const own = (slot: number): object => ({ backups: { directory: join(directory, String(slot)), restore: true } });
     const old = await Promise.all([0, 1, 2].map((slot) => instances.start(slot, own(slot))));
@@ -144,6 +178,7 @@ describe("the backups of auto", function () {
     const { client } = await startAlone(backups);
     await logged(/uploads get 30 s/);
     await logged(/warn restored .* writes since .* may be gone/);
+    await logged(/warn the backup .* has no tokens.* backups\.tokens/);
     expect(await client.getText("early")).to.equal("write");
     store.files.set(name, final);
     await logged(/error the backup .* in memory may have writes that this cluster lacks/);
