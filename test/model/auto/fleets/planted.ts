@@ -20,6 +20,8 @@ const healthy = { faultRate: 0, isLocked: false, hasSkew: false, uploadMs: 100, 
 const one = { ...healthy, replicas: 1, hasFixedList: false, graceMs: 30_000 } as const;
 const three = { ...one, replicas: 3, expect: 3 } as const;
 const lateUploads = { faults: ["late"], faultRate: 1, graceMs: 60_000, endings: ["close"] } as const;
+/** A founding waits for a process that uploads, so a backup is late only if it arrives after the kill. */
+const orphanedUploads = { ...lateUploads, graceMs: 2_000 } as const;
 
 export const fleetsBugs: readonly FleetsBug[] = [
   {
@@ -56,7 +58,7 @@ export const fleetsBugs: readonly FleetsBug[] = [
     replacement: "true",
     only: "no running cluster is replaced",
     plan: { ...one, bootMs: 2_000, stories: ["race"] },
-    seed: 9,
+    seed: 87,
   },
   {
     name: "a promoted standby saves no final backup",
@@ -100,8 +102,15 @@ export const fleetsBugs: readonly FleetsBug[] = [
     text: "!isIncluded(backup, owner)",
     replacement: "false",
     only: "pruning loses nothing",
-    plan: { ...one, ...lateUploads, everyMs: 5_000, hasInterval: true, keep: 1, stories: ["overlap", "absentVoter"] },
-    seed: 62,
+    plan: {
+      ...one,
+      ...orphanedUploads,
+      everyMs: 5_000,
+      hasInterval: true,
+      keep: 1,
+      stories: ["overlap", "absentVoter"],
+    },
+    seed: 1,
   },
   {
     name: "a late backup goes unnoticed",
@@ -109,8 +118,8 @@ export const fleetsBugs: readonly FleetsBug[] = [
     text: "!saving.reported.has(name)",
     replacement: "false",
     only: "no silent loss",
-    plan: { ...one, ...lateUploads, stories: ["overlap"] },
-    seed: 24,
+    plan: { ...one, ...orphanedUploads, stories: ["overlap"] },
+    seed: 13,
   },
   {
     name: "a crash loop prunes the history",
