@@ -71,19 +71,19 @@ export function lackedBackupError(config: BackupsConfig, backup: NamedBackup): s
   );
 }
 
-export function lockedWarning({ location }: BackupsConfig): string {
-  return (
-    `${location} keeps taking files, and lets none be deleted. Until you allow deletions, this cluster saves no backup ` +
-    "each minute, and does not show that it still runs. A cluster that is founded elsewhere with this name and " +
-    "destination then does not wait for it"
-  );
-}
-
 /** It follows the instance's address. */
 export function olderBackupObstacle({ location }: BackupsConfig, file: string): string {
   return (
     `found only backups that name no cluster in ${location}, such as ${file}, and restores none of them by ` +
     "itself. Start once without restore, and run `balsa snapshot restore FILE --into URL`. Or move them away to start empty"
+  );
+}
+
+export function lockedWarning({ location }: BackupsConfig): string {
+  return (
+    `${location} keeps taking files, and lets none be deleted. Until you allow deletions, this cluster saves no backup ` +
+    "each minute, and does not show that it still runs. A cluster that is founded elsewhere with this name and " +
+    "destination then does not wait for it"
   );
 }
 

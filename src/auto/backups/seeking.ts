@@ -123,7 +123,7 @@ export function concludeFounding(step: BackupsStep): void {
   for (const message of foundingWarnings(config, assessment.founding, files.listing?.older[0]))
     effects.push({ kind: "log", level: "warn", message });
   if (stage.lineage?.restore?.backup !== null) return;
-  const trace = files.listing?.names.find((name) => !name.includes(stage.clusterId) && !isOnlyIntention(name));
+  const trace = [...assessment.history.names].find((name) => !name.includes(stage.clusterId) && !isOnlyIntention(name));
   if (trace !== undefined) effects.push({ kind: "log", level: "error", message: lostBackupsError(config, trace) });
 }
 
