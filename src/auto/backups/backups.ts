@@ -16,7 +16,7 @@ import { BackupFile } from "../../storage/backup/backup-file.ts";
 import { BackupFormatError } from "../../storage/backup/source.ts";
 import { isAccessible, makeDirectoryDurably, openModeWarning, removeDurably } from "../../storage/disk/files.ts";
 import { requireClockAbove } from "../../storage/snapshot/start-position.ts";
-import { seriesOf } from "../decide/backup-name.ts";
+import { type BackupFacts, seriesOf } from "../decide/backup-name.ts";
 import type { Founding } from "../decide/types.ts";
 import type { InstanceDirectory } from "../directory.ts";
 import { restoredLine, restoreWarnings } from "../founding-line.ts";
@@ -26,7 +26,7 @@ import type { CheckedBackups } from "./check-options.ts";
 import { directoryOf, listBackups, locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { savePeriodicBackup } from "./periodic-backup.ts";
-import type { BackupsConfig, BackupsInput, StoreEffect } from "./state.ts";
+import type { BackupsConfig, BackupsInput, SavedBackup, StoreEffect } from "./state.ts";
 import { watchedStore } from "./watched-store.ts";
 
 export interface BackupsDependencies {
@@ -105,7 +105,7 @@ export class Backups {
   }
 
   async #run(effect: StoreEffect, signal: AbortSignal): Promise<BackupsInput | null> {
-    const { node, plan, directory } = this.#dependencies;
+    const { node, directory } = this.#dependencies;
     const store = this.#store;
     switch (effect.kind) {
       case "list":
@@ -128,7 +128,7 @@ export class Backups {
         await removeDurably(directory.workPath("restore"));
         return null;
       case "save":
-        return await savePeriodicBackup(node(), store, { ...effect.facts, ...this.config, ...plan, signal }).then(
+        return await this.#save(effect.facts, signal).then(
           (backup) => ({ kind: "saved", backup, failure: null }),
           (cause: unknown) => ({ kind: "saved", backup: null, failure: messageOf(cause) }),
         );
@@ -137,6 +137,15 @@ export class Backups {
         if (effect.timeMs !== null) node()?.counters.set("backupAtMs", Math.min(effect.timeMs, Date.now()));
         return null;
     }
+  }
+
+  /** Null if the node has stopped, or an election has come between. */
+  async #save(facts: Pick<BackupFacts, "line" | "generation">, signal: AbortSignal): Promise<SavedBackup | null> {
+    const node = this.#dependencies.node();
+    if (node === null) return null;
+    const source = { client: node.client, readTerm: async () => node.counters.get("term") };
+    const { tokens } = this.#dependencies.plan;
+    return await savePeriodicBackup(source, this.#store, { ...facts, series: this.config.series, tokens, signal });
   }
 
   /** Small requests to a directory run one at a time, so that one which hangs occupies only one thread of libuv's pool. */

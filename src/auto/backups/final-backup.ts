@@ -94,7 +94,7 @@ async function saveFromFiles(final: FinalBackup, store: BackupStore, retry: Retr
 }
 
 /** Each call has its own folder, because an exit may interrupt a backup whose thread then still runs. */
-export async function withWorkFolder<Result>(root: string, work: (folder: string) => Promise<Result>): Promise<Result> {
+async function withWorkFolder<Result>(root: string, work: (folder: string) => Promise<Result>): Promise<Result> {
   const folder = join(new InstanceDirectory(root).workPath("final"), randomBytes(4).toString("hex"));
   try {
     return await work(folder);
@@ -120,11 +120,7 @@ async function writeFinalBackup(
 }
 
 /** The file is opened only when the store starts to read it. */
-export async function* chunksOf(
-  path: string,
-  signal: AbortSignal,
-  onProgress?: () => void,
-): AsyncGenerator<Uint8Array> {
+async function* chunksOf(path: string, signal: AbortSignal, onProgress?: () => void): AsyncGenerator<Uint8Array> {
   for await (const chunk of createReadStream(path, { signal })) {
     onProgress?.();
     yield chunk;

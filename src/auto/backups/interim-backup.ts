@@ -1,24 +1,21 @@
 /**
  * @module
  * The backup that a voter saves when it starts to wait for a successor, in case the platform kills it during the wait.
- * It is an ordinary linearizable backup. It comes over HTTP, which the node serves even while the main thread blocks.
+ * It is an ordinary periodic backup. It comes over HTTP, which the node serves even while the main thread blocks.
  */
 
 import { Agent as PlainAgent } from "node:http";
 import { Agent } from "node:https";
-import { join } from "node:path";
 import { sleep } from "../../base/async/timer.ts";
 import { messageOf } from "../../base/errors/caught.ts";
 import { type Logger } from "../../base/logger.ts";
 import { BalsaClient } from "../../client/balsa-client.ts";
 import { send } from "../../client/transport/node-transport.ts";
-import { saveBackup } from "../../cluster/backup/save-backup.ts";
-import { makeDirectoryDurably } from "../../storage/disk/files.ts";
-import { formatBackupName, type Series } from "../decide/backup-name.ts";
+import { type Series } from "../decide/backup-name.ts";
 import { InstanceDirectory } from "../directory.ts";
 import { locationOf, openDestination } from "./destination.ts";
-import { chunksOf, withWorkFolder } from "./final-backup.ts";
 import type { BackupStore } from "./options.ts";
+import { savePeriodicBackup } from "./periodic-backup.ts";
 
 /** Plain data, unless the destination is the program's store. */
 export interface InterimBackup {
@@ -38,7 +35,7 @@ export async function saveInterimBackup(interim: InterimBackup, signal: AbortSig
   const store = openDestination(interim.destination);
   for (let attempt = 1; !signal.aborted; attempt++) {
     try {
-      const file = await withWorkFolder(interim.root, (folder) => saveOnce(interim, store, folder, signal));
+      const file = await saveOnce(interim, store, signal);
       return log.info(`a backup was written to ${locationOf(store)} as ${file}, before the wait for a successor ends`);
     } catch (cause) {
       if (attempt === 1 && !signal.aborted)
@@ -48,28 +45,10 @@ export async function saveInterimBackup(interim: InterimBackup, signal: AbortSig
   }
 }
 
-async function saveOnce(
-  interim: InterimBackup,
-  store: BackupStore,
-  folder: string,
-  signal: AbortSignal,
-): Promise<string> {
-  const path = join(folder, "backup");
-  await makeDirectoryDurably(folder);
-  const { clusterId, term, index } = await download(interim, path, signal);
-  const stage = (await new InstanceDirectory(interim.root).readRecord())?.stage;
+async function saveOnce(interim: InterimBackup, store: BackupStore, signal: AbortSignal): Promise<string> {
+  const { series, root, tokens, url, localToken } = interim;
+  const stage = (await new InstanceDirectory(root).readRecord())?.stage;
   const { line = 0, generation = 0 } = (stage?.kind === "settled" && stage.lineage) || {};
-  const facts = { line, generation, clusterId, term, index, timeMs: Date.now(), final: null };
-  const file = formatBackupName(interim.series, facts);
-  await store.write(file, chunksOf(path, signal), signal);
-  return file;
-}
-
-async function download(
-  { url, localToken, tokens }: InterimBackup,
-  path: string,
-  signal: AbortSignal,
-): Promise<{ readonly clusterId: string; readonly term: number; readonly index: number }> {
   // Skips verification: the port belongs to this process, and the certificate may be for other names.
   const agent = url.startsWith("https:") ? new Agent({ rejectUnauthorized: false }) : new PlainAgent();
   const client = new BalsaClient(
@@ -78,11 +57,9 @@ async function download(
   );
   const readTerm = async (): Promise<number> => Number((await client.status(new URL(url), { signal }))["term"]);
   try {
-    const term = await readTerm();
-    const header = await saveBackup(path, () => client.snapshot({ tokens, signal }));
-    // A linearizable backup ends in its leader's term.
-    if ((await readTerm()) !== term) throw new Error("the leader has changed");
-    return { clusterId: header.clusterId, term, index: header.appliedIndex };
+    const saved = await savePeriodicBackup({ client, readTerm }, store, { series, line, generation, tokens, signal });
+    if (saved === null) throw new Error("the leader has changed");
+    return saved.name;
   } finally {
     client.close();
   }

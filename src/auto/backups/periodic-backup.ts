@@ -1,34 +1,43 @@
 /**
  * @module
  * Streams a linearizable backup from the running node to the destination, under a name that holds its position.
+ * The backups of each interval, of each minute, and before a wait for a successor all take this path.
  */
 
-import type { RunningNode } from "../../cluster/running-node.ts";
+import type { BalsaClient } from "../../client/balsa-client.ts";
 import { BackupFile } from "../../storage/backup/backup-file.ts";
+import type { BackupHeader } from "../../storage/backup/format.ts";
 import { type BackupFacts, formatBackupName, type Series } from "../decide/backup-name.ts";
 import type { BackupStore } from "./options.ts";
 import type { SavedBackup } from "./state.ts";
 
-export interface PeriodicBackup extends Pick<BackupFacts, "line" | "generation" | "clusterId"> {
+/** A running node, in this thread or over HTTP. */
+export interface BackupSource {
+  readonly client: Pick<BalsaClient, "snapshot">;
+  readonly readTerm: () => Promise<number>;
+}
+
+export interface PeriodicBackup extends Pick<BackupFacts, "line" | "generation"> {
   readonly series: Series;
   readonly tokens: boolean;
   readonly signal: AbortSignal;
 }
 
-/** Null if the node has stopped, or an election has come between. */
+/** Null if an election has come between. */
 export async function savePeriodicBackup(
-  node: RunningNode | null,
+  { client, readTerm }: BackupSource,
   store: BackupStore,
-  { series, line, generation, clusterId, tokens, signal }: PeriodicBackup,
+  { series, line, generation, tokens, signal }: PeriodicBackup,
 ): Promise<SavedBackup | null> {
-  if (node === null) return null;
-  const term = node.counters.get("term");
-  const timeMs = Date.now();
-  const chunks = (await node.client.snapshot({ tokens, signal }))[Symbol.asyncIterator]();
+  const term = await readTerm();
+  const chunks = (await client.snapshot({ tokens, signal }))[Symbol.asyncIterator]();
   try {
-    const { index, revision, all } = await withHeader(chunks);
+    const { header, all } = await withHeader(chunks);
+    // The request may have waited for a leader. The backup holds no write from after this time.
+    const timeMs = Date.now();
     // A linearizable backup ends in its leader's term.
-    if (node.counters.get("term") !== term) return null;
+    if ((await readTerm()) !== term) return null;
+    const { clusterId, appliedIndex: index, revision } = header;
     const name = formatBackupName(series, { line, generation, clusterId, term, index, timeMs, final: null });
     await store.write(name, all, signal);
     return { name, revision };
@@ -40,7 +49,7 @@ export async function savePeriodicBackup(
 /** Reads the header. `all` then yields the whole backup. */
 async function withHeader(
   chunks: AsyncIterator<Uint8Array>,
-): Promise<{ readonly index: number; readonly revision: number; readonly all: AsyncIterable<Uint8Array> }> {
+): Promise<{ readonly header: BackupHeader; readonly all: AsyncIterable<Uint8Array> }> {
   const taken: Uint8Array[] = [];
   async function* rest(onChunk?: (chunk: Uint8Array) => void): AsyncGenerator<Uint8Array> {
     for (let next = await chunks.next(); next.done !== true; next = await chunks.next()) {
@@ -54,5 +63,5 @@ async function withHeader(
     yield* taken;
     yield* rest();
   }
-  return { index: file.header.appliedIndex, revision: file.header.revision, all: all() };
+  return { header: file.header, all: all() };
 }
