@@ -23,7 +23,7 @@ import { restoredLine, restoreWarnings } from "../founding-line.ts";
 import type { Listing } from "../history/listing.ts";
 import { restoreNode } from "../offline/thread.ts";
 import type { CheckedBackups } from "./check-options.ts";
-import { directoryOf, listBackups, locationOf, openDestination, writeMarker } from "./destination.ts";
+import { directoryOf, isOverHalfFull, listBackups, locationOf, openDestination, writeMarker } from "./destination.ts";
 import type { BackupStore } from "./options.ts";
 import { savePeriodicBackup } from "./periodic-backup.ts";
 import type { BackupsConfig, BackupsInput, SavedBackup, StoreEffect } from "./state.ts";
@@ -52,7 +52,7 @@ export class Backups {
 
   constructor(dependencies: BackupsDependencies) {
     const { name, isAlone, plan, log } = dependencies;
-    const { destination, everyMs, hasInterval, keep, restore, required } = plan;
+    const { destination, everyMs, hasInterval, keep, recentBytes, restore, required } = plan;
     this.#dependencies = dependencies;
     this.#store = watchedStore(openDestination(destination), {
       warn: log.warn,
@@ -62,7 +62,7 @@ export class Backups {
     const location = locationOf(this.#store);
     const commandTarget = typeof destination === "string" || location.startsWith("s3://") ? location : null;
     const series = seriesOf(name, isAlone);
-    this.config = { name, isAlone, series, location, commandTarget, everyMs, hasInterval, keep, restore, required };
+    this.config = { name, isAlone, series, location, commandTarget, everyMs, hasInterval, keep, recentBytes, restore, required };
   }
 
   async start(): Promise<void> {
@@ -123,6 +123,8 @@ export class Backups {
       }
       case "fetch":
         return await this.#fetch(effect.name);
+      case "measure":
+        return { kind: "measured", name: effect.name, bytes: await this.#measure(effect, signal).catch(() => null) };
       case "discard":
         this.#download.cancellation.abort();
         await removeDurably(directory.workPath("restore"));
@@ -148,6 +150,18 @@ export class Backups {
     return await savePeriodicBackup(source, this.#store, { ...facts, series: this.config.series, tokens, signal });
   }
 
+  /** A store tells the size of a file only by its bytes. */
+  async #measure({ name, bytesMax }: { name: string; bytesMax: number }, signal: AbortSignal): Promise<number> {
+    const path = directoryOf(this.#dependencies.plan.destination);
+    if (path !== null) return (await this.#inTurn(() => stat(join(path, name)))).size;
+    let bytes = 0;
+    for await (const chunk of this.#store.read(name, signal)) {
+      bytes += chunk.byteLength;
+      if (bytes >= bytesMax) break;
+    }
+    return bytes;
+  }
+
   /** Small requests to a directory run one at a time, so that one which hangs occupies only one thread of libuv's pool. */
   #inTurn<Result>(request: () => Promise<Result>): Promise<Result> {
     if (directoryOf(this.#dependencies.plan.destination) === null) return request();
@@ -161,7 +175,8 @@ export class Backups {
     const ownOlder: string[] = [];
     for (const file of clusterId === null || this.config.isAlone ? [] : listing.older)
       if ((await this.#clusterIdOf(file, signal)) === clusterId) ownOlder.push(file);
-    return { ...listing, ownOlder };
+    const path = directoryOf(this.#dependencies.plan.destination);
+    return { ...listing, ownOlder, isShortOfSpace: path !== null && (await isOverHalfFull(path)) };
   }
 
   /** Null if the file cannot be read. It is then kept. */

@@ -16,6 +16,8 @@ import { folderAt, isBucketUrl, urlOf } from "../s3/folder.ts";
 import { sdkPath, usesPathStyle } from "../s3/url-store.ts";
 import type { AutoBackups, BackupStore } from "./options.ts";
 
+const recentBytesDefault = 2 ** 30;
+
 export interface CheckedBackups {
   /** A directory, `s3://bucket/prefix`, or the program's store. */
   readonly destination: string | BackupStore;
@@ -23,6 +25,7 @@ export interface CheckedBackups {
   /** Whether `everyMs` was given, and is not the default. */
   readonly hasInterval: boolean;
   readonly keep: number;
+  readonly recentBytes: number;
   readonly tokens: boolean;
   readonly restore: boolean;
   /** Default: false. */
@@ -47,11 +50,14 @@ function checkRequired({ required = false, restore }: AutoBackups): Pick<Checked
 /** Checks the fields that need no destination. Throws a StartError that names the field. */
 export function checkBackupFields(given: AutoBackups): Omit<CheckedBackups, "destination"> {
   const { everyMs = backupDefaults.everyMs, keep = backupDefaults.keep, tokens = false, restore = false } = given;
+  const { recentBytes = recentBytesDefault } = given;
   if (!(Number(everyMs) >= backupEveryMsMin)) rejectOption("backups.everyMs", everyMs, `at least ${backupEveryMsMin}`);
   if (!Number.isInteger(keep) || keep < 1) rejectOption("backups.keep", keep, "a whole number from 1");
+  if (!Number.isSafeInteger(recentBytes) || recentBytes < 0)
+    rejectOption("backups.recentBytes", recentBytes, "a whole number of bytes from 0");
   if (typeof tokens !== "boolean") rejectOption("backups.tokens", tokens, "true or false");
   if (typeof restore !== "boolean") rejectOption("backups.restore", restore, "true or false");
-  return { everyMs: Number(everyMs), hasInterval: given.everyMs !== undefined, keep, tokens, restore };
+  return { everyMs: Number(everyMs), hasInterval: given.everyMs !== undefined, keep, recentBytes, tokens, restore };
 }
 
 function destinationOf({ directory, store }: AutoBackups): string | BackupStore {

@@ -4,7 +4,7 @@
  */
 
 import { createReadStream } from "node:fs";
-import { readdir, rm, stat, writeFile } from "node:fs/promises";
+import { readdir, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { saveBackup, unfinishedPattern } from "../../cluster/backup/save-backup.ts";
@@ -44,6 +44,12 @@ export async function listBackups(
   const prefix = seriesOf(name);
   for await (const file of store.list(signal)) if (file.startsWith(prefix) || isNodeBackupName(file)) files.push(file);
   return sortListing(files, name, isAlone);
+}
+
+/** As `df` counts it: blocks that the file system reserves are neither used nor free. False if it cannot tell. */
+export async function isOverHalfFull(directory: string): Promise<boolean> {
+  const space = await statfs(directory).catch(() => null);
+  return space !== null && space.blocks - space.bfree > space.bavail;
 }
 
 export function locationOf(store: BackupStore): string {

@@ -4,10 +4,11 @@
  * records their results. Callers state what they need in every step, so a failed request is simply needed again.
  */
 
-import { tagOf } from "../decide/backup-name.ts";
+import { parseBackupName, tagOf } from "../decide/backup-name.ts";
 import { type Assessment, assess } from "../history/assess.ts";
 import type { Listing } from "../history/listing.ts";
-import type { BackupsContext, BackupsState, BackupsStep, FileRequest, FilesState } from "./state.ts";
+import { estimateSpanMs } from "../history/recent-states.ts";
+import type { BackupsConfig, BackupsContext, BackupsState, BackupsStep, FileRequest, FilesState } from "./state.ts";
 
 const retryMs = 1_000;
 const markRetryMsMax = 5_000;
@@ -114,6 +115,7 @@ export function onAttemptEnded({ state, effects, nowMs }: BackupsStep, name: str
   if (attempt === undefined) return;
   if (failure === null) {
     files.attempts.delete(name);
+    if (name.endsWith(".balsa")) files.freedAtMs = nowMs;
     return applyChange(files, name, attempt.kind === "mark" ? "added" : "removed");
   }
   attempt.isInFlight = false;
@@ -150,6 +152,30 @@ function ownDeletions({ state, node }: BackupsStep): [string, FileRequest][] {
   return [...state.files.attempts].filter(([name, { kind }]) => kind === "delete" && name.includes(own));
 }
 
+/** Measures this backup, unless a measurement is in flight, or has failed since the last listing. */
+export function measure({ state: { files }, effects }: BackupsStep, backup: { name: string; bytesMax: number }): void {
+  if (files.listedFromMs <= files.measureAtMs) return;
+  files.measureAtMs = Number.POSITIVE_INFINITY;
+  effects.push({ kind: "measure", ...backup });
+}
+
+export function onMeasured({ state: { files }, nowMs }: BackupsStep, name: string, bytes: number | null): void {
+  files.measureAtMs = bytes === null ? nowMs : Number.NEGATIVE_INFINITY;
+  if (bytes !== null) noteSize(files, name, bytes);
+}
+
+export function noteSize(files: FilesState, name: string, bytes: number): void {
+  const timeMs = parseBackupName(name)?.timeMs ?? 0;
+  for (const [other, size] of files.sizes) if (size.timeMs < timeMs - estimateSpanMs) files.sizes.delete(other);
+  files.sizes.set(name, { timeMs, bytes });
+  files.assessed = null;
+}
+
+/** Whether the cluster saves a backup in each minute with changes. */
+export function savesEachMinute({ restore, hasInterval }: BackupsConfig): boolean {
+  return restore && !hasInterval;
+}
+
 /** What follows from the current picture; null before the first listing. */
 export function assessmentOf(state: BackupsState, { situation, node, voter }: BackupsContext): Assessment | null {
   const { files, config, saving } = state;
@@ -161,7 +187,12 @@ export function assessmentOf(state: BackupsState, { situation, node, voter }: Ba
   const key = [foundingId, node?.id, node?.clusterId, node?.lineage?.generation, alive, ...voters].join();
   if (files.assessed?.key === key) return files.assessed.assessment;
   const stale = [...files.seenAtMs].flatMap(([name, atMs]) => (files.listedFromMs - atMs >= staleMs ? [name] : []));
-  const member = node && { ...node, nodeId: node.id, voters, alive, stale: new Set(stale) };
+  const recent = {
+    bytes: savesEachMinute(config) ? config.recentBytes : 0,
+    sizes: files.sizes,
+    isShortOfSpace: files.listing.isShortOfSpace === true && files.listedFromMs > files.freedAtMs,
+  };
+  const member = node && { ...node, nodeId: node.id, voters, alive, stale: new Set(stale), recent };
   files.assessed = { key, assessment: assess(files.listing, { ...config, foundingId, member }) };
   return files.assessed.assessment;
 }

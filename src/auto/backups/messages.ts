@@ -71,6 +71,14 @@ export function lackedBackupError(config: BackupsConfig, backup: NamedBackup): s
   );
 }
 
+export function thinningNotice({ location, recentBytes }: BackupsConfig, limit: "bytes" | "space"): string {
+  const cause =
+    limit === "space"
+      ? "its disk is more than half full"
+      : `they would exceed ${recentBytes} bytes. To keep more, raise backups.recentBytes (BALSA_BACKUP_RECENT_BYTES)`;
+  return `not all backups of recent states stay in ${location}, because ${cause}`;
+}
+
 /** It follows the instance's address. */
 export function olderBackupObstacle({ location }: BackupsConfig, file: string): string {
   return (

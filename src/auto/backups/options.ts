@@ -32,6 +32,11 @@ export interface AutoBackups {
   readonly everyMs?: number | undefined;
   /** For how many intervals of `everyMs` the destination retains a backup. Default: 7. */
   readonly keep?: number | undefined;
+  /**
+   * With `restore` and without `everyMs`: how many bytes the extra backups of the last day may take, which let you go back
+   * to a recent state. 0 keeps none. Default: 1 GiB.
+   */
+  readonly recentBytes?: number | undefined;
   /** Whether periodic backups include the cluster's tokens: names, permissions and hashes. Default: false. */
   readonly tokens?: boolean | undefined;
   /**

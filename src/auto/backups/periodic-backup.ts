@@ -39,8 +39,15 @@ export async function savePeriodicBackup(
     if ((await readTerm()) !== term) return null;
     const { clusterId, appliedIndex: index, revision } = header;
     const name = formatBackupName(series, { line, generation, clusterId, term, index, timeMs, final: null });
-    await store.write(name, all, signal);
-    return { name, revision };
+    let bytes = 0;
+    async function* counted(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of all) {
+        bytes += chunk.byteLength;
+        yield chunk;
+      }
+    }
+    await store.write(name, counted(), signal);
+    return { name, revision, bytes };
   } finally {
     await chunks.return?.();
   }

@@ -9,6 +9,7 @@ import { type NamedBackup, tagOf } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
 import { comparePositions } from "../decide/types.ts";
 import type { MemberAssessment } from "../history/assess.ts";
+import { latestPeriodic } from "../history/history.ts";
 import {
   applyChange,
   assessmentOf,
@@ -16,10 +17,13 @@ import {
   ensureListedAfter,
   ensureMarkers,
   isLocked,
+  measure,
+  noteSize,
   prune,
+  savesEachMinute,
 } from "./files.ts";
 import { ensureKeepAlive, keepAliveMs } from "./keep-alive.ts";
-import { lackedBackupError, twoClustersAlarm } from "./messages.ts";
+import { lackedBackupError, thinningNotice, twoClustersAlarm } from "./messages.ts";
 import { markAbandoned } from "./starting.ts";
 import type { BackupsInput, BackupsStep, VoterView } from "./state.ts";
 
@@ -53,7 +57,7 @@ export function stepVoter(step: BackupsStep, voter: VoterView): void {
     Math.min(config.everyMs, alertListMs),
   );
   if (config.restore && !locked && member !== null) ensureKeepAlive(step, nowMs - keepAliveMs + 1);
-  const newestMs = member === null ? null : (latestOf(member)?.timeMs ?? null);
+  const newestMs = member === null ? null : (latestPeriodic(member.cluster)?.timeMs ?? null);
   if (newestMs !== saving.shownNewestMs) effects.push({ kind: "showNewest", timeMs: newestMs });
   saving.shownNewestMs = newestMs;
   if (!markAbandoned(step, voter.appliedIndex) || member === null) return;
@@ -62,6 +66,7 @@ export function stepVoter(step: BackupsStep, voter: VoterView): void {
     effects.push({ kind: "log", level: "error", message: lackedBackupError(config, backup) });
   saving.reported = new Set(member.lacked.map(({ name }) => name));
   saveIfDue(step, voter, member);
+  limitRecentStates(step, member);
   // A store that denies deletions gathers keep-alive files, which all count as expired. Trying each would send a failing
   // request for every file. So only one of them is tried: once its deletion succeeds, the store allows deletions again.
   prune(
@@ -70,6 +75,16 @@ export function stepVoter(step: BackupsStep, voter: VoterView): void {
       ? member.expired.filter((name) => !name.endsWith(".alive") || name === deniedKeepAlive(step))
       : member.expired,
   );
+}
+
+/** Gets what the limits of the recent states depend on, and logs once that a limit applies. */
+function limitRecentStates(step: BackupsStep, { recent: { kept, thinnedBy, unmeasured } }: MemberAssessment): void {
+  const { files, saving, config } = step.state;
+  if (unmeasured !== null) measure(step, unmeasured);
+  if (files.listing?.isShortOfSpace === true && kept.length > 0) ensureListedAfter(step, files.freedAtMs);
+  if (thinnedBy === null || saving.reportedLimits.has(thinnedBy)) return;
+  saving.reportedLimits.add(thinnedBy);
+  step.effects.push({ kind: "log", level: "info", message: thinningNotice(config, thinnedBy) });
 }
 
 function saveIfDue(step: BackupsStep, voter: VoterView, member: MemberAssessment): void {
@@ -97,10 +112,6 @@ function saveIfDue(step: BackupsStep, voter: VoterView, member: MemberAssessment
   saving.dueAtMs = null;
 }
 
-function latestOf({ cluster }: MemberAssessment): NamedBackup | undefined {
-  return cluster.backups.find(({ final }) => final === null);
-}
-
 function turnOf({ node }: BackupsStep, voters: readonly string[]): number {
   return voters.toSorted().indexOf(node?.id ?? "");
 }
@@ -118,7 +129,7 @@ function ageMsOf({ state, situation, nowMs }: BackupsStep, { name, timeMs }: Nam
  */
 function isNeeded(step: BackupsStep, { voters }: VoterView, member: MemberAssessment): boolean {
   const { state, node, nowMs } = step;
-  const latest = latestOf(member);
+  const latest = latestPeriodic(member.cluster);
   const final = member.cluster.backups.find((backup) => backup.final?.node === tagOf(node?.id ?? ""));
   const isBehind = latest === undefined || (final !== undefined && comparePositions(final, latest) > 0);
   state.saving.neededAtMs = isBehind ? (state.saving.neededAtMs ?? nowMs) : null;
@@ -128,7 +139,7 @@ function isNeeded(step: BackupsStep, { voters }: VoterView, member: MemberAssess
 function isIntervalDue(step: BackupsStep, { voters }: VoterView, member: MemberAssessment): boolean {
   const { saving, config } = step.state;
   const { intervalStart } = member;
-  if (intervalStart === undefined || latestOf(member) === undefined) return false;
+  if (intervalStart === undefined || latestPeriodic(member.cluster) === undefined) return false;
   const delayMs = intervalStart.name === saving.last?.name ? 0 : (turnOf(step, voters) + 1) * turnMs;
   // Without writes, a new backup does not outrank one whose time is in the future.
   return Math.min(ageMsOf(step, intervalStart), step.nowMs - saving.intervalAtMs) >= config.everyMs + delayMs;
@@ -137,8 +148,8 @@ function isIntervalDue(step: BackupsStep, { voters }: VoterView, member: MemberA
 /** Only one voter makes these backups, since only it knows how long they take. */
 function isMinuteDue(step: BackupsStep, { healthy }: VoterView, member: MemberAssessment): boolean {
   const { saving, config } = step.state;
-  const latest = latestOf(member);
-  if (!config.restore || config.hasInterval || isLocked(step) || turnOf(step, healthy) !== 0) return false;
+  const latest = latestPeriodic(member.cluster);
+  if (!savesEachMinute(config) || isLocked(step) || turnOf(step, healthy) !== 0) return false;
   if (latest === undefined || (saving.change?.index ?? 0) <= latest.index) return false;
   const ageMs = Math.min(ageMsOf(step, latest), step.nowMs - (saving.last?.atMs ?? Number.NEGATIVE_INFINITY));
   return ageMs >= paceMsOf(saving.durationsMs);
@@ -179,6 +190,7 @@ export function onSaved(step: BackupsStep, { backup, failure }: Extract<BackupsI
   noteDuration(step, nowMs - atMs);
   if (saving.isForInterval) saving.intervalAtMs = atMs;
   applyChange(files, backup.name, "added");
+  noteSize(files, backup.name, backup.bytes);
   const message = `a backup of revision ${backup.revision} was written to ${config.location} as ${backup.name}`;
   effects.push({ kind: "log", level: "info", message });
 }

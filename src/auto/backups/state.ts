@@ -8,10 +8,12 @@ import type { Lineage, Situation } from "../decide/types.ts";
 import type { Assessment } from "../history/assess.ts";
 import type { ClusterHistory } from "../history/history.ts";
 import type { Listing } from "../history/listing.ts";
+import type { BackupSize } from "../history/recent-states.ts";
 import { type LogEffect } from "../loop/leaving.ts";
 import { type CheckedBackups } from "./check-options.ts";
 
-export interface BackupsConfig extends Pick<CheckedBackups, "everyMs" | "hasInterval" | "keep" | "restore"> {
+export interface BackupsConfig
+  extends Pick<CheckedBackups, "everyMs" | "hasInterval" | "keep" | "recentBytes" | "restore"> {
   readonly name: string;
   readonly isAlone: boolean;
   readonly series: Series;
@@ -47,12 +49,15 @@ export type BackupsInput =
   | { readonly kind: "listed"; readonly listing: Listing }
   | { readonly kind: "listFailed"; readonly failure: string }
   | { readonly kind: "marked" | "deleted" | "fetched"; readonly name: string; readonly failure: string | null }
+  /** `bytes` is null after a failure. */
+  | { readonly kind: "measured"; readonly name: string; readonly bytes: number | null }
   /** Without a backup and a failure, an election has interrupted it. */
   | { readonly kind: "saved"; readonly backup: SavedBackup | null; readonly failure: string | null };
 
 export interface SavedBackup {
   readonly name: string;
   readonly revision: number;
+  readonly bytes: number;
 }
 
 export type StoreEffect =
@@ -62,6 +67,8 @@ export type StoreEffect =
   | { readonly kind: "mark" | "delete"; readonly name: string }
   /** Download and verify a backup. It cancels an earlier download, which then has no result. */
   | { readonly kind: "fetch"; readonly name: string }
+  /** Find the size of a backup. Any size from `bytesMax` on may be reported as that. */
+  | { readonly kind: "measure"; readonly name: string; readonly bytesMax: number }
   /** Cancel the download, and remove its file. */
   | { readonly kind: "discard" }
   /** Write a linearizable backup of the running node. */
@@ -96,6 +103,12 @@ export interface FilesState {
   /** The writes and deletions that are in flight or have failed. */
   readonly attempts: Map<string, FileRequest>;
   hasWarnedOfLock: boolean;
+  /** The sizes of the backups that this instance has saved or measured in the last hour. */
+  readonly sizes: Map<string, BackupSize>;
+  /** The next measurement needs a listing that has started after this time. Infinity while one is in flight. */
+  measureAtMs: number;
+  /** When this instance last deleted a backup. The free space in an earlier listing is outdated. */
+  freedAtMs: number;
   /** What follows from `listing`, and the other arguments for which it holds. */
   assessed: { readonly key: string; readonly assessment: Assessment } | null;
 }
@@ -181,6 +194,8 @@ export interface SavingState {
   shownNewestMs: number | null | undefined;
   /** The backups that an error has named. */
   reported: Set<string>;
+  /** The limits of the recent states that a line has named. */
+  readonly reportedLimits: Set<string>;
 }
 
 export interface BackupsState {
@@ -208,6 +223,9 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       seenAtMs: new Map(),
       attempts: new Map(),
       hasWarnedOfLock: false,
+      sizes: new Map(),
+      measureAtMs: never,
+      freedAtMs: never,
       assessed: null,
     },
     seeking: {
@@ -239,6 +257,7 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       change: null,
       shownNewestMs: undefined,
       reported: new Set(),
+      reportedLimits: new Set(),
     },
   };
 }

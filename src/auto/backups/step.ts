@@ -4,7 +4,7 @@
  * (docs/architecture/backups.md).
  */
 
-import { assessmentOf, onAttemptEnded, onListEnded, onListed } from "./files.ts";
+import { assessmentOf, onAttemptEnded, onListEnded, onListed, onMeasured } from "./files.ts";
 import { noteKeepAlive } from "./keep-alive.ts";
 import { lackedBackupError, twoClustersAlarm } from "./messages.ts";
 import { onSaved, onSaveFailed, stepVoter } from "./saving.ts";
@@ -49,6 +49,8 @@ function onInput(step: BackupsStep, input: BackupsInput): void {
       return onAttemptEnded(step, input.name, input.failure);
     case "fetched":
       return onFetched(step, input.name, input.failure);
+    case "measured":
+      return onMeasured(step, input.name, input.bytes);
     case "saved":
       return onSaved(step, input);
   }

@@ -14,12 +14,14 @@ import {
   type History,
   highestRank,
   isDismissed,
+  latestPeriodic,
   readHistory,
   restorableCluster,
 } from "./history.ts";
 import type { Listing } from "./listing.ts";
 import { formatMarker, type Marker } from "./markers.ts";
-import { expiredBackups, expiredMarkers, intervalBackups } from "./retention.ts";
+import type { RecentLimits, RecentStates } from "./recent-states.ts";
+import { expiredMarkers, intervalBackups, retentionOf } from "./retention.ts";
 
 export interface Assessor {
   readonly series: string;
@@ -42,6 +44,7 @@ export interface AssessedMember {
   readonly alive: string | null;
   /** The files that have been listed for so long that their writer must have gone. */
   readonly stale: ReadonlySet<string>;
+  readonly recent: RecentLimits;
 }
 
 export interface Assessment {
@@ -78,11 +81,17 @@ export interface MemberAssessment {
   readonly isRejected: boolean;
   /** The backups of earlier clusters with writes that this one may lack, unless an operator has dismissed them. */
   readonly lacked: readonly NamedBackup[];
-  /** The backup that has begun the current interval. */
+  /**
+   * The backup from which the time until the next interval's backup counts.
+   *
+   * Intervals are counted off from the oldest backup. With `keep: 1`, that is a recent state, and another one each hour.
+   * Each new backup would make one due a day later, even in an idle cluster. So with recent states, the latest one counts.
+   */
   readonly intervalStart: NamedBackup | undefined;
   /** The missing markers: the cluster's `.origin` and `.started`, this node's `.resumed`, and what a voter reports. */
   readonly missing: Readonly<Record<"origin" | "started" | "resumed" | "reports", readonly string[]>>;
   readonly expired: readonly string[];
+  readonly recent: RecentStates;
 }
 
 export function assess(listing: Listing, assessor: Assessor): Assessment {
@@ -163,7 +172,8 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
     backups.map(({ name }) => name + suffix).filter((name) => !history.names.has(name));
   const ownFinals = cluster.backups.filter(({ final }) => final?.node === node);
   const pruner = { ...member, cluster, node, voters: member.voters.map(tagOf), keep, everyMs, contested };
-  const hasPeriodic = cluster.backups.some(({ final }) => final === null);
+  const latest = latestPeriodic(cluster);
+  const { expired, recent } = retentionOf(history, prunable, pruner);
   return {
     cluster,
     successor,
@@ -173,7 +183,7 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
       .map(({ name }) => name),
     isRejected: latestChoice(history) > cluster.rank,
     lacked: lacked.filter((backup) => isEarlier(backup) && !isDismissed(history, backup)),
-    intervalStart: intervals[0],
+    intervalStart: member.recent.bytes > 0 ? latest : intervals[0],
     missing: {
       origin,
       started: restore ? started : [],
@@ -185,10 +195,11 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
       ],
     },
     expired: [
-      ...expiredBackups(history, prunable, pruner).map(({ name }) => name),
-      ...(hasPeriodic ? listing.ownOlder.slice(Math.max(0, keep - intervals.length)) : []),
+      ...expired.map(({ name }) => name),
+      ...(latest === undefined ? [] : listing.ownOlder.slice(Math.max(0, keep - intervals.length))),
       ...expiredMarkers(history, included, pruner),
     ],
+    recent,
   };
 }
 

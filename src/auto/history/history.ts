@@ -82,6 +82,10 @@ export function compareRanks(a: ClusterHistory, b: ClusterHistory): number {
   return a.rank - b.rank || Number(a.clusterId > b.clusterId) - Number(a.clusterId < b.clusterId);
 }
 
+export function latestPeriodic({ backups }: ClusterHistory): NamedBackup | undefined {
+  return backups.find(({ final }) => final === null);
+}
+
 /** The cluster, its parent, and so on, as far as the origin markers reach. */
 export function ancestry({ clusters }: History, cluster: ClusterHistory): ClusterHistory[] {
   const chain = new Set<ClusterHistory>();

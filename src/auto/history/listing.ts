@@ -14,6 +14,8 @@ export interface Listing {
   readonly older: readonly string[];
   /** Those of `older` that the instance's cluster has made. */
   readonly ownOlder: readonly string[];
+  /** Whether the destination is a directory whose disk is more than half full. */
+  readonly isShortOfSpace?: boolean;
 }
 
 export function sortListing(files: readonly string[], name: string, isAlone: boolean): Omit<Listing, "ownOlder"> {

@@ -6,7 +6,8 @@
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";
 import { comparePositions } from "../decide/types.ts";
-import { type ClusterHistory, compareRanks, type History, type NamedMarker } from "./history.ts";
+import { type ClusterHistory, compareRanks, type History, latestPeriodic, type NamedMarker } from "./history.ts";
+import { noRecentStates, type RecentLimits, type RecentStates, recentStates } from "./recent-states.ts";
 
 export interface Pruner {
   readonly cluster: ClusterHistory;
@@ -15,6 +16,7 @@ export interface Pruner {
   readonly voters: readonly string[];
   readonly keep: number;
   readonly everyMs: number;
+  readonly recent: RecentLimits;
 }
 
 /** A cluster that ends sooner after its founding may be part of a crash loop. */
@@ -31,17 +33,35 @@ export function intervalBackups(backups: readonly NamedBackup[], everyMs: number
   return firsts.reverse();
 }
 
+export interface Retention {
+  /** The backups to delete, oldest first. */
+  readonly expired: readonly NamedBackup[];
+  readonly recent: RecentStates;
+}
+
 /**
- * The backups to delete, oldest first. `included` are those whose writes the cluster has, the most advanced first.
- * Nothing is deleted before the cluster has a periodic backup.
+ * `included` are the backups whose writes the cluster has, the most advanced first. Nothing is deleted before the cluster
+ * has a periodic backup.
  */
-export function expiredBackups(history: History, included: readonly NamedBackup[], pruner: Pruner): NamedBackup[] {
-  const { cluster, node, voters, keep, everyMs } = pruner;
-  const latest = cluster.backups.find(({ final }) => final === null);
-  if (latest === undefined) return [];
+export function retentionOf(history: History, included: readonly NamedBackup[], pruner: Pruner): Retention {
+  const latest = latestPeriodic(pruner.cluster);
+  if (latest === undefined) return { expired: [], recent: noRecentStates };
+  const regular = regularBackups(history, included, latest, pruner);
+  const recent = recentStates(included, latest, regular, pruner.recent);
+  const kept = new Set([...regular, ...recent.kept]);
+  return { expired: included.filter((backup) => !kept.has(backup)).reverse(), recent };
+}
+
+/** The backups that stay whatever space they take. */
+function regularBackups(
+  history: History,
+  included: readonly NamedBackup[],
+  latest: NamedBackup,
+  { cluster, node, voters, keep, everyMs }: Pruner,
+): Set<NamedBackup> {
   const intervals = intervalBackups(included, everyMs);
   const oldestKept = intervals[keep - 1];
-  const recent = oldestKept === undefined ? included : included.slice(0, included.indexOf(oldestKept) + 1);
+  const inReach = oldestKept === undefined ? included : included.slice(0, included.indexOf(oldestKept) + 1);
   // A founding knows that nothing was lost only from the final backups of a majority. If a stopped voter's file were
   // pruned, the other voters might stop later and no longer form that majority. So the final backup of every other
   // voter stays: each voter prunes its own when it runs again. One that is ahead of `latest` stays in any case.
@@ -52,10 +72,9 @@ export function expiredBackups(history: History, included: readonly NamedBackup[
   );
   const lastBackups = [...history.clusters.values()]
     .filter((other) => other !== cluster)
-    .map((other) => lastBackupsOf(other, recent))
+    .map((other) => lastBackupsOf(other, inReach))
     .filter(([last]) => last !== undefined && isWorthKeeping(last, intervals));
-  const kept = new Set([latest, ...intervals.slice(0, keep), ...finals, ...lastBackups.slice(0, keep).flat()]);
-  return included.filter((backup) => !kept.has(backup)).reverse();
+  return new Set([latest, ...intervals.slice(0, keep), ...finals, ...lastBackups.slice(0, keep).flat()]);
 }
 
 /** The last state of an earlier cluster. Its final backups count as one: only together do they show that nothing was lost. */

@@ -43,6 +43,6 @@ export async function completeSetup(given: AutoSetup, env: Variables, cwd = ".")
 /** False if there is an unknown field, which may be a misspelt destination. */
 function lacksDestination(backups: AutoSetup["backups"]): boolean {
   if (!isObject(backups)) return false;
-  const others = ["everyMs", "keep", "tokens", "restore", "required"];
+  const others = ["everyMs", "keep", "recentBytes", "tokens", "restore", "required"];
   return Object.entries(backups).every(([field, value]) => value === undefined || others.includes(field));
 }

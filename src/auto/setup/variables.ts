@@ -14,7 +14,14 @@ import { tokenTextIn } from "../../base/tls/token-file.ts";
 import { isObject } from "../../client/call/response.ts";
 import { backupEveryMsMin } from "../../cluster/options/options.ts";
 import { intendedPath } from "../../cluster/options/user-path.ts";
-import { parseBoolean, parseCount, parseList, type Variables, variableValue } from "../../cluster/options/variables.ts";
+import {
+  parseBoolean,
+  parseBytes,
+  parseCount,
+  parseList,
+  type Variables,
+  variableValue,
+} from "../../cluster/options/variables.ts";
 import { intendedDestination } from "../backups/check-options.ts";
 import type { AutoBackups } from "../backups/options.ts";
 import { peerSourceOf } from "../discovery.ts";
@@ -56,7 +63,8 @@ function backupsWith(given: AutoBackups | undefined, env: Variables): AutoBackup
   const restore = own.restore === undefined ? switchIn(env, "BALSA_BACKUP_RESTORE") : own.restore;
   if (given === undefined && directory === undefined && restore !== true && required !== true) return undefined;
   const { everyMs = intervalIn(env), keep = keepIn(env), tokens = switchIn(env, "BALSA_BACKUP_TOKENS") } = own;
-  return { ...own, directory, everyMs, keep, tokens, restore };
+  const { recentBytes = recentBytesIn(env) } = own;
+  return { ...own, directory, everyMs, keep, recentBytes, tokens, restore };
 }
 
 function destinationIn(env: Variables): string | undefined {
@@ -76,6 +84,12 @@ function keepIn(env: Variables): number | undefined {
   if (text === undefined) return undefined;
   const keep = parseCount(text) ?? 0;
   return keep >= 1 ? keep : reject("BALSA_BACKUP_KEEP", text, "a whole number from 1");
+}
+
+function recentBytesIn(env: Variables): number | undefined {
+  const text = variableValue(env["BALSA_BACKUP_RECENT_BYTES"], "string");
+  if (text === undefined) return undefined;
+  return parseBytes(text) ?? reject("BALSA_BACKUP_RECENT_BYTES", text, "a number of bytes, as 0, 500MiB or 2GiB");
 }
 
 function switchIn(env: Variables, variable: string): boolean | undefined {

@@ -30,6 +30,27 @@ export function parseCount(input: unknown): number | undefined {
   return typeof count === "number" && Number.isSafeInteger(count) && count >= 0 ? count : undefined;
 }
 
+export interface Unit {
+  readonly name: string;
+  readonly size: number;
+}
+
+/** Largest first. */
+export const byteUnits: readonly Unit[] = [
+  { name: "GiB", size: 2 ** 30 },
+  { name: "MiB", size: 2 ** 20 },
+  { name: "KiB", size: 2 ** 10 },
+  { name: "", size: 1 },
+];
+
+/** Undefined if the input is not a number of bytes. */
+export function parseBytes(input: unknown): number | undefined {
+  if (typeof input !== "string") return parseCount(input);
+  const [, digits, name] = /^(\d{1,12})([A-Za-z]*)$/.exec(input) ?? [];
+  const unit = byteUnits.find((candidate) => candidate.name === name);
+  return digits === undefined || unit === undefined ? undefined : parseCount(Number(digits) * unit.size);
+}
+
 /** Splits at commas. Undefined if an entry is empty. */
 export function parseList(input: unknown): readonly string[] | undefined {
   const parts: unknown[] = Array.isArray(input) ? input : [input];

@@ -228,7 +228,7 @@ describe("the backups of auto", function () {
   });
 
   it("never replace a cluster that exists, and a voter that runs again withdraws its final backup", async () => {
-    const backups = { directory, restore: true };
+    const backups = { directory, restore: true, recentBytes: 0 };
     const first = await startAlone(backups);
     const { revision } = await first.client.put("last", "write");
     await first.close();
@@ -237,6 +237,34 @@ describe("the backups of auto", function () {
     const isWithdrawn = (): boolean => readdirSync(directory).every((name) => !name.includes("final"));
     await untilTrue("the final backup has gone", isWithdrawn);
     expect(rankBackups(await readdir(directory))[0]?.index).to.be.above(revision);
+  });
+
+  it("keep the state from before a deploy that inflates the data, by the size of the earlier backups", async () => {
+    const store = new MemoryStore();
+    const backups = { store, restore: true, recentBytes: 20_000 };
+    const first = await startAlone(backups);
+    await logged(/a backup of revision/);
+    await first.client.put("order", "paid");
+    await first.close();
+    const beforeDeploy = rankBackups(store.files.keys())[0]?.name;
+    const second = await instances.start(0, { peers: instances.addresses(0), expect: 1 });
+    await second.client.put("order", "x".repeat(50_000));
+    await second.close();
+
+    const measured: string[] = [];
+    const read = store.read.bind(store);
+    store.read = (name) => {
+      measured.push(name);
+      return read(name);
+    };
+    const third = await startAlone(backups);
+    await untilTrue("a measurement", () => measured.length > 0);
+    await third.client.put("one more", "write");
+    await third.close();
+    expect([...store.files.keys()]).to.include(beforeDeploy);
+    await startAlone({ ...backups, recentBytes: 1 });
+    await logged(/info not all backups of recent states stay in memory/);
+    await untilTrue("the pruning", () => !store.files.has(beforeDeploy ?? ""));
   });
 
   it("are made once per interval by voters that share a destination", async () => {
@@ -288,6 +316,7 @@ describe("the backups of auto", function () {
       [{ store: {} }, "backups.store needs the methods"],
       [{ directory, everyMs: 10 }, "backups.everyMs is 10"],
       [{ directory, keep: 0 }, "backups.keep is 0"],
+      [{ directory, recentBytes: -1 }, "backups.recentBytes is -1"],
       [{ directory, restore: "yes" }, "backups.restore is"],
     ] as const)
       expect(String(await failureOf(startAlone(backups)))).to.include(message);

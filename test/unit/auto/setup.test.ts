@@ -69,10 +69,18 @@ describe("auto without peers", () => {
       BALSA_BACKUP_DIR: '"s3://acme/shop"\r',
       BALSA_BACKUP_EVERY: "6h",
       BALSA_BACKUP_KEEP: "3",
+      BALSA_BACKUP_RECENT_BYTES: "2MiB",
       BALSA_BACKUP_TOKENS: "1",
       BALSA_BACKUP_RESTORE: "true",
     };
-    const read = { destination: "s3://acme/shop", everyMs: 21_600_000, hasInterval: true, keep: 3, tokens: true };
+    const read = {
+      destination: "s3://acme/shop",
+      everyMs: 21_600_000,
+      hasInterval: true,
+      keep: 3,
+      recentBytes: 2 ** 21,
+      tokens: true,
+    };
 
     it("reads each field that the call leaves out", async () => {
       expect(knownVariables).to.include.members(Object.keys(backupVariables));
@@ -88,13 +96,13 @@ describe("auto without peers", () => {
     it("prefers the call's store, and does not count the default as an interval", async () => {
       const store = directoryStore(cwd);
       const { backups } = await complete({ ...variables, BALSA_BACKUP_DIR: "gs://acme" }, { backups: { store } });
-      expect(backups).to.include({ destination: store, hasInterval: false });
+      expect(backups).to.include({ destination: store, hasInterval: false, recentBytes: 2 ** 30 });
     });
 
     it("saves none without a destination if it runs alone", async () => {
       expect(await errorOf({}, { backups: { restore: "yes" } })).to.include("backups.restore is");
       expect(await errorOf({}, { backups: { dir: "b" } })).to.include("needs either a directory or a store");
-      const { backups, isAlone, skipsBackups } = await complete({}, { backups: { restore: true } });
+      const { backups, isAlone, skipsBackups } = await complete({}, { backups: { restore: true, recentBytes: 0 } });
       expect([backups, isAlone, skipsBackups]).to.eql([undefined, true, true]);
       expect((await complete({})).skipsBackups).to.equal(false);
     });
@@ -120,7 +128,7 @@ describe("auto without peers", () => {
     });
 
     it("names an invalid variable", async () => {
-      const invalid = { DIR: "gs://acme", EVERY: "5", KEEP: "0", TOKENS: "yes", RESTORE: "yes" };
+      const invalid = { DIR: "gs://acme", EVERY: "5", KEEP: "0", RECENT_BYTES: "1GB", TOKENS: "yes", RESTORE: "yes" };
       for (const [name, value] of Object.entries(invalid)) {
         const variable = `BALSA_BACKUP_${name}`;
         expect(await errorOf({ ...backupVariables, [variable]: value })).to.match(new RegExp(`^${variable} `));

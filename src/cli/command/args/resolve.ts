@@ -9,9 +9,16 @@ import { messageOf } from "../../../base/errors/caught.ts";
 import { nearest } from "../../../base/errors/nearest.ts";
 import { parseDurationMs } from "../../../base/json/duration.ts";
 import { intendedPath } from "../../../cluster/options/user-path.ts";
-import { isText, parseBoolean, parseCount, parseList, variableValue } from "../../../cluster/options/variables.ts";
+import {
+  isText,
+  parseBoolean,
+  parseBytes,
+  parseCount,
+  parseList,
+  variableValue,
+} from "../../../cluster/options/variables.ts";
 import { otherOptions } from "./other-names.ts";
-import { byteUnits, flagOf, type Setting, type SettingValue, type Unit, variableOf } from "./setting.ts";
+import { flagOf, type Setting, type SettingValue, variableOf } from "./setting.ts";
 import { everySetting } from "./settings.ts";
 
 /** Invalid usage. The message is one line that says what to fix, and the exit code is 2. */
@@ -184,19 +191,8 @@ function parse(setting: Setting, input: unknown, where: string): SettingValue {
   return setting.type === "path" ? pathFrom(String(value), where) : value;
 }
 
-/** Undefined if the input is not a number of bytes. */
-export function parseBytes(input: unknown): number | undefined {
-  return typeof input === "string" ? parseInUnits(input, byteUnits) : parseCount(input);
-}
-
 /** Requires a unit, because a bare number is ambiguous. Only 0 needs none. */
 function parseDuration(input: unknown): number | undefined {
   if (input === 0 || input === "0") return 0;
   return typeof input === "string" ? parseDurationMs(input) : undefined;
-}
-
-function parseInUnits(input: string, units: readonly Unit[]): number | undefined {
-  const [, digits, name] = /^(\d{1,12})([A-Za-z]*)$/.exec(input) ?? [];
-  const unit = units.find((candidate) => candidate.name === name);
-  return digits === undefined || unit === undefined ? undefined : parseCount(Number(digits) * unit.size);
 }

@@ -3,6 +3,8 @@
  * A CLI setting. Its name determines the flag, the variable and the config file key. Its type determines the units.
  */
 
+import { byteUnits, type Unit } from "../../../cluster/options/variables.ts";
+
 /** A `destination` is a directory, or the URL of a bucket. */
 export type SettingType = "string" | "path" | "destination" | "count" | "bytes" | "duration" | "boolean" | "list";
 
@@ -43,14 +45,6 @@ export function defaultTextOf(setting: Setting): string {
   return type === "duration" ? inUnits(value, durationUnits) : String(value);
 }
 
-/** Largest first. */
-export const byteUnits: readonly Unit[] = [
-  { name: "GiB", size: 2 ** 30 },
-  { name: "MiB", size: 2 ** 20 },
-  { name: "KiB", size: 2 ** 10 },
-  { name: "", size: 1 },
-];
-
 /** Largest first, in milliseconds. */
 const durationUnits: readonly Unit[] = [
   { name: "d", size: 86_400_000 },
@@ -59,11 +53,6 @@ const durationUnits: readonly Unit[] = [
   { name: "s", size: 1_000 },
   { name: "ms", size: 1 },
 ];
-
-export interface Unit {
-  readonly name: string;
-  readonly size: number;
-}
 
 /** Formats the value in the largest unit that divides it. */
 function inUnits(value: number, units: readonly Unit[]): string {

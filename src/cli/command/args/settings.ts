@@ -278,6 +278,14 @@ export const serveSettings: readonly Setting[] = [
     default: backupDefaults.keep,
     help: "with --backup-dir: how many backups to keep; older ones are removed",
   },
+  {
+    name: "backup-recent-bytes",
+    type: "bytes",
+    placeholder: "bytes",
+    // Not a `default`, which would count as set without --auto.
+    defaultText: "1GiB",
+    help: "with --backup-restore and no --backup-every: space for extra backups of the last day; 0 keeps none",
+  },
   { name: "backup-tokens", type: "boolean", help: "with --backup-dir: include tokens, but not their secrets" },
   {
     name: "backup-restore",

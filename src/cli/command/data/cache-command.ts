@@ -5,7 +5,8 @@
 
 import { BalsaError } from "../../../base/errors/balsa-error.ts";
 import type { CacheGroupOptions, CacheGroupStatus, CacheSource } from "../../../client/api/caches.ts";
-import { type Flags, parseBytes, UsageError } from "../args/resolve.ts";
+import { parseBytes } from "../../../cluster/options/variables.ts";
+import { type Flags, UsageError } from "../args/resolve.ts";
 import { listingOutputOf, outputOf, textFlag, withClient } from "../io/open-client.ts";
 import { type OutputFormat, printBytes, printDone, printJson, printListing } from "../io/print.ts";
 

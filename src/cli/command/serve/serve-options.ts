@@ -36,9 +36,15 @@ export function nodeOptionsOf(
   log: (line: LogLine) => void,
   secret?: readonly string[],
 ): NodeOptions {
-  const automatic = ["expect", "drop-after", "grace-period", "standbys", "no-found", "backup-restore"].find((name) =>
-    isSet(settings, name),
-  );
+  const automatic = [
+    "expect",
+    "drop-after",
+    "grace-period",
+    "standbys",
+    "no-found",
+    "backup-restore",
+    "backup-recent-bytes",
+  ].find((name) => isSet(settings, name));
   if (automatic !== undefined) throw new UsageError(`--${automatic} can only be used with --auto`);
   const id = requiredId(settings);
   const data = settings.requiredText("data");
@@ -288,7 +294,8 @@ function backupsOf(settings: Settings): (AutoBackups & Pick<BackupPlan, "directo
   if (everyMs !== undefined && everyMs < backupEveryMsMin)
     throw new UsageError("--backup-every takes a time of at least 1s");
   if (keep < 1) throw new UsageError("--backup-keep: 0 would keep no backup; use at least 1");
-  return { directory, everyMs, keep, tokens: settings.switch("backup-tokens"), restore, required };
+  const recentBytes = settings.has("backup-recent-bytes") ? settings.count("backup-recent-bytes") : undefined;
+  return { directory, everyMs, keep, recentBytes, tokens: settings.switch("backup-tokens"), restore, required };
 }
 
 function nodeBackupsOf(settings: Settings): Pick<NodeOptions, "backups"> {

@@ -33,7 +33,17 @@ export class SimBackups {
     const { isAlone, everyMs, hasInterval, keep } = destination.plan;
     const series = seriesOf("app", isAlone);
     const place = { location: "the bucket", commandTarget: "s3://bucket" };
-    this.config = { name: "app", isAlone, series, ...place, everyMs, hasInterval, keep, restore: true };
+    this.config = {
+      name: "app",
+      isAlone,
+      series,
+      ...place,
+      everyMs,
+      hasInterval,
+      keep,
+      recentBytes: 2 ** 30,
+      restore: true,
+    };
     this.#world = world;
     this.#destination = destination;
     this.#disk = disk;
@@ -84,11 +94,12 @@ export class SimBackups {
       case "save": {
         const file = this.#linearizable(effect.facts);
         if (file === null) return store.list(this.#loop, () => step({ kind: "saved", backup: null, failure: null }));
-        const backup = { name: file.name, revision: file.contents.writes.size };
+        const backup = { name: file.name, revision: file.contents.writes.size, bytes: 1 };
         return store.write(this.#loop, file.name, file.contents, (failure) =>
           step({ kind: "saved", backup: failure === null ? backup : null, failure }),
         );
       }
+      case "measure":
       case "showNewest":
         return;
     }

@@ -34,6 +34,7 @@ function voter(
     voters,
     alive: null,
     stale: new Set<string>(),
+    recent: { bytes: 0, sizes: new Map(), isShortOfSpace: false },
   };
   return look(files, { ...more, member: { ...member, ...own } }).member ?? expect.fail();
 }

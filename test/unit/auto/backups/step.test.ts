@@ -35,13 +35,16 @@ class Rig {
   saveMs = 0;
   /** How many of the next writes never end. */
   hangs = 0;
+  /** With more backups, the disk is over half full. */
+  backupsMax = Infinity;
   nowMs = 0;
   #pending: { readonly atMs: number; readonly effect: BackupsEffect }[] = [];
 
   constructor(files: readonly string[], config: Partial<BackupsConfig> = {}) {
     this.files = new Set(files);
     const place = { name: "app", isAlone: false, series, location: "/my backups", commandTarget: "/my backups" };
-    this.state = initialBackups({ ...place, everyMs: day, hasInterval: false, keep: 7, restore: true, ...config });
+    const plan = { everyMs: day, hasInterval: false, keep: 7, recentBytes: 0, restore: true };
+    this.state = initialBackups({ ...place, ...plan, ...config });
   }
 
   /** Gives it the node n1 of this cluster. */
@@ -134,16 +137,21 @@ class Rig {
     const failure = this.failing.has(effect.kind) ? "denied" : null;
     this.requests.push(effect.kind);
     if (effect.kind === "list") {
-      const listing = { ...sortListing([...this.files], "app", false), ownOlder: [] };
+      const listing = {
+        ...sortListing([...this.files], "app", false),
+        ownOlder: [],
+        isShortOfSpace: this.backups > this.backupsMax,
+      };
       return failure === null ? { kind: "listed", listing } : { kind: "listFailed", failure };
     }
     if (effect.kind === "save") {
       const facts = { ...effect.facts, term: 2, index: this.revision, timeMs: this.nowMs - this.saveMs, final: null };
       const name = formatBackupName(series, facts);
       this.files.add(name);
-      return { kind: "saved", backup: { name, revision: this.revision }, failure: null };
+      return { kind: "saved", backup: { name, revision: this.revision, bytes: 10 }, failure: null };
     }
     if (effect.kind === "mark" && this.hangs-- > 0) return null;
+    if (effect.kind === "measure") return { kind: "measured", name: effect.name, bytes: failure === null ? 10 : null };
     if (effect.kind === "fetch") return { kind: "fetched", name: effect.name, failure };
     if (effect.kind !== "mark" && effect.kind !== "delete") return null;
     if (failure === null) this.files[effect.kind === "mark" ? "add" : "delete"](effect.name);
@@ -178,12 +186,50 @@ describe("a voter with backups", () => {
     expect(rig.named(".alive")).to.have.length(1);
   });
 
-  it("saves a backup in each minute with changes, and keeps only the newest", () => {
+  it("saves a backup in each minute with changes, and keeps only the newest without a budget for recent states", () => {
     const rig = new Rig(crashed).settle(1);
     rig.run(5.5 * minute, () => rig.revision++);
     expect([rig.count("save"), rig.backups]).to.eql([5, 2]);
     rig.run(5 * minute);
     expect(rig.count("save"), "the last changes").to.equal(6);
+  });
+
+  it("keeps recent states only with restore and without everyMs", () => {
+    const minutes = [1, 2, 3, 4].map((count) => backup(1, 1 + count, { timeMs: count * minute }));
+    for (const [config, count] of [
+      [{}, 5],
+      [{ hasInterval: true }, 2],
+      [{ restore: false }, 2],
+    ] as const) {
+      const rig = new Rig([...crashed, ...minutes], { recentBytes: 1_000, ...config }).settle(1);
+      rig.revision = 5;
+      rig.run(10_000);
+      expect(rig.backups).to.equal(count);
+    }
+  });
+
+  it("applies the budget once it could measure the earlier backups, and says so once", () => {
+    const rig = new Rig(crashed, { recentBytes: 20 }).settle(1);
+    rig.failing.add("measure");
+    rig.run(6.5 * minute, () => rig.revision++);
+    expect(rig.backups).to.equal(7);
+    expect(rig.count("measure")).to.be.within(1, 7);
+    rig.failing.clear();
+    rig.run(3 * minute, () => rig.revision++);
+    expect(rig.backups).to.equal(4);
+    expect(rig.lines.filter((line) => line.includes("raise backups.recentBytes"))).to.have.length(1);
+  });
+
+  it("deletes recent states until half of the disk is free, and no other backups", () => {
+    const rig = new Rig(crashed, { recentBytes: 1_000 }).settle(1);
+    rig.run(9.5 * minute, () => rig.revision++);
+    rig.run(minute);
+    for (const backupsMax of [5, 0]) {
+      rig.backupsMax = backupsMax;
+      rig.run(1.5 * minute);
+      expect(rig.backups).to.equal(Math.max(2, backupsMax));
+    }
+    expect(rig.lines.filter((line) => line.includes("more than half full"))).to.have.length(1);
   });
 
   it("keeps that pace after two slow uploads", () => {
