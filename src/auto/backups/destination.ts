@@ -3,10 +3,11 @@
  * Where the backups of one `name` are: the program's store, or a directory or a bucket with the same interface.
  */
 
-import { createReadStream } from "node:fs";
-import { readdir, rm, stat, statfs, writeFile } from "node:fs/promises";
+import { createReadStream, type Dir } from "node:fs";
+import { opendir, rm, stat, statfs, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { Readable } from "node:stream";
+import { setImmediate } from "node:timers/promises";
 import { saveBackup, unfinishedPattern } from "../../cluster/backup/save-backup.ts";
 import {
   errorCode,
@@ -16,7 +17,8 @@ import {
   syncParents,
 } from "../../storage/disk/files.ts";
 import { isNodeBackupName, seriesOf } from "../decide/backup-name.ts";
-import { type Listing, sortListing } from "../history/listing.ts";
+import { type CondenseOptions, condensedListing, namesPerSlice } from "../history/condense.ts";
+import type { Listing } from "../history/listing.ts";
 import { isBucketUrl } from "../s3/folder.ts";
 import { urlStore } from "../s3/url-store.ts";
 import type { BackupStore } from "./options.ts";
@@ -37,13 +39,21 @@ export function directoryOf(destination: string | BackupStore): string | null {
 
 export async function listBackups(
   store: BackupStore,
-  { name, isAlone }: { readonly name: string; readonly isAlone: boolean },
+  options: CondenseOptions,
   signal: AbortSignal,
 ): Promise<Omit<Listing, "ownOlder">> {
   const files: string[] = [];
-  const prefix = seriesOf(name);
-  for await (const file of store.list(signal)) if (file.startsWith(prefix) || isNodeBackupName(file)) files.push(file);
-  return sortListing(files, name, isAlone);
+  const prefix = seriesOf(options.name);
+  let listed = 0;
+  for await (const file of store.list(signal)) {
+    if (file.startsWith(prefix) || isNodeBackupName(file)) files.push(file);
+    // A store that has the names in memory would otherwise keep the event loop from running.
+    if (++listed % namesPerSlice === 0) await setImmediate();
+  }
+  for (const work = condensedListing(files, options); ; await setImmediate()) {
+    const slice = work.next();
+    if (slice.done === true) return slice.value;
+  }
 }
 
 /** As `df` counts it: blocks that the file system reserves are neither used nor free. False if it cannot tell. */
@@ -67,12 +77,16 @@ export function directoryStore(directory: string): BackupStore {
     location: directory,
     async *list() {
       await makeDirectoryDurably(directory);
-      yield* (await readdir(directory)).filter((name) => !unfinishedPattern.test(name));
+      for await (const { name } of await entriesOf(directory)) if (!unfinishedPattern.test(name)) yield name;
     },
     read: (name, signal) => createReadStream(join(directory, name), { signal }),
     async write(name, chunks) {
-      await prepareDirectory(directory);
-      if (name.endsWith(".balsa")) return void (await saveBackup(join(directory, name), async () => chunks));
+      await makeDirectoryDurably(directory);
+      await syncParents(directory);
+      if (name.endsWith(".balsa")) {
+        await removeUnfinished(directory);
+        return void (await saveBackup(join(directory, name), async () => chunks));
+      }
       await writeFile(join(directory, name), chunks, { mode: privateFileMode });
       await syncDirectory(directory);
     },
@@ -80,11 +94,15 @@ export function directoryStore(directory: string): BackupStore {
   };
 }
 
-/** Creates the directory durably, and removes abandoned files. */
-async function prepareDirectory(directory: string): Promise<void> {
-  await makeDirectoryDurably(directory);
-  await syncParents(directory);
-  for (const name of (await readdir(directory)).filter((each) => unfinishedPattern.test(each))) {
+/** Unlike `readdir`, it reads a large directory in parts, between which the event loop runs. */
+function entriesOf(directory: string): Promise<Dir> {
+  return opendir(directory, { bufferSize: namesPerSlice });
+}
+
+/** Removes the files of backups that were given up. */
+async function removeUnfinished(directory: string): Promise<void> {
+  for await (const { name } of await entriesOf(directory)) {
+    if (!unfinishedPattern.test(name)) continue;
     const path = join(directory, name);
     try {
       if (Date.now() - (await stat(path)).mtimeMs > abandonedMs) await rm(path);

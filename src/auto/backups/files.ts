@@ -37,15 +37,16 @@ export function ensureListedAfter(
   return false;
 }
 
-export function onListed(files: FilesState, listing: Listing, nowMs: number): void {
+export function onListed(files: FilesState, { names, ...listing }: Listing, nowMs: number): void {
   files.listedFromMs = files.listingSinceMs ?? nowMs;
   files.listedAtMs = nowMs;
   files.firstListedAtMs ??= nowMs;
   files.listing = listing;
+  files.names = new Set(names);
+  files.assessed = null;
   onListEnded(files, null, nowMs);
   for (const [name, change] of files.changes) applyChange(files, name, change);
-  files.seenAtMs = new Map(files.listing.names.map((name) => [name, files.seenAtMs.get(name) ?? nowMs]));
-  files.assessed = null;
+  files.seenAtMs = new Map([...files.names].map((name) => [name, files.seenAtMs.get(name) ?? nowMs]));
   for (const [name, { kind, isInFlight }] of files.attempts)
     if (!isInFlight && isListed(files, name) === (kind === "mark")) files.attempts.delete(name);
 }
@@ -56,8 +57,8 @@ export function onListEnded(files: FilesState, failure: string | null, nowMs: nu
   files.listFailure = failure;
 }
 
-export function isListed({ listing }: FilesState, name: string): boolean {
-  return listing !== null && (listing.names.includes(name) || listing.ownOlder.includes(name));
+export function isListed({ listing, names }: FilesState, name: string): boolean {
+  return listing !== null && (names.has(name) || listing.ownOlder.includes(name));
 }
 
 /** Records a file that this instance has written or deleted. */
@@ -66,9 +67,12 @@ export function applyChange(files: FilesState, name: string, change: "added" | "
   if (files.listingSinceMs !== null) files.changes.set(name, change);
   if (listing === null) return;
   const without = (names: readonly string[]): string[] => names.filter((other) => other !== name);
-  const names = change === "added" ? [...without(listing.names), name] : without(listing.names);
-  files.listing = { ...listing, names, older: without(listing.older), ownOlder: without(listing.ownOlder) };
-  files.assessed = null;
+  files.listing = { ...listing, older: without(listing.older), ownOlder: without(listing.ownOlder) };
+  if (change === "added") files.names.add(name);
+  else files.names.delete(name);
+  // An assessment after each of many deletions would take quadratic time. None of them makes another one wrong.
+  const expired = files.assessed?.assessment.member?.expired ?? [];
+  if (change === "added" || expired.findLast((other) => isListed(files, other)) === undefined) files.assessed = null;
 }
 
 /**
@@ -88,11 +92,12 @@ export function ensureMarkers(step: BackupsStep, names: readonly string[]): bool
 
 /** Deletes these files, one at a time. */
 export function prune(step: BackupsStep, names: readonly string[]): void {
-  const { attempts, listedFromMs } = step.state.files;
+  const { files } = step.state;
+  const { attempts, listedFromMs } = files;
   if ([...attempts.values()].some(({ kind, isInFlight }) => kind === "delete" && isInFlight)) return;
   const next = names.find((name) => {
     const attempt = attempts.get(name);
-    if (attempt === undefined) return true;
+    if (attempt === undefined) return isListed(files, name);
     if (attempt.isInFlight) return false;
     return attempt.failures < denialsMax
       ? ensureListedAfter(step, attempt.retryAtMs)
@@ -193,6 +198,7 @@ export function assessmentOf(state: BackupsState, { situation, node, voter }: Ba
     isShortOfSpace: files.listing.isShortOfSpace === true && files.listedFromMs > files.freedAtMs,
   };
   const member = node && { ...node, nodeId: node.id, voters, alive, stale: new Set(stale), recent };
-  files.assessed = { key, assessment: assess(files.listing, { ...config, foundingId, member }) };
+  const listing = { ...files.listing, names: [...files.names] };
+  files.assessed = { key, assessment: assess(listing, { ...config, foundingId, member }) };
   return files.assessed.assessment;
 }

@@ -150,7 +150,7 @@ export const uncheckedMarkers: FinalMarkers = { markers: [], isUnchecked: true }
 
 export function finalMarkersOf({ files, config, start }: BackupsState, node: BackupsContext["node"]): FinalMarkers {
   if (node === null) return uncheckedMarkers;
-  const { origin } = missingMarkers(readHistory(files.listing?.names ?? []), config.series, node);
+  const { origin } = missingMarkers(readHistory(files.names), config.series, node);
   // A node that has joined was not checked, but has listed the destination as a voter.
   return { markers: origin, isUnchecked: start === null ? files.listing === null : !start.isConfirmed };
 }

@@ -86,8 +86,9 @@ export interface BackupsStep extends BackupsContext {
 
 /** The instance's picture of the destination. All times are by the monotonic clock. */
 export interface FilesState {
-  /** The last listing, with the instance's own changes since. */
-  listing: Listing | null;
+  /** The last listing, and the files of its series with the instance's own changes since. */
+  listing: Omit<Listing, "names"> | null;
+  names: Set<string>;
   /** When that listing started and ended. */
   listedFromMs: number;
   listedAtMs: number;
@@ -213,6 +214,7 @@ export function initialBackups(config: BackupsConfig): BackupsState {
     config,
     files: {
       listing: null,
+      names: new Set(),
       listedFromMs: never,
       listedAtMs: never,
       listingSinceMs: null,

@@ -58,12 +58,21 @@ export function formatBackupName(series: Series, facts: BackupFacts): string {
 
 /** Null for any other file. */
 export function parseBackupName(name: string): NamedBackup | null {
+  if (!name.endsWith(".balsa")) return null;
   const [, line, generation, clusterId, term, index, time = "", node, voters = ""] = pattern.exec(name) ?? [];
   const timeMs = Date.parse(time.replace(/(....)(..)(..)T(..)(..)(..)/, "$1-$2-$3T$4:$5:$6."));
   if (clusterId === undefined || Number.isNaN(timeMs)) return null;
   const final = node === undefined ? null : { node, voters: voters.match(/.{8}/g) ?? [] };
-  const numbers = { line: Number(line), generation: Number(generation), term: Number(term), index: Number(index) };
-  return { name, clusterId, timeMs, final, ...numbers };
+  return {
+    name,
+    clusterId,
+    timeMs,
+    final,
+    line: Number(line),
+    generation: Number(generation),
+    term: Number(term),
+    index: Number(index),
+  };
 }
 
 /** Whether a node of release 0.3, or one without `auto`, could have given this name to a scheduled backup. */
@@ -79,7 +88,7 @@ export function rankBackups(names: Iterable<string>): NamedBackup[] {
   const backups = [...new Set(names)].flatMap((name) => parseBackupName(name) ?? []);
   const rising = backups.toSorted((a, b) => a.generation - b.generation);
   const lineages = new Map(rising.map(({ clusterId, line, generation }) => [clusterId, { line, generation }]));
-  return backups.map((backup) => ({ ...backup, ...lineages.get(backup.clusterId) })).sort(byRank);
+  return backups.map((backup) => Object.assign(backup, lineages.get(backup.clusterId))).sort(byRank);
 }
 
 /** Positive if `a` is more advanced than `b`. */

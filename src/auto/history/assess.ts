@@ -15,8 +15,10 @@ import {
   highestRank,
   isDismissed,
   latestPeriodic,
+  markersAmong,
   readHistory,
   restorableCluster,
+  withMarkers,
 } from "./history.ts";
 import type { Listing } from "./listing.ts";
 import { formatMarker, type Marker } from "./markers.ts";
@@ -106,10 +108,10 @@ export function assess(listing: Listing, assessor: Assessor): Assessment {
 }
 
 function assessFounding(own: History, listing: Listing, { isAlone, foundingId }: Assessor): FoundingAssessment {
-  const ignored = own.markers.filter(({ clusterId }) => clusterId === foundingId || !own.clusters.has(clusterId));
-  const names = listing.names.filter((name) => !ignored.some((marker) => marker.name === name)).sort();
+  const counted = own.markers.filter(({ clusterId }) => clusterId !== foundingId && own.clusters.has(clusterId));
+  const history = counted.length === own.markers.length ? own : withMarkers(own, counted);
+  const names = [...history.names];
   const other = readHistory(listing.otherSeries);
-  const history = readHistory(names);
   const isBorrowed = isAlone && restorableCluster(history) === undefined;
   const source = isBorrowed ? partWithoutOrigins(other) : history;
   const parent = restorableCluster(source);
@@ -123,14 +125,14 @@ function assessFounding(own: History, listing: Listing, { isAlone, foundingId }:
     newerAlone: alone !== undefined && alone.timeMs > (parent?.backups[0]?.timeMs ?? 0) ? alone : undefined,
     highestRank: Math.max(highestRank(history), highestRank(source)),
     isEmpty: names.length === 0 && parent === undefined,
-    fingerprint: tagOf(names.join()),
+    fingerprint: tagOf(names.sort().join() + (listing.hidden || "")),
   };
 }
 
 /** The files of the clusters that only release 0.4 has run. */
 function partWithoutOrigins({ names, markers }: History): History {
-  const newer = markers.filter(({ kind }) => kind !== "started").map(({ clusterId }) => clusterId);
-  return readHistory([...names].filter((name) => !newer.some((clusterId) => name.includes(clusterId))));
+  const newer = new Set(markers.filter(({ kind }) => kind !== "started").map(({ clusterId }) => clusterId));
+  return readHistory([...names].filter((name) => !name.split(/[.-]/).some((field) => newer.has(field))));
 }
 
 /** The cluster's most advanced backup, and the latest final backup of each of its nodes. */
@@ -156,17 +158,20 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
   const { series, restore, keep, everyMs } = assessor;
   const node = tagOf(member.nodeId);
   const { origin, started } = missingMarkers(listed, series, member);
-  const history = readHistory([...listed.names, ...origin, ...started]);
+  const missing = markersAmong([...origin, ...started]);
+  const history = missing.length === 0 ? listed : withMarkers(listed, [...listed.markers, ...missing]);
   const cluster = history.clusters.get(member.clusterId) ?? unlistedCluster(member);
   const later = [...history.clusters.values()].filter((other) => compareRanks(other, cluster) > 0);
   const successor = later.find((other) => other.hasRun && !isOnlyMarked(other));
-  const contested = openConflicts(history).flatMap(({ earlier, later: other }) => [earlier, other]);
-  const isEarlier = ({ clusterId }: NamedBackup): boolean => later.every((other) => other.clusterId !== clusterId);
+  const contested = new Set(openConflicts(history).flatMap(({ earlier, later: other }) => [earlier, other]));
+  const laterById = new Map(later.map((other) => [other.clusterId, other]));
+  const isEarlier = ({ clusterId }: NamedBackup): boolean => !laterById.has(clusterId);
   const lacked = lackedBackups(history, cluster);
   const all = [...history.clusters.values()].flatMap(({ backups }) => backups);
-  const included = all.filter((backup) => !lacked.includes(backup));
+  const lackedSet = new Set(lacked);
+  const included = all.filter((backup) => !lackedSet.has(backup));
   // While an operator may still choose another cluster, its older backups stay too.
-  const prunable = successor === undefined && contested.length === 0 ? included : cluster.backups;
+  const prunable = successor === undefined && contested.size === 0 ? included : cluster.backups;
   const intervals = intervalBackups(prunable, everyMs);
   const unmarked = (backups: readonly NamedBackup[], suffix: string): string[] =>
     backups.map(({ name }) => name + suffix).filter((name) => !history.names.has(name));
@@ -179,7 +184,7 @@ function assessMember(listed: History, listing: Listing, assessor: Assessor, mem
     successor,
     suspectedSuccessor: later.find(isOnlyMarked),
     foundings: history.markers
-      .filter(({ clusterId }) => later.some((other) => other.clusterId === clusterId && !other.hasRun))
+      .filter(({ clusterId }) => laterById.get(clusterId)?.hasRun === false)
       .map(({ name }) => name),
     isRejected: latestChoice(history) > cluster.rank,
     lacked: lacked.filter((backup) => isEarlier(backup) && !isDismissed(history, backup)),

@@ -5,7 +5,7 @@
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";
 import { comparePositions } from "../decide/types.ts";
-import { ancestry, type ClusterHistory, type History, isDismissed } from "./history.ts";
+import { ancestry, type ClusterHistory, compareRanks, type History, isDismissed } from "./history.ts";
 
 /**
  * The backups that may hold acknowledged writes which this cluster lacks, those of the highest rank first. A backup
@@ -40,13 +40,13 @@ export function lackedBackups(history: History, cluster: ClusterHistory): NamedB
  */
 function isSurplus(backup: NamedBackup, owner: ClusterHistory, child: ClusterHistory, { names }: History): boolean {
   const parent = child.origin?.parent ?? null;
-  if (parent === null) return false;
+  if (parent === null || !parent.isComplete || backup.final === null) return false;
   const hasResumed = owner.backups.some((other) =>
     other.final === null
       ? comparePositions(other, parent) > 0
       : comparePositions(other, parent) >= 0 && names.has(other.name + resumedSuffix),
   );
-  return parent.isComplete && backup.final !== null && !hasResumed && owner.rank < child.generation;
+  return !hasResumed && owner.rank < child.generation;
 }
 
 /**
@@ -87,30 +87,52 @@ export function openConflicts(history: History): Conflict[] {
     const later = clusters.get(marker.otherId);
     return earlier === undefined || later === undefined ? [] : [{ earlier, later }];
   });
-  const withData = [...clusters.values()].filter(
-    ({ origin, backups: [best] }) => origin !== undefined && best !== undefined && !isDismissed(history, best),
-  );
+  const withData = [...clusters.values()]
+    .filter(({ origin, backups: [best] }) => origin !== undefined && best !== undefined && !isDismissed(history, best))
+    .sort((a, b) => a.generation - b.generation);
   const siblings = [...clusters.values()]
     .filter(({ hasRun, generation }) => hasRun && generation > settled)
-    .flatMap((later) => withData.filter((one) => wasUnknownTo(later, one)).map((earlier) => ({ earlier, later })));
+    .flatMap((later) => unknownTo(later, withData).map((earlier) => ({ earlier, later })));
   return [...marked, ...siblings];
 }
 
-/** Whether `later` was founded without having seen `earlier`, and so without having waited for its end. */
-function wasUnknownTo(later: ClusterHistory, earlier: ClusterHistory): boolean {
-  const known = later.origin?.knownGeneration ?? Number.POSITIVE_INFINITY;
-  return known < earlier.generation && earlier.generation < later.generation;
+/**
+ * The earlier clusters that the founding of `later` has not seen, and so has not waited for, the highest rank first.
+ * `rising` is sorted by generation.
+ */
+function unknownTo({ origin, generation }: ClusterHistory, rising: readonly ClusterHistory[]): ClusterHistory[] {
+  if (origin === undefined) return [];
+  const unknown = rising.slice(countBelow(rising, origin.knownGeneration + 1), countBelow(rising, generation));
+  return unknown.sort((a, b) => compareRanks(b, a));
+}
+
+function countBelow(rising: readonly ClusterHistory[], generation: number): number {
+  let [low, high] = [0, rising.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((rising[middle]?.generation ?? generation) < generation) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 /** The generation of the latest choice; 0 if there is none. */
 export function latestChoice({ markers }: History): number {
-  return Math.max(0, ...markers.map((marker) => (marker.kind === "chosen" ? marker.generation : 0)));
+  return markers.reduce(
+    (latest, marker) => (marker.kind === "chosen" ? Math.max(latest, marker.generation) : latest),
+    0,
+  );
 }
 
 /** The two clusters that an operator chooses from: each side of the conflict, or its latest descendant. */
 export function alternativesOf(history: History, { earlier, later }: Conflict): ClusterHistory[] {
-  const sideOf = (cluster: ClusterHistory): ClusterHistory | undefined =>
-    ancestry(history, cluster).find((one) => one === earlier || one === later);
+  const rising = [...history.clusters.values()].sort((a, b) => a.generation - b.generation);
+  // A parent has a lower generation than its children, so its side is known before theirs.
+  const sides = new Map([earlier, later].map((side) => [side.clusterId, side]));
+  for (const { clusterId, origin } of rising) {
+    const side = sides.get(clusterId) ?? sides.get(origin?.parent?.clusterId ?? "");
+    if (side !== undefined) sides.set(clusterId, side);
+  }
   const all = [...history.clusters.values()].filter(({ hasRun }) => hasRun);
-  return [earlier, later].map((side) => all.find((cluster) => sideOf(cluster) === side) ?? side);
+  return [earlier, later].map((side) => all.find(({ clusterId }) => sides.get(clusterId) === side) ?? side);
 }

@@ -4,7 +4,7 @@
  */
 
 import { abandonedSuffix, type NamedBackup, rankBackups } from "../decide/backup-name.ts";
-import { comparePositions, type Origin } from "../decide/types.ts";
+import { comparePositions, type LogPosition, type Origin } from "../decide/types.ts";
 import { formatMarker, type Marker, parseMarker } from "./markers.ts";
 
 export interface ClusterHistory {
@@ -29,21 +29,51 @@ export interface History {
   /** By cluster id, the highest rank first. Withdrawn foundings are left out. */
   readonly clusters: ReadonlyMap<string, ClusterHistory>;
   readonly markers: readonly NamedMarker[];
+  /** By cluster id: the position up to which an operator has dismissed its backups. */
+  readonly dismissals: ReadonlyMap<string, LogPosition>;
 }
 
 /** `listed` are the files of one series. */
 export function readHistory(listed: Iterable<string>): History {
   const names = new Set(listed);
-  const markers = [...names].sort().flatMap((name) => {
+  return historyOf(names, rankBackups(names), markersAmong(names));
+}
+
+/** The history with these markers in place of its own. It parses no backup's name again. */
+export function withMarkers({ names, markers: own, clusters }: History, markers: readonly NamedMarker[]): History {
+  const changed = new Set(names);
+  for (const { name } of own) changed.delete(name);
+  for (const { name } of markers) changed.add(name);
+  const backups = [...clusters.values()].flatMap((cluster) => [...cluster.backups, ...cluster.abandoned]);
+  return historyOf(changed, backups, markers);
+}
+
+export function markersAmong(names: Iterable<string>): NamedMarker[] {
+  const markers: NamedMarker[] = [];
+  for (const name of names) {
     const marker = parseMarker(name);
-    return marker === null ? [] : [{ ...marker, name }];
-  });
-  const backupsById = groupByCluster(rankBackups(names));
+    if (marker !== null) markers.push(Object.assign(marker, { name }));
+  }
+  return markers;
+}
+
+/** Each cluster's `backups` have the most advanced first. */
+function historyOf(
+  names: ReadonlySet<string>,
+  backups: readonly NamedBackup[],
+  unsorted: readonly NamedMarker[],
+): History {
+  const markers = unsorted.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const marked = [...names].filter((name) => name.endsWith(abandonedSuffix));
+  const abandoned = new Set(marked.map((name) => name.slice(0, -abandonedSuffix.length)));
+  const backupsById = groupByCluster(backups);
   const markersById = groupByCluster(markers);
   const clusters = [...new Set([...backupsById.keys(), ...markersById.keys()])]
-    .flatMap((id) => clusterOf(id, backupsById.get(id) ?? [], markersById.get(id) ?? [], names) ?? [])
+    .flatMap((id) => clusterOf(id, backupsById.get(id) ?? [], markersById.get(id) ?? [], abandoned) ?? [])
     .sort((a, b) => compareRanks(b, a));
-  return { names, markers, clusters: new Map(clusters.map((cluster) => [cluster.clusterId, cluster])) };
+  const dismissed = markers.filter((marker) => marker.kind === "dismissed").sort(comparePositions);
+  const dismissals = new Map(dismissed.map((marker) => [marker.clusterId, marker]));
+  return { names, markers, dismissals, clusters: new Map(clusters.map((cluster) => [cluster.clusterId, cluster])) };
 }
 
 function groupByCluster<Item extends { readonly clusterId: string }>(items: readonly Item[]): Map<string, Item[]> {
@@ -60,7 +90,7 @@ function clusterOf(
   clusterId: string,
   all: readonly NamedBackup[],
   markers: readonly Marker[],
-  names: ReadonlySet<string>,
+  abandonedNames: ReadonlySet<string>,
 ): ClusterHistory | null {
   const generationsOf = (kind: "started" | "chosen" | "withdrawn"): number[] =>
     markers.flatMap((marker) => (marker.kind === kind ? [marker.generation] : []));
@@ -72,8 +102,9 @@ function clusterOf(
   // The origin marker comes first, because an instance that has lost `instance.json` gives its cluster a new generation.
   const generation = marker?.generation ?? Math.max(all[0]?.generation ?? 0, ...starts);
   const rank = Math.max(generation, ...choices);
-  const abandoned = all.filter(({ name }) => names.has(name + abandonedSuffix));
-  const backups = all.filter((backup) => !abandoned.includes(backup));
+  const backups: NamedBackup[] = [];
+  const abandoned: NamedBackup[] = [];
+  for (const backup of all) (abandonedNames.has(backup.name) ? abandoned : backups).push(backup);
   return { clusterId, generation, rank, origin: marker?.origin, hasRun, backups, abandoned };
 }
 
@@ -95,6 +126,11 @@ export function ancestry({ clusters }: History, cluster: ClusterHistory): Cluste
     next = clusters.get(next.origin?.parent?.clusterId ?? "");
   }
   return [...chain];
+}
+
+/** The ids that origin markers name as a parent. Those clusters have run, even if all their other files were pruned. */
+export function parentIds({ clusters }: History): Set<string> {
+  return new Set([...clusters.values()].flatMap(({ origin }) => origin?.parent?.clusterId ?? []));
 }
 
 /** The cluster of the highest rank that has run. */
@@ -125,9 +161,7 @@ export function dismissalMarker(series: string, { clusterId, term, index }: Name
   return formatMarker(series, { kind: "dismissed", clusterId, term, index });
 }
 
-export function isDismissed({ markers }: History, backup: NamedBackup): boolean {
-  return markers.some(
-    (marker) =>
-      marker.kind === "dismissed" && marker.clusterId === backup.clusterId && comparePositions(backup, marker) <= 0,
-  );
+export function isDismissed({ dismissals }: History, backup: NamedBackup): boolean {
+  const dismissed = dismissals.get(backup.clusterId);
+  return dismissed !== undefined && comparePositions(backup, dismissed) <= 0;
 }

@@ -14,16 +14,18 @@ export interface Listing {
   readonly older: readonly string[];
   /** Those of `older` that the instance's cluster has made. */
   readonly ownOlder: readonly string[];
+  /** How many files of the series `names` leaves out (condense.ts). */
+  readonly hidden?: number;
   /** Whether the destination is a directory whose disk is more than half full. */
   readonly isShortOfSpace?: boolean;
 }
 
 export function sortListing(files: readonly string[], name: string, isAlone: boolean): Omit<Listing, "ownOlder"> {
-  const filesOf = (series: string): string[] => files.filter((file) => file.startsWith(`${series}.`));
+  const filesOf = (prefix: string): string[] => files.filter((file) => file.startsWith(prefix));
   const timeOf = (file: string): string => file.slice(file.lastIndexOf("-"));
   return {
-    names: filesOf(seriesOf(name, isAlone)),
-    otherSeries: filesOf(seriesOf(name, !isAlone)),
+    names: filesOf(`${seriesOf(name, isAlone)}.`),
+    otherSeries: filesOf(`${seriesOf(name, !isAlone)}.`),
     older: files.filter(isNodeBackupName).sort((a, b) => timeOf(b).localeCompare(timeOf(a))),
   };
 }

@@ -6,7 +6,14 @@
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";
 import { comparePositions } from "../decide/types.ts";
-import { type ClusterHistory, compareRanks, type History, latestPeriodic, type NamedMarker } from "./history.ts";
+import {
+  type ClusterHistory,
+  compareRanks,
+  type History,
+  latestPeriodic,
+  type NamedMarker,
+  parentIds,
+} from "./history.ts";
 import { noRecentStates, type RecentLimits, type RecentStates, recentStates } from "./recent-states.ts";
 
 export interface Pruner {
@@ -61,7 +68,7 @@ function regularBackups(
 ): Set<NamedBackup> {
   const intervals = intervalBackups(included, everyMs);
   const oldestKept = intervals[keep - 1];
-  const inReach = oldestKept === undefined ? included : included.slice(0, included.indexOf(oldestKept) + 1);
+  const inReach = new Set(oldestKept === undefined ? included : included.slice(0, included.indexOf(oldestKept) + 1));
   // A founding knows that nothing was lost only from the final backups of a majority. If a stopped voter's file were
   // pruned, the other voters might stop later and no longer form that majority. So the final backup of every other
   // voter stays: each voter prunes its own when it runs again. One that is ahead of `latest` stays in any case.
@@ -70,22 +77,23 @@ function regularBackups(
       backup.final !== null &&
       (comparePositions(backup, latest) > 0 || (backup.final.node !== node && voters.includes(backup.final.node))),
   );
+  const withInterval = new Set(intervals.map(({ clusterId }) => clusterId));
   const lastBackups = [...history.clusters.values()]
     .filter((other) => other !== cluster)
     .map((other) => lastBackupsOf(other, inReach))
-    .filter(([last]) => last !== undefined && isWorthKeeping(last, intervals));
+    .filter(([last]) => last !== undefined && isWorthKeeping(last, withInterval));
   return new Set([latest, ...intervals.slice(0, keep), ...finals, ...lastBackups.slice(0, keep).flat()]);
 }
 
 /** The last state of an earlier cluster. Its final backups count as one: only together do they show that nothing was lost. */
-function lastBackupsOf({ clusterId }: ClusterHistory, backups: readonly NamedBackup[]): NamedBackup[] {
-  const own = backups.filter((backup) => backup.clusterId === clusterId);
+function lastBackupsOf({ backups }: ClusterHistory, among: ReadonlySet<NamedBackup>): NamedBackup[] {
+  const own = backups.filter((backup) => among.has(backup));
   return own[0]?.final === null ? own.slice(0, 1) : own.filter(({ final }) => final !== null);
 }
 
 /** A generation is about the time of the founding. */
-function isWorthKeeping(last: NamedBackup, intervals: readonly NamedBackup[]): boolean {
-  return last.timeMs - last.generation >= settledRunMs || intervals.some((one) => one.clusterId === last.clusterId);
+function isWorthKeeping(last: NamedBackup, withInterval: ReadonlySet<string>): boolean {
+  return last.timeMs - last.generation >= settledRunMs || withInterval.has(last.clusterId);
 }
 
 export interface MarkerPruner extends Pick<Pruner, "cluster" | "node"> {
@@ -94,7 +102,7 @@ export interface MarkerPruner extends Pick<Pruner, "cluster" | "node"> {
   /** The files that have been listed for so long that their writer must have gone. */
   readonly stale: ReadonlySet<string>;
   /** The clusters of the open conflicts. */
-  readonly contested: readonly ClusterHistory[];
+  readonly contested: ReadonlySet<ClusterHistory>;
 }
 
 /** The markers that nothing in the listing needs any more. Choices, conflicts and dismissals always stay. */
@@ -102,21 +110,25 @@ export function expiredMarkers(history: History, included: readonly NamedBackup[
   const { names, clusters } = history;
   const { cluster, node, alive, stale, contested } = pruner;
   const hasBackup = cluster.backups.length > 0;
-  const oldestNeeded = Math.min(...included.map(({ clusterId }) => clusters.get(clusterId)?.generation ?? 0));
+  const generations = included.map(({ clusterId }) => clusters.get(clusterId)?.generation ?? 0);
+  const oldestNeeded = generations.reduce((min, generation) => Math.min(min, generation), Infinity);
+  const withOrigin = new Set(history.markers.filter(({ kind }) => kind === "origin").map(({ clusterId }) => clusterId));
+  const parents = parentIds(history);
   const isExpired = (marker: NamedMarker): boolean => {
     const owner = clusters.get(marker.clusterId);
-    const isPast = owner !== undefined && compareRanks(owner, cluster) < 0 && !contested.includes(owner);
+    const isPast = owner !== undefined && compareRanks(owner, cluster) < 0 && !contested.has(owner);
     switch (marker.kind) {
       case "alive":
         return marker.name !== alive && (isPast || marker.node === node || stale.has(marker.name));
       case "started":
-        return hasBackup && isPast;
+        // While its origin marker stays, some file must show that the cluster has run.
+        return hasBackup && isPast && (parents.has(marker.clusterId) || !withOrigin.has(marker.clusterId));
       case "origin":
         if (owner === undefined) return true;
         if (!isPast) return !owner.hasRun && stale.has(marker.name);
         return hasBackup && owner.backups.length === 0 && owner.generation < oldestNeeded;
       case "withdrawn":
-        return stale.has(marker.name) && !history.markers.some((one) => isOriginOf(one, marker.clusterId));
+        return stale.has(marker.name) && !withOrigin.has(marker.clusterId);
       case "chosen":
       case "conflict":
       case "dismissed":
@@ -130,8 +142,4 @@ export function expiredMarkers(history: History, included: readonly NamedBackup[
     (name) => isLeftOver(name, resumedSuffix) || (isLeftOver(name, lateSuffix) && name.includes(cluster.clusterId)),
   );
   return [...history.markers.filter(isExpired).map(({ name }) => name), ...leftOver];
-}
-
-function isOriginOf(marker: NamedMarker, clusterId: string): boolean {
-  return marker.kind === "origin" && marker.clusterId === clusterId;
 }

@@ -4,7 +4,7 @@
  * the CR of a Windows line ending literally.
  */
 
-import { existsSync, readdirSync } from "node:fs";
+import { type Dir, existsSync, opendirSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { StartError } from "../../base/errors/balsa-error.ts";
@@ -56,10 +56,15 @@ export function isLiteralPath(path: string): boolean {
 
 /** True if the directory holds nothing but the `lost+found` of a volume. False if it cannot be read. */
 export function isEmptyDirectory(path: string): boolean {
+  let entries: Dir | undefined;
   try {
-    return readdirSync(path).every((name) => name === "lost+found");
+    // Reading all names would stall the event loop in a large directory.
+    entries = opendirSync(path);
+    return [entries.readSync(), entries.readSync()].every((entry) => entry === null || entry.name === "lost+found");
   } catch {
     return false;
+  } finally {
+    entries?.closeSync();
   }
 }
 

@@ -44,7 +44,11 @@ describe("a store that hangs and ignores its signal", () => {
   }
 
   const calls: readonly (readonly [string, number, (store: BackupStore) => Promise<unknown>])[] = [
-    ["list the backups", 2, (store) => listBackups(store, { name: "shop", isAlone: false }, signal)],
+    [
+      "list the backups",
+      2,
+      (store) => listBackups(store, { name: "shop", isAlone: false, keep: 7, everyMs: 1_000 }, signal),
+    ],
     ["read a.balsa", 2, (store) => Readable.from(store.read("a.balsa", signal)).toArray()],
     ["write a.balsa", 15, (store) => store.write("a.balsa", twoChunks(), signal)],
     ["write a.late", 2, (store) => writeMarker(store, "a.late", signal)],

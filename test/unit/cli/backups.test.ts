@@ -56,6 +56,12 @@ describe("balsa backups", () => {
 
   afterEach(() => rmSync(directory, { recursive: true }));
 
+  it("knows that a parent has run, although only its origin marker is left", async () => {
+    for (const file of [restored, late]) rmSync(join(directory, file));
+    expect((await report()).clusters.map(({ hasRun }) => hasRun)).to.eql([true, true]);
+    expect(String((await call("list")).stdout)).to.not.include("has not run");
+  });
+
   it("lists the clusters, the backup to restore, and those that the current cluster lacks", async () => {
     const { clusters, ...summary } = await report();
     expect(summary).to.eql({

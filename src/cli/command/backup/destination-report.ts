@@ -10,6 +10,7 @@ import {
   currentCluster,
   type History,
   isDismissed,
+  parentIds,
   restorableCluster,
 } from "../../../auto/history/history.ts";
 
@@ -52,12 +53,12 @@ export interface HistoryReport {
 
 export function reportOf(history: History): HistoryReport {
   const current = currentCluster(history);
+  const parents = parentIds(history);
   const pairs = openConflicts(history).map((conflict) => alternativesOf(history, conflict).map((one) => one.clusterId));
   const lacked = current === undefined ? [] : lackedBackups(history, current);
   const clusters = [...history.clusters.values()];
-  const parentIds = new Set(clusters.map(({ origin }) => origin?.parent?.clusterId));
   return {
-    clusters: clusters.map((cluster) => clusterReportOf(cluster, parentIds.has(cluster.clusterId))),
+    clusters: clusters.map((cluster) => clusterReportOf(cluster, parents.has(cluster.clusterId))),
     current: current?.clusterId ?? null,
     restores: pairs.length > 0 ? null : (restorableCluster(history)?.backups[0]?.name ?? null),
     lacked: lacked.map((backup) => ({ file: backup.name, dismissed: isDismissed(history, backup) })),

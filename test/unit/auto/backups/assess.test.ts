@@ -234,6 +234,11 @@ describe("pruning the backups of auto", () => {
     expect(voter(3, files).expired).to.have.members([...ran(1, null), marker("started", 2)]);
   });
 
+  it("keeps the start marker of a cluster that nothing else shows to have run", () => {
+    const files = [...ran(1, null), backup(1, 1), ...ran(2, from(1, 1)), ...ran(3, from(1, 1)), backup(3, 1)];
+    expect(voter(3, files).expired).to.eql([marker("started", 1)]);
+  });
+
   it("deletes the keep-alive files that are superseded or left behind", () => {
     const [current, peer, left] = [alive(2, "n1", 2), alive(2, "n2", 1), alive(2, "n3", 1)];
     const files = [...ran(1, null), alive(1, "n2", 1), ...ran(2, null), alive(2, "n1", 1), current, peer, left];

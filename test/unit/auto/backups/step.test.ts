@@ -310,6 +310,13 @@ describe("a voter with backups", () => {
       expect(rig.lines.join()).to.not.include("does not show that it still runs");
     });
 
+  it("deletes many files after one assessment", () => {
+    const rig = new Rig([...crashed, ...Array.from({ length: 30 }, (_, count) => alive(1, "n1", count))]).settle(1);
+    const assessments = new Set<unknown>();
+    rig.run(9_000, () => void assessments.add(rig.state.files.assessed));
+    expect([rig.count("delete"), assessments.size < 8]).to.eql([30, true]);
+  });
+
   it("keeps the interval beside a backup with a future time", () => {
     const rig = new Rig([backup(1, 1, { timeMs: day })], { everyMs: minute, hasInterval: true }).settle(1);
     rig.run(3.5 * minute);
