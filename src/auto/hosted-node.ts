@@ -24,6 +24,7 @@ import { assumedClusterVersion, type InstanceRecord } from "./decide/types.ts";
 import type { InstanceDirectory } from "./directory.ts";
 import type { Failure, Input } from "./loop/effects.ts";
 import type { NodeIds, NodeState } from "./loop/node.ts";
+import type { Progress } from "./loop/state.ts";
 
 export interface NodeHost {
   readonly environment: NodeEnvironment;
@@ -180,6 +181,17 @@ export async function findNode(
 export function awaitsSnapshot(counters: Pick<SharedCounters, "get">): boolean {
   const isBeingPrepared = counters.get("leaderKnown") === 1 && counters.get("lastLogIndex") === 0;
   return isBeingPrepared || counters.get("receivingSnapshot") === 1 || counters.get("installingSnapshot") === 1;
+}
+
+export function progressOf(counters: Pick<SharedCounters, "get">): Progress {
+  const ledTerm = counters.get("firstLedTerm");
+  const inherited = { term: counters.get("inheritedTerm"), index: counters.get("inheritedIndex") };
+  return {
+    appliedIndex: counters.get("appliedIndex"),
+    revision: counters.get("revisionApplied"),
+    term: counters.get("term"),
+    election: ledTerm === 0 ? null : { term: ledTerm, inherited },
+  };
 }
 
 export function failureOf(cause: unknown): Failure {

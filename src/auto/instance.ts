@@ -34,7 +34,7 @@ import { leave, pollOthers } from "./hand-over/leave.ts";
 import { type ExitPlan } from "./hand-over/run-hand-over.ts";
 import { type Siblings } from "./hand-over/siblings.ts";
 import { withKeepAlive } from "./hand-over/with-keep-alive.ts";
-import { awaitsSnapshot, failureOf, findNode, HostedNode, type NodeHost } from "./hosted-node.ts";
+import { awaitsSnapshot, failureOf, findNode, HostedNode, type NodeHost, progressOf } from "./hosted-node.ts";
 import { listReadMs } from "./loop/act.ts";
 import { finalMarkers } from "./loop/backups.ts";
 import type { Announcement, Effect, FinishedTask, Input, Task } from "./loop/effects.ts";
@@ -256,9 +256,7 @@ export class Instance {
       nowMs: performance.now(),
       wallMs: Date.now(),
       unusedId: randomBytes(16).toString("hex"),
-      progress: counters
-        ? { appliedIndex: counters.get("appliedIndex"), revision: counters.get("revisionApplied") }
-        : null,
+      progress: counters ? progressOf(counters) : null,
       awaitsSnapshot: counters !== undefined && awaitsSnapshot(counters),
     };
   }

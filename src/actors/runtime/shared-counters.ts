@@ -24,6 +24,10 @@ export const counterCells = [
   "emittedIndex",
   "snapshotIndex",
   "elections",
+  /** The first term that this node has led since its start, or 0, and its last entry before that term. Set once. */
+  "firstLedTerm",
+  "inheritedTerm",
+  "inheritedIndex",
   "termsSeen",
   "peerQueueBytes",
   "leaderKnown",

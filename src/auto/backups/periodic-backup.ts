@@ -47,7 +47,7 @@ export async function savePeriodicBackup(
       }
     }
     await store.write(name, counted(), signal);
-    return { name, revision, bytes };
+    return { name, clusterId, term, index, revision, bytes };
   } finally {
     await chunks.return?.();
   }

@@ -24,7 +24,7 @@ import {
 } from "./files.ts";
 import { ensureKeepAlive, keepAliveMs } from "./keep-alive.ts";
 import { lackedBackupError, thinningNotice, twoClustersAlarm } from "./messages.ts";
-import { markAbandoned } from "./starting.ts";
+import { isOutranked, withoutUncompared } from "./rollback.ts";
 import type { BackupsInput, BackupsStep, VoterView } from "./state.ts";
 
 /** The longest time between two listings, and the pause after a failed backup. */
@@ -41,7 +41,8 @@ const busyShareMax = 0.05;
 /** The quickest of this many backups stands for their cost, so that a slow upload or two cause no pause. */
 const durationsMax = 3;
 
-export function stepVoter(step: BackupsStep, voter: VoterView): void {
+/** `isMarked` is false while abandoned backups lack their markers. The voter then neither saves nor prunes. */
+export function stepVoter(step: BackupsStep, voter: VoterView, isMarked: boolean): void {
   const { state, effects, nowMs } = step;
   const { files, saving, config } = state;
   const assessment = assessmentOf(state, step);
@@ -60,21 +61,17 @@ export function stepVoter(step: BackupsStep, voter: VoterView): void {
   const newestMs = member === null ? null : (latestPeriodic(member.cluster)?.timeMs ?? null);
   if (newestMs !== saving.shownNewestMs) effects.push({ kind: "showNewest", timeMs: newestMs });
   saving.shownNewestMs = newestMs;
-  if (!markAbandoned(step, voter.appliedIndex) || member === null) return;
+  if (!isMarked || member === null) return;
   ensureMarkers(step, Object.values(member.missing).flat());
   for (const backup of member.lacked.filter(({ name }) => !saving.reported.has(name)))
     effects.push({ kind: "log", level: "error", message: lackedBackupError(config, backup) });
   saving.reported = new Set(member.lacked.map(({ name }) => name));
   saveIfDue(step, voter, member);
   limitRecentStates(step, member);
+  const expired = withoutUncompared(step, voter, member.expired);
   // A store that denies deletions gathers keep-alive files, which all count as expired. Trying each would send a failing
   // request for every file. So only one of them is tried: once its deletion succeeds, the store allows deletions again.
-  prune(
-    step,
-    locked
-      ? member.expired.filter((name) => !name.endsWith(".alive") || name === deniedKeepAlive(step))
-      : member.expired,
-  );
+  prune(step, locked ? expired.filter((name) => !name.endsWith(".alive") || name === deniedKeepAlive(step)) : expired);
 }
 
 /** Gets what the limits of the recent states depend on, and logs once that a limit applies. */
@@ -125,15 +122,20 @@ function ageMsOf({ state, situation, nowMs }: BackupsStep, { name, timeMs }: Nam
  * Whether a backup is needed regardless of the interval. A new cluster needs its first one.
  *
  * So does a node that has saved a final backup. This node runs again, so that file is outdated. It can be pruned only
- * after a periodic backup has reached its log position. Until then, a backup is needed.
+ * after a periodic backup has reached its log position. Until then, a backup is needed, as soon as it would do so.
  */
-function isNeeded(step: BackupsStep, { voters }: VoterView, member: MemberAssessment): boolean {
+function isNeeded(step: BackupsStep, voter: VoterView, member: MemberAssessment): boolean {
   const { state, node, nowMs } = step;
   const latest = latestPeriodic(member.cluster);
   const final = member.cluster.backups.find((backup) => backup.final?.node === tagOf(node?.id ?? ""));
-  const isBehind = latest === undefined || (final !== undefined && comparePositions(final, latest) > 0);
+  const isReached =
+    final !== undefined && comparePositions(final, { term: voter.term, index: voter.appliedIndex }) <= 0;
+  const isBehind =
+    latest === undefined ||
+    (isReached && comparePositions(final, latest) > 0) ||
+    isOutranked(step, voter, member.cluster);
   state.saving.neededAtMs = isBehind ? (state.saving.neededAtMs ?? nowMs) : null;
-  return state.saving.neededAtMs !== null && nowMs >= state.saving.neededAtMs + turnOf(step, voters) * turnMs;
+  return state.saving.neededAtMs !== null && nowMs >= state.saving.neededAtMs + turnOf(step, voter.voters) * turnMs;
 }
 
 function isIntervalDue(step: BackupsStep, { voters }: VoterView, member: MemberAssessment): boolean {
@@ -186,7 +188,7 @@ export function onSaved(step: BackupsStep, { backup, failure }: Extract<BackupsI
     return onSaveFailed(step, failure);
   }
   if (backup === null) return;
-  saving.last = { name: backup.name, atMs };
+  saving.last = { ...backup, atMs };
   noteDuration(step, nowMs - atMs);
   if (saving.isForInterval) saving.intervalAtMs = atMs;
   applyChange(files, backup.name, "added");

@@ -4,10 +4,9 @@
  * elsewhere writes and then lists too, so at least one of the two sees the other.
  */
 
-import { abandonedSuffix, lateSuffix } from "../decide/backup-name.ts";
+import { lateSuffix } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
 import { type Assessment, missingMarkers } from "../history/assess.ts";
-import { backupsBeyond } from "../history/descent.ts";
 import { readHistory } from "../history/history.ts";
 import { assessmentOf, ensureListedAfter, ensureMarkers, isLocked } from "./files.ts";
 import { ensureKeepAlive } from "./keep-alive.ts";
@@ -27,7 +26,7 @@ const relistMs = 2_000;
 /** How long a node waits for a founding elsewhere to start or withdraw. */
 const foundingMsMax = 30_000;
 
-/** Call it in every step in which the node could start, and `onNodeStart` when it does. */
+/** Call it in every step in which the node could start. */
 export function decideStart(step: BackupsStep): StartDecision {
   const { state, nowMs } = step;
   if (state.start === null || state.start.phase === "over")
@@ -36,8 +35,6 @@ export function decideStart(step: BackupsStep): StartDecision {
       markedAtMs: null,
       isConfirmed: false,
       phase: "checking",
-      listed: null,
-      abandoned: [],
     };
   const { start } = state;
   if (start.phase === "released") return { kind: "start" };
@@ -60,11 +57,18 @@ export function decideStart(step: BackupsStep): StartDecision {
   if (!start.isConfirmed && nowMs - sinceMs < markMsMax) return { kind: "checking" };
   if (!start.isConfirmed) reportUnconfirmed(step, assessment);
   start.phase = "released";
-  start.listed = assessment?.member?.cluster ?? null;
   return { kind: "start" };
 }
 
-export function onNodeStart(state: BackupsState): void {
+/** Call it for every start of a node, also one that needs no check. */
+export function onNodeStart({ state, nowMs, situation }: BackupsStep): void {
+  state.run = {
+    startedAtMs: nowMs,
+    startedWallMs: situation.wallMs,
+    caughtUp: null,
+    abandoned: [],
+    hasCompared: false,
+  };
   if (state.start !== null) state.start.phase = "over";
   state.seeking.check = null;
 }
@@ -73,20 +77,6 @@ export function onNodeStart(state: BackupsState): void {
 export function finishStart(step: BackupsStep): void {
   const { start } = step.state;
   if (start !== null && start.phase !== "checking" && !start.isConfirmed) confirm(step, start);
-}
-
-/**
- * Call it while the node is a voter that has caught up. If all disks of its cluster were rolled back, the cluster lacks
- * writes of its own backups. Returns whether all such backups are marked.
- */
-export function markAbandoned(step: BackupsStep, appliedIndex: number): boolean {
-  const { start } = step.state;
-  if (start === null) return true;
-  if (start.listed !== null)
-    start.abandoned = backupsBeyond(start.listed, appliedIndex).map(({ name }) => name + abandonedSuffix);
-  start.listed = null;
-  if (ensureMarkers(step, start.abandoned)) start.abandoned = [];
-  return start.abandoned.length === 0;
 }
 
 function confirm(step: BackupsStep, start: StartCheck): void {
@@ -148,11 +138,17 @@ export interface FinalMarkers {
 /** For a process that has not looked at the destination. An earlier one may have run the node in the same way. */
 export const uncheckedMarkers: FinalMarkers = { markers: [], isUnchecked: true };
 
-export function finalMarkersOf({ files, config, start }: BackupsState, node: BackupsContext["node"]): FinalMarkers {
+export function finalMarkersOf(
+  { files, config, start, run }: BackupsState,
+  node: BackupsContext["node"],
+): FinalMarkers {
   if (node === null) return uncheckedMarkers;
   const { origin } = missingMarkers(readHistory(files.names), config.series, node);
   // A node that has joined was not checked, but has listed the destination as a voter.
-  return { markers: origin, isUnchecked: start === null ? files.listing === null : !start.isConfirmed };
+  return {
+    markers: [...origin, ...(run?.abandoned ?? [])],
+    isUnchecked: start === null ? files.listing === null : !start.isConfirmed,
+  };
 }
 
 export function markersBefore(backup: string, { markers, isUnchecked }: FinalMarkers): readonly string[] {

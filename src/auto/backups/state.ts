@@ -4,9 +4,8 @@
  */
 
 import type { BackupFacts, Series } from "../decide/backup-name.ts";
-import type { Lineage, Situation } from "../decide/types.ts";
+import type { Lineage, LogPosition, Situation } from "../decide/types.ts";
 import type { Assessment } from "../history/assess.ts";
-import type { ClusterHistory } from "../history/history.ts";
 import type { Listing } from "../history/listing.ts";
 import type { BackupSize } from "../history/recent-states.ts";
 import { type LogEffect } from "../loop/leaving.ts";
@@ -33,12 +32,22 @@ export interface BackupsContext {
   readonly node: { readonly id: string; readonly clusterId: string; readonly lineage: Lineage | undefined } | null;
   /** Null unless that node is a voter that has a leader and has caught up. */
   readonly voter: VoterView | null;
+  /** Null unless that node runs, and has led since its start. */
+  readonly election: Election | null;
+}
+
+/** The first election that a node has won since its start. */
+export interface Election {
+  readonly term: number;
+  /** The last entry of its log at that time. */
+  readonly inherited: LogPosition;
 }
 
 export interface VoterView {
   /** The ids of all voters, and of those that the leader reaches. */
   readonly voters: readonly string[];
   readonly healthy: readonly string[];
+  readonly term: number;
   readonly appliedIndex: number;
   readonly revision: number;
 }
@@ -54,8 +63,9 @@ export type BackupsInput =
   /** Without a backup and a failure, an election has interrupted it. */
   | { readonly kind: "saved"; readonly backup: SavedBackup | null; readonly failure: string | null };
 
-export interface SavedBackup {
+export interface SavedBackup extends LogPosition {
   readonly name: string;
+  readonly clusterId: string;
   readonly revision: number;
   readonly bytes: number;
 }
@@ -158,10 +168,19 @@ export interface StartCheck {
   isConfirmed: boolean;
   /** `released`: the node may start. `over`: it has been started, and its next start needs another check. */
   phase: "checking" | "released" | "over";
-  /** The cluster as listed before the start, until the node has caught up and was compared with its backups. */
-  listed: ClusterHistory | null;
-  /** The `.abandoned` files that the comparison calls for. */
+}
+
+/** The latest run of the instance's node, for the comparison with its cluster's backups. */
+export interface NodeRun {
+  /** Just before its start, by both clocks. */
+  readonly startedAtMs: number;
+  readonly startedWallMs: number;
+  /** Its cluster, term and applied index when it first was a voter that had caught up. */
+  caughtUp: (LogPosition & { readonly clusterId: string }) | null;
+  /** The `.abandoned` markers that are yet to be written. */
   abandoned: readonly string[];
+  /** Whether it has been a voter with a listing, and with all those markers written. */
+  hasCompared: boolean;
 }
 
 export interface SavingState {
@@ -176,7 +195,7 @@ export interface SavingState {
   savingSinceMs: number | null;
   isForInterval: boolean;
   /** The last backup that this instance has written, and when it started. */
-  last: { readonly name: string; readonly atMs: number } | null;
+  last: (SavedBackup & { readonly atMs: number }) | null;
   /** How long its last few backups took, and the time between backups that the log has last named. */
   durationsMs: readonly number[];
   loggedPaceMs: number | null;
@@ -204,6 +223,7 @@ export interface BackupsState {
   readonly files: FilesState;
   readonly seeking: SeekingState;
   start: StartCheck | null;
+  run: NodeRun | null;
   readonly saving: SavingState;
 }
 
@@ -240,6 +260,7 @@ export function initialBackups(config: BackupsConfig): BackupsState {
       founded: null,
     },
     start: null,
+    run: null,
     saving: {
       alive: null,
       pendingAlive: [],

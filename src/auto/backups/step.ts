@@ -7,6 +7,7 @@
 import { assessmentOf, onAttemptEnded, onListEnded, onListed, onMeasured } from "./files.ts";
 import { noteKeepAlive } from "./keep-alive.ts";
 import { lackedBackupError, twoClustersAlarm } from "./messages.ts";
+import { ensureAbandonedMarked } from "./rollback.ts";
 import { onSaved, onSaveFailed, stepVoter } from "./saving.ts";
 import { concludeFounding, onFetched, seek } from "./seeking.ts";
 import { finishStart } from "./starting.ts";
@@ -22,8 +23,9 @@ export function stepBackups(step: BackupsStep, input: BackupsInput): void {
     if (state.config.restore && situation.record.stage.kind !== "settled") seek(step);
     if (step.node === null) forgetNode(state);
     finishStart(step);
+    const isMarked = ensureAbandonedMarked(step);
     if (voter === null) state.saving.shownNewestMs = undefined;
-    else stepVoter(step, voter);
+    else stepVoter(step, voter, isMarked);
   }
   assessmentOf(state, step);
 }

@@ -201,6 +201,7 @@ const statusFields = objectOf<Omit<InstanceStatus, keyof InstanceRecord>>({
     }),
   ),
   isBackingUp: optional(flag),
+  isComparing: optional(flag),
   copy: optional(objectOf<CopyProgress>({ appliedIndex: count, awaitsSnapshot: flag })),
   processId: withDefault(randomId, ""),
   mode: withDefault(oneOf("staying", "closing", "clientOnly", "halted"), "staying"),

@@ -230,6 +230,8 @@ export interface InstanceStatus extends InstanceRecord, ProcessView {
   readonly backups?: BackupView;
   /** Set while it writes a periodic backup. */
   readonly isBackingUp?: boolean | undefined;
+  /** Whether its node has yet to compare its log with the cluster's backups. Absent before 0.6. */
+  readonly isComparing?: boolean | undefined;
   /** Set while its new node copies the data. Releases 0.3 and 0.4 do not send it. */
   readonly copy?: CopyProgress;
   readonly node: NodeView | null;

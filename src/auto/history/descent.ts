@@ -4,7 +4,7 @@
  */
 
 import { lateSuffix, type NamedBackup, resumedSuffix } from "../decide/backup-name.ts";
-import { comparePositions } from "../decide/types.ts";
+import { comparePositions, type LogPosition } from "../decide/types.ts";
 import { ancestry, type ClusterHistory, compareRanks, type History, isDismissed } from "./history.ts";
 
 /**
@@ -18,7 +18,7 @@ export function lackedBackups(history: History, cluster: ClusterHistory): NamedB
   const isIncluded = (backup: NamedBackup, owner: ClusterHistory): boolean => {
     const child = children.get(owner.clusterId);
     const parent = child?.origin?.parent ?? null;
-    if (parent !== null && comparePositions(backup, parent) <= 0) return true;
+    if (parent !== null && comparePositions(backup, parent) <= 0) return !followsRollback(backup, owner, history);
     if (history.names.has(backup.name + lateSuffix)) return false;
     return child === undefined ? precedesOrigins(backup) : isSurplus(backup, owner, child, history);
   };
@@ -50,16 +50,43 @@ function isSurplus(backup: NamedBackup, owner: ClusterHistory, child: ClusterHis
 }
 
 /**
- * The cluster's backups with committed entries beyond this index. They exist only if all its disks were rolled back,
- * provided that they were listed before the index was confirmed. One final backup may end in entries that were never
- * committed, but those of a majority do not.
+ * Whether this is the last final backup of its node, and yet an earlier backup has more than the node's log. The node's
+ * disk was then rolled back, and it stopped before it could mark that backup as abandoned. A founding restores the
+ * earlier backup, which has the higher position, and lacks the writes since the rollback.
  */
-export function backupsBeyond({ backups }: ClusterHistory, appliedIndex: number): NamedBackup[] {
-  const beyond = backups.filter(({ index }) => index > appliedIndex);
-  const nodes = beyond.map(({ final }) => final?.node);
-  const isCommitted = ({ final }: NamedBackup): boolean =>
-    final === null || final.voters.filter((voter) => nodes.includes(voter)).length * 2 > final.voters.length;
-  return beyond.some(isCommitted) ? beyond : [];
+function followsRollback(backup: NamedBackup, { backups }: ClusterHistory, { names }: History): boolean {
+  const { final, name, timeMs } = backup;
+  if (final === null || names.has(name + resumedSuffix)) return false;
+  const isOwn = (other: NamedBackup): boolean => other.final?.node === final.node || final.voters.length === 1;
+  return backups.some((other) => isOwn(other) && other.timeMs < timeMs && comparePositions(other, backup) > 0);
+}
+
+/** What is known about a cluster's log as of some time. */
+export interface LogBound {
+  /** No committed entry had a higher term, or a higher index. */
+  readonly end: LogPosition;
+  /** No entry beyond `end` had this term or a later one, not even an uncommitted entry. */
+  readonly unusedTerm: number;
+  /** Whether the backup was made by that time. */
+  readonly covers: (backup: NamedBackup) => boolean;
+}
+
+/**
+ * The cluster's backups that contradict the bound, unless they are marked as abandoned. They exist only if all its disks
+ * were rolled back. One final backup may end in entries that were never committed, but those of a majority do not.
+ */
+export function backupsBeyond({ backups, abandoned }: ClusterHistory, bound: LogBound): NamedBackup[] {
+  const { end, unusedTerm, covers } = bound;
+  const isBeyond = (one: NamedBackup): boolean => (one.term > end.term || one.index > end.index) && covers(one);
+  const unmarked = backups.filter(isBeyond);
+  if (unmarked.length === 0) return [];
+  const beyond = [...unmarked, ...abandoned.filter(isBeyond)];
+  const nodes = new Set(beyond.map(({ final }) => final?.node));
+  const isProof = ({ final, term }: NamedBackup): boolean =>
+    final === null ||
+    term >= unusedTerm ||
+    final.voters.filter((voter) => nodes.has(voter)).length * 2 > final.voters.length;
+  return beyond.some(isProof) ? unmarked : [];
 }
 
 /** Clusters of release 0.4 name no parent. Each is taken to include the earlier generations of its line. */

@@ -26,9 +26,10 @@ export function onBackupsInput(step: Step, input: BackupsInput): void {
 /** Whether the node may start now. A node that joins gets all its data from a leader, and so needs no check. */
 export function checkStart(step: Step): StartDecision {
   const { backups, node } = step.state;
-  if (backups?.config.restore !== true || node?.creation?.begin.kind === "join") return { kind: "start" };
-  const decision = withBackups(step, backups, decideStart);
-  if (decision.kind === "start") onNodeStart(backups);
+  if (backups === null) return { kind: "start" };
+  const needsCheck = backups.config.restore && node?.creation?.begin.kind !== "join";
+  const decision: StartDecision = needsCheck ? withBackups(step, backups, decideStart) : { kind: "start" };
+  if (decision.kind === "start") withBackups(step, backups, onNodeStart);
   return decision;
 }
 
@@ -53,6 +54,7 @@ function withBackups<Result>(step: Step, state: BackupsState, run: (inner: Backu
     situation: situationOf(step.state, step),
     node,
     voter,
+    election: node && (step.progress?.election ?? null),
   };
   const result = run(inner);
   for (const effect of inner.effects) step.effects.push(effect.kind === "log" ? effect : { kind: "backups", effect });
@@ -65,5 +67,6 @@ function voterOf({ node }: LoopState, { progress }: Context): BackupsContext["vo
   if (state !== "voter" || !hasLeader || !isCaughtUp) return null;
   const voters = members.filter(({ role }) => role === "voter");
   const healthy = voters.filter((voter) => voter.healthy || voter.id === node.id);
-  return { ...progress, voters: voters.map(({ id }) => id), healthy: healthy.map(({ id }) => id) };
+  const { term, appliedIndex, revision } = progress;
+  return { term, appliedIndex, revision, voters: voters.map(({ id }) => id), healthy: healthy.map(({ id }) => id) };
 }

@@ -4,7 +4,7 @@
  */
 
 import type { StartError } from "../../base/errors/balsa-error.ts";
-import type { BackupsState } from "../backups/state.ts";
+import type { BackupsState, Election } from "../backups/state.ts";
 import type { InstanceOptions, InstanceRecord, Poll, ProcessView, Rejection } from "../decide/types.ts";
 import type { Effect, Failure, Task } from "./effects.ts";
 import type { LeaveOutcome, LogEffect } from "./leaving.ts";
@@ -89,6 +89,14 @@ export interface LoopState {
   readonly logs: Readonly<Record<"wait" | "version" | "alarm", WaitLog>>;
 }
 
+/** The node's current term, and how far it has applied its log. */
+export interface Progress {
+  readonly term: number;
+  readonly appliedIndex: number;
+  readonly revision: number;
+  readonly election: Election | null;
+}
+
 /** What a step may know about the world beyond its input. */
 export interface Context {
   /** A monotonic clock. */
@@ -96,8 +104,8 @@ export interface Context {
   readonly wallMs: number;
   /** 32 random hex digits that no other step gets. */
   readonly unusedId: string;
-  /** How far the node has applied its log; null unless it runs. */
-  readonly progress: { readonly appliedIndex: number; readonly revision: number } | null;
+  /** Null unless the node runs. */
+  readonly progress: Progress | null;
   /** Whether the leader prepares the node's snapshot, or the node receives or installs it. */
   readonly awaitsSnapshot?: boolean;
 }

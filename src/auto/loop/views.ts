@@ -56,11 +56,18 @@ export function reportOf(state: LoopState, context: Context): Report {
   const waitsFor = state.isReady && state.node?.isRunning === true ? null : state.waitsFor;
   const { rejection } = state.recovery;
   const isBackingUp = state.backups === null ? undefined : state.backups.saving.savingSinceMs !== null;
+  const isComparing = state.backups === null ? undefined : state.backups.run?.hasCompared !== true;
   const { progress, awaitsSnapshot = false } = context;
   const copy = state.node?.isNew === true &&
     progress !== null && { appliedIndex: progress.appliedIndex, awaitsSnapshot };
   return {
-    status: { ...statusOf(situation), ...(rejection && { rejection }), ...(copy && { copy }), isBackingUp },
+    status: {
+      ...statusOf(situation),
+      ...(rejection && { rejection }),
+      ...(copy && { copy }),
+      isBackingUp,
+      isComparing,
+    },
     alarm: twoClustersAlarmOf(state, situation),
     backupAlarm: backupAlarmsOf(state)?.lackedBackup ?? null,
     clusterVersionLimit: clusterVersionLimit(situation),

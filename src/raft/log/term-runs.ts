@@ -27,6 +27,11 @@ export function lastTermOf(log: TermRuns): Term {
   return log.runs.at(-1)?.term ?? log.startTerm;
 }
 
+/** The entry before those of the last term. If that entry is compacted, a later one: the start of the log. */
+export function entryBeforeLastTerm({ runs, startIndex, startTerm }: TermRuns): EntryId {
+  return { index: (runs.at(-1)?.firstIndex ?? startIndex + 1) - 1, term: runs.at(-2)?.term ?? startTerm };
+}
+
 /** Adds one entry at the end. */
 export function addTerm(log: TermRuns, id: EntryId): void {
   assert(id.index === log.lastIndex + 1, "entries follow each other without a gap");

@@ -1,6 +1,6 @@
 import { createHash, X509Certificate } from "node:crypto";
 import { createWriteStream, readdirSync } from "node:fs";
-import { mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
+import { cp, mkdir, readdir, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { pipeline } from "node:stream/promises";
 import { expect } from "chai";
@@ -265,6 +265,25 @@ describe("the backups of auto", function () {
     await startAlone({ ...backups, recentBytes: 1 });
     await logged(/info not all backups of recent states stay in memory/);
     await untilTrue("the pruning", () => !store.files.has(beforeDeploy ?? ""));
+  });
+
+  it("are reported and kept if the disk is rolled back by one write, also without restore", async () => {
+    const backups = { directory, everyMs: 1_000, keep: 1 };
+    const copy = join(instances.root, "copy");
+    await (await startAlone(backups)).close();
+    await cp(instances.data(0), copy, { recursive: true });
+    const second = await startAlone(backups);
+    const { revision } = await second.client.put("order", "paid");
+    await logged(new RegExp(`a backup of revision ${revision} `));
+    await destroy([second]);
+    const lost = rankBackups(await readdir(directory))[0]?.name ?? expect.fail();
+    await cp(copy, instances.data(0), { recursive: true });
+
+    const { client } = await startAlone(backups);
+    const other = await client.put("other", "write");
+    await logged(new RegExp(`error the backup ${lost} .* may have writes that this cluster lacks`));
+    await logged(new RegExp(`a backup of revision ${other.revision} `));
+    expect(await readdir(directory)).to.include.members([lost, `${lost}.abandoned`]);
   });
 
   it("are made once per interval by voters that share a destination", async () => {

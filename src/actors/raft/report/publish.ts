@@ -3,7 +3,7 @@
  * Publishes this node's Raft status and timings in the shared counters.
  */
 
-import { lastTermOf } from "../../../raft/log/term-runs.ts";
+import { entryBeforeLastTerm, lastTermOf } from "../../../raft/log/term-runs.ts";
 import type { LogIndex } from "../../../raft/types.ts";
 import { roleNumbers } from "../../protocol/status.ts";
 import type { SharedCounters } from "../../runtime/shared-counters.ts";
@@ -22,6 +22,13 @@ export function publishCounters(
   else {
     counters.add("elections", 1);
     counters.set("role", roleNumbers.leader);
+  }
+  if (core.role === "leader" && counters.get("firstLedTerm") === 0) {
+    const { term, index } = entryBeforeLastTerm(log);
+    counters.set("inheritedTerm", term);
+    counters.set("inheritedIndex", index);
+    // Set last: it signals that the other two are valid.
+    counters.set("firstLedTerm", core.currentTerm);
   }
   counters.set("term", core.currentTerm);
   counters.set("leaderKnown", core.leaderId === null ? 0 : 1);

@@ -8,6 +8,7 @@ import { stoppingKeepAliveMs, stoppingKeepAliveName } from "../../../../src/auto
 import { type FinalMarkers, markersBefore } from "../../../../src/auto/backups/starting.ts";
 import type { BackupsConfig, BackupsInput, StoreEffect } from "../../../../src/auto/backups/state.ts";
 import { type BackupFacts, formatBackupName, seriesOf, tagOf } from "../../../../src/auto/decide/backup-name.ts";
+import type { LogPosition } from "../../../../src/auto/decide/types.ts";
 import { type FinalOutcome, msUntilKill, type StopTime } from "../../../../src/auto/hand-over/ending.ts";
 import { sortListing } from "../../../../src/auto/history/listing.ts";
 import type { Core } from "./cores.ts";
@@ -94,7 +95,13 @@ export class SimBackups {
       case "save": {
         const file = this.#linearizable(effect.facts);
         if (file === null) return store.list(this.#loop, () => step({ kind: "saved", backup: null, failure: null }));
-        const backup = { name: file.name, revision: file.contents.writes.size, bytes: 1 };
+        const backup = {
+          ...file.position,
+          clusterId: effect.facts.clusterId,
+          name: file.name,
+          revision: file.contents.writes.size,
+          bytes: 1,
+        };
         return store.write(this.#loop, file.name, file.contents, (failure) =>
           step({ kind: "saved", backup: failure === null ? backup : null, failure }),
         );
@@ -211,7 +218,9 @@ export class SimBackups {
   }
 
   /** Null unless the node reaches a leader of its term. */
-  #linearizable(facts: Pick<BackupFacts, "line" | "generation" | "clusterId">): File | null {
+  #linearizable(
+    facts: Pick<BackupFacts, "line" | "generation" | "clusterId">,
+  ): (File & { readonly position: LogPosition }) | null {
     const { cores } = this.#world;
     const { core } = this.#disk;
     const leader = cores.leaders.find(
@@ -220,7 +229,7 @@ export class SimBackups {
     if (leader === undefined || core?.alive !== true) return null;
     const position = { term: leader.state.currentTerm, index: leader.disk.appliedIndex };
     const name = formatBackupName(this.config.series, { ...facts, ...position, timeMs: this.wallMs, final: null });
-    return { name, contents: this.#contents(core, cores.writesOf(leader), null) };
+    return { name, position, contents: this.#contents(core, cores.writesOf(leader), null) };
   }
 
   #contents({ clusterId }: Core, writes: ReadonlySet<string>, finalOf: string | null): Contents {

@@ -4,8 +4,9 @@
  * if its sender stops leading. Nodes reach each other by id.
  */
 
+import type { Election } from "../../../../src/auto/backups/state.ts";
 import { type LogPosition, type NodeIdentity } from "../../../../src/auto/decide/types.ts";
-import { lastTermOf } from "../../../../src/raft/log/term-runs.ts";
+import { entryBeforeLastTerm, lastTermOf } from "../../../../src/raft/log/term-runs.ts";
 import { applyChange } from "../../../../src/raft/members/configuration.ts";
 import type { Message } from "../../../../src/raft/message.ts";
 import { hasCommittedInTerm } from "../../../../src/raft/replication/commit.ts";
@@ -31,6 +32,8 @@ export class Core extends CoreNode {
   startedAtMs = 0;
   /** When it last ran without knowing a leader. */
   leaderlessAtMs = 0;
+  /** The first that it has won since it started. */
+  election: Election | null = null;
   recoveredFrom: ClusterPosition | undefined;
 
   /** The end of the log on its disk. */
@@ -133,6 +136,7 @@ export class Cores {
     core.startedAtMs = this.#nowMs;
     core.restart();
     core.proposed.clear();
+    core.election = null;
     core.freshAtMs = -Infinity;
     this.#running.set(core.id, core);
   }
@@ -227,6 +231,8 @@ export class Cores {
   }
 
   #endStep(core: Core): void {
+    const { role, currentTerm, log } = core.state;
+    if (role === "leader") core.election ??= { term: currentTerm, inherited: entryBeforeLastTerm(log) };
     const { messages, sendSnapshots } = core.collect();
     this.#network.push(...messages);
     for (const { message } of sendSnapshots) this.#copies.push({ message, dueAtMs: this.#nowMs + this.copyMs });

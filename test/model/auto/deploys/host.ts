@@ -223,7 +223,12 @@ export class Host {
   #context(): Context {
     const { nowMs, random, cores } = this.#world;
     const { core } = this;
-    const progress = core && { appliedIndex: core.disk.appliedIndex, revision: cores.revisionOf(core) };
+    const progress = core && {
+      term: core.state.currentTerm,
+      appliedIndex: core.disk.appliedIndex,
+      revision: cores.revisionOf(core),
+      election: core.election,
+    };
     return { nowMs, wallMs: this.#wallMs, unusedId: randomId(random), progress };
   }
 

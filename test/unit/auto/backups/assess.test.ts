@@ -94,6 +94,14 @@ describe("the backups that a cluster lacks", () => {
     expect(lackedBy(2, [...files, `${late}.late`])).to.eql([late]);
   });
 
+  it("include the final backup of a node whose disk was rolled back unnoticed", () => {
+    const [before, after] = [backup(1, 50, by("n1")), backup(1, 9, { ...by("n1"), timeMs: minute })];
+    const files = [...ran(1, null), before, ...ran(2, from(1, 50))];
+    expect(lackedBy(2, [...files, after])).to.eql([after]);
+    expect(lackedBy(2, [...files, after, `${after}.resumed`]), "its clock was set back").to.eql([]);
+    expect(lackedBy(2, [...files, backup(1, 9, { ...by("n2"), timeMs: minute })]), "another voter").to.eql([]);
+  });
+
   it("may exist if a final backup has arrived only after its node has started again", () => {
     const final = backup(1, 7, { ...by("n2"), timeMs: minute });
     const resumedWith = (file: string): readonly string[] => look([...ran(1, null), final, file]).founding.resumed;

@@ -7,6 +7,7 @@ import {
   type BackupsEffect,
   type BackupsInput,
   type BackupsStep,
+  type Election,
   initialBackups,
 } from "../../../../src/auto/backups/state.ts";
 import { alarmsOf, stepBackups } from "../../../../src/auto/backups/step.ts";
@@ -31,6 +32,8 @@ class Rig {
   record: InstanceRecord = recordOf(1);
   others: Poll[] = [];
   isVoter = false;
+  voters = ["n1"];
+  election: Election | null = null;
   revision = 1;
   saveMs = 0;
   /** How many of the next writes never end. */
@@ -58,9 +61,15 @@ class Rig {
   get step(): BackupsStep {
     const { stage } = this.record;
     const node = stage.kind === "settled" ? { id: "n1", clusterId: stage.clusterId, lineage: stage.lineage } : null;
-    const voter = { voters: ["n1"], healthy: ["n1"], appliedIndex: this.revision, revision: this.revision };
-    const { state, nowMs } = this;
-    return { state, nowMs, effects: [], situation: this.situation, node, voter: this.isVoter ? voter : null };
+    const voter = {
+      voters: this.voters,
+      healthy: ["n1"],
+      term: 2,
+      appliedIndex: this.revision,
+      revision: this.revision,
+    };
+    const { state, nowMs, election } = this;
+    return { state, nowMs, effects: [], situation: this.situation, node, voter: this.isVoter ? voter : null, election };
   }
 
   get situation(): Situation {
@@ -116,7 +125,7 @@ class Rig {
       decision = decideStart(step);
       return decision.kind === "start";
     });
-    if (hasStarted) onNodeStart(this.state);
+    if (hasStarted) onNodeStart(this.step);
     return decision;
   }
 
@@ -148,7 +157,7 @@ class Rig {
       const facts = { ...effect.facts, term: 2, index: this.revision, timeMs: this.nowMs - this.saveMs, final: null };
       const name = formatBackupName(series, facts);
       this.files.add(name);
-      return { kind: "saved", backup: { name, revision: this.revision, bytes: 10 }, failure: null };
+      return { kind: "saved", backup: { ...facts, name, revision: this.revision, bytes: 10 }, failure: null };
     }
     if (effect.kind === "mark" && this.hangs-- > 0) return null;
     if (effect.kind === "measure") return { kind: "measured", name: effect.name, bytes: failure === null ? 10 : null };
@@ -456,6 +465,89 @@ describe("a founding with restore that finds no backup", () => {
     lax.found(4_000);
     const founding = (lax.record.stage.kind === "settled" && lax.record.stage.founding) || expect.fail();
     expect([lax, own].map(({ situation }) => acceptsOrigin(situation, founding))).to.eql([true, false]);
+  });
+});
+
+describe("a cluster whose disks were all rolled back", () => {
+  const abandonedIn = (rig: Rig): string[] => rig.named(".abandoned").map((name) => name.replace(".abandoned", ""));
+  const older = [...ran(1, null), backup(1, 1, { term: 1 })];
+
+  /** Its node starts with the entries up to term 1, index 5, and leads term 2. */
+  function restarted(files: string[], config: Partial<BackupsConfig> = {}, failing?: "list"): Rig {
+    const rig = new Rig([...older, ...files], config).settle(1, false);
+    if (failing !== undefined) rig.failing.add(failing);
+    rig.nowMs = minute;
+    if (config.restore === false) onNodeStart(rig.step);
+    else rig.start(6_000);
+    return Object.assign(rig, {
+      election: { term: 2, inherited: { term: 1, index: 5 } },
+      isVoter: true,
+      revision: 900,
+    });
+  }
+
+  for (const [title, config, failing] of [
+    ["with restore", {}, undefined],
+    ["without restore", { restore: false }, undefined],
+    ["if the store responds only later", {}, "list"],
+  ] as const)
+    it(`notices a single lost write of any term, although it has written more, ${title}`, () => {
+      for (const lost of [backup(1, 6, { term: 1 }), backup(1, 7), backup(1, 7, by("n2")), backup(1, 4, { term: 3 })]) {
+        const rig = restarted([backup(1, 5, { term: 1 }), lost], config, failing);
+        rig.run(7_000);
+        rig.failing.clear();
+        rig.run(15_000);
+        expect(abandonedIn(rig)).to.eql([lost]);
+        expect(alarmsOf(rig.state).lackedBackup).to.include(lost);
+      }
+    });
+
+  it("is not suspected for a backup that a peer has saved since, or for one voter's uncommitted entries", () => {
+    const rig = restarted([backup(1, 9, { ...by("n2"), term: 1 })], {}, "list");
+    rig.run(7_000);
+    rig.files.add(backup(1, 800, { timeMs: rig.nowMs }));
+    rig.failing.clear();
+    rig.run(15_000);
+    rig.files.add(backup(1, 850, { timeMs: 0 }));
+    rig.run(2 * minute);
+    expect(abandonedIn(rig)).to.eql([]);
+  });
+
+  it("finds out by one backup if it is outranked, whatever the clocks show", () => {
+    for (const more of [{}, by("n1")]) {
+      const lost = backup(1, 5_000, { ...more, timeMs: day });
+      const rig = restarted([lost], {}, "list");
+      rig.failing.clear();
+      rig.run(30_000);
+      expect(abandonedIn(rig)).to.eql([lost]);
+      expect(rig.count("save"), "with that of the minute").to.be.within(1, 2);
+    }
+  });
+
+  it("is not suspected by what an instance has learned in another cluster", () => {
+    const rig = restarted([backup(2, 5_000)], { restore: false });
+    rig.run(2 * minute);
+    Object.assign(rig.settle(2, false), { election: null }).run(10_000);
+    expect(abandonedIn(rig)).to.eql([]);
+  });
+
+  it("leaves a marker that it could not write to its final backup", () => {
+    const rig = restarted([backup(1, 7)]);
+    rig.failing.add("mark");
+    rig.run(10_000);
+    expect(finalMarkersOf(rig.state, rig.step.node).markers).to.eql([`${backup(1, 7)}.abandoned`]);
+    expect(rig.count("delete") + rig.count("save")).to.equal(0);
+  });
+
+  it("loses no backup to a follower before the leader has compared it", () => {
+    const rig = Object.assign(restarted([backup(1, 7)]), { election: null, voters: ["n1", "n2"] });
+    const leader = hosting(2, [1, 2], { clusterId: clusterOf(1) });
+    rig.others = ["status" in leader ? { ...leader, status: { ...leader.status, isComparing: true } } : expect.fail()];
+    rig.run(3 * minute, () => rig.revision++);
+    expect([rig.files.has(backup(1, 7)), rig.backups]).to.eql([true, 3]);
+    rig.others = [leader];
+    rig.run(2_000);
+    expect(rig.files.has(backup(1, 7))).to.equal(false);
   });
 });
 

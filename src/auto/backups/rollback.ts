@@ -1,0 +1,99 @@
+/**
+ * @module
+ * Finds the backups of a node's own cluster that the cluster lacks, because all its disks were replaced by older copies
+ * (docs/architecture/backups.md). No marker shows that, and the cluster may use the same terms and indexes again.
+ */
+
+import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
+import { peersOf } from "../decide/survey.ts";
+import { backupsBeyond, type LogBound } from "../history/descent.ts";
+import type { ClusterHistory } from "../history/history.ts";
+import { assessmentOf, ensureListedAfter, ensureMarkers } from "./files.ts";
+import type { BackupsStep, NodeRun, VoterView } from "./state.ts";
+
+/** The pause after a listing that has failed. */
+const relistMs = 10_000;
+/** A voter that has caught up has applied a peer's backup within this time, and a leader has committed its entries. */
+const settleMs = 5_000;
+
+/** Call it in every step. Returns whether all abandoned backups that the node can tell are marked. */
+export function ensureAbandonedMarked(step: BackupsStep): boolean {
+  const { state, node, voter } = step;
+  const { run } = state;
+  if (run === null) return true;
+  if (voter !== null && node !== null)
+    run.caughtUp ??= { clusterId: node.clusterId, term: voter.term, index: voter.appliedIndex };
+  if (!ensureListedAfter(step, Number.NEGATIVE_INFINITY, relistMs)) return false;
+  const cluster = assessmentOf(state, step)?.member?.cluster;
+  if (cluster === undefined) return false;
+  const beyond = boundsOf(step, run).flatMap((bound) => backupsBeyond(cluster, bound));
+  run.abandoned = [...new Set(beyond.map(({ name }) => name + abandonedSuffix))];
+  const isMarked = ensureMarkers(step, run.abandoned);
+  run.hasCompared ||= isMarked && voter !== null;
+  return isMarked;
+}
+
+/** What the node knows about the end of its cluster's log at earlier times. These facts never become outdated. */
+function boundsOf(step: BackupsStep, run: NodeRun): LogBound[] {
+  const { state, election, node } = step;
+  const { caughtUp } = run;
+  const saved = state.saving.last;
+  const bounds: LogBound[] = [];
+  const isEarlier = (backup: NamedBackup): boolean => precedesStart(step, run, backup);
+  // A leader has every entry that was committed before its election (§5.4), and has led its term alone. The bound is
+  // exact, so it shows even a single lost write, however many writes have followed.
+  if (election !== null) {
+    const covers = (backup: NamedBackup): boolean => backup.term < election.term || isEarlier(backup);
+    bounds.push({ end: election.inherited, unusedTerm: election.term, covers });
+  }
+  // A follower may have a destination of its own, or a leader of an earlier release.
+  if (caughtUp !== null && caughtUp.clusterId === node?.clusterId)
+    bounds.push({ end: caughtUp, unusedTerm: caughtUp.term + 1, covers: isEarlier });
+  // A periodic backup is linearizable. This bound needs no clock, and also covers a backup that has arrived late.
+  if (saved !== null && saved.clusterId === node?.clusterId) {
+    const covers = (backup: NamedBackup): boolean => wasListedBy(step, backup, saved.atMs - settleMs);
+    bounds.push({ end: saved, unusedTerm: saved.term, covers });
+  }
+  return bounds;
+}
+
+/**
+ * A listing from before the node's start proves it. If the store responded only later, the first listing may also have
+ * backups that peers have saved since. Only then does the time in the name decide.
+ */
+function precedesStart(step: BackupsStep, run: NodeRun, backup: NamedBackup): boolean {
+  if (wasListedBy(step, backup, run.startedAtMs)) return true;
+  return wasInFirstListing(step, backup) && backup.timeMs < run.startedWallMs;
+}
+
+function wasListedBy({ state }: BackupsStep, { name }: Pick<NamedBackup, "name">, atMs: number): boolean {
+  return (state.files.seenAtMs.get(name) ?? Number.POSITIVE_INFINITY) <= atMs;
+}
+
+function wasInFirstListing(step: BackupsStep, backup: Pick<NamedBackup, "name">): boolean {
+  return wasListedBy(step, backup, step.state.files.firstListedAtMs ?? Number.NEGATIVE_INFINITY);
+}
+
+/**
+ * Whether a backup stays ahead of this voter. A founding would prefer it to all that the cluster saves. The voter may only
+ * be behind its leader, so it finds out by saving a backup.
+ */
+export function isOutranked(step: BackupsStep, { term, appliedIndex }: VoterView, cluster: ClusterHistory): boolean {
+  const covers = (backup: NamedBackup): boolean => wasListedBy(step, backup, step.nowMs - settleMs);
+  return backupsBeyond(cluster, { end: { term, index: appliedIndex }, unusedTerm: term, covers }).length > 0;
+}
+
+/**
+ * Only the first leader after a rollback may be able to tell the abandoned backups, and its store may respond later than
+ * this voter's. So the backups of the first listing stay until every other voter has compared them.
+ */
+export function withoutUncompared(
+  step: BackupsStep,
+  { voters }: VoterView,
+  expired: readonly string[],
+): readonly string[] {
+  const isWaiting = peersOf(step.situation).some(
+    ({ node, isComparing }) => isComparing && voters.includes(node?.id ?? ""),
+  );
+  return isWaiting ? expired.filter((name) => !name.endsWith(".balsa") || !wasInFirstListing(step, { name })) : expired;
+}
