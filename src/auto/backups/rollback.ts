@@ -6,8 +6,9 @@
 
 import { abandonedSuffix, type NamedBackup } from "../decide/backup-name.ts";
 import { peersOf } from "../decide/survey.ts";
+import type { MemberAssessment } from "../history/assess.ts";
 import { backupsBeyond, type LogBound } from "../history/descent.ts";
-import type { ClusterHistory } from "../history/history.ts";
+import { type ClusterHistory, latestPeriodic } from "../history/history.ts";
 import { assessmentOf, ensureListedAfter, ensureMarkers } from "./files.ts";
 import type { BackupsStep, NodeRun, VoterView } from "./state.ts";
 
@@ -28,6 +29,7 @@ export function ensureAbandonedMarked(step: BackupsStep): boolean {
   if (cluster === undefined) return false;
   const beyond = boundsOf(step, run).flatMap((bound) => backupsBeyond(cluster, bound));
   run.abandoned = [...new Set(beyond.map(({ name }) => name + abandonedSuffix))];
+  run.isRolledBack ||= beyond.length > 0;
   const isMarked = ensureMarkers(step, run.abandoned);
   run.hasCompared ||= isMarked && voter !== null;
   return isMarked;
@@ -75,25 +77,47 @@ function wasInFirstListing(step: BackupsStep, backup: Pick<NamedBackup, "name">)
 }
 
 /**
- * Whether a backup stays ahead of this voter. A founding would prefer it to all that the cluster saves. The voter may only
- * be behind its leader, so it finds out by saving a backup.
+ * Whether a rollback calls for a backup.
+ *
+ * No founding restores the abandoned backups, and the latest other one may be far older than the disks.
+ *
+ * A backup that stays ahead of this voter may be an abandoned one that no bound has shown yet. A founding would prefer it
+ * to all that the cluster saves. The voter may only be behind its leader, and finds out by saving a backup.
  */
-export function isOutranked(step: BackupsStep, { term, appliedIndex }: VoterView, cluster: ClusterHistory): boolean {
-  const covers = (backup: NamedBackup): boolean => wasListedBy(step, backup, step.nowMs - settleMs);
+export function needsBackupForRollback(step: BackupsStep, voter: VoterView, cluster: ClusterHistory): boolean {
+  const latest = latestPeriodic(cluster);
+  if (step.state.run?.isRolledBack === true && latest !== undefined && wasInFirstListing(step, latest)) return true;
+  return isBehind(voter, cluster, (backup) => wasListedBy(step, backup, step.nowMs - settleMs));
+}
+
+function isBehind({ term, appliedIndex }: VoterView, cluster: ClusterHistory, covers: LogBound["covers"]): boolean {
   return backupsBeyond(cluster, { end: { term, index: appliedIndex }, unusedTerm: term, covers }).length > 0;
 }
 
 /**
- * Only the first leader after a rollback may be able to tell the abandoned backups, and its store may respond later than
- * this voter's. So the backups of the first listing stay until every other voter has compared them.
+ * The expired files that the voter may delete now, although a rollback may still come to light.
+ *
+ * A backup that is ahead of the voter may turn out to be abandoned. Until that is clear, it replaces no other backup.
+ *
+ * Only the first leader after a rollback may be able to tell the abandoned backups, and the store may respond to it later
+ * than to this voter. So the backups of the first listing stay until all other voters have compared them, and a later
+ * listing has shown their markers.
  */
-export function withoutUncompared(
+export function deletableFiles(
   step: BackupsStep,
-  { voters }: VoterView,
-  expired: readonly string[],
+  voter: VoterView,
+  { cluster, expired }: MemberAssessment,
 ): readonly string[] {
-  const isWaiting = peersOf(step.situation).some(
-    ({ node, isComparing }) => isComparing && voters.includes(node?.id ?? ""),
+  const { state, situation, nowMs } = step;
+  const { run } = state;
+  const isBackup = (name: string): boolean => name.endsWith(".balsa");
+  if (isBehind(voter, cluster, () => true)) return expired.filter((name) => !isBackup(name));
+  if (run === null || voter.voters.length === 1) return expired;
+  const isWaiting = peersOf(situation).some(
+    ({ node, isComparing }) => isComparing && voter.voters.includes(node?.id ?? ""),
   );
-  return isWaiting ? expired.filter((name) => !name.endsWith(".balsa") || !wasInFirstListing(step, { name })) : expired;
+  run.allComparedAtMs = isWaiting ? null : (run.allComparedAtMs ?? nowMs);
+  const certain = expired.filter((name) => !isBackup(name) || !wasInFirstListing(step, { name }));
+  if (certain.length === expired.length || run.allComparedAtMs === null) return certain;
+  return ensureListedAfter(step, run.allComparedAtMs, relistMs) ? expired : certain;
 }

@@ -24,7 +24,7 @@ import {
 } from "./files.ts";
 import { ensureKeepAlive, keepAliveMs } from "./keep-alive.ts";
 import { lackedBackupError, thinningNotice, twoClustersAlarm } from "./messages.ts";
-import { isOutranked, withoutUncompared } from "./rollback.ts";
+import { deletableFiles, needsBackupForRollback } from "./rollback.ts";
 import type { BackupsInput, BackupsStep, VoterView } from "./state.ts";
 
 /** The longest time between two listings, and the pause after a failed backup. */
@@ -68,7 +68,7 @@ export function stepVoter(step: BackupsStep, voter: VoterView, isMarked: boolean
   saving.reported = new Set(member.lacked.map(({ name }) => name));
   saveIfDue(step, voter, member);
   limitRecentStates(step, member);
-  const expired = withoutUncompared(step, voter, member.expired);
+  const expired = deletableFiles(step, voter, member);
   // A store that denies deletions gathers keep-alive files, which all count as expired. Trying each would send a failing
   // request for every file. So only one of them is tried: once its deletion succeeds, the store allows deletions again.
   prune(step, locked ? expired.filter((name) => !name.endsWith(".alive") || name === deniedKeepAlive(step)) : expired);
@@ -133,7 +133,7 @@ function isNeeded(step: BackupsStep, voter: VoterView, member: MemberAssessment)
   const isBehind =
     latest === undefined ||
     (isReached && comparePositions(final, latest) > 0) ||
-    isOutranked(step, voter, member.cluster);
+    needsBackupForRollback(step, voter, member.cluster);
   state.saving.neededAtMs = isBehind ? (state.saving.neededAtMs ?? nowMs) : null;
   return state.saving.neededAtMs !== null && nowMs >= state.saving.neededAtMs + turnOf(step, voter.voters) * turnMs;
 }

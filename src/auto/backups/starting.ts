@@ -68,6 +68,8 @@ export function onNodeStart({ state, nowMs, situation }: BackupsStep): void {
     caughtUp: null,
     abandoned: [],
     hasCompared: false,
+    isRolledBack: false,
+    allComparedAtMs: null,
   };
   if (state.start !== null) state.start.phase = "over";
   state.seeking.check = null;

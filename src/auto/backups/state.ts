@@ -181,6 +181,10 @@ export interface NodeRun {
   abandoned: readonly string[];
   /** Whether it has been a voter with a listing, and with all those markers written. */
   hasCompared: boolean;
+  /** Whether it has found any abandoned backup. */
+  isRolledBack: boolean;
+  /** Since when no other voter shows that it has yet to compare; null while one does. */
+  allComparedAtMs: number | null;
 }
 
 export interface SavingState {

@@ -50,15 +50,18 @@ export function* condensedListing(
 }
 
 /**
- * Hides all but the newest of the superseded files. The most advanced backup of a cluster is never hidden, nor is a
- * backup that has a marker. The result does not depend on the order of the names, since a founding compares listings.
+ * Hides all but the newest of the superseded files. The result does not depend on the order of the names, since a
+ * founding compares listings.
+ *
+ * Some backups are never hidden: the most advanced of each cluster, those that are marked as late, and all of a cluster
+ * that was rolled back. Each abandoned backup needs its marker, or a founding could restore it once it appears.
  */
 function* condense(names: readonly string[], periodMs: number, supersededMax: number): Sliced<readonly string[]> {
   if (names.length <= supersededMax) return names;
   const shown = new Set<string>();
   const latestOfPeriod = new Map<string, Version>();
   const bestOfCluster = new Map<string, NamedBackup>();
-  const superseded: { readonly name: string; readonly timeMs: number }[] = [];
+  const superseded: { readonly name: string; readonly timeMs: number; readonly backupOf: string | null }[] = [];
   yield* inSlices(names, (name) => {
     const version = versionOf(name, periodMs);
     if (version === null) return void shown.add(name);
@@ -66,7 +69,8 @@ function* condense(names: readonly string[], periodMs: number, supersededMax: nu
     const other = latestOfPeriod.get(period);
     const [latest, earlier] = other === undefined || isLater(version, other) ? [version, other] : [other, version];
     latestOfPeriod.set(period, latest);
-    if (earlier !== undefined) superseded.push({ name: earlier.name, timeMs: earlier.timeMs });
+    if (earlier !== undefined)
+      superseded.push({ name: earlier.name, timeMs: earlier.timeMs, backupOf: earlier.backup?.clusterId ?? null });
     if (backup !== null && isAhead(backup, bestOfCluster.get(backup.clusterId)))
       bestOfCluster.set(backup.clusterId, backup);
   });
@@ -75,10 +79,10 @@ function* condense(names: readonly string[], periodMs: number, supersededMax: nu
   yield* inSlices(superseded, ({ timeMs }, at) => void (times[at] = timeMs));
   const fromMs = times.sort().at(-supersededMax) ?? 0;
   yield;
-  const best = new Set([...bestOfCluster.values()].map(({ name }) => name));
-  const marked = new Set([...shown].flatMap((name) => markedBy(name) ?? []));
-  yield* inSlices(superseded, ({ name, timeMs }) => {
-    if (timeMs >= fromMs || best.has(name) || marked.has(name)) shown.add(name);
+  const needed = new Set([...bestOfCluster.values(), ...markedBackups(shown, lateSuffix)].map(({ name }) => name));
+  const rolledBack = new Set(markedBackups(shown, abandonedSuffix).map(({ clusterId }) => clusterId));
+  yield* inSlices(superseded, ({ name, timeMs, backupOf }) => {
+    if (timeMs >= fromMs || (backupOf !== null && (needed.has(name) || rolledBack.has(backupOf)))) shown.add(name);
   });
   return [...shown, ...[...latestOfPeriod.values()].map(({ name }) => name)];
 }
@@ -104,10 +108,8 @@ function isAhead(backup: NamedBackup, other: NamedBackup | undefined): boolean {
   return order === 0 ? backup.name > other.name : order > 0;
 }
 
-/** The backup that this file marks as late or abandoned; null for any other file. */
-function markedBy(name: string): string | null {
-  const suffix = [lateSuffix, abandonedSuffix].find((one) => name.endsWith(one));
-  return suffix === undefined ? null : name.slice(0, -suffix.length);
+function markedBackups(names: ReadonlySet<string>, suffix: string): NamedBackup[] {
+  return [...names].flatMap((name) => (name.endsWith(suffix) && parseBackupName(name.slice(0, -suffix.length))) || []);
 }
 
 function* inSlices<Item>(items: readonly Item[], visit: (item: Item, at: number) => void): Sliced<void> {

@@ -22,6 +22,9 @@ export interface ClusterHistory {
   readonly abandoned: readonly NamedBackup[];
 }
 
+/** The voters of a cluster that is stopped save their final backups within this time. */
+const stopMsMax = 30_000;
+
 export type NamedMarker = Marker & { readonly name: string };
 
 export interface History {
@@ -29,8 +32,8 @@ export interface History {
   /** By cluster id, the highest rank first. Withdrawn foundings are left out. */
   readonly clusters: ReadonlyMap<string, ClusterHistory>;
   readonly markers: readonly NamedMarker[];
-  /** By cluster id: the position up to which an operator has dismissed its backups. */
-  readonly dismissals: ReadonlyMap<string, LogPosition>;
+  /** By cluster id: the positions up to which an operator has dismissed its backups. */
+  readonly dismissals: ReadonlyMap<string, readonly LogPosition[]>;
 }
 
 /** `listed` are the files of one series. */
@@ -71,8 +74,7 @@ function historyOf(
   const clusters = [...new Set([...backupsById.keys(), ...markersById.keys()])]
     .flatMap((id) => clusterOf(id, backupsById.get(id) ?? [], markersById.get(id) ?? [], abandoned) ?? [])
     .sort((a, b) => compareRanks(b, a));
-  const dismissed = markers.filter((marker) => marker.kind === "dismissed").sort(comparePositions);
-  const dismissals = new Map(dismissed.map((marker) => [marker.clusterId, marker]));
+  const dismissals = groupByCluster(markers.filter((marker) => marker.kind === "dismissed"));
   return { names, markers, dismissals, clusters: new Map(clusters.map((cluster) => [cluster.clusterId, cluster])) };
 }
 
@@ -161,7 +163,19 @@ export function dismissalMarker(series: string, { clusterId, term, index }: Name
   return formatMarker(series, { kind: "dismissed", clusterId, term, index });
 }
 
-export function isDismissed({ dismissals }: History, backup: NamedBackup): boolean {
-  const dismissed = dismissals.get(backup.clusterId);
-  return dismissed !== undefined && comparePositions(backup, dismissed) <= 0;
+/**
+ * A dismissal names only a position, and a cluster uses positions again after a rollback. A dismissal after one rollback
+ * must not silence the next. So it covers no abandoned backup that was saved after the dismissed one, except for the final
+ * backups that other voters saved in the same stop.
+ */
+export function isDismissed({ dismissals, clusters, names }: History, backup: NamedBackup): boolean {
+  const covering = (dismissals.get(backup.clusterId) ?? []).filter((end) => comparePositions(backup, end) <= 0);
+  if (!names.has(backup.name + abandonedSuffix)) return covering.length > 0;
+  const isOfSameRun = ({ timeMs, final }: NamedBackup): boolean =>
+    backup.timeMs <=
+    timeMs + (final !== null && backup.final !== null && final.node !== backup.final.node ? stopMsMax : 0);
+  return covering.some((end) => {
+    const dismissed = clusters.get(backup.clusterId)?.abandoned.filter((one) => comparePositions(one, end) === 0) ?? [];
+    return dismissed.length === 0 || dismissed.some(isOfSameRun);
+  });
 }

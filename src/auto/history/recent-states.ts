@@ -68,7 +68,10 @@ export function recentStates(
  * minute, and it stays as it ages. And voters that prune at once cannot each rely on a backup that the other deletes.
  */
 function wantedBackups(newestFirst: readonly NamedBackup[], nowMs: number): NamedBackup[] {
-  const atCheckpoints = checkpoints(nowMs).flatMap((atMs) => newestFirst.find(({ timeMs }) => timeMs <= atMs) ?? []);
+  // A checkpoint may precede all backups. The times just after it then need the oldest.
+  const atCheckpoints = checkpoints(nowMs).flatMap(
+    (atMs) => newestFirst.find(({ timeMs }) => timeMs <= atMs) ?? newestFirst.slice(-1),
+  );
   const [{ spanMs, stepMs }] = tiers;
   return [...new Set([...atCheckpoints, ...newestFirst.filter(({ timeMs }) => timeMs > nowMs - spanMs - stepMs)])];
 }

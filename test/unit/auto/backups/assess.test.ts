@@ -84,6 +84,16 @@ describe("the backups that a cluster lacks", () => {
     expect(lackedBy(3, [...dismissed, backup(1, 9)])).to.eql([backup(1, 9)]);
   });
 
+  it("raise the alarm again after a second rollback, although the first is dismissed", () => {
+    const first = backup(1, 50, { ...by("n1"), timeMs: 1 });
+    const [sameStop, second] = [backup(1, 49, { ...by("n2"), timeMs: 2 }), backup(1, 30, { timeMs: day })];
+    const dismissal = (name: string): string => dismissalMarker(series, parseBackupName(name) ?? expect.fail());
+    const abandoned = [backup(1, 40), first, sameStop, second].flatMap((name) => [name, `${name}.abandoned`]);
+    const files = [...ran(1, null), ...abandoned, dismissal(first)];
+    expect(lackedBy(1, files)).to.eql([second]);
+    expect(lackedBy(1, [...files, dismissal(second)])).to.eql([]);
+  });
+
   it("exclude further final backups of a completely restored cluster, unless it has run again", () => {
     const restored = backup(1, 7, by("n2"));
     const files = [...ran(1, null), restored, late, ...ran(2, from(1, 7, { isComplete: true }))];

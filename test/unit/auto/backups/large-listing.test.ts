@@ -70,6 +70,11 @@ describe("a destination from which nothing was deleted", function () {
       .and.not.include(backup(1, 1, { timeMs: minute }));
   });
 
+  it("shows all backups of a cluster that was rolled back", async () => {
+    const files = [...minutes(3_000), `${backup(1, 2_999, { timeMs: 2_999 * minute })}.abandoned`];
+    expect((await listingOf(files)).names).to.have.length(files.length);
+  });
+
   it("is pruned in rounds to the backups of the intervals and the recent states", async () => {
     const files = new Set([...ran(1, null), ...minutes(4 * 24 * 60)]);
     for (let expired: readonly string[] = [""]; expired.length > 0; ) {

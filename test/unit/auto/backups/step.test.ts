@@ -531,6 +531,12 @@ describe("a cluster whose disks were all rolled back", () => {
     expect(abandonedIn(rig)).to.eql([]);
   });
 
+  it("saves one backup at once, since it may have no recent one left", () => {
+    const rig = restarted([backup(1, 7)], { hasInterval: true });
+    rig.run(2 * minute);
+    expect(rig.count("save")).to.equal(1);
+  });
+
   it("leaves a marker that it could not write to its final backup", () => {
     const rig = restarted([backup(1, 7)]);
     rig.failing.add("mark");
@@ -540,14 +546,25 @@ describe("a cluster whose disks were all rolled back", () => {
   });
 
   it("loses no backup to a follower before the leader has compared it", () => {
-    const rig = Object.assign(restarted([backup(1, 7)]), { election: null, voters: ["n1", "n2"] });
+    const rig = Object.assign(restarted([backup(1, 6), backup(1, 7)]), { election: null, voters: ["n1", "n2"] });
     const leader = hosting(2, [1, 2], { clusterId: clusterOf(1) });
     rig.others = ["status" in leader ? { ...leader, status: { ...leader.status, isComparing: true } } : expect.fail()];
     rig.run(3 * minute, () => rig.revision++);
-    expect([rig.files.has(backup(1, 7)), rig.backups]).to.eql([true, 3]);
+    expect([rig.files.has(backup(1, 7)), rig.backups]).to.eql([true, 4]);
+    rig.files.add(`${backup(1, 7)}.abandoned`);
     rig.others = [leader];
-    rig.run(2_000);
-    expect(rig.files.has(backup(1, 7))).to.equal(false);
+    rig.run(5_000);
+    expect([rig.files.has(backup(1, 7)), rig.files.has(backup(1, 6))]).to.eql([true, false]);
+  });
+
+  it("keeps its own backups if one from before the rollback arrives late", () => {
+    const rig = restarted([]);
+    rig.run(10_000);
+    const own = rankBackups(rig.files)[0]?.name ?? "";
+    rig.files.add(backup(1, 5_000));
+    const hasOwn = (): boolean => [...rig.files].some((name) => name.includes(".2.900."));
+    expect([own.includes(".2.900."), rig.run(2 * minute, () => !hasOwn())]).to.eql([true, false]);
+    expect(abandonedIn(rig)).to.eql([backup(1, 5_000)]);
   });
 });
 
