@@ -71,11 +71,11 @@ function regularBackups(
   const inReach = new Set(oldestKept === undefined ? included : included.slice(0, included.indexOf(oldestKept) + 1));
   // A founding knows that nothing was lost only from the final backups of a majority. If a stopped voter's file were
   // pruned, the other voters might stop later and no longer form that majority. So the final backup of every other
-  // voter stays: each voter prunes its own when it runs again. One that is ahead of `latest` stays in any case.
+  // voter stays, until that voter has run again. One that is ahead of `latest` stays in any case.
+  const isEvidence = ({ name, final }: NamedBackup): boolean =>
+    final !== null && final.node !== node && voters.includes(final.node) && !history.names.has(name + resumedSuffix);
   const finals = cluster.backups.filter(
-    (backup) =>
-      backup.final !== null &&
-      (comparePositions(backup, latest) > 0 || (backup.final.node !== node && voters.includes(backup.final.node))),
+    (backup) => backup.final !== null && (comparePositions(backup, latest) > 0 || isEvidence(backup)),
   );
   const withInterval = new Set(intervals.map(({ clusterId }) => clusterId));
   const lastBackups = [...history.clusters.values()]
@@ -88,7 +88,10 @@ function regularBackups(
 /** The last state of an earlier cluster. Its final backups count as one: only together do they show that nothing was lost. */
 function lastBackupsOf({ backups }: ClusterHistory, among: ReadonlySet<NamedBackup>): NamedBackup[] {
   const own = backups.filter((backup) => among.has(backup));
-  return own[0]?.final === null ? own.slice(0, 1) : own.filter(({ final }) => final !== null);
+  const voters = own[0]?.final?.voters;
+  if (voters === undefined) return own.slice(0, 1);
+  // Its earlier stops have left final backups too, which stay only as recent states.
+  return voters.flatMap((voter) => own.find(({ final }) => final?.node === voter) ?? []);
 }
 
 /** A generation is about the time of the founding. */

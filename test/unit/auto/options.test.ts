@@ -91,6 +91,12 @@ describe("the flags of --auto", () => {
     expect(() => backupsOf("s3://acme/shop")).to.throw("--backup-dir takes s3:// only with --auto");
   });
 
+  it("take a budget for recent states, which needs --auto", () => {
+    const flags = { backupDir: "b", backupRecentBytes: "2MiB" };
+    expect(optionsOf(flags).backups).to.include({ recentBytes: 2 ** 21 });
+    expect(() => nodeOptionsOf(settingsOf(flags), () => undefined)).to.throw("--backup-recent-bytes can only be used");
+  });
+
   it("exclude those of a node with fixed members", () => {
     expect(() => optionsOf({ bootstrap: true })).to.throw("--bootstrap cannot be used with --auto");
     expect(() => optionsOf({ peer: undefined })).to.throw("--auto needs --peer");

@@ -241,6 +241,12 @@ describe("pruning the backups of auto", () => {
     expect(expiredBy(1, [backup(1, 2), backup(1, 3, by("n1"))]), "it has more").to.eql([]);
   });
 
+  it("keeps no final backup from an earlier stop, in this cluster or with the last state of another", () => {
+    const [outdated, last] = [backup(1, 3, by("n2")), backup(1, 9, by("n2"))];
+    expect(expiredBy(1, [backup(1, 5), outdated, `${outdated}.resumed`])).to.eql([outdated]);
+    expect(expiredBy(2, [backup(1, 1), outdated, last, backup(2, 1)], { keep: 2 })).to.eql([outdated]);
+  });
+
   it("deletes the marker of a final backup only after that backup", () => {
     const final = backup(1, 3, by("n1"));
     expect(expiredBy(1, [backup(1, 9), final, `${final}.resumed`])).to.eql([final]);
